@@ -17,7 +17,7 @@ use serde_json::value::RawValue;
 use super::decode::envelope_error::EnvelopeError;
 use super::decode::unquoted;
 use crate::engine::Verdict;
-use crate::kubernetes::parse_object;
+use crate::kubernetes::parse_json_without_managed_fields;
 
 const API_VERSION: &str = "admission.k8s.io/v1";
 const KIND: &str = "AdmissionReview";
@@ -175,7 +175,7 @@ impl<'a> AdmissionRequest<'a> {
 
 fn parse_optional_object(field: &'static str, raw: Option<&RawValue>) -> Result<Option<Value>, EnvelopeError> {
     let Some(raw) = raw else { return Ok(None) };
-    parse_object(raw.get()).map(Some).map_err(|error| EnvelopeError::BadObject { field, error })
+    parse_json_without_managed_fields(raw.get()).map(Some).map_err(|error| EnvelopeError::BadObject { field, error })
 }
 
 /// The AdmissionReview that is sent back to the API server.

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 
 use super::decide::AdoptionStep;
 use super::eviction::list_eviction_policies_activated_by_adoption;
-use super::plan::{AdoptionPlan, WorkloadPlan, query_servers_and_update_decisions};
+use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, query_servers_and_update_decisions};
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::QueriedServer;
 use super::write::{ConfigWriteError, MaxmemoryWriter, RequiredHeadroom};
@@ -31,9 +31,10 @@ pub(crate) enum ApplyTiming {
 impl AdoptionPlan {
     /// Summarises, for the confirmation prompt, the changes that `adopt --apply` would make; `None` if there are none.
     pub(crate) fn summarise_pending_changes(&self, timing: ApplyTiming) -> Option<String> {
-        let to_annotate: Vec<&WorkloadPlan> = self.entries.iter().filter(|entry| entry.should_annotate()).collect();
+        let to_annotate: Vec<&WorkloadAdoptionPlan> =
+            self.entries.iter().filter(|entry| entry.should_write_adoption_annotations()).collect();
         let workloads = format_count_with_noun(to_annotate.len(), "workload");
-        match to_annotate.iter().map(|entry| entry.list_server_indices_with_new_maxmemory(timing).len()).sum() {
+        match to_annotate.iter().map(|entry| entry.list_server_index_and_maxmemory_to_set_now(timing).len()).sum() {
             _ if to_annotate.is_empty() => None,
             0 => Some(format!("Annotate {workloads}")),
             servers => Some(format!(
@@ -44,7 +45,7 @@ impl AdoptionPlan {
     }
 
     /// Returns one line of text for each workload that gets no maxmemory without `--allow-eviction`.
-    pub(crate) fn list_workloads_needing_eviction_consent(&self) -> Vec<String> {
+    pub(crate) fn list_messages_on_missing_allow_eviction_flag(&self) -> Vec<String> {
         let waiting = self.list_workloads_sorted_by_step().into_iter().filter(|entry| entry.decision.needs_consent);
         waiting
             .map(|entry| format!("{}: no maxmemory without --allow-eviction", entry.subject.workload_ref()))
@@ -56,15 +57,15 @@ impl AdoptionPlan {
     ///
     /// # Errors
     /// Fails if the Pods can't be listed. In that case nothing is changed.
-    pub(crate) async fn apply(
+    pub(crate) async fn remeasure_and_apply_planned_changes(
         &mut self,
         survey: &ServerSurvey,
         reader: &ClusterReader,
         timing: ApplyTiming,
         print_progress: &dyn Fn(&str),
     ) -> Result<(), ReadError> {
-        let mut to_annotate: Vec<&mut WorkloadPlan> =
-            self.entries.iter_mut().filter(|entry| entry.should_annotate()).collect();
+        let mut to_annotate: Vec<&mut WorkloadAdoptionPlan> =
+            self.entries.iter_mut().filter(|entry| entry.should_write_adoption_annotations()).collect();
         let confirmed: Vec<_> = to_annotate
             .iter()
             .map(|entry| (entry.decision.step.is_adoptable_or_adopted(), entry.decision.maxmemory_by_container.clone()))
@@ -77,10 +78,10 @@ impl AdoptionPlan {
                 entry.failures.push("it has changed since the plan was made".to_owned());
             }
         }
-        to_annotate.retain(|entry| entry.failures.is_empty() && entry.should_annotate());
+        to_annotate.retain(|entry| entry.failures.is_empty() && entry.should_write_adoption_annotations());
         // Helm charts put a master and its replicas into separate workloads. The replicas' workloads are changed first.
         let (masters, replicas): (Vec<_>, Vec<_>) =
-            to_annotate.into_iter().partition(|entry| entry.has_master_server());
+            to_annotate.into_iter().partition(|entry| entry.has_master_or_unmeasured_server());
         let annotator = &Annotator(reader.clone());
         for wave in [replicas, masters] {
             let work = stream::iter(wave).for_each_concurrent(MAX_CONCURRENT_QUERIES, |entry| async move {
@@ -93,20 +94,20 @@ impl AdoptionPlan {
     }
 }
 
-impl WorkloadPlan {
+impl WorkloadAdoptionPlan {
     /// Returns true if `--apply` should annotate this workload. An adopted workload that has outgrown its memory limit
     /// gets only the new measurement, which makes the webhook withhold the maxmemory.
-    pub(super) fn should_annotate(&self) -> bool {
+    pub(super) fn should_write_adoption_annotations(&self) -> bool {
         let is_outgrown = matches!(self.decision.step, AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit)
             && self.subject.is_adopted
             && self.subject.resource.is_none()
             && self.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured
-            && self.servers.iter().all(|server| server.sample.is_ok());
+            && self.servers.iter().all(|server| server.info.is_ok());
         self.decision.step.is_adoptable_or_adopted() || is_outgrown || !self.decision.restored_run_ids.is_empty()
     }
 
     /// Lists the servers that need a `CONFIG SET`, as pairs of index and new maxmemory in bytes. Replicas come first.
-    pub(super) fn list_server_indices_with_new_maxmemory(&self, timing: ApplyTiming) -> Vec<(usize, u64)> {
+    pub(super) fn list_server_index_and_maxmemory_to_set_now(&self, timing: ApplyTiming) -> Vec<(usize, u64)> {
         let mut servers = Vec::new();
         for (index, server) in self.servers.iter().enumerate().filter(|(_, server)| server.accepts_config_command) {
             servers.extend(
@@ -123,18 +124,18 @@ impl WorkloadPlan {
         let mut measurement = Measurement::new(now);
         measurement.annotated = !subject.is_adopted || subject.measurement.as_ref().is_some_and(|old| old.annotated);
         for server in &self.servers {
-            let Ok(sample) = &server.sample else { continue };
+            let Ok(sample) = &server.info else { continue };
             // A full server uses slightly more than its maxmemory. Recording that excess would make the next rollout
             // withhold the maxmemory.
-            let data = if sample.maxmemory == 0 { sample.data } else { sample.data.min(sample.maxmemory) };
+            let data = if sample.maxmemory == 0 { sample.used_bytes } else { sample.used_bytes.min(sample.maxmemory) };
             let largest = measurement.data.entry(server.container.clone()).or_default();
             *largest = data.max(*largest);
-            measurement.set.extend(subject.find_record_of_current_maxmemory(server).cloned());
+            measurement.set.extend(subject.find_record_that_adopt_set_current_maxmemory(server).cloned());
         }
-        for (index, bytes) in self.list_server_indices_with_new_maxmemory(timing) {
+        for (index, bytes) in self.list_server_index_and_maxmemory_to_set_now(timing) {
             measurement.set.extend(self.servers.get(index).and_then(|server| build_maxmemory_record(server, bytes)));
         }
-        if subject.allows_eviction && self.should_print_adoption_effects() {
+        if subject.allows_eviction && self.may_adopt_or_lacks_only_allow_eviction() {
             measurement.evicts = list_eviction_policies_activated_by_adoption(subject, &self.servers);
         }
         if let Some(old) = &subject.measurement {
@@ -155,11 +156,11 @@ impl WorkloadPlan {
 
     async fn annotate_and_set_maxmemory(&mut self, survey: &ServerSurvey, annotator: &Annotator, timing: ApplyTiming) {
         let (to_set, mut measurement) = (
-            self.list_server_indices_with_new_maxmemory(timing),
+            self.list_server_index_and_maxmemory_to_set_now(timing),
             self.build_measurement_annotation(timing, Timestamp::now()),
         );
         let change = if self.subject.is_adopted { "recorded its data" } else { "marked as adopted" };
-        if !self.try_write_annotations(annotator, &measurement).await {
+        if !self.try_write_adoption_annotations(annotator, &measurement).await {
             return;
         }
         self.changes.push(change.to_owned());
@@ -167,12 +168,12 @@ impl WorkloadPlan {
             !server.accepts_config_command && self.find_maxmemory_to_set_now(server, timing).is_some()
         });
         self.skipped = refusing.map(|server| format!("{} refuses CONFIG", server.pod)).collect();
-        let unchanged = self.set_maxmemory_and_list_unchanged(survey, &to_set).await;
+        let unchanged = self.set_maxmemory_and_list_records_not_applied(survey, &to_set).await;
         // The audit assumes that each recorded server has a maxmemory, so unchanged servers are removed from the
         // record.
         if !unchanged.is_empty() {
             measurement.set.retain(|set| !unchanged.contains(set));
-            self.try_write_annotations(annotator, &measurement).await;
+            self.try_write_adoption_annotations(annotator, &measurement).await;
         }
         if timing == ApplyTiming::Now && self.failures.is_empty() {
             self.add_failures_for_unrestored_maxmemory();
@@ -184,7 +185,7 @@ impl WorkloadPlan {
     fn add_failures_for_unrestored_maxmemory(&mut self) {
         for server in &self.servers {
             if let Some(bytes) = self.subject.find_maxmemory_lost_in_restart(server)
-                && !self.may_set_maxmemory_on(server)
+                && !self.does_decision_allow_setting_maxmemory_on(server)
             {
                 self.failures.push(format!(
                     "{} did not get its maxmemory {} back",
@@ -197,7 +198,7 @@ impl WorkloadPlan {
 
     /// Writes the annotations that mark the workload as adopted and store its measurement. Returns false, and records a
     /// failure, if the API server did not store them.
-    async fn try_write_annotations(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
+    async fn try_write_adoption_annotations(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
         let mut annotations = Map::new();
         annotations.insert(ADOPT.to_owned(), Value::from("true"));
         annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
@@ -217,7 +218,7 @@ impl WorkloadPlan {
 
     /// Sends `CONFIG SET maxmemory` to the listed servers in order. Returns the record of each planned value that was
     /// certainly not set.
-    async fn set_maxmemory_and_list_unchanged(
+    async fn set_maxmemory_and_list_records_not_applied(
         &mut self,
         survey: &ServerSurvey,
         bytes_by_server_index: &[(usize, u64)],
@@ -235,7 +236,7 @@ impl WorkloadPlan {
                 unchanged.extend(planned);
                 continue;
             }
-            match set_server_maxmemory(survey, server, bytes, headroom).await {
+            match set_maxmemory_if_server_unchanged_and_data_fits(survey, server, bytes, headroom).await {
                 Ok(()) => {
                     self.changes.push(format!("set maxmemory {} on {}", size::format_redis_size(bytes), server.pod));
                 }
@@ -254,31 +255,32 @@ impl WorkloadPlan {
     }
 
     fn find_maxmemory_to_set_now(&self, server: &QueriedServer, timing: ApplyTiming) -> Option<u64> {
-        let current = server.sample.as_ref().ok()?.maxmemory;
-        self.planned_maxmemory(server)
-            .filter(|bytes| timing == ApplyTiming::Now && self.may_set_maxmemory_on(server) && *bytes != current)
+        let current = server.info.as_ref().ok()?.maxmemory;
+        self.planned_maxmemory(server).filter(|bytes| {
+            timing == ApplyTiming::Now && self.does_decision_allow_setting_maxmemory_on(server) && *bytes != current
+        })
     }
 
-    fn has_master_server(&self) -> bool {
+    fn has_master_or_unmeasured_server(&self) -> bool {
         !self.servers.iter().all(is_replica)
     }
 }
 
-async fn set_server_maxmemory(
+async fn set_maxmemory_if_server_unchanged_and_data_fits(
     survey: &ServerSurvey,
     server: &mut QueriedServer,
     maxmemory: u64,
     headroom: RequiredHeadroom,
 ) -> Result<(), ConfigWriteError> {
     let mut writer = MaxmemoryWriter::connect_if_server_unchanged(survey, server).await?;
-    server.sample = Ok(writer.sample.clone());
+    server.info = Ok(writer.info.clone());
     writer.set_maxmemory_if_data_fits(maxmemory, headroom).await?;
-    server.sample = Ok(writer.sample);
+    server.info = Ok(writer.info);
     Ok(())
 }
 
 fn build_maxmemory_record(server: &QueriedServer, maxmemory: u64) -> Option<SetMaxmemory> {
-    let run = server.sample.as_ref().ok()?.run_id.clone();
+    let run = server.info.as_ref().ok()?.run_id.clone();
     Some(SetMaxmemory {
         pod: server.pod.clone(),
         container: server.container.clone(),
@@ -289,5 +291,5 @@ fn build_maxmemory_record(server: &QueriedServer, maxmemory: u64) -> Option<SetM
 }
 
 fn is_replica(server: &QueriedServer) -> bool {
-    server.sample.as_ref().is_ok_and(|sample| sample.is_replica)
+    server.info.as_ref().is_ok_and(|sample| sample.is_replica)
 }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::eviction::{
-    describe_behaviour_at_maxmemory, find_eviction_policy_lacking_consent, list_eviction_policies_activated_by_adoption,
+    describe_behaviour_at_maxmemory, find_eviction_policy_needing_allow_eviction_flag,
+    list_eviction_policies_activated_by_adoption,
 };
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::{QueriedServer, ServerInfo};
-use super::subject::{AdoptionCandidate, configured_maxmemory};
+use super::subject::{AdoptionCandidate, configured_nonzero_maxmemory};
 use crate::kubernetes::Quantity;
 use crate::report::format_count_with_noun;
 use crate::rules::has_no_maxmemory;
@@ -30,19 +31,19 @@ pub(super) enum AdoptionStep {
     /// The data fits, but the servers refuse `CONFIG`, so only a rollout can set maxmemory.
     AdoptAtRollout,
     /// The workload is annotated as adopted, but a server still runs without its maxmemory.
-    RollOut,
+    AdoptedWithMaxmemoryPending,
     /// The data fits, but a maxmemory would activate an eviction policy, which needs `--allow-eviction`.
-    NeedsConsent,
+    NeedsAllowEvictionFlag,
     RaiseLimit,
     NeedsLimit,
     /// The user has to change the workload's Redis configuration by hand, because `adopt` can't.
-    Configure,
-    CannotAsk,
+    NeedsManualConfiguration,
+    CannotMeasure,
     Excluded,
     /// The adoption is complete: the servers run with the maxmemory that it gave them.
     Adopted,
     /// The servers run with a maxmemory that `adopt` did not set.
-    Bounded,
+    HasUserSetMaxmemory,
 }
 
 /// The next step that `adopt` has chosen for a workload, with its message and the maxmemory values.
@@ -64,7 +65,7 @@ pub(super) struct AdoptionDecision {
 #[derive(Clone, Copy)]
 struct AnsweringServer<'a> {
     server: &'a QueriedServer,
-    sample: &'a ServerInfo,
+    info: &'a ServerInfo,
     target_maxmemory: Option<u64>,
 }
 
@@ -74,22 +75,22 @@ impl AdoptionStep {
         match self {
             Self::AdoptNow => "adopt-now",
             Self::AdoptAtRollout => "adopt-at-rollout",
-            Self::RollOut => "roll-out",
+            Self::AdoptedWithMaxmemoryPending => "roll-out",
             Self::RaiseLimit => "raise-limit",
             Self::NeedsLimit => "needs-limit",
             // The released JSON schema allows no new step name, so these two steps share a name. The JSON field
             // `needs_consent` distinguishes them.
-            Self::Configure | Self::NeedsConsent => "configure",
-            Self::CannotAsk => "cannot-ask",
+            Self::NeedsManualConfiguration | Self::NeedsAllowEvictionFlag => "configure",
+            Self::CannotMeasure => "cannot-ask",
             Self::Excluded => "excluded",
             Self::Adopted => "adopted",
-            Self::Bounded => "bounded",
+            Self::HasUserSetMaxmemory => "bounded",
         }
     }
 
     /// Returns true if every server has answered, the data fits the maxmemory, and `--allow-eviction` is not missing.
     pub(super) fn is_adoptable_or_adopted(self) -> bool {
-        matches!(self, Self::AdoptNow | Self::AdoptAtRollout | Self::RollOut | Self::Adopted)
+        matches!(self, Self::AdoptNow | Self::AdoptAtRollout | Self::AdoptedWithMaxmemoryPending | Self::Adopted)
     }
 }
 
@@ -106,7 +107,7 @@ impl AdoptionDecision {
     }
 
     fn skipped_as_unmeasurable(reason: &str) -> Self {
-        Self::new(AdoptionStep::CannotAsk, format!("skipped: {reason}"))
+        Self::new(AdoptionStep::CannotMeasure, format!("skipped: {reason}"))
     }
 }
 
@@ -120,43 +121,43 @@ pub(super) fn decide_next_step(subject: &AdoptionCandidate, servers: &[QueriedSe
     let mut answering = Vec::new();
     for server in servers {
         let target = targets.get(&server.container).copied();
-        answering.extend(server.sample.as_ref().ok().map(|sample| AnsweringServer {
+        answering.extend(server.info.as_ref().ok().map(|sample| AnsweringServer {
             server,
-            sample,
+            info: sample,
             target_maxmemory: target,
         }));
     }
     let mut decision = skip_if_excluded(subject)
-        .or_else(|| refuse_if_eviction_would_lose_data(subject, servers))
-        .or_else(|| advise_limit_after_oom_kill(subject, servers))
+        .or_else(|| refuse_if_queue_or_store_would_start_evicting(subject, servers))
+        .or_else(|| advise_higher_limit_after_recent_oom_kill(subject, servers))
         .or_else(|| skip_if_any_server_is_unmeasured(subject, servers))
         .or_else(|| advise_limit_for_undersized_replica(subject, &answering))
-        .or_else(|| decide_if_user_set_maxmemory(subject, &answering))
-        .or_else(|| advise_if_data_does_not_fit(subject, &answering))
+        .or_else(|| decide_when_all_servers_have_user_set_maxmemory(subject, &answering))
+        .or_else(|| advise_more_memory_if_data_does_not_fit(subject, &answering))
         .unwrap_or_else(|| decide_for_data_that_fits(subject, &answering));
     if decision.step == AdoptionStep::RaiseLimit {
         decision.restored_run_ids = list_run_ids_with_restorable_maxmemory(subject, &answering);
     }
-    if let Some(policy) = find_eviction_policy_lacking_consent(subject, servers) {
-        require_allow_eviction_flag(&mut decision, &policy);
+    if let Some(policy) = find_eviction_policy_needing_allow_eviction_flag(subject, servers) {
+        withhold_maxmemory_for_missing_allow_eviction(&mut decision, &policy);
     }
     AdoptionDecision { maxmemory_by_container: targets, ..decision }
 }
 
 /// Returns a refusal if the workload is a queue or store, and a maxmemory would make it evict keys; otherwise `None`.
 /// `--allow-eviction` does not override this: the flag is meant for caches, and applies to all workloads of a run.
-fn refuse_if_eviction_would_lose_data(
+fn refuse_if_queue_or_store_would_start_evicting(
     subject: &AdoptionCandidate,
     servers: &[QueriedServer],
 ) -> Option<AdoptionDecision> {
     let purpose = subject.purpose.as_ref().filter(|purpose| purpose.is_queue_or_store())?;
     let policy = list_eviction_policies_activated_by_adoption(subject, servers).pop_first()?;
-    let server = purpose.describe_server_for_message();
+    let server = purpose.describe_as_purpose_with_evidence();
     let message = format!(
         "set `maxmemory-policy noeviction` first: with a maxmemory, {server} {}",
         describe_behaviour_at_maxmemory(&policy)
     );
-    Some(AdoptionDecision::new(AdoptionStep::Configure, message))
+    Some(AdoptionDecision::new(AdoptionStep::NeedsManualConfiguration, message))
 }
 
 /// Lists the `run_id`s of the servers that lost their maxmemory in a restart, and whose data is still below it.
@@ -165,9 +166,9 @@ fn list_run_ids_with_restorable_maxmemory(
     answering: &[AnsweringServer],
 ) -> BTreeSet<String> {
     let mut runs = BTreeSet::new();
-    for AnsweringServer { server, sample, target_maxmemory: target } in answering {
+    for AnsweringServer { server, info: sample, target_maxmemory: target } in answering {
         let Some((lost, target)) = subject.find_maxmemory_lost_in_restart(server).zip(*target) else { continue };
-        if lost <= target && sample.data < target && !sample.is_loading {
+        if lost <= target && sample.used_bytes < target && !sample.is_loading {
             runs.insert(sample.run_id.clone());
         }
     }
@@ -176,13 +177,16 @@ fn list_run_ids_with_restorable_maxmemory(
 
 /// Changes the decision so that it sets no maxmemory and asks for `--allow-eviction`, because a maxmemory would
 /// activate `eviction_policy`.
-fn require_allow_eviction_flag(decision: &mut AdoptionDecision, eviction_policy: &str) {
+fn withhold_maxmemory_for_missing_allow_eviction(decision: &mut AdoptionDecision, eviction_policy: &str) {
     let cost = format!(
         "a maxmemory wakes {eviction_policy}, and a full server then {}",
         describe_behaviour_at_maxmemory(eviction_policy)
     );
-    if matches!(decision.step, AdoptionStep::AdoptNow | AdoptionStep::AdoptAtRollout | AdoptionStep::RollOut) {
-        decision.step = AdoptionStep::NeedsConsent;
+    if matches!(
+        decision.step,
+        AdoptionStep::AdoptNow | AdoptionStep::AdoptAtRollout | AdoptionStep::AdoptedWithMaxmemoryPending
+    ) {
+        decision.step = AdoptionStep::NeedsAllowEvictionFlag;
         decision.message = format!("add --allow-eviction, or set `maxmemory-policy noeviction` first: {cost}");
         decision.needs_consent = true;
     } else if !decision.restored_run_ids.is_empty() {
@@ -199,11 +203,13 @@ fn advise_limit_for_undersized_replica(
     answering: &[AnsweringServer],
 ) -> Option<AdoptionDecision> {
     let mut decisions = Vec::new();
-    for AnsweringServer { server, sample, .. } in
+    for AnsweringServer { server, info: sample, .. } in
         answering.iter().filter(|answer| subject.is_replica_ignoring_maxmemory(answer.server))
     {
         let Some(master) = subject.masters.find_master_of(sample) else { continue };
-        let advised = master.advise_higher_replica_limit(subject.effective_memory_limit(server).unwrap_or(0));
+        let advised = master.replica_memory_limit_to_advise_if_too_low(
+            subject.lower_of_running_and_template_memory_limit(server).unwrap_or(0),
+        );
         let Some((limit, maxmemory)) = advised.zip(master.maxmemory) else { continue };
         let reason = format!(
             "replica {} ignores maxmemory, and its master {} may hold {}",
@@ -213,10 +219,10 @@ fn advise_limit_for_undersized_replica(
         );
         let for_present_data =
             find_memory_limit_for_maxmemory(subject, server, sample.lowest_maxmemory_with_headroom());
-        decisions.push(advise_memory_limit(
+        decisions.push(build_decision_to_add_or_raise_memory_limit(
             subject,
             server,
-            round_up_memory_limit(limit).max(for_present_data),
+            round_up_to_multiple_of_32_mib(limit).max(for_present_data),
             &reason,
         ));
     }
@@ -232,9 +238,12 @@ fn skip_if_excluded(subject: &AdoptionCandidate) -> Option<AdoptionDecision> {
 
 /// Advises a higher memory limit if a server was OOM-killed recently; otherwise `None`. The server restarts with little
 /// data, so its current size does not show that the limit is enough.
-fn advise_limit_after_oom_kill(subject: &AdoptionCandidate, servers: &[QueriedServer]) -> Option<AdoptionDecision> {
+fn advise_higher_limit_after_recent_oom_kill(
+    subject: &AdoptionCandidate,
+    servers: &[QueriedServer],
+) -> Option<AdoptionDecision> {
     for server in servers.iter().filter(|server| server.restarts.was_oom_killed) {
-        let is_refilling = server.sample.as_ref().is_ok_and(|sample| {
+        let is_refilling = server.info.as_ref().is_ok_and(|sample| {
             sample.maxmemory == 0 && !sample.has_allkeys_eviction_policy() && sample.uptime_seconds < REFILL_SECONDS
         });
         if !server.restarts.is_down && !is_refilling {
@@ -242,7 +251,7 @@ fn advise_limit_after_oom_kill(subject: &AdoptionCandidate, servers: &[QueriedSe
         }
         let Some(limit) = server.limit else { continue };
         let reason = format!("{} was OOM-killed at {}", server.pod, Quantity::of_bytes(limit));
-        return Some(advise_memory_limit(
+        return Some(build_decision_to_add_or_raise_memory_limit(
             subject,
             server,
             find_memory_limit_for_maxmemory(subject, server, limit),
@@ -264,8 +273,8 @@ fn skip_if_any_server_is_unmeasured(
     let mut runs = BTreeSet::new();
     for server in servers {
         let (pod, restarts) = (&server.pod, server.restarts);
-        let is_young = server.sample.as_ref().is_ok_and(|sample| sample.uptime_seconds < CRASH_LOOP_SECONDS);
-        let reason = match &server.sample {
+        let is_young = server.info.as_ref().is_ok_and(|sample| sample.uptime_seconds < CRASH_LOOP_SECONDS);
+        let reason = match &server.info {
             _ if restarts.is_down || (is_young && restarts.count >= CRASH_LOOP_RESTARTS) => format!(
                 "{pod} keeps ending ({}); see `kubectl logs -n {} {pod} -c {} --previous`",
                 format_count_with_noun(usize::try_from(restarts.count).unwrap_or(usize::MAX), "restart"),
@@ -295,7 +304,7 @@ fn skip_if_any_server_is_unmeasured(
 
 /// Decides on a workload whose servers all run with a maxmemory that `adopt` may not replace; `None` for other
 /// workloads.
-fn decide_if_user_set_maxmemory(
+fn decide_when_all_servers_have_user_set_maxmemory(
     subject: &AdoptionCandidate,
     answering: &[AnsweringServer],
 ) -> Option<AdoptionDecision> {
@@ -305,20 +314,20 @@ fn decide_if_user_set_maxmemory(
     // If a server's manually set maxmemory equals the value that the webhook would write, the workload can still be
     // adopted: it lacks only the annotation.
     let is_markable =
-        |answer: &AnsweringServer| is_unconfigured(answer) && answer.target_maxmemory == Some(answer.sample.maxmemory);
+        |answer: &AnsweringServer| is_unconfigured(answer) && answer.target_maxmemory == Some(answer.info.maxmemory);
     if answering.iter().any(|answer| {
         subject.is_maxmemory_unset_or_set_by_adopt(answer.server) || (is_markable(answer) && subject.resource.is_none())
     }) {
         return None;
     }
     for answer in answering {
-        let (pod, current) = (&answer.server.pod, size::format_redis_size(answer.sample.maxmemory));
-        let needed = subject.derivation.limit_for(answer.sample.maxmemory);
+        let (pod, current) = (&answer.server.pod, size::format_redis_size(answer.info.maxmemory));
+        let needed = subject.derivation.limit_for(answer.info.maxmemory);
         let reason = format!("{pod} runs with maxmemory {current}");
-        match subject.effective_memory_limit(answer.server) {
-            None => return Some(advise_memory_limit(subject, answer.server, needed, &reason)),
-            Some(limit) if answer.sample.maxmemory >= limit => {
-                return Some(advise_memory_limit(
+        match subject.lower_of_running_and_template_memory_limit(answer.server) {
+            None => return Some(build_decision_to_add_or_raise_memory_limit(subject, answer.server, needed, &reason)),
+            Some(limit) if answer.info.maxmemory >= limit => {
+                return Some(build_decision_to_add_or_raise_memory_limit(
                     subject,
                     answer.server,
                     needed,
@@ -326,9 +335,9 @@ fn decide_if_user_set_maxmemory(
                 ));
             }
             Some(_) if is_unconfigured(answer) && subject.resource.is_none() => {
-                let fix = subject.describe_how_to_set_maxmemory(&answer.server.container, answer.sample.maxmemory);
+                let fix = subject.describe_how_to_set_maxmemory(&answer.server.container, answer.info.maxmemory);
                 return Some(AdoptionDecision::new(
-                    AdoptionStep::Configure,
+                    AdoptionStep::NeedsManualConfiguration,
                     format!("{fix}: {reason}, which a restart loses"),
                 ));
             }
@@ -337,51 +346,55 @@ fn decide_if_user_set_maxmemory(
     }
     // An evicting server is always full, and slightly above its maxmemory between two commands, so 1% is tolerated.
     if let Some(full) =
-        answering.iter().find(|answer| answer.sample.data - answer.sample.data / 100 > answer.sample.maxmemory)
+        answering.iter().find(|answer| answer.info.used_bytes - answer.info.used_bytes / 100 > answer.info.maxmemory)
     {
         let message = format!(
             "{} holds more than its maxmemory, and evicts keys or refuses writes: raise the limit, or delete keys",
             full.server.pod
         );
-        return Some(AdoptionDecision::new(AdoptionStep::Bounded, message));
+        return Some(AdoptionDecision::new(AdoptionStep::HasUserSetMaxmemory, message));
     }
-    Some(AdoptionDecision::new(AdoptionStep::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
+    Some(AdoptionDecision::new(AdoptionStep::HasUserSetMaxmemory, "nothing to do: it runs with a maxmemory".to_owned()))
 }
 
 /// Advises a higher memory limit or maxmemory, sized for the server that needs the most; `None` if the data of every
 /// server fits its planned maxmemory.
-fn advise_if_data_does_not_fit(subject: &AdoptionCandidate, answering: &[AnsweringServer]) -> Option<AdoptionDecision> {
-    let misfits = answering
-        .iter()
-        .filter(|answer| answer.target_maxmemory.is_none_or(|target| answer.required_maxmemory() > target));
-    let answer = misfits.max_by_key(|answer| answer.required_maxmemory())?;
-    let AnsweringServer { server, sample, target_maxmemory: target } = *answer;
-    let mut reason = format!("{} holds {}", server.pod, size::format_mb_rounded_up(sample.data));
-    if answer.required_maxmemory() == sample.peak && sample.peak > sample.data {
-        reason = format!("{reason}, and {} at its peak", size::format_mb_rounded_up(sample.peak));
+fn advise_more_memory_if_data_does_not_fit(
+    subject: &AdoptionCandidate,
+    answering: &[AnsweringServer],
+) -> Option<AdoptionDecision> {
+    let misfits = answering.iter().filter(|answer| {
+        answer.target_maxmemory.is_none_or(|target| answer.maxmemory_needed_for_data_and_headroom() > target)
+    });
+    let answer = misfits.max_by_key(|answer| answer.maxmemory_needed_for_data_and_headroom())?;
+    let AnsweringServer { server, info: sample, target_maxmemory: target } = *answer;
+    let mut reason = format!("{} holds {}", server.pod, size::format_mb_rounded_up(sample.used_bytes));
+    if answer.maxmemory_needed_for_data_and_headroom() == sample.peak_bytes && sample.peak_bytes > sample.used_bytes {
+        reason = format!("{reason}, and {} at its peak", size::format_mb_rounded_up(sample.peak_bytes));
     }
-    let mut limit = find_memory_limit_for_maxmemory(subject, server, answer.required_maxmemory());
-    let Some((target, current_limit)) = target.zip(subject.effective_memory_limit(server)) else {
-        return Some(advise_memory_limit(subject, server, limit, &reason));
+    let mut limit = find_memory_limit_for_maxmemory(subject, server, answer.maxmemory_needed_for_data_and_headroom());
+    let Some((target, current_limit)) = target.zip(subject.lower_of_running_and_template_memory_limit(server)) else {
+        return Some(build_decision_to_add_or_raise_memory_limit(subject, server, limit, &reason));
     };
     reason = format!("{reason}; maxmemory {} leaves no room to grow", size::format_redis_size(target));
     let container = subject.find_server_container(&server.container);
     let derived =
         container.and_then(|container| subject.derivation.maxmemory_for(&subject.workload, container, current_limit));
-    if container.and_then(configured_maxmemory) == Some(target) {
+    if container.and_then(configured_nonzero_maxmemory) == Some(target) {
         if limit <= current_limit {
             return Some(AdoptionDecision::new(
-                AdoptionStep::Configure,
+                AdoptionStep::NeedsManualConfiguration,
                 format!("raise the maxmemory in its configuration: {reason}"),
             ));
         }
     } else if derived > Some(target) {
         // The webhook's policy derives a smaller maxmemory than the policy that this command sees, so the limit is
         // scaled up.
-        let scaled = (u128::from(current_limit) * u128::from(answer.required_maxmemory())).div_ceil(u128::from(target));
-        limit = limit.max(round_up_memory_limit(u64::try_from(scaled).unwrap_or(u64::MAX)));
+        let scaled = (u128::from(current_limit) * u128::from(answer.maxmemory_needed_for_data_and_headroom()))
+            .div_ceil(u128::from(target));
+        limit = limit.max(round_up_to_multiple_of_32_mib(u64::try_from(scaled).unwrap_or(u64::MAX)));
     }
-    Some(advise_memory_limit(subject, server, limit, &reason))
+    Some(build_decision_to_add_or_raise_memory_limit(subject, server, limit, &reason))
 }
 
 /// Chooses the adoption step for a workload whose data fits its maxmemory.
@@ -390,7 +403,7 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
         .iter()
         .filter(|answer| {
             subject.is_maxmemory_unset_or_set_by_adopt(answer.server)
-                && answer.target_maxmemory != Some(answer.sample.maxmemory)
+                && answer.target_maxmemory != Some(answer.info.maxmemory)
         })
         .collect();
     let is_marked = subject.is_adopted && subject.measurement.is_some();
@@ -404,21 +417,22 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
     let fix = subject.describe_how_to_set_maxmemory(&first.server.container, first.target_maxmemory.unwrap_or(0));
     if let Some(resource) = &subject.resource {
         return AdoptionDecision::new(
-            AdoptionStep::Configure,
+            AdoptionStep::NeedsManualConfiguration,
             format!("{fix}: its data fits, and {resource} decides its settings"),
         );
     }
     let refusing = format!("{} refuses CONFIG", first.server.pod);
     let (step, message) = match (to_change.iter().any(|answer| answer.server.accepts_config_command), is_marked) {
         (true, false) => (AdoptionStep::AdoptNow, "adopt now".to_owned()),
-        (true, true) => {
-            (AdoptionStep::RollOut, "adopted; set its maxmemory with --apply --now, or roll it out".to_owned())
-        }
+        (true, true) => (
+            AdoptionStep::AdoptedWithMaxmemoryPending,
+            "adopted; set its maxmemory with --apply --now, or roll it out".to_owned(),
+        ),
         (false, _) if matches!(subject.rollout.outlook, MaxmemoryAfterRollout::Lost(_)) => {
-            (AdoptionStep::Configure, format!("{fix}: its data fits, but {refusing}"))
+            (AdoptionStep::NeedsManualConfiguration, format!("{fix}: its data fits, but {refusing}"))
         }
         (false, false) => (AdoptionStep::AdoptAtRollout, format!("adopt, then roll it out: {refusing}")),
-        (false, true) => (AdoptionStep::RollOut, format!("adopted; roll it out: {refusing}")),
+        (false, true) => (AdoptionStep::AdoptedWithMaxmemoryPending, format!("adopted; roll it out: {refusing}")),
     };
     AdoptionDecision::new(step, message)
 }
@@ -426,22 +440,22 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
 impl AnsweringServer<'_> {
     /// Returns the lowest maxmemory in bytes that fits the server's data with headroom; 0 for a cache that is meant to
     /// be full.
-    fn required_maxmemory(&self) -> u64 {
+    fn maxmemory_needed_for_data_and_headroom(&self) -> u64 {
         // A cache that already runs with the planned maxmemory is meant to be full, so it needs no headroom.
         let is_full_cache =
-            self.sample.has_allkeys_eviction_policy() && self.target_maxmemory == Some(self.sample.maxmemory);
-        if is_full_cache { 0 } else { self.sample.lowest_maxmemory_with_headroom() }
+            self.info.has_allkeys_eviction_policy() && self.target_maxmemory == Some(self.info.maxmemory);
+        if is_full_cache { 0 } else { self.info.lowest_maxmemory_with_headroom() }
     }
 }
 
-fn advise_memory_limit(
+fn build_decision_to_add_or_raise_memory_limit(
     subject: &AdoptionCandidate,
     server: &QueriedServer,
     needed_limit: u64,
     reason: &str,
 ) -> AdoptionDecision {
     let amount = Quantity::of_bytes(needed_limit);
-    let decision = if subject.effective_memory_limit(server).is_some() {
+    let decision = if subject.lower_of_running_and_template_memory_limit(server).is_some() {
         AdoptionDecision::new(AdoptionStep::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
     } else {
         AdoptionDecision::new(AdoptionStep::NeedsLimit, format!("needs a limit of {amount}: {reason}"))
@@ -451,16 +465,16 @@ fn advise_memory_limit(
 
 /// Returns a rounded memory limit from which the policy derives at least this maxmemory. Both are in bytes.
 fn find_memory_limit_for_maxmemory(subject: &AdoptionCandidate, server: &QueriedServer, maxmemory: u64) -> u64 {
-    let mut limit = round_up_memory_limit(subject.derivation.limit_for(maxmemory));
+    let mut limit = round_up_to_multiple_of_32_mib(subject.derivation.limit_for(maxmemory));
     let Some(container) = subject.find_server_container(&server.container) else { return limit };
     while limit < HIGHEST_LIMIT
         && subject.derivation.maxmemory_for(&subject.workload, container, limit) < Some(maxmemory)
     {
-        limit = round_up_memory_limit(limit + limit / 32);
+        limit = round_up_to_multiple_of_32_mib(limit + limit / 32);
     }
     limit
 }
 
-fn round_up_memory_limit(limit: u64) -> u64 {
+fn round_up_to_multiple_of_32_mib(limit: u64) -> u64 {
     limit.div_ceil(LIMIT_ROUNDING_BYTES).saturating_mul(LIMIT_ROUNDING_BYTES)
 }

@@ -13,10 +13,10 @@ pub(super) fn list_eviction_policies_activated_by_adoption(
 ) -> BTreeSet<String> {
     let mut policies = BTreeSet::new();
     for server in servers {
-        let Ok(sample) = &server.sample else { continue };
+        let Ok(sample) = &server.info else { continue };
         let at_rollout = subject.rollout.eviction_policies.get(&server.container);
-        for policy in [&sample.policy].into_iter().chain(at_rollout) {
-            let is_active = sample.maxmemory > 0 && *policy == sample.policy;
+        for policy in [&sample.eviction_policy].into_iter().chain(at_rollout) {
+            let is_active = sample.maxmemory > 0 && *policy == sample.eviction_policy;
             if is_evicting_policy(policy) && !is_active {
                 policies.insert(policy.clone());
             }
@@ -27,7 +27,7 @@ pub(super) fn list_eviction_policies_activated_by_adoption(
 
 /// Finds an eviction policy that the adoption would activate without `--allow-eviction` in this or an earlier run;
 /// `None` if there is none.
-pub(super) fn find_eviction_policy_lacking_consent(
+pub(super) fn find_eviction_policy_needing_allow_eviction_flag(
     subject: &AdoptionCandidate,
     servers: &[QueriedServer],
 ) -> Option<String> {

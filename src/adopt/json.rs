@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::eviction::list_eviction_policies_activated_by_adoption;
-use super::plan::{AdoptionPlan, WorkloadPlan};
+use super::plan::{AdoptionPlan, WorkloadAdoptionPlan};
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::QueriedServer;
 use crate::report::ToJson;
@@ -15,8 +15,8 @@ impl ToJson for AdoptionPlan {
     }
 }
 
-fn workload_to_json(entry: &WorkloadPlan) -> Value {
-    let WorkloadPlan { subject, decision, .. } = entry;
+fn workload_to_json(entry: &WorkloadAdoptionPlan) -> Value {
+    let WorkloadAdoptionPlan { subject, decision, .. } = entry;
     let (next_rollout, reason) = match &subject.rollout.outlook {
         MaxmemoryAfterRollout::AlreadyConfigured => ("configured", None),
         MaxmemoryAfterRollout::AddedByWebhook => ("kept", None),
@@ -33,10 +33,10 @@ fn workload_to_json(entry: &WorkloadPlan) -> Value {
         "next_rollout": next_rollout,
         "next_rollout_reason": reason,
         "next_rollout_changes": subject.rollout.changes,
-        "next_rollout_added_request_bytes": entry.total_added_memory_request(),
+        "next_rollout_added_request_bytes": entry.memory_request_added_at_rollout_for_all_pods(),
         "dormant_eviction_policies": list_eviction_policies_activated_by_adoption(subject, &entry.servers),
         "needs_consent": decision.needs_consent,
-        "for_repository": entry.list_manifest_edits_for_user(),
+        "for_repository": entry.list_maxmemory_edits_user_must_make_in_manifest(),
         "servers": servers,
         "changes": entry.changes,
         "skipped": entry.skipped,
@@ -44,18 +44,18 @@ fn workload_to_json(entry: &WorkloadPlan) -> Value {
     })
 }
 
-fn server_to_json(entry: &WorkloadPlan, server: &QueriedServer) -> Value {
-    let sample = server.sample.as_ref().ok();
+fn server_to_json(entry: &WorkloadAdoptionPlan, server: &QueriedServer) -> Value {
+    let sample = server.info.as_ref().ok();
     json!({
         "pod": server.pod,
         "container": server.container,
         "role": sample.map(|sample| if sample.is_replica { "replica" } else { "master" }),
-        "data_bytes": sample.map(|sample| sample.data),
-        "peak_bytes": sample.map(|sample| sample.peak),
-        "limit_bytes": entry.subject.effective_memory_limit(server),
+        "data_bytes": sample.map(|sample| sample.used_bytes),
+        "peak_bytes": sample.map(|sample| sample.peak_bytes),
+        "limit_bytes": entry.subject.lower_of_running_and_template_memory_limit(server),
         "maxmemory_bytes": sample.map(|sample| sample.maxmemory),
-        "maxmemory_policy": sample.map(|sample| &sample.policy),
+        "maxmemory_policy": sample.map(|sample| &sample.eviction_policy),
         "planned_maxmemory_bytes": entry.planned_maxmemory(server),
-        "requires": server.sample.as_ref().err(),
+        "requires": server.info.as_ref().err(),
     })
 }

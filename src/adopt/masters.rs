@@ -32,7 +32,7 @@ pub(super) struct KnownMasters {
 
 impl KnownMasters {
     pub(super) fn from_manifest(manifest: &ManifestWorkload, derivation: Derivation) -> Self {
-        Self { running: BTreeMap::new(), declared: read_configured_master(manifest, derivation) }
+        Self { running: BTreeMap::new(), declared: read_memory_of_master_named_in_config(manifest, derivation) }
     }
 
     pub(super) fn find_master_of(&self, replica: &ServerInfo) -> Option<&MasterMemory> {
@@ -43,7 +43,7 @@ impl KnownMasters {
 impl MasterMemory {
     /// Returns the memory limit to advise for a replica of this master; `None` if the replica's limit is enough for a
     /// full master, or is at least the master's limit.
-    pub(super) fn advise_higher_replica_limit(&self, replica_limit: u64) -> Option<u64> {
+    pub(super) fn replica_memory_limit_to_advise_if_too_low(&self, replica_limit: u64) -> Option<u64> {
         let needed = memory_needed_without_fork(self.maxmemory?);
         if replica_limit >= needed.min(self.limit.unwrap_or(u64::MAX)) {
             return None;
@@ -58,7 +58,7 @@ pub(super) fn enforces_maxmemory_as_replica(container: &Container) -> bool {
     config.directive("replica-ignore-maxmemory").value().is_some_and(|setting| setting.value == "no")
 }
 
-fn read_configured_master(manifest: &ManifestWorkload, derivation: Derivation) -> Option<MasterMemory> {
+fn read_memory_of_master_named_in_config(manifest: &ManifestWorkload, derivation: Derivation) -> Option<MasterMemory> {
     let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, derivation);
     let scene = Scene::new(&context, &manifest.workload, manifest.object(), manifest.inventory());
     let config = manifest.workload.servers().next()?.config.as_ref()?;

@@ -5,15 +5,18 @@ use std::collections::BTreeSet;
 
 use super::decide::AdoptionStep;
 use super::eviction::describe_behaviour_at_maxmemory;
-use super::plan::WorkloadPlan;
+use super::plan::WorkloadAdoptionPlan;
 use super::rollout::MaxmemoryAfterRollout;
 use crate::kubernetes::quote_for_shell;
 
 /// Lists the notes on what a later restart, rollout or full server means for one adopted workload. `adopt_command` is
 /// the `plimsoll adopt` command line that the notes quote.
-pub(super) fn list_notes_on_later_effects(entry: &WorkloadPlan, adopt_command: &str) -> Vec<String> {
+pub(super) fn list_notes_on_restart_rollout_and_eviction(
+    entry: &WorkloadAdoptionPlan,
+    adopt_command: &str,
+) -> Vec<String> {
     let mut notes = BTreeSet::new();
-    let WorkloadPlan { subject, decision, .. } = entry;
+    let WorkloadAdoptionPlan { subject, decision, .. } = entry;
     if decision.step.is_adoptable_or_adopted() {
         notes.insert(format_note_on_next_rollout(&subject.rollout.outlook, adopt_command));
     }
@@ -30,16 +33,21 @@ pub(super) fn list_notes_on_later_effects(entry: &WorkloadPlan, adopt_command: &
         );
     }
     for server in &entry.servers {
-        let Ok(sample) = &server.sample else { continue };
-        if entry.may_set_maxmemory_on(server) || decision.step == AdoptionStep::Configure {
-            for policy in [&sample.policy].into_iter().chain(subject.rollout.eviction_policies.get(&server.container)) {
+        let Ok(sample) = &server.info else { continue };
+        if entry.does_decision_allow_setting_maxmemory_on(server)
+            || decision.step == AdoptionStep::NeedsManualConfiguration
+        {
+            for policy in
+                [&sample.eviction_policy].into_iter().chain(subject.rollout.eviction_policies.get(&server.container))
+            {
                 notes.insert(format!(
                     "under {policy}, a server at its maxmemory {}.",
                     describe_behaviour_at_maxmemory(policy)
                 ));
             }
         }
-        let looks_bounded = decision.step.is_adoptable_or_adopted() || decision.step == AdoptionStep::Bounded;
+        let looks_bounded =
+            decision.step.is_adoptable_or_adopted() || decision.step == AdoptionStep::HasUserSetMaxmemory;
         let has_bounded_master =
             subject.masters.find_master_of(sample).is_some_and(|master| master.has_or_gets_maxmemory);
         if looks_bounded && subject.is_replica_ignoring_maxmemory(server) && !has_bounded_master {
@@ -51,7 +59,10 @@ pub(super) fn list_notes_on_later_effects(entry: &WorkloadPlan, adopt_command: &
     notes.into_iter().collect()
 }
 
-pub(super) fn format_note_if_undo_leaves_maxmemory(entry: &WorkloadPlan, adopt_command: &str) -> Option<String> {
+pub(super) fn format_note_if_undo_leaves_maxmemory(
+    entry: &WorkloadAdoptionPlan,
+    adopt_command: &str,
+) -> Option<String> {
     if entry.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
         return None;
     }

@@ -21,7 +21,7 @@ use crate::workload::Role;
 /// The plan of one `adopt` run: each workload with Redis servers, its next step, and the changes made so far.
 pub(crate) struct AdoptionPlan {
     pub(super) time: Timestamp,
-    pub(super) entries: Vec<WorkloadPlan>,
+    pub(super) entries: Vec<WorkloadAdoptionPlan>,
     /// True if the command is `adopt --undo`, whose output shows no next steps.
     pub(super) is_undo: bool,
     /// The `plimsoll adopt` command line that produces this plan again. The printed notes quote it.
@@ -37,7 +37,7 @@ pub(crate) struct PlanOptions {
 }
 
 /// The part of an adoption plan that concerns one workload.
-pub(super) struct WorkloadPlan {
+pub(super) struct WorkloadAdoptionPlan {
     pub(super) subject: AdoptionCandidate,
     pub(super) query: WorkloadQuery,
     pub(super) servers: Vec<QueriedServer>,
@@ -62,7 +62,7 @@ impl AdoptionPlan {
         mut workloads: Vec<ManifestWorkload<'_>>,
         options: PlanOptions,
     ) -> Result<Self, ReadError> {
-        workloads.retain(may_run_redis_server);
+        workloads.retain(may_run_redis_server_to_adopt);
         let subjects = map_in_parallel(&workloads, |manifest| AdoptionCandidate::from_manifest(policies, manifest));
         let rollouts = stream::iter(&workloads)
             .map(|manifest| RolloutPrediction::predict_with_dry_run(reader, policies, manifest));
@@ -71,15 +71,15 @@ impl AdoptionPlan {
         for ((manifest, subject), rollout) in workloads.iter().zip(subjects).zip(rollouts) {
             let query = WorkloadQuery::new(&manifest.workload, manifest.object(), manifest.inventory());
             let query = query
-                .into_operator_component(manifest.name(), manifest.is_plain_or_first_component())
-                .restrict_to_servers_and_directive(MAXMEMORY);
-            entries.push(WorkloadPlan::new(
+                .with_owning_operator_resource(manifest.name(), manifest.is_plain_or_first_component())
+                .without_sentinels_and_reading_only_directive(MAXMEMORY);
+            entries.push(WorkloadAdoptionPlan::new(
                 AdoptionCandidate { rollout, allows_eviction: options.allows_eviction, ..subject },
                 query,
             ));
         }
         query_servers_and_update_decisions(survey, &mut entries.iter_mut().collect::<Vec<_>>()).await?;
-        link_replicas_to_running_masters(&mut entries);
+        link_replicas_to_masters_and_update_decisions(&mut entries);
         Ok(Self { time: Timestamp::now(), entries, is_undo: false, command: options.command })
     }
 
@@ -88,8 +88,8 @@ impl AdoptionPlan {
     }
 
     /// Lists the workloads by their next step, and then by name.
-    pub(super) fn list_workloads_sorted_by_step(&self) -> Vec<&WorkloadPlan> {
-        let mut entries: Vec<&WorkloadPlan> = self.entries.iter().collect();
+    pub(super) fn list_workloads_sorted_by_step(&self) -> Vec<&WorkloadAdoptionPlan> {
+        let mut entries: Vec<&WorkloadAdoptionPlan> = self.entries.iter().collect();
         entries.sort_by_key(|entry| {
             (entry.decision.step, &entry.subject.workload_ref().namespace, &entry.subject.workload_ref().name)
         });
@@ -100,7 +100,7 @@ impl AdoptionPlan {
 /// Queries the servers of these workloads, and updates the decision for each workload.
 pub(super) async fn query_servers_and_update_decisions(
     survey: &ServerSurvey,
-    entries: &mut [&mut WorkloadPlan],
+    entries: &mut [&mut WorkloadAdoptionPlan],
 ) -> Result<(), ReadError> {
     let queries: Vec<WorkloadQuery> = entries.iter().map(|entry| entry.query.clone()).collect();
     for (entry, pod_servers) in entries.iter_mut().zip(survey.query_servers_in_running_pods(&queries).await?) {
@@ -111,11 +111,11 @@ pub(super) async fn query_servers_and_update_decisions(
 }
 
 /// Records in each workload the running masters of its replicas, and then updates the workload's decision.
-pub(super) fn link_replicas_to_running_masters(entries: &mut [WorkloadPlan]) {
+pub(super) fn link_replicas_to_masters_and_update_decisions(entries: &mut [WorkloadAdoptionPlan]) {
     let mut masters = BTreeMap::new();
     for entry in &*entries {
         for server in &entry.servers {
-            let Ok(sample) = &server.sample else { continue };
+            let Ok(sample) = &server.info else { continue };
             if sample.is_replica || sample.replication_id.is_empty() {
                 continue;
             }
@@ -123,14 +123,14 @@ pub(super) fn link_replicas_to_running_masters(entries: &mut [WorkloadPlan]) {
             let master = MasterMemory {
                 name: server.pod.clone(),
                 maxmemory: Some(maxmemory).filter(|bytes| *bytes > 0),
-                limit: entry.subject.effective_memory_limit(server),
-                has_or_gets_maxmemory: sample.maxmemory > 0 || entry.may_set_maxmemory_on(server),
+                limit: entry.subject.lower_of_running_and_template_memory_limit(server),
+                has_or_gets_maxmemory: sample.maxmemory > 0 || entry.does_decision_allow_setting_maxmemory_on(server),
             };
             masters.insert(sample.replication_id.clone(), master);
         }
     }
     for entry in entries {
-        for sample in entry.servers.iter().flat_map(|server| &server.sample) {
+        for sample in entry.servers.iter().flat_map(|server| &server.info) {
             if let Some(master) = masters.get(&sample.replication_id) {
                 entry.subject.masters.running.insert(sample.replication_id.clone(), master.clone());
             }
@@ -141,14 +141,14 @@ pub(super) fn link_replicas_to_running_masters(entries: &mut [WorkloadPlan]) {
 
 /// Returns true if the workload may run a Redis server that `adopt` should consider. It is false for Sentinels, for a
 /// Pod whose owning workload is listed too, and for a custom resource that its operator refuses.
-fn may_run_redis_server(manifest: &ManifestWorkload) -> bool {
+fn may_run_redis_server_to_adopt(manifest: &ManifestWorkload) -> bool {
     let mut containers = manifest.workload.containers.iter();
     manifest.owner_relation != OwnerRelation::ShrunkPod
         && manifest.is_accepted_by_operator()
         && containers.any(|container| matches!(container.role, Role::Server | Role::Unknown))
 }
 
-impl WorkloadPlan {
+impl WorkloadAdoptionPlan {
     pub(super) fn new(subject: AdoptionCandidate, query: WorkloadQuery) -> Self {
         let decision = decide_next_step(&subject, &[]);
         let (changes, skipped, failures) = Default::default();
@@ -168,27 +168,27 @@ impl WorkloadPlan {
     }
 
     /// Returns true if the decision allows setting the planned maxmemory on this server.
-    pub(super) fn may_set_maxmemory_on(&self, server: &QueriedServer) -> bool {
+    pub(super) fn does_decision_allow_setting_maxmemory_on(&self, server: &QueriedServer) -> bool {
         self.decision.step.is_adoptable_or_adopted()
-            || server.sample.as_ref().is_ok_and(|sample| self.decision.restored_run_ids.contains(&sample.run_id))
+            || server.info.as_ref().is_ok_and(|sample| self.decision.restored_run_ids.contains(&sample.run_id))
     }
 
     /// Returns true if the workload is adopted, can be adopted, gets a lost maxmemory back, or lacks only
     /// `--allow-eviction`. The output then shows the adoption's effects.
-    pub(super) fn should_print_adoption_effects(&self) -> bool {
+    pub(super) fn may_adopt_or_lacks_only_allow_eviction(&self) -> bool {
         self.decision.step.is_adoptable_or_adopted()
-            || self.decision.step == AdoptionStep::NeedsConsent
+            || self.decision.step == AdoptionStep::NeedsAllowEvictionFlag
             || !self.decision.restored_run_ids.is_empty()
     }
 
     /// Returns the bytes that the next rollout adds to the memory requests, summed over the workload's Pods.
-    pub(super) fn total_added_memory_request(&self) -> u64 {
+    pub(super) fn memory_request_added_at_rollout_for_all_pods(&self) -> u64 {
         self.subject.rollout.added_request.saturating_mul(self.subject.expected_pod_count())
     }
 
     /// Lists the maxmemory edits that the user should make in the manifest or Helm values. The list is empty unless a
     /// GitOps tool manages the workload, or no webhook would write the maxmemory.
-    pub(super) fn list_manifest_edits_for_user(&self) -> Vec<String> {
+    pub(super) fn list_maxmemory_edits_user_must_make_in_manifest(&self) -> Vec<String> {
         let is_wanted = match self.subject.rollout.outlook {
             MaxmemoryAfterRollout::AlreadyConfigured => false,
             MaxmemoryAfterRollout::Lost(_) => true,

@@ -88,8 +88,9 @@ impl RolloutPrediction {
         };
         let patch = build_adopt_and_restart_patch(Timestamp::now());
         json_patch::merge(&mut rolled, &patch);
-        let read =
-            |object: &Arc<Value>| Self::from_rolled_object(policies, manifest, &plan::expand_plan_if_present(object));
+        let read = |object: &Arc<Value>| {
+            Self::from_object_stored_after_rollout(policies, manifest, &plan::expand_plan_if_present(object))
+        };
         let predicted =
             read(&simulate_admission(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);
         let dry_run = match reader.dry_run_merge_patch(&workload.object, &patch).await {
@@ -120,7 +121,11 @@ impl RolloutPrediction {
 
     /// Builds the prediction by comparing a workload with the object that its rollout would store. The caller has
     /// already expanded that object's plan annotation into its Pod template.
-    fn from_rolled_object(policies: &Policies, manifest: &ManifestWorkload, rolled_object: &Arc<Value>) -> Self {
+    fn from_object_stored_after_rollout(
+        policies: &Policies,
+        manifest: &ManifestWorkload,
+        rolled_object: &Arc<Value>,
+    ) -> Self {
         let Some(rolled) = policies.read_workload(rolled_object, manifest.inventory()) else { return Self::default() };
         let mut rollout = Self { maxmemory: read_maxmemory_by_container(&rolled), ..Self::default() };
         for server in rolled.servers().filter(|server| rollout.maxmemory.contains_key(&server.name)) {
@@ -128,8 +133,11 @@ impl RolloutPrediction {
                 rollout.eviction_policies.insert(server.name.clone(), policy.value.to_ascii_lowercase());
             }
         }
-        let before = list_owned_values(&manifest.workload, &plan::expand_plan_if_present(manifest.written_object()));
-        rollout.changes = list_owned_values(&rolled, rolled_object);
+        let before = list_owned_values_except_passwords(
+            &manifest.workload,
+            &plan::expand_plan_if_present(manifest.written_object()),
+        );
+        rollout.changes = list_owned_values_except_passwords(&rolled, rolled_object);
         rollout.changes.retain(|change| !before.contains(change));
         rollout.added_request =
             sum_pod_memory_requests(&rolled).saturating_sub(sum_pod_memory_requests(&manifest.workload));
@@ -138,7 +146,7 @@ impl RolloutPrediction {
 }
 
 /// Lists the owned values in an object, except those that may contain a password.
-fn list_owned_values(workload: &Workload, object: &Value) -> Vec<RolloutValue> {
+fn list_owned_values_except_passwords(workload: &Workload, object: &Value) -> Vec<RolloutValue> {
     let values = MarkedWorkload::read(workload, object).values.into_iter().filter(|value| value.holds);
     values.map(|value| RolloutValue { container: value.container, setting: value.path, value: value.set }).collect()
 }

@@ -13,7 +13,7 @@ pub(super) struct QueriedServer {
     pub(super) limit: Option<u64>,
     pub(super) restarts: ContainerRestarts,
     /// The server's `INFO` values, or a description of the missing input (such as a password) needed to read them.
-    pub(super) sample: Result<ServerInfo, String>,
+    pub(super) info: Result<ServerInfo, String>,
     /// False if the server's `CONFIG` command is renamed or not permitted.
     pub(super) accepts_config_command: bool,
     pub(super) contact: PodEndpoint,
@@ -25,8 +25,8 @@ pub(super) struct ServerInfo {
     /// The `run_id`, which changes each time the server starts.
     pub(super) run_id: String,
     /// The used memory that Redis compares with maxmemory.
-    pub(super) data: u64,
-    pub(super) peak: u64,
+    pub(super) used_bytes: u64,
+    pub(super) peak_bytes: u64,
     /// The current maxmemory; 0 means unlimited.
     pub(super) maxmemory: u64,
     pub(super) uptime_seconds: u64,
@@ -34,7 +34,7 @@ pub(super) struct ServerInfo {
     /// The `master_replid`, which a master shares with its replicas.
     pub(super) replication_id: String,
     /// The `maxmemory-policy`; empty if `INFO` does not report it.
-    pub(super) policy: String,
+    pub(super) eviction_policy: String,
     /// True if the server was started with a configuration file, which `CONFIG REWRITE` may change.
     pub(super) has_config_file: bool,
     /// True while the server loads its data from disk or syncs from a master, or has never synced.
@@ -65,7 +65,7 @@ impl QueriedServer {
             container: live.container,
             limit: live.limit_bytes,
             restarts,
-            sample,
+            info: sample,
             contact,
         })
     }
@@ -78,13 +78,13 @@ impl ServerInfo {
         let is_busy = ["loading", "master_sync_in_progress"].iter().any(|name| info.number(name) == Some(1));
         Some(Self {
             run_id: sanitise_info_value(info.text("run_id")?),
-            data,
-            peak: info.number("used_memory_peak").unwrap_or(0).max(data),
+            used_bytes: data,
+            peak_bytes: info.number("used_memory_peak").unwrap_or(0).max(data),
             maxmemory: info.number(MAXMEMORY)?,
             uptime_seconds: info.number("uptime_in_seconds").unwrap_or(0),
             is_replica: matches!(info.text("role"), Some("slave" | "replica")),
             replication_id: sanitise_info_value(info.text("master_replid").unwrap_or_default()),
-            policy: sanitise_info_value(info.text("maxmemory_policy").unwrap_or_default()),
+            eviction_policy: sanitise_info_value(info.text("maxmemory_policy").unwrap_or_default()),
             has_config_file: info.text("config_file").is_some_and(|path| !path.is_empty()),
             is_loading: is_busy || answers.has_never_synced(),
         })
@@ -92,12 +92,12 @@ impl ServerInfo {
 
     /// Returns true if the policy is `allkeys-*`, under which a full server evicts keys and never refuses a write.
     pub(super) fn has_allkeys_eviction_policy(&self) -> bool {
-        self.policy.starts_with("allkeys-")
+        self.eviction_policy.starts_with("allkeys-")
     }
 
     /// Returns the lowest maxmemory with enough headroom: the data takes at most 80% of it, and the peak usage fits.
     pub(super) fn lowest_maxmemory_with_headroom(&self) -> u64 {
-        self.data.saturating_add(self.data / 4).max(self.peak)
+        self.used_bytes.saturating_add(self.used_bytes / 4).max(self.peak_bytes)
     }
 }
 

@@ -107,7 +107,7 @@ impl AdoptionCandidate {
     }
 
     /// Returns the lower of two memory limits: that of the running container, and that in the Pod template.
-    pub(super) fn effective_memory_limit(&self, server: &QueriedServer) -> Option<u64> {
+    pub(super) fn lower_of_running_and_template_memory_limit(&self, server: &QueriedServer) -> Option<u64> {
         let declared =
             self.find_server_container(&server.container).and_then(|container| container.memory.limit_bytes());
         [server.limit, declared].into_iter().flatten().filter(|limit| *limit > 0).min()
@@ -119,14 +119,16 @@ impl AdoptionCandidate {
         let model = self.find_server_container(container_name)?;
         let container_servers = servers.iter().filter(|server| server.container == container_name);
         let limit = container_servers
-            .map(|server| self.effective_memory_limit(server))
+            .map(|server| self.lower_of_running_and_template_memory_limit(server))
             .min()
             .unwrap_or(model.memory.limit_bytes())?;
         let derived = self.derivation.maxmemory_for(&self.workload, model, limit)?;
         Some(match self.rollout.maxmemory.get(container_name) {
             // The next rollout's value may not fit the running Pod: a user's maxmemory may exceed the limit, and a Pod
             // may have been resized.
-            Some(next) if configured_maxmemory(model).is_some() || model.memory.limit_bytes() != Some(limit) => {
+            Some(next)
+                if configured_nonzero_maxmemory(model).is_some() || model.memory.limit_bytes() != Some(limit) =>
+            {
                 derived.min(*next)
             }
             Some(next) => *next,
@@ -136,16 +138,16 @@ impl AdoptionCandidate {
 
     /// Finds the annotation's record that `adopt` set the server's current maxmemory; `None` if there is no such
     /// record. The record also matches after a restart, if a rewritten configuration file may have restored the value.
-    pub(super) fn find_record_of_current_maxmemory(&self, server: &QueriedServer) -> Option<&SetMaxmemory> {
-        let sample = server.sample.as_ref().ok()?;
+    pub(super) fn find_record_that_adopt_set_current_maxmemory(&self, server: &QueriedServer) -> Option<&SetMaxmemory> {
+        let sample = server.info.as_ref().ok()?;
         let may_be_from_file =
             sample.has_config_file && self.find_server_container(&server.container).is_some_and(has_no_maxmemory);
-        self.list_maxmemory_records(server)
+        self.list_records_of_maxmemory_set_by_adopt(server)
             .find(|set| set.bytes == sample.maxmemory && (set.run == sample.run_id || may_be_from_file))
     }
 
     /// Lists the recorded maxmemory values that `adopt` set in this server's container, also before its last restart.
-    pub(super) fn list_maxmemory_records<'a>(
+    pub(super) fn list_records_of_maxmemory_set_by_adopt<'a>(
         &'a self,
         server: &QueriedServer,
     ) -> impl Iterator<Item = &'a SetMaxmemory> {
@@ -155,14 +157,14 @@ impl AdoptionCandidate {
 
     /// Returns true if a server runs without a maxmemory, or with a maxmemory that `adopt` has set.
     pub(super) fn is_maxmemory_unset_or_set_by_adopt(&self, server: &QueriedServer) -> bool {
-        server.sample.as_ref().is_ok_and(|sample| sample.maxmemory == 0)
-            || self.find_record_of_current_maxmemory(server).is_some()
+        server.info.as_ref().is_ok_and(|sample| sample.maxmemory == 0)
+            || self.find_record_that_adopt_set_current_maxmemory(server).is_some()
     }
 
     /// Returns the maxmemory in bytes that `adopt` had set for a server that now runs without any, such as after a
     /// restart; `None` for any other server.
     pub(super) fn find_maxmemory_lost_in_restart(&self, server: &QueriedServer) -> Option<u64> {
-        if !self.is_adopted || server.sample.as_ref().ok()?.maxmemory > 0 {
+        if !self.is_adopted || server.info.as_ref().ok()?.maxmemory > 0 {
             return None;
         }
         self.measurement.as_ref()?.highest_maxmemory_set(&server.container)
@@ -170,7 +172,7 @@ impl AdoptionCandidate {
 
     /// Returns true if the server is a replica that takes all of its master's data, regardless of its own maxmemory.
     pub(super) fn is_replica_ignoring_maxmemory(&self, server: &QueriedServer) -> bool {
-        server.sample.as_ref().is_ok_and(|sample| sample.is_replica)
+        server.info.as_ref().is_ok_and(|sample| sample.is_replica)
             && !self.find_server_container(&server.container).is_some_and(enforces_maxmemory_as_replica)
     }
 
@@ -185,6 +187,6 @@ impl AdoptionCandidate {
 }
 
 /// Returns the maxmemory in a container's configuration; `None` if it is unset, 0 or unknown.
-pub(super) fn configured_maxmemory(container: &Container) -> Option<u64> {
+pub(super) fn configured_nonzero_maxmemory(container: &Container) -> Option<u64> {
     Some(container.config.as_ref()?.maxmemory.value()?.value).filter(|bytes| *bytes > 0)
 }

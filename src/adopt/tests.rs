@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
-use super::notes::list_notes_on_later_effects;
-use super::plan::{WorkloadPlan, link_replicas_to_running_masters};
+use super::notes::list_notes_on_restart_rollout_and_eviction;
+use super::plan::{WorkloadAdoptionPlan, link_replicas_to_masters_and_update_decisions};
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::{QueriedServer, ServerInfo};
 use super::subject::AdoptionCandidate;
@@ -38,13 +38,13 @@ fn stateful_set_with(field: &str, value: Value) -> Value {
 fn server(index: usize, data_mib: u64) -> QueriedServer {
     let sample = ServerInfo {
         run_id: format!("run{index}"),
-        data: data_mib * MIB,
-        peak: data_mib * MIB,
+        used_bytes: data_mib * MIB,
+        peak_bytes: data_mib * MIB,
         maxmemory: 0,
         uptime_seconds: 100_000,
         is_replica: false,
         replication_id: "shared".to_owned(),
-        policy: "noeviction".to_owned(),
+        eviction_policy: "noeviction".to_owned(),
         has_config_file: false,
         is_loading: false,
     };
@@ -53,28 +53,30 @@ fn server(index: usize, data_mib: u64) -> QueriedServer {
         container: "redis".to_owned(),
         limit: Some(128 * MIB),
         restarts: ContainerRestarts::default(),
-        sample: Ok(sample),
+        info: Ok(sample),
         accepts_config_command: true,
         contact: PodEndpoint::default(),
     }
 }
 
 fn with_sample(mut server: QueriedServer, change: impl FnOnce(&mut ServerInfo)) -> QueriedServer {
-    change(server.sample.as_mut().unwrap());
+    change(server.info.as_mut().unwrap());
     server
 }
 
-fn plan(object: Value, servers: Vec<QueriedServer>) -> WorkloadPlan {
+fn plan(object: Value, servers: Vec<QueriedServer>) -> WorkloadAdoptionPlan {
     let workload = Workload::read(&object, &Snapshot::complete([])).unwrap();
     let subject = AdoptionCandidate::new(workload, Arc::new(object), Derivation::default());
-    let mut entry =
-        WorkloadPlan { servers, ..WorkloadPlan::new(subject, WorkloadQuery::for_standalone_address("a:1")) };
+    let mut entry = WorkloadAdoptionPlan {
+        servers,
+        ..WorkloadAdoptionPlan::new(subject, WorkloadQuery::for_standalone_address("a:1"))
+    };
     entry.update_decision();
     entry
 }
 
 /// Simulates `--apply --now`, after which `servers` are the running servers.
-fn after_apply(mut entry: WorkloadPlan, servers: Vec<QueriedServer>) -> WorkloadPlan {
+fn after_apply(mut entry: WorkloadAdoptionPlan, servers: Vec<QueriedServer>) -> WorkloadAdoptionPlan {
     entry.subject.measurement = Some(entry.build_measurement_annotation(ApplyTiming::Now, Timestamp::UNIX_EPOCH));
     entry.subject.is_adopted = true;
     entry.servers = servers;
@@ -83,28 +85,32 @@ fn after_apply(mut entry: WorkloadPlan, servers: Vec<QueriedServer>) -> Workload
 }
 
 #[track_caller]
-fn assert_not_adopted(entry: &WorkloadPlan, step: AdoptionStep, expected_message: &str) {
+fn assert_not_adopted(entry: &WorkloadAdoptionPlan, step: AdoptionStep, expected_message: &str) {
     assert_eq!(entry.decision.step, step, "{}", entry.decision.message);
     assert!(entry.decision.message.contains(expected_message), "{}", entry.decision.message);
-    assert!(!entry.should_annotate() && entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now).is_empty());
+    assert!(
+        !entry.should_write_adoption_annotations()
+            && entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now).is_empty()
+    );
 }
 
 #[test]
 fn data_fits_up_to_four_fifths_of_the_maxmemory() {
     let fitting = plan(stateful_set(1), vec![server(0, 76)]);
     assert_eq!(
-        (fitting.decision.step, fitting.list_server_indices_with_new_maxmemory(ApplyTiming::Now)),
+        (fitting.decision.step, fitting.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now)),
         (AdoptionStep::AdoptNow, vec![(0, 96 * MIB)])
     );
     assert!(
-        fitting.should_annotate() && fitting.list_server_indices_with_new_maxmemory(ApplyTiming::AtRollout).is_empty()
+        fitting.should_write_adoption_annotations()
+            && fitting.list_server_index_and_maxmemory_to_set_now(ApplyTiming::AtRollout).is_empty()
     );
     assert_not_adopted(
         &plan(stateful_set(1), vec![server(0, 77)]),
         AdoptionStep::RaiseLimit,
         "raise the limit to 160Mi first",
     );
-    let peaked = with_sample(server(0, 10), |sample| sample.peak = 100 * MIB);
+    let peaked = with_sample(server(0, 10), |sample| sample.peak_bytes = 100 * MIB);
     assert_not_adopted(&plan(stateful_set(1), vec![peaked]), AdoptionStep::RaiseLimit, "100mb at its peak");
 }
 
@@ -124,17 +130,21 @@ fn advises_a_limit_that_fits_the_data() {
 
 #[test]
 fn adopts_only_if_every_pod_answers_and_fits() {
-    let silent = QueriedServer { sample: Err("a password for a-1".to_owned()), ..server(1, 1) };
+    let silent = QueriedServer { info: Err("a password for a-1".to_owned()), ..server(1, 1) };
     let looping =
         QueriedServer { restarts: ContainerRestarts { count: 5, ..ContainerRestarts::default() }, ..server(1, 1) };
     for (others, step, expected_message) in [
         (vec![server(1, 90)], AdoptionStep::RaiseLimit, "a-1 holds 90mb"),
-        (vec![silent], AdoptionStep::CannotAsk, "a password for a-1"),
-        (vec![], AdoptionStep::CannotAsk, "only 1 of its 2 Pods"),
-        (vec![with_sample(server(1, 1), |sample| sample.is_loading = true)], AdoptionStep::CannotAsk, "has not loaded"),
+        (vec![silent], AdoptionStep::CannotMeasure, "a password for a-1"),
+        (vec![], AdoptionStep::CannotMeasure, "only 1 of its 2 Pods"),
+        (
+            vec![with_sample(server(1, 1), |sample| sample.is_loading = true)],
+            AdoptionStep::CannotMeasure,
+            "has not loaded",
+        ),
         (
             vec![with_sample(looping, |sample| sample.uptime_seconds = 5)],
-            AdoptionStep::CannotAsk,
+            AdoptionStep::CannotMeasure,
             "a-1 keeps ending (5 restarts)",
         ),
     ] {
@@ -155,8 +165,8 @@ fn advises_a_higher_limit_after_a_recent_oom_kill() {
         AdoptionStep::RaiseLimit,
         "a-0 was OOM-killed at 128Mi",
     );
-    let cache = with_sample(recent, |sample| sample.policy = "allkeys-lru".to_owned());
-    assert_eq!(plan(stateful_set(1), vec![cache]).decision.step, AdoptionStep::NeedsConsent);
+    let cache = with_sample(recent, |sample| sample.eviction_policy = "allkeys-lru".to_owned());
+    assert_eq!(plan(stateful_set(1), vec![cache]).decision.step, AdoptionStep::NeedsAllowEvictionFlag);
 }
 
 #[test]
@@ -164,21 +174,21 @@ fn sets_replicas_first_and_keeps_a_maxmemory_set_by_the_user() {
     let replica = |index| with_sample(server(index, 1), |sample| sample.is_replica = true);
     let own = with_sample(replica(2), |sample| sample.maxmemory = 50 * MIB);
     let entry = plan(stateful_set(3), vec![server(0, 1), replica(1), own.clone()]);
-    assert_eq!(entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now), [(1, 96 * MIB), (0, 96 * MIB)]);
+    assert_eq!(entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now), [(1, 96 * MIB), (0, 96 * MIB)]);
     assert_not_adopted(
         &plan(stateful_set(1), vec![own.clone()]),
-        AdoptionStep::Configure,
+        AdoptionStep::NeedsManualConfiguration,
         "maxmemory 50mb, which a restart loses",
     );
     assert_not_adopted(
         &plan(stateful_set_with("args", json!(["--maxmemory", "50mb"])), vec![own]),
-        AdoptionStep::Bounded,
+        AdoptionStep::HasUserSetMaxmemory,
         "nothing to do",
     );
     let full = with_sample(server(0, 60), |sample| sample.maxmemory = 50 * MIB);
     assert_not_adopted(
         &plan(stateful_set_with("args", json!(["--maxmemory", "50mb"])), vec![full]),
-        AdoptionStep::Bounded,
+        AdoptionStep::HasUserSetMaxmemory,
         "holds more than",
     );
     let above = with_sample(server(0, 1), |sample| sample.maxmemory = 1024 * MIB);
@@ -191,7 +201,7 @@ fn derives_maxmemory_from_the_lower_of_running_and_template_limit() {
         let mut entry = plan(stateful_set(1), vec![QueriedServer { limit: Some(running * MIB), ..server(0, 1) }]);
         entry.subject.rollout.maxmemory.insert("redis".to_owned(), 96 * MIB);
         entry.update_decision();
-        assert_eq!(entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now), [(0, maxmemory * MIB)]);
+        assert_eq!(entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now), [(0, maxmemory * MIB)]);
     }
 }
 
@@ -211,12 +221,12 @@ fn prefers_the_webhooks_maxmemory_to_the_local_policy() {
 fn defers_to_the_rollout_if_a_server_refuses_config() {
     let mut entry = plan(stateful_set(1), vec![QueriedServer { accepts_config_command: false, ..server(0, 1) }]);
     assert_eq!(
-        (entry.decision.step, entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now)),
+        (entry.decision.step, entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now)),
         (AdoptionStep::AdoptAtRollout, vec![])
     );
     entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("no webhook");
     entry.update_decision();
-    assert_not_adopted(&entry, AdoptionStep::Configure, "set `maxmemory 96mb`");
+    assert_not_adopted(&entry, AdoptionStep::NeedsManualConfiguration, "set `maxmemory 96mb`");
 }
 
 #[test]
@@ -231,16 +241,19 @@ fn skips_opted_out_and_operator_managed_workloads() {
             plan(stateful_set(2), vec![server(0, 1), with_sample(server(1, 1), |sample| sample.maxmemory = maxmemory)]);
         entry.subject.resource = Some("Redis shop/a".to_owned());
         entry.update_decision();
-        assert_not_adopted(&entry, AdoptionStep::Configure, "Redis shop/a decides");
+        assert_not_adopted(&entry, AdoptionStep::NeedsManualConfiguration, "Redis shop/a decides");
     }
 }
 
 #[test]
 fn a_workload_from_git_gets_the_line_for_its_repository() {
-    assert_eq!(plan(stateful_set(1), vec![server(0, 1)]).list_manifest_edits_for_user(), [""; 0]);
+    assert_eq!(plan(stateful_set(1), vec![server(0, 1)]).list_maxmemory_edits_user_must_make_in_manifest(), [""; 0]);
     let mut tracked = stateful_set(1);
     tracked["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "shop"});
-    assert!(plan(tracked, vec![server(0, 1)]).list_manifest_edits_for_user()[0].contains("maxmemory 96mb"));
+    assert!(
+        plan(tracked, vec![server(0, 1)]).list_maxmemory_edits_user_must_make_in_manifest()[0]
+            .contains("maxmemory 96mb")
+    );
 }
 
 #[test]
@@ -248,8 +261,8 @@ fn an_interrupted_run_is_finished_or_undone() {
     let before = plan(stateful_set(2), vec![server(0, 1), server(1, 1)]);
     let entry =
         after_apply(before, vec![with_sample(server(0, 1), |sample| sample.maxmemory = 96 * MIB), server(1, 1)]);
-    assert_eq!(entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now), [(1, 96 * MIB)]);
-    assert_eq!(entry.list_server_indices_with_adopted_maxmemory(), [0]);
+    assert_eq!(entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now), [(1, 96 * MIB)]);
+    assert_eq!(entry.list_server_indices_with_maxmemory_set_by_adopt(), [0]);
     let again = entry.build_measurement_annotation(ApplyTiming::Now, Timestamp::UNIX_EPOCH);
     assert_eq!((again.annotated, again.set.len()), (true, 2));
 }
@@ -262,7 +275,7 @@ fn undo_keeps_values_that_adopt_did_not_set() {
     let restarted =
         with_sample(server(1, 1), |sample| (sample.run_id, sample.maxmemory) = ("new".to_owned(), 96 * MIB));
     let entry = after_apply(plan(by_hand, vec![server(0, 1), server(1, 1)]), vec![changed, restarted]);
-    assert!(entry.list_server_indices_with_adopted_maxmemory().is_empty());
+    assert!(entry.list_server_indices_with_maxmemory_set_by_adopt().is_empty());
     assert!(!entry.subject.measurement.unwrap().annotated);
 }
 
@@ -272,7 +285,10 @@ fn an_adopted_server_that_has_grown_gets_only_a_new_measurement() {
         let grown = with_sample(server(0, 97), |sample| sample.maxmemory = maxmemory * MIB);
         let entry = after_apply(plan(stateful_set(1), vec![server(0, 1)]), vec![grown]);
         assert_eq!(entry.decision.step, AdoptionStep::RaiseLimit);
-        assert!(entry.should_annotate() && entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now).is_empty());
+        assert!(
+            entry.should_write_adoption_annotations()
+                && entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now).is_empty()
+        );
         assert_eq!(
             entry.build_measurement_annotation(ApplyTiming::Now, Timestamp::UNIX_EPOCH).data["redis"],
             recorded * MIB
@@ -281,7 +297,7 @@ fn an_adopted_server_that_has_grown_gets_only_a_new_measurement() {
 }
 
 fn evicting_server(data: u64, policy: &str) -> QueriedServer {
-    with_sample(server(0, data), |sample| policy.clone_into(&mut sample.policy))
+    with_sample(server(0, data), |sample| policy.clone_into(&mut sample.eviction_policy))
 }
 
 fn restarted(server: QueriedServer) -> QueriedServer {
@@ -291,16 +307,16 @@ fn restarted(server: QueriedServer) -> QueriedServer {
 #[test]
 fn remembers_consent_only_for_the_allowed_eviction_policy() {
     let mut entry = plan(stateful_set(1), vec![evicting_server(1, "volatile-lru")]);
-    assert_not_adopted(&entry, AdoptionStep::NeedsConsent, "wakes volatile-lru");
+    assert_not_adopted(&entry, AdoptionStep::NeedsAllowEvictionFlag, "wakes volatile-lru");
     entry.subject.allows_eviction = true;
     entry.update_decision();
     let mut entry = after_apply(entry, vec![restarted(evicting_server(1, "volatile-lru"))]);
     entry.subject.allows_eviction = false;
     entry.update_decision();
-    assert_eq!(entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now), [(0, 96 * MIB)]);
+    assert_eq!(entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now), [(0, 96 * MIB)]);
     assert_not_adopted(
         &after_apply(entry, vec![evicting_server(1, "allkeys-lfu")]),
-        AdoptionStep::NeedsConsent,
+        AdoptionStep::NeedsAllowEvictionFlag,
         "a queue loses jobs",
     );
 }
@@ -310,7 +326,7 @@ fn a_policy_that_the_rollout_adds_needs_consent_too() {
     let mut entry = plan(stateful_set(1), vec![server(0, 1)]);
     entry.subject.rollout.eviction_policies.insert("redis".to_owned(), "allkeys-lru".to_owned());
     entry.update_decision();
-    assert_not_adopted(&entry, AdoptionStep::NeedsConsent, "wakes allkeys-lru");
+    assert_not_adopted(&entry, AdoptionStep::NeedsAllowEvictionFlag, "wakes allkeys-lru");
 }
 
 #[test]
@@ -322,7 +338,7 @@ fn requires_a_replica_limit_that_fits_the_masters_maxmemory() {
         );
         let replica = with_sample(server(1, 1), |sample| (sample.is_replica, sample.maxmemory) = (true, own_maxmemory));
         let mut entries = [master, plan(stateful_set(1), vec![replica])];
-        link_replicas_to_running_masters(&mut entries);
+        link_replicas_to_masters_and_update_decisions(&mut entries);
         let [_, replica] = entries;
         replica
     };
@@ -333,8 +349,9 @@ fn requires_a_replica_limit_that_fits_the_masters_maxmemory() {
             "to 256Mi first: replica a-1",
         );
     }
-    let warns =
-        |entry: &WorkloadPlan| list_notes_on_later_effects(entry, "").concat().contains("grows with its master");
+    let warns = |entry: &WorkloadAdoptionPlan| {
+        list_notes_on_restart_rollout_and_eviction(entry, "").concat().contains("grows with its master")
+    };
     let equal = follow(Some(128 * MIB), 0);
     assert!(equal.decision.step == AdoptionStep::AdoptNow && !warns(&equal));
     assert!(warns(&follow(None, 0)));
@@ -345,13 +362,13 @@ fn restores_the_lost_maxmemory_of_a_grown_server() {
     let adopted = || plan(stateful_set(1), vec![server(0, 1)]);
     let mut entry = after_apply(adopted(), vec![restarted(server(0, 82))]);
     assert_eq!(
-        (entry.decision.step, entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now)),
+        (entry.decision.step, entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now)),
         (AdoptionStep::RaiseLimit, vec![(0, 96 * MIB)])
     );
     entry.subject.measurement = Some(entry.build_measurement_annotation(ApplyTiming::AtRollout, Timestamp::UNIX_EPOCH));
     entry.update_decision();
     assert_eq!(
-        entry.list_server_indices_with_new_maxmemory(ApplyTiming::Now),
+        entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now),
         [(0, 96 * MIB)],
         "a new measurement keeps the bound"
     );
@@ -359,7 +376,7 @@ fn restores_the_lost_maxmemory_of_a_grown_server() {
     for server in [shrunk, evicting_server(82, "allkeys-lru")] {
         assert!(
             after_apply(adopted(), vec![restarted(server)])
-                .list_server_indices_with_new_maxmemory(ApplyTiming::Now)
+                .list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now)
                 .is_empty()
         );
     }
@@ -401,8 +418,10 @@ fn round_trips_the_measurement_of_a_released_version() {
 #[test]
 fn never_activates_eviction_for_a_queue() {
     for (purpose, is_adopted) in [(Purpose::Cache, true), (Purpose::Queue, false)] {
-        let mut entry =
-            plan(stateful_set(1), vec![with_sample(server(0, 10), |sample| sample.policy = "allkeys-lru".to_owned())]);
+        let mut entry = plan(
+            stateful_set(1),
+            vec![with_sample(server(0, 10), |sample| sample.eviction_policy = "allkeys-lru".to_owned())],
+        );
         entry.subject.allows_eviction = true;
         entry.subject.purpose = Some(KnownPurpose::from_declaration(purpose, PurposeSource::Annotation));
         entry.update_decision();

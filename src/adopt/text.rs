@@ -6,8 +6,8 @@ use std::io;
 use anstyle::Style;
 
 use super::decide::AdoptionStep;
-use super::notes::{format_note_if_undo_leaves_maxmemory, list_notes_on_later_effects};
-use super::plan::{AdoptionPlan, WorkloadPlan};
+use super::notes::{format_note_if_undo_leaves_maxmemory, list_notes_on_restart_rollout_and_eviction};
+use super::plan::{AdoptionPlan, WorkloadAdoptionPlan};
 use super::rollout::{MaxmemoryAfterRollout, RolloutValue};
 use super::server::QueriedServer;
 use crate::kubernetes::{Quantity, to_printable_line};
@@ -39,7 +39,7 @@ impl ToText for AdoptionPlan {
             let entry_notes = if self.is_undo {
                 Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry, &self.command))
             } else {
-                list_notes_on_later_effects(entry, &self.command)
+                list_notes_on_restart_rollout_and_eviction(entry, &self.command)
             };
             for note in entry_notes {
                 notes.entry(note).or_default().push(entry.subject.workload_ref().to_string());
@@ -62,7 +62,7 @@ impl AdoptionPlan {
     fn write_workload_section(
         &self,
         page: &mut Page<'_>,
-        entry: &WorkloadPlan,
+        entry: &WorkloadAdoptionPlan,
         pod_name_width: usize,
     ) -> io::Result<()> {
         let name = to_printable_line(&entry.subject.workload_ref().to_string());
@@ -78,12 +78,13 @@ impl AdoptionPlan {
         for server in &entry.servers {
             writeln!(
                 page.out,
-                "  {:width$}  {}",
+                "  {:pod_name_width$}  {}",
                 to_printable_line(&server.pod),
                 to_printable_line(&self.format_server_memory_line(entry, server))
             )?;
         }
-        if !self.is_undo && entry.should_print_adoption_effects() && !entry.subject.rollout.changes.is_empty() {
+        if !self.is_undo && entry.may_adopt_or_lacks_only_allow_eviction() && !entry.subject.rollout.changes.is_empty()
+        {
             page.write_wrapped(&format_values_written_at_rollout(entry), 2)?;
         }
         if !entry.changes.is_empty() {
@@ -97,7 +98,7 @@ impl AdoptionPlan {
         if self.is_undo {
             return Ok(());
         }
-        for line in entry.list_manifest_edits_for_user() {
+        for line in entry.list_maxmemory_edits_user_must_make_in_manifest() {
             let place =
                 entry.subject.workload.gitops.map_or("to keep it".to_owned(), |tool| format!("in Git ({tool})"));
             page.write_wrapped(&format!("{place}: {line}"), 2)?;
@@ -105,47 +106,48 @@ impl AdoptionPlan {
         Ok(())
     }
 
-    fn format_server_memory_line(&self, entry: &WorkloadPlan, server: &QueriedServer) -> String {
+    fn format_server_memory_line(&self, entry: &WorkloadAdoptionPlan, server: &QueriedServer) -> String {
         let limit = entry
             .subject
-            .effective_memory_limit(server)
+            .lower_of_running_and_template_memory_limit(server)
             .map_or("none".to_owned(), |bytes| Quantity::of_bytes(bytes).to_string());
         let container = if entry.subject.workload.servers().count() > 1 {
             format!("  ({})", server.container)
         } else {
             String::new()
         };
-        let Ok(sample) = &server.sample else {
+        let Ok(sample) = &server.info else {
             return format!("data {:>6}  peak {:>6}  limit {limit:>6}{container}", "?", "?");
         };
         let mut maxmemory =
             if sample.maxmemory == 0 { "none".to_owned() } else { size::format_redis_size(sample.maxmemory) };
         match entry.planned_maxmemory(server).filter(|bytes| *bytes != sample.maxmemory && !self.is_undo) {
-            Some(bytes) if entry.may_set_maxmemory_on(server) => {
+            Some(bytes) if entry.does_decision_allow_setting_maxmemory_on(server) => {
                 maxmemory = format!("{maxmemory} -> {}", size::format_redis_size(bytes));
             }
             Some(bytes) => maxmemory = format!("{maxmemory} (would be {})", size::format_redis_size(bytes)),
             None => {}
         }
-        let (data, peak) = (size::format_mb_rounded_up(sample.data), size::format_mb_rounded_up(sample.peak));
+        let (data, peak) =
+            (size::format_mb_rounded_up(sample.used_bytes), size::format_mb_rounded_up(sample.peak_bytes));
         let role = if sample.is_replica { "  replica" } else { "" };
         format!(
             "data {data:>6}  peak {peak:>6}  limit {limit:>6}  maxmemory {maxmemory}  {}{role}{container}",
-            sample.policy
+            sample.eviction_policy
         )
     }
 }
 
-fn format_summary_line(entries: &[&WorkloadPlan]) -> String {
+fn format_summary_line(entries: &[&WorkloadAdoptionPlan]) -> String {
     let groups: [(&[AdoptionStep], &str); 8] = [
         (&[AdoptionStep::AdoptNow, AdoptionStep::AdoptAtRollout], "to adopt"),
-        (&[AdoptionStep::RollOut], "adopted but not yet bounded"),
-        (&[AdoptionStep::NeedsConsent], "waiting for --allow-eviction"),
+        (&[AdoptionStep::AdoptedWithMaxmemoryPending], "adopted but not yet bounded"),
+        (&[AdoptionStep::NeedsAllowEvictionFlag], "waiting for --allow-eviction"),
         (&[AdoptionStep::RaiseLimit, AdoptionStep::NeedsLimit], "waiting for a limit"),
-        (&[AdoptionStep::Configure], "to configure"),
-        (&[AdoptionStep::CannotAsk], "not asked"),
+        (&[AdoptionStep::NeedsManualConfiguration], "to configure"),
+        (&[AdoptionStep::CannotMeasure], "not asked"),
         (&[AdoptionStep::Excluded], "left alone"),
-        (&[AdoptionStep::Adopted, AdoptionStep::Bounded], "bounded"),
+        (&[AdoptionStep::Adopted, AdoptionStep::HasUserSetMaxmemory], "bounded"),
     ];
     let mut parts = Vec::new();
     for (steps, label) in groups {
@@ -158,21 +160,22 @@ fn format_summary_line(entries: &[&WorkloadPlan]) -> String {
         entries.iter().any(|entry| entry.decision.step == AdoptionStep::AdoptNow && entry.failures.is_empty());
     let hint =
         if can_adopt_now { " With --apply --now, those that fit get their maxmemory without a restart." } else { "" };
-    let shown = entries.iter().filter(|entry| entry.should_print_adoption_effects());
-    let requests = match shown.map(|entry| entry.total_added_memory_request()).fold(0, u64::saturating_add) {
-        0 => String::new(),
-        bytes => {
-            format!(
-                " After adoption, the next rollouts raise memory requests by {} in all.",
-                size::format_mi_rounded_up(bytes)
-            )
-        }
-    };
+    let shown = entries.iter().filter(|entry| entry.may_adopt_or_lacks_only_allow_eviction());
+    let requests =
+        match shown.map(|entry| entry.memory_request_added_at_rollout_for_all_pods()).fold(0, u64::saturating_add) {
+            0 => String::new(),
+            bytes => {
+                format!(
+                    " After adoption, the next rollouts raise memory requests by {} in all.",
+                    size::format_mi_rounded_up(bytes)
+                )
+            }
+        };
     format!("{}: {}.{hint}{requests}", format_count_with_noun(entries.len(), "workload"), parts.join(", "))
 }
 
 /// Returns one line of text that lists the values that the webhook writes at the next rollout.
-fn format_values_written_at_rollout(entry: &WorkloadPlan) -> String {
+fn format_values_written_at_rollout(entry: &WorkloadAdoptionPlan) -> String {
     let rollout = &entry.subject.rollout;
     let mut values = Vec::new();
     for RolloutValue { container, setting, value } in &rollout.changes {

@@ -6,7 +6,7 @@
 use futures_util::{StreamExt as _, stream};
 use serde_json::{Map, Value};
 
-use super::plan::{AdoptionPlan, WorkloadPlan};
+use super::plan::{AdoptionPlan, WorkloadAdoptionPlan};
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::QueriedServer;
 use super::subject::AdoptionCandidate;
@@ -36,13 +36,13 @@ impl AdoptionPlan {
     /// Summarises the changes that [`AdoptionPlan::undo_adoptions`] would make; `None` if there are none.
     pub(crate) fn summarise_pending_undo(&self) -> Option<String> {
         let workloads = format_count_with_noun(self.entries.len(), "workload");
-        let mut samples = self.entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.sample);
+        let mut samples = self.entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.info);
         let files = if samples.any(|sample| sample.has_config_file) {
             ", with CONFIG REWRITE where a server has stored it"
         } else {
             ""
         };
-        match self.entries.iter().map(|entry| entry.list_server_indices_with_adopted_maxmemory().len()).sum() {
+        match self.entries.iter().map(|entry| entry.list_server_indices_with_maxmemory_set_by_adopt().len()).sum() {
             _ if self.entries.is_empty() => None,
             0 => Some(format!("Remove the annotations of {workloads}{files}")),
             servers => Some(format!(
@@ -68,12 +68,12 @@ impl AdoptionPlan {
     }
 }
 
-impl WorkloadPlan {
+impl WorkloadAdoptionPlan {
     /// Lists the indices of the servers that still run with the maxmemory that `adopt` set.
-    pub(super) fn list_server_indices_with_adopted_maxmemory(&self) -> Vec<usize> {
+    pub(super) fn list_server_indices_with_maxmemory_set_by_adopt(&self) -> Vec<usize> {
         let servers = self.servers.iter().enumerate();
         servers
-            .filter(|(_, server)| self.subject.find_record_of_current_maxmemory(server).is_some())
+            .filter(|(_, server)| self.subject.find_record_that_adopt_set_current_maxmemory(server).is_some())
             .map(|(index, _)| index)
             .collect()
     }
@@ -84,7 +84,9 @@ impl WorkloadPlan {
         measurement.earlier.clear();
         measurement.evicts.clear();
         for index in 0..self.servers.len() {
-            if let Err(IncompleteUndo { reason, records }) = self.remove_adopted_maxmemory(survey, index).await {
+            if let Err(IncompleteUndo { reason, records }) =
+                self.remove_maxmemory_from_server_and_config_file(survey, index).await
+            {
                 self.failures.push(reason);
                 measurement.set.extend(records);
             }
@@ -109,7 +111,7 @@ impl WorkloadPlan {
         self.update_decision();
     }
 
-    async fn remove_adopted_maxmemory(
+    async fn remove_maxmemory_from_server_and_config_file(
         &mut self,
         survey: &ServerSurvey,
         server_index: usize,
@@ -122,12 +124,12 @@ impl WorkloadPlan {
             records: vec![record.clone()],
         };
         let mut writer = MaxmemoryWriter::connect_if_server_unchanged(survey, server).await.map_err(to_unfinished)?;
-        if writer.sample.maxmemory > 0 {
+        if writer.info.maxmemory > 0 {
             writer.remove_maxmemory().await.map_err(to_unfinished)?;
-            server.sample = Ok(writer.sample.clone());
+            server.info = Ok(writer.info.clone());
             self.changes.push(format!("removed the maxmemory of {pod}"));
         }
-        if writer.sample.has_config_file && rewrite_config_file_if_it_has_maxmemory(&mut writer, record).await? {
+        if writer.info.has_config_file && rewrite_config_file_if_it_may_have_maxmemory(&mut writer, record).await? {
             self.changes.push(format!("ran CONFIG REWRITE on {pod}"));
         }
         Ok(())
@@ -140,14 +142,14 @@ pub(super) fn find_maxmemory_record_to_undo(
     subject: &AdoptionCandidate,
     server: &QueriedServer,
 ) -> Result<Option<SetMaxmemory>, IncompleteUndo> {
-    let records: Vec<SetMaxmemory> = subject.list_maxmemory_records(server).cloned().collect();
+    let records: Vec<SetMaxmemory> = subject.list_records_of_maxmemory_set_by_adopt(server).cloned().collect();
     // A stopped container has lost its runtime maxmemory, unless a Sentinel failover saved it to the configuration
     // file.
     if records.is_empty() || (server.restarts.is_down && subject.workload.topology == Topology::Standalone) {
         return Ok(None);
     }
     let pod = &server.pod;
-    let sample = match &server.sample {
+    let sample = match &server.info {
         Ok(sample) => sample,
         Err(requirement) => {
             return Err(IncompleteUndo {
@@ -156,7 +158,7 @@ pub(super) fn find_maxmemory_record_to_undo(
             });
         }
     };
-    if let Some(record) = subject.find_record_of_current_maxmemory(server) {
+    if let Some(record) = subject.find_record_that_adopt_set_current_maxmemory(server) {
         return Ok(Some(record.clone()));
     }
     if !sample.has_config_file {
@@ -181,12 +183,12 @@ pub(super) fn find_maxmemory_record_to_undo(
 
 /// Runs `CONFIG REWRITE` if the removed maxmemory may still be in the server's configuration file. Returns true if the
 /// file was rewritten.
-async fn rewrite_config_file_if_it_has_maxmemory(
+async fn rewrite_config_file_if_it_may_have_maxmemory(
     writer: &mut MaxmemoryWriter,
     record: SetMaxmemory,
 ) -> Result<bool, IncompleteUndo> {
-    let has_come_back = record.run != writer.sample.run_id;
-    let run = writer.sample.run_id.clone();
+    let has_come_back = record.run != writer.info.run_id;
+    let run = writer.info.run_id.clone();
     let to_unfinished = |error: ConfigWriteError, count: u64| IncompleteUndo {
         reason: format!(
             "{} may get maxmemory {} back from its configuration file at a restart: {error}. Run CONFIG REWRITE on it, then undo again",

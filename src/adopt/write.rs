@@ -6,12 +6,12 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
 
 use super::server::{QueriedServer, ServerInfo};
-use crate::live::{OpenServer, QueryError, Reply, ServerSurvey, read_reply, run_with_timeout};
+use crate::live::{LoggedInConnection, QueryError, Reply, ServerSurvey, read_reply, run_with_timeout};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 /// A command that a [`MaxmemoryWriter`] can send. No variant takes a directive's name, so only maxmemory can be set.
 #[derive(Debug, Clone, Copy)]
-enum WriteCommand {
+enum MaxmemoryWriterCommand {
     /// Sets maxmemory to this many bytes; 0 removes it.
     SetMaxmemory(u64),
     GetMaxmemory,
@@ -39,19 +39,19 @@ pub(super) struct ConfigRewriteEvidence {
 
 /// A connection for changing the maxmemory of a server that the adoption plan has measured.
 pub(super) struct MaxmemoryWriter {
-    open: OpenServer,
+    open: LoggedInConnection,
     timeout: Option<Duration>,
     /// The server's `INFO` values, read when this connection was opened.
-    pub(super) sample: ServerInfo,
+    pub(super) info: ServerInfo,
 }
 
 /// The reason why the maxmemory of a server could not be changed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ConfigWriteError {
     #[error("it requires {}", .0.describe_missing_input("the server"))]
-    Refused(QueryError),
+    QueryFailed(QueryError),
     #[error("it has restarted, or its maxmemory or eviction policy has changed, since it was measured")]
-    Changed,
+    ServerChanged,
     #[error("its data has grown to {}", size::format_mb_rounded_up(*.0))]
     Outgrown(u64),
     #[error("it accepted the value, but reports another")]
@@ -63,19 +63,21 @@ pub(super) enum ConfigWriteError {
 impl ConfigWriteError {
     /// Returns true if the server may have applied the new value despite the error, for example if the reply was lost.
     pub(super) fn may_have_changed_maxmemory(&self) -> bool {
-        matches!(self, Self::Refused(_) | Self::NotKept) && !self.is_config_command_refused()
+        matches!(self, Self::QueryFailed(_) | Self::NotKept) && !self.is_config_command_refused()
     }
 
     /// Returns true if the server only refused the `CONFIG` command, so that its measurement is still valid.
     pub(super) fn is_config_command_refused(&self) -> bool {
         matches!(
             self,
-            Self::Refused(QueryError::NotPermitted(_) | QueryError::UnknownCommand(_) | QueryError::CommandFailed(_))
+            Self::QueryFailed(
+                QueryError::NotPermitted(_) | QueryError::UnknownCommand(_) | QueryError::CommandFailed(_)
+            )
         )
     }
 }
 
-impl WriteCommand {
+impl MaxmemoryWriterCommand {
     fn redis_command_name(self) -> &'static str {
         match self {
             Self::SetMaxmemory(_) => "CONFIG SET",
@@ -121,16 +123,16 @@ impl MaxmemoryWriter {
         survey: &ServerSurvey,
         server: &QueriedServer,
     ) -> Result<Self, ConfigWriteError> {
-        let open = survey.open_authenticated_connection(&server.contact).await.map_err(ConfigWriteError::Refused)?;
-        match (ServerInfo::from_info_reply(&open.answers), &server.sample) {
+        let open = survey.connect_log_in_and_read_info(&server.contact).await.map_err(ConfigWriteError::QueryFailed)?;
+        match (ServerInfo::from_info_reply(&open.answers), &server.info) {
             (Some(sample), Ok(before))
                 if sample.run_id == before.run_id
                     && sample.maxmemory == before.maxmemory
-                    && sample.policy == before.policy =>
+                    && sample.eviction_policy == before.eviction_policy =>
             {
-                Ok(Self { open, timeout: survey.querier.settings.timeout, sample })
+                Ok(Self { open, timeout: survey.querier.settings.timeout, info: sample })
             }
-            _ => Err(ConfigWriteError::Changed),
+            _ => Err(ConfigWriteError::ServerChanged),
         }
     }
 
@@ -141,11 +143,11 @@ impl MaxmemoryWriter {
         headroom: RequiredHeadroom,
     ) -> Result<(), ConfigWriteError> {
         let needed = match headroom {
-            RequiredHeadroom::ForGrowth => self.sample.lowest_maxmemory_with_headroom(),
-            RequiredHeadroom::OnlyCurrentData => self.sample.data,
+            RequiredHeadroom::ForGrowth => self.info.lowest_maxmemory_with_headroom(),
+            RequiredHeadroom::OnlyCurrentData => self.info.used_bytes,
         };
         if needed > maxmemory {
-            return Err(ConfigWriteError::Outgrown(self.sample.data));
+            return Err(ConfigWriteError::Outgrown(self.info.used_bytes));
         }
         self.set_and_verify_maxmemory(maxmemory).await
     }
@@ -156,38 +158,40 @@ impl MaxmemoryWriter {
     }
 
     pub(super) async fn query_config_rewrites(&mut self) -> Result<ConfigRewriteEvidence, ConfigWriteError> {
-        let reply = self.send_command(WriteCommand::CommandStatistics).await?;
+        let reply = self.send_command(MaxmemoryWriterCommand::CommandStatistics).await?;
         Ok(ConfigRewriteEvidence::parse_commandstats(reply.as_text().unwrap_or_default()))
     }
 
     /// Sends `CONFIG REWRITE`, which saves all runtime settings to the server's configuration file.
     pub(super) async fn send_config_rewrite(&mut self) -> Result<(), ConfigWriteError> {
-        self.send_command(WriteCommand::Rewrite).await.map(drop)
+        self.send_command(MaxmemoryWriterCommand::Rewrite).await.map(drop)
     }
 
     async fn set_and_verify_maxmemory(&mut self, bytes: u64) -> Result<(), ConfigWriteError> {
-        self.send_command(WriteCommand::SetMaxmemory(bytes)).await?;
-        let reply = self.send_command(WriteCommand::GetMaxmemory).await?;
+        self.send_command(MaxmemoryWriterCommand::SetMaxmemory(bytes)).await?;
+        let reply = self.send_command(MaxmemoryWriterCommand::GetMaxmemory).await?;
         if reply.find_value_by_name(MAXMEMORY).and_then(Reply::as_text).and_then(size::parse_redis_size) != Some(bytes)
         {
             return Err(ConfigWriteError::NotKept);
         }
-        self.sample.maxmemory = bytes;
+        self.info.maxmemory = bytes;
         Ok(())
     }
 
-    async fn send_command(&mut self, command: WriteCommand) -> Result<Reply, ConfigWriteError> {
+    async fn send_command(&mut self, command: MaxmemoryWriterCommand) -> Result<Reply, ConfigWriteError> {
         let stream = &mut self.open.stream;
         let exchange = async {
             stream.write_all(command.encode_as_resp().as_bytes()).await?;
             stream.flush().await?;
             read_reply(stream).await
         };
-        match run_with_timeout(self.timeout, exchange).await.map_err(ConfigWriteError::Refused)? {
+        match run_with_timeout(self.timeout, exchange).await.map_err(ConfigWriteError::QueryFailed)? {
             Reply::Error(error) if is_unwritable_config_file_error(&error) => Err(ConfigWriteError::ReadOnlyFile),
-            Reply::Error(error) => {
-                Err(ConfigWriteError::Refused(QueryError::from_error_reply(&error, command.redis_command_name(), true)))
-            }
+            Reply::Error(error) => Err(ConfigWriteError::QueryFailed(QueryError::from_error_reply(
+                &error,
+                command.redis_command_name(),
+                true,
+            ))),
             reply => Ok(reply),
         }
     }

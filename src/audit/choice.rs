@@ -66,7 +66,7 @@ pub(super) fn parse_and_trim_if_relevant(kind: &Kind, item_json: &str) -> Option
 fn trim_object_if_relevant(kind: &Kind, mut object: Value) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     if is_workload
-        && !kind.is_operator_resource()
+        && !kind.is_redis_operator_custom_resource()
         && !looks_like_redis(kind, &object)
         && find_deployment_of_argo_rollout(&object).is_none()
         && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis)
@@ -85,10 +85,10 @@ fn trim_object_if_relevant(kind: &Kind, mut object: Value) -> Option<Value> {
 
 /// Reduces a workload that is not Redis to the names that it connects to; `None` if no rule needs them.
 fn summarise_if_possible_redis_client(object: &Value) -> Option<Value> {
-    let NamedClient { name, client } = NamedClient::from_workload_or_summary(object);
+    let NamedClient { name, client } = NamedClient::from_workload_or_stub_object(object);
     let is_job = name.kind == Kind::CRON_JOB.name;
     (is_job || client.proxy.is_some() || !client.mentions.is_empty() || !client.config_maps.is_empty())
-        .then(|| client.to_summary_object(&name))
+        .then(|| client.to_stub_object_with_client_facts(&name))
 }
 
 /// Returns true if a label, a container's name or image, or a port suggests Redis, as in the webhook's match

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::cluster::{ClusterReader, ListScope};
-use crate::kubernetes::{Inventory as _, Kind, Lookup, parse_object, text_at};
+use crate::kubernetes::{Inventory as _, Kind, Lookup, parse_json_without_managed_fields, text_at};
 use crate::manifests::ManifestSet;
 use crate::policy::InstalledWebhookSettings;
 
@@ -17,7 +17,9 @@ pub(super) const PLIMSOLL_LABEL_SELECTOR: &str = "app.kubernetes.io/name=plimsol
 pub(crate) async fn read_webhook_configurations(reader: &ClusterReader) -> Vec<Arc<Value>> {
     const WEBHOOKS: &Kind = &Kind::MUTATING_WEBHOOKS;
     let scope = ListScope { selector: PLIMSOLL_LABEL_SELECTOR.to_owned(), ..ListScope::default() };
-    let listed = reader.list(WEBHOOKS, &scope, |item| parse_object(item).ok().filter(Value::is_object)).await;
+    let listed = reader
+        .list(WEBHOOKS, &scope, |item| parse_json_without_managed_fields(item).ok().filter(Value::is_object))
+        .await;
     let mut configurations = Vec::new();
     for mut configuration in listed.unwrap_or_default() {
         // The API server omits `apiVersion` and `kind` from the items of a list.
@@ -36,7 +38,8 @@ pub(crate) async fn read_webhook_settings(
     let name = InstalledWebhookSettings::find_webhook_deployment(configurations.iter().map(Arc::as_ref))?;
     // The audit's role may list Deployments, but not get one.
     let scope = ListScope { namespace: name.namespace.clone(), selector: PLIMSOLL_LABEL_SELECTOR.to_owned() };
-    let deployments = reader.list(Kind::of(&name)?, &scope, |item| parse_object(item).ok()).await.ok()?;
+    let deployments =
+        reader.list(Kind::of(&name)?, &scope, |item| parse_json_without_managed_fields(item).ok()).await.ok()?;
     InstalledWebhookSettings::read_from_deployment(
         deployments.iter().find(|deployment| text_at(deployment, "/metadata/name") == name.name)?,
     )

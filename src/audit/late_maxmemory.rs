@@ -90,7 +90,7 @@ fn explain_missing_maxmemory_at_start(workload: &ManifestWorkload) -> Option<&'s
         }
     }
     let fields = operator.list_fields_for_directive(resource, &workload.operator_generated_name()?, MAXMEMORY);
-    operator.explain_missing_maxmemory_after_restart(
+    operator.explain_if_restarted_server_may_lack_maxmemory(
         resource,
         fields.iter().find(|field| field.read_effective_value(resource).is_some())?,
     )
@@ -113,7 +113,8 @@ fn advise_setting_maxmemory(workload: &ManifestWorkload, late_pods: &[&PodState]
     let query = WorkloadQuery::new(model, workload.object(), workload.inventory());
     let mut actions = Vec::new();
     for pod in late_pods {
-        let target = query.build_cli_target_for_pod(&pod.name, json::at(stored, "/spec/template")?)?;
+        let target =
+            query.build_redis_cli_endpoint_for_server_in_pod(&pod.name, json::at(stored, "/spec/template")?)?;
         actions.push(RecoveryCommand::redis_command(&target, &["CONFIG", "SET", MAXMEMORY, &amount]));
     }
     let cure = RecoveryStep::new(format!("set maxmemory {amount} yourself"), actions);

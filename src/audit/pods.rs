@@ -104,7 +104,11 @@ impl RedisPodIndex {
 
     /// Reads the states of the Redis Pods in a cluster dump.
     pub(crate) fn from_cluster_dump(dump: &ManifestSet) -> Self {
-        Self::new(dump.redis_pods().filter_map(|pod| PodState::from_pod_keeping_object(Arc::clone(pod))).collect())
+        Self::new(
+            dump.pods_that_may_run_redis()
+                .filter_map(|pod| PodState::from_pod_keeping_object(Arc::clone(pod)))
+                .collect(),
+        )
     }
 
     /// Returns the last time at which a container started or exited. A cluster dump can't be older than this.
@@ -240,7 +244,7 @@ impl ContainerExit {
             is_oom_kill: text_at(terminated, "/reason") == "OOMKilled",
             time,
             seconds: start.zip(time).map(|(start, end)| end.as_second() - start.as_second()),
-            fatal_message: KnownFailureMessage::find_in_log(text_at(terminated, "/message")),
+            fatal_message: KnownFailureMessage::find_in_log_since_last_recovery(text_at(terminated, "/message")),
         }
     }
 }

@@ -129,7 +129,7 @@ async fn relist_pods_where_incomplete(
     let mut namespaces = BTreeSet::new();
     for document in kept.iter().filter(|document| Kind::of(&document.name).is_some_and(Kind::can_have_findings)) {
         let object = document.load_object_without_caching();
-        if !ClientFacts::is_summary_object(&object)
+        if !ClientFacts::is_stub_object_with_client_facts(&object)
             && (!scope.selector.is_empty() || pods.count_pods_with_old_template(&object) > 0)
         {
             namespaces.insert(document.name.namespace.clone());
@@ -181,7 +181,7 @@ async fn read_node_memory(
     unread: &mut Vec<(&'static Kind, ReadError)>,
 ) -> Option<NodeMemory> {
     const NODE: &Kind = &Kind::NODE;
-    match reader.list(NODE, &ListScope::default(), SchedulableNode::parse_json).await {
+    match reader.list(NODE, &ListScope::default(), SchedulableNode::parse_node_json_if_schedulable).await {
         Ok(_) if unread.iter().any(|(kind, _)| kind.name == "Pod") => None,
         Ok(nodes) => NodeMemory::sum_over_cluster(&nodes, requests),
         Err(error) => {
@@ -194,11 +194,12 @@ async fn read_node_memory(
 /// Measures the memory of the nodes in a cluster dump; `None` if the dump has no nodes or no Pods.
 pub(crate) fn measure_node_memory_in_dump(dump: &ManifestSet) -> Option<NodeMemory> {
     let nodes: Vec<SchedulableNode> =
-        dump.objects_of_kind("Node").filter_map(SchedulableNode::from_node_object).collect();
+        dump.objects_of_kind("Node").filter_map(SchedulableNode::from_node_if_schedulable).collect();
     if nodes.is_empty() {
         return None;
     }
-    let requests: Vec<PodMemoryRequest> = dump.objects_of_kind("Pod").filter_map(PodMemoryRequest::from_pod).collect();
+    let requests: Vec<PodMemoryRequest> =
+        dump.objects_of_kind("Pod").filter_map(PodMemoryRequest::from_pod_unless_terminated).collect();
     if requests.is_empty() {
         return None;
     }
@@ -229,7 +230,7 @@ async fn list_objects_of_kind(reader: &ClusterReader, kind: &'static Kind, scope
 }
 
 fn extract_from_list_item(kind: &Kind, item_json: &str, reads_pod_requests: bool) -> ExtractedListItem {
-    let request = if reads_pod_requests { PodMemoryRequest::parse_json(item_json) } else { None };
+    let request = if reads_pod_requests { PodMemoryRequest::parse_pod_json_unless_terminated(item_json) } else { None };
     let pod = if kind.name == "Pod" { PodState::parse_pod_if_possibly_redis(kind, item_json) } else { None };
     let kept = parse_and_trim_if_relevant(kind, item_json)
         .map(|object| Box::new(ManifestDocument::from_cluster_object_stored_as_json(Arc::new(object))));
@@ -246,8 +247,8 @@ pub(super) fn list_referenced_config_maps(
     let mut with_server = BTreeSet::new();
     let mut with_failover = BTreeSet::new();
     for object in objects {
-        if ClientFacts::is_summary_object(&object) {
-            clients.push(NamedClient::from_workload_or_summary(&object));
+        if ClientFacts::is_stub_object_with_client_facts(&object) {
+            clients.push(NamedClient::from_workload_or_stub_object(&object));
             continue;
         }
         let workload = ObjectRef::of(&object);
@@ -260,7 +261,7 @@ pub(super) fn list_referenced_config_maps(
         if Kind::of(&workload).is_some_and(|kind| kind.role == KindRole::Workload) {
             with_server.insert(workload.namespace.clone());
         }
-        if json::contains_any_substring(&object["spec"], &FAILOVER_KEYWORDS) {
+        if json::any_string_value_contains_any(&object["spec"], &FAILOVER_KEYWORDS) {
             with_failover.insert(workload.namespace);
         }
     }

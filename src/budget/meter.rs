@@ -133,8 +133,8 @@ impl Meter {
             self.record_work_saved_by_shortcut(cost.skipped);
         }
         is_valid
-            && self.try_charge(&self.work, cost.work.saturating_sub(check.work))
-            && self.try_charge(&self.memory, cost.kept.saturating_sub(check.kept))
+            && self.subtract_or_mark_spent(&self.work, cost.work.saturating_sub(check.work))
+            && self.subtract_or_mark_spent(&self.memory, cost.kept.saturating_sub(check.kept))
     }
 
     /// Returns true if the budget ran out after [`Meter::reuse`] had charged for a cached result or for checking it.
@@ -149,7 +149,7 @@ impl Meter {
     }
 
     /// Returns true if the budget has not run out, but would have if the work saved by shortcuts had been charged.
-    pub(crate) fn fits_budget_only_with_shortcuts(&self) -> bool {
+    pub(crate) fn would_be_spent_without_interpreter_shortcuts(&self) -> bool {
         !self.is_spent() && self.skipped.get() > self.work.get()
     }
 
@@ -162,14 +162,14 @@ impl Meter {
     }
 
     /// Returns the remaining work and memory as one number, for [`Self::has_used_an_eighth_of_object_budget_since`].
-    pub(crate) fn remaining_budget(&self) -> usize {
+    pub(crate) fn remaining_work_and_memory_as_one_number(&self) -> usize {
         self.work.get() + self.memory.get() * MAX_WORK.div_ceil(MAX_MEMORY)
     }
 
     /// Returns true if about an eighth of an object's budget has been used since `remaining_before` was taken from
     /// [`Self::remaining_work_and_memory_as_one_number`].
-    pub(crate) fn has_used_an_eighth_since(&self, remaining_before: usize) -> bool {
-        remaining_before.saturating_sub(self.remaining_budget()) > MAX_WORK / 8
+    pub(crate) fn has_used_an_eighth_of_object_budget_since(&self, remaining_before: usize) -> bool {
+        remaining_before.saturating_sub(self.remaining_work_and_memory_as_one_number()) > MAX_WORK / 8
     }
 
     /// Returns the bytes of memory that remain; 0 if the budget is spent.
@@ -186,13 +186,13 @@ impl Meter {
         } else {
             self.charge_review_budget(unsettled);
         }
-        self.try_charge(&self.work, bytes)
+        self.subtract_or_mark_spent(&self.work, bytes)
     }
 
     /// Charges memory for `bytes` that stay allocated, and the work of writing them. Returns false if the budget has
     /// run out.
     pub fn keep(&self, bytes: usize) -> bool {
-        self.work(bytes / WRITTEN_BYTES_PER_WORK_UNIT) && self.try_charge(&self.memory, bytes)
+        self.work(bytes / WRITTEN_BYTES_PER_WORK_UNIT) && self.subtract_or_mark_spent(&self.memory, bytes)
     }
 
     /// Charges for `bytes` that are allocated and freed at once. Returns false if the budget has run out.
@@ -257,7 +257,7 @@ impl Meter {
         (!self.is_spent()).then_some(result)
     }
 
-    fn try_charge(&self, remaining: &Cell<usize>, amount: usize) -> bool {
+    fn subtract_or_mark_spent(&self, remaining: &Cell<usize>, amount: usize) -> bool {
         match remaining.get().checked_sub(amount) {
             Some(rest) => remaining.set(rest),
             None => self.give_up(),
@@ -358,10 +358,12 @@ mod tests {
     fn a_reused_result_needs_the_same_shortcuts() {
         let first = Meter::default();
         let ((), cost) = first.measure(|| first.record_work_saved_by_shortcut(MAX_WORK));
-        assert!(!first.fits_budget_only_with_shortcuts());
+        assert!(!first.would_be_spent_without_interpreter_shortcuts());
         let second = Meter::default();
-        assert!(second.work(1) && !second.reuse(cost, || false) && !second.fits_budget_only_with_shortcuts());
-        assert!(second.reuse(cost, || true) && second.fits_budget_only_with_shortcuts());
+        assert!(
+            second.work(1) && !second.reuse(cost, || false) && !second.would_be_spent_without_interpreter_shortcuts()
+        );
+        assert!(second.reuse(cost, || true) && second.would_be_spent_without_interpreter_shortcuts());
     }
 
     #[test]

@@ -10,4 +10,4 @@ mod size;
 
 pub use self::meter::{Cost, Meter, NEEDS};
 pub use self::review::Budget;
-pub(crate) use self::size::estimate_bytes;
+pub(crate) use self::size::estimate_bytes_in_memory;

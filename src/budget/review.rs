@@ -12,10 +12,10 @@ const MAX_FULL_READS_PER_REVIEW: usize = 64;
 
 /// The total work that one admission review may spend on reading objects. Clones share the same budget.
 #[derive(Debug, Clone)]
-pub struct Budget(Arc<Left>);
+pub struct Budget(Arc<RemainingWork>);
 
 #[derive(Debug)]
-struct Left {
+struct RemainingWork {
     /// The work that the review may still spend. One unit is the time to examine one byte.
     work: AtomicUsize,
     is_spent: AtomicBool,
@@ -23,7 +23,7 @@ struct Left {
 
 impl Default for Budget {
     fn default() -> Self {
-        Self(Arc::new(Left {
+        Self(Arc::new(RemainingWork {
             work: AtomicUsize::new(MAX_FULL_READS_PER_REVIEW * MAX_WORK),
             is_spent: AtomicBool::new(false),
         }))

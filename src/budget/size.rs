@@ -8,7 +8,7 @@ use std::hash::{Hash, Hasher};
 const FIELD_BYTES: usize = 24;
 
 /// Estimates the bytes that a value takes, including its heap data. Data that it references twice is counted twice.
-pub(crate) fn estimate_bytes(value: &impl Hash) -> usize {
+pub(crate) fn estimate_bytes_in_memory(value: &impl Hash) -> usize {
     let mut counter = ByteCounter(0);
     value.hash(&mut counter);
     counter.0

@@ -68,7 +68,7 @@ impl CelExpression {
         used_for: ExpressionRole,
         rule_condition: Option<&Self>,
     ) -> Result<Self, CompileError> {
-        check_length_and_token_limits(language, text)?;
+        reject_empty_or_oversized_expression(language, text)?;
         let failed = || CompileError::without_position("it can't be read");
         thread::scope(|scope| {
             let parser = thread::Builder::new().stack_size(PARSER_STACK_BYTES);
@@ -117,13 +117,17 @@ impl CelExpression {
             keys: checker.keys,
             non_null_paths_if_false: set_where_false,
         };
-        expression.test_on_sample_models(language, rule_condition)?;
+        expression.reject_if_sample_models_give_type_error(language, rule_condition)?;
         Ok(expression)
     }
 
     /// Evaluates the expression on the schema's sample models, and rejects it if that gives a type error. A message
     /// expression is evaluated only on the samples for which its `condition` is false.
-    fn test_on_sample_models(&self, language: &CelLanguage, condition: Option<&Self>) -> Result<(), CompileError> {
+    fn reject_if_sample_models_give_type_error(
+        &self,
+        language: &CelLanguage,
+        condition: Option<&Self>,
+    ) -> Result<(), CompileError> {
         for sample in (language.schema.samples)() {
             let context = language.build_evaluation_context(&sample.model, &sample.unseen);
             let is_evaluated = condition.is_none_or(|condition| condition.evaluate_to_bool(&context) == Ok(false));
@@ -164,7 +168,7 @@ impl CelExpression {
 
 fn build_too_expensive_error(language: &CelLanguage, cost: u64) -> CompileError {
     let variable = language.schema.variable;
-    let rounds = match language.schema.find_object_list_name_and_max_length() {
+    let rounds = match language.schema.name_and_max_length_of_first_list_of_objects() {
         Some((name, max_length)) => format!(", where each over {name} counts {max_length} rounds,"),
         None => String::new(),
     };
@@ -174,7 +178,7 @@ fn build_too_expensive_error(language: &CelLanguage, cost: u64) -> CompileError 
     ))
 }
 
-fn check_length_and_token_limits(language: &CelLanguage, text: &str) -> Result<(), CompileError> {
+fn reject_empty_or_oversized_expression(language: &CelLanguage, text: &str) -> Result<(), CompileError> {
     let refuse = |message: String| Err(CompileError::without_position(message));
     if text.trim().is_empty() {
         let example = language.schema.example;

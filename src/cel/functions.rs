@@ -22,13 +22,18 @@ pub(crate) trait QuantityFormat: 'static {
 pub(crate) fn build_cel_environment<A: QuantityFormat>() -> Env {
     let mut env = Env::stdlib().with_optional_support(false);
     // `add_overload` fails only if the name is already taken, which the tests would reveal, so its result is ignored.
-    let _ = env.add_overload(QUANTITY, "string_to_quantity", vec![STRING_TYPE], parse_quantity_argument::<A>);
-    let _ = env.add_overload(FORMAT_QUANTITY, "int_to_quantity_text", vec![INT_TYPE], format_quantity_argument::<A>);
+    let _ = env.add_overload(QUANTITY, "string_to_quantity", vec![STRING_TYPE], evaluate_cel_quantity_function::<A>);
+    let _ = env.add_overload(
+        FORMAT_QUANTITY,
+        "int_to_quantity_text",
+        vec![INT_TYPE],
+        evaluate_cel_format_quantity_function::<A>,
+    );
     env
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "what an overload is")]
-fn parse_quantity_argument<'b, 'v, A: QuantityFormat>(
+fn evaluate_cel_quantity_function<'b, 'v, A: QuantityFormat>(
     arguments: Vec<CowVal<'b, 'v>>,
 ) -> Result<CowVal<'b, 'v>, ExecutionError> {
     let text = arguments.first().and_then(|value| value.downcast_ref::<CelString>());
@@ -39,7 +44,7 @@ fn parse_quantity_argument<'b, 'v, A: QuantityFormat>(
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "what an overload is")]
-fn format_quantity_argument<'b, 'v, A: QuantityFormat>(
+fn evaluate_cel_format_quantity_function<'b, 'v, A: QuantityFormat>(
     arguments: Vec<CowVal<'b, 'v>>,
 ) -> Result<CowVal<'b, 'v>, ExecutionError> {
     let units = arguments.first().and_then(|value| value.downcast_ref::<CelInt>()).map(|units| *units.inner());

@@ -29,7 +29,7 @@ pub(crate) fn rewrite_has_macros_as_null_checks(node: &mut IdedExpr) {
         Expr::Select(select) if select.test => {
             select.test = false;
             let select = node.clone();
-            node.expr = build_non_null_check(&select).expr;
+            node.expr = build_non_null_check_for_each_path_prefix(&select).expr;
         }
         _ => list_child_nodes(node).into_iter().for_each(rewrite_has_macros_as_null_checks),
     }
@@ -54,14 +54,14 @@ fn list_child_nodes(node: &mut IdedExpr) -> Vec<&mut IdedExpr> {
     }
 }
 
-fn build_non_null_check(node: &IdedExpr) -> IdedExpr {
+fn build_non_null_check_for_each_path_prefix(node: &IdedExpr) -> IdedExpr {
     let null = IdedExpr { id: node.id, expr: Expr::Literal(LiteralValue::Null) };
     let is_not_null = build_binary_operation(node.id, operators::NOT_EQUALS, node.clone(), null);
     match &node.expr {
         Expr::Select(select) if matches!(select.operand.expr, Expr::Select(_)) => build_binary_operation(
             node.id,
             operators::LOGICAL_AND,
-            self::build_non_null_check(&select.operand),
+            self::build_non_null_check_for_each_path_prefix(&select.operand),
             is_not_null,
         ),
         _ => is_not_null,

@@ -111,7 +111,7 @@ pub(crate) const fn unknown_if_value_equals(marker: &'static str, field: SchemaF
 impl CelSchema {
     /// Returns the name and maximum length of the first field that is a list of objects. Loops over such a list make an
     /// expression expensive.
-    pub(crate) fn find_object_list_name_and_max_length(&self) -> Option<(&'static str, u64)> {
+    pub(crate) fn name_and_max_length_of_first_list_of_objects(&self) -> Option<(&'static str, u64)> {
         self.fields.iter().find_map(|field| match field.kind {
             FieldType::List(FieldType::Object(_), max_length) => Some((field.name, max_length)),
             _ => None,
@@ -122,7 +122,7 @@ impl CelSchema {
 impl SchemaField {
     /// Returns the name of the model's fact that this field comes from, which by default is the field's own name. The
     /// field is unknown whenever that fact is.
-    pub(crate) fn fact(&self) -> &'static str {
+    pub(crate) fn underlying_fact_name(&self) -> &'static str {
         self.fact.unwrap_or(self.name)
     }
 }

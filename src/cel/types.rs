@@ -110,12 +110,14 @@ impl Type {
 
     /// Returns the cost of copying or comparing a value, in interpreter steps. Objects are shared, so they cost one
     /// step.
-    pub(crate) fn copy_or_compare_cost(&self) -> u64 {
+    pub(crate) fn interpreter_steps_to_copy_or_compare(&self) -> u64 {
         match self {
             Self::Text(max_size) => 1 + max_size / 64,
-            Self::IntOrString => Self::Text(MAX_NAME_BYTES).copy_or_compare_cost(),
-            Self::List(inner, max_size) => max_size.saturating_mul(inner.copy_or_compare_cost()).saturating_add(1),
-            Self::Nullable(inner) => inner.copy_or_compare_cost(),
+            Self::IntOrString => Self::Text(MAX_NAME_BYTES).interpreter_steps_to_copy_or_compare(),
+            Self::List(inner, max_size) => {
+                max_size.saturating_mul(inner.interpreter_steps_to_copy_or_compare()).saturating_add(1)
+            }
+            Self::Nullable(inner) => inner.interpreter_steps_to_copy_or_compare(),
             _ => 1,
         }
     }

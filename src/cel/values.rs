@@ -23,15 +23,19 @@ pub(crate) fn convert_model_to_cel_value<'v>(
     model: &'v Value,
     unknown_facts: &[&str],
 ) -> Box<dyn Val + 'v> {
-    let seen = fields.iter().filter(|field| !unknown_facts.contains(&field.fact()));
-    let fields = seen
-        .filter_map(|field| Some((CelMapKey::String(field.name.into()), convert_field_to_cel_value(field, model)?)));
+    let seen = fields.iter().filter(|field| !unknown_facts.contains(&field.underlying_fact_name()));
+    let fields = seen.filter_map(|field| {
+        Some((CelMapKey::String(field.name.into()), convert_field_to_cel_unless_unknown_or_oversized(field, model)?))
+    });
     let fields: HashMap<CelMapKey<'v>, Box<dyn Val + 'v>> = fields.collect();
     Box::new(Root(Arc::new(CelMap::from(fields))))
 }
 
 /// Converts one field of a JSON object to a CEL value; `None` if the field is unknown or exceeds its maximum size.
-fn convert_field_to_cel_value<'v>(field: &SchemaField, object: &'v Value) -> Option<Box<dyn Val + 'v>> {
+fn convert_field_to_cel_unless_unknown_or_oversized<'v>(
+    field: &SchemaField,
+    object: &'v Value,
+) -> Option<Box<dyn Val + 'v>> {
     let json = object.get(field.name).unwrap_or(&NULL);
     if field.unknown_marker.is_some_and(|marker| json == marker) {
         return None;
@@ -39,10 +43,10 @@ fn convert_field_to_cel_value<'v>(field: &SchemaField, object: &'v Value) -> Opt
     if field.nullable && matches!(field.kind, FieldType::Object(_)) && !json.is_object() {
         return Some(Box::new(CelNull));
     }
-    convert_json_to_cel_value(field.kind, json).filter(|value| field.nullable || !is_null(value.as_ref()))
+    convert_json_to_cel_unless_oversized(field.kind, json).filter(|value| field.nullable || !is_null(value.as_ref()))
 }
 
-fn convert_json_to_cel_value(kind: FieldType, json: &Value) -> Option<Box<dyn Val + '_>> {
+fn convert_json_to_cel_unless_oversized(kind: FieldType, json: &Value) -> Option<Box<dyn Val + '_>> {
     Some(match kind {
         FieldType::Object(fields) => Box::new(Object { members: Members::Fields(fields), json }),
         FieldType::Map(max_size) => Box::new(Object { members: Members::Texts(max_size), json }),
@@ -50,7 +54,7 @@ fn convert_json_to_cel_value(kind: FieldType, json: &Value) -> Option<Box<dyn Va
             Some(entries) if exceeds_max_size(entries.len(), max_size) => return None,
             Some(entries) => {
                 let entries: Option<Vec<Box<dyn Val + '_>>> =
-                    entries.iter().map(|entry| convert_json_to_cel_value(*element_type, entry)).collect();
+                    entries.iter().map(|entry| convert_json_to_cel_unless_oversized(*element_type, entry)).collect();
                 // An element of the wrong type has been converted to null, and is dropped from the list.
                 let entries = entries?.into_iter().filter(|entry| !is_null(entry.as_ref())).collect::<Vec<_>>();
                 Box::new(CelList::from(entries))
@@ -67,7 +71,7 @@ fn convert_json_to_cel_value(kind: FieldType, json: &Value) -> Option<Box<dyn Va
             None => Box::new(CelNull),
         },
         FieldType::IntOrString if json.is_string() => {
-            return convert_json_to_cel_value(FieldType::Text(MAX_NAME_BYTES), json);
+            return convert_json_to_cel_unless_oversized(FieldType::Text(MAX_NAME_BYTES), json);
         }
         FieldType::Int | FieldType::IntOrString => match json.as_i64().or_else(|| json.as_u64().map(|_| i64::MAX)) {
             Some(number) => Box::new(CelInt::from(number)),
@@ -129,15 +133,17 @@ enum Members {
 }
 
 impl<'v> Object<'v> {
-    fn read_member(self, key: &dyn Val) -> Result<Box<dyn Val + 'v>, ExecutionError> {
+    fn convert_member_to_cel_value(self, key: &dyn Val) -> Result<Box<dyn Val + 'v>, ExecutionError> {
         let name = key.downcast_ref::<CelString>().map(CelString::inner).unwrap_or_default();
         let value = match self.members {
             Members::Fields(fields) => fields
                 .iter()
                 .find(|field| field.name == name)
-                .and_then(|field| convert_field_to_cel_value(field, self.json)),
+                .and_then(|field| convert_field_to_cel_unless_unknown_or_oversized(field, self.json)),
             Members::Texts(max_bytes) => match self.json.get(name).unwrap_or(&NULL) {
-                text @ (Value::String(_) | Value::Null) => convert_json_to_cel_value(FieldType::Text(max_bytes), text),
+                text @ (Value::String(_) | Value::Null) => {
+                    convert_json_to_cel_unless_oversized(FieldType::Text(max_bytes), text)
+                }
                 _ => None,
             },
         };
@@ -150,14 +156,14 @@ impl Indexer for Object<'_> {
     where
         Self: 'w,
     {
-        self.read_member(key).map(CowVal::Owned)
+        self.convert_member_to_cel_value(key).map(CowVal::Owned)
     }
 
     fn steal<'w>(self: Box<Self>, key: &dyn Val) -> Result<Box<dyn Val + 'w>, ExecutionError>
     where
         Self: 'w,
     {
-        self.read_member(key).map(|value| value as Box<dyn Val + 'w>)
+        self.convert_member_to_cel_value(key).map(|value| value as Box<dyn Val + 'w>)
     }
 }
 

@@ -30,7 +30,7 @@ impl<'a> DeployedWorkload<'a> {
         if shared < other.deployers.chain.len() || shared == self.deployers.chain.len() {
             return false;
         }
-        let sources = side.owners.list_source_files(self.workload.manifest_set());
+        let sources = side.owners.list_input_files_of_rendered_set(self.workload.manifest_set());
         self.file == other.file
             || sources.iter().any(|file| side.display_path_in_working_tree(&file.to_string_lossy()) == other.file)
     }

@@ -23,9 +23,9 @@ pub(super) struct DeployerChain<'a> {
 impl<'a> DeployerChain<'a> {
     /// Lists each chain that deploys `file`. The result is never empty.
     pub(super) fn list_for_file(set: &ManifestSet, file: &str, side: &ProjectState<'a>) -> Vec<Self> {
-        let release = side.owners.find_release_that_rendered(set);
+        let release = side.owners.find_installed_release_that_rendered_set(set);
         side.owners
-            .list_deployment_chains(set, file)
+            .list_chains_of_deployers_from_file_upwards(set, file)
             .into_iter()
             .map(|chain| Self { release: release.clone(), chain })
             .collect()

@@ -7,7 +7,8 @@ use std::sync::OnceLock;
 use serde_json::Value;
 
 use crate::kubernetes::{
-    Inventory, ObjectRef, Pointer, list_differing_fields, list_refused_changes, strip_api_server_defaults,
+    Inventory, ObjectRef, Pointer, list_changes_api_server_would_reject, list_differing_fields,
+    strip_defaults_and_normalize_for_comparison,
 };
 use crate::manifests::{ManifestSet, ManifestWorkload, Project};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, WorkloadBeforeChange};
@@ -61,7 +62,7 @@ impl<'a> RandomFieldDetector<'a> {
         }
         let mut renderings = project.renderings.iter().zip(&self.second_renderings);
         let Some((_, second)) = renderings.find(|(first, _)| std::ptr::eq(*first, set)) else { return false };
-        let Some(second) = second.get_or_init(|| project.render_again(set)) else { return false };
+        let Some(second) = second.get_or_init(|| project.render_again_if_set_uses_helm(set)) else { return false };
         second
             .object(&ObjectRef::of(new))
             .found()
@@ -102,11 +103,15 @@ pub(super) fn list_changed_objects(
         if old_object == new_object {
             return;
         }
-        let mut places =
-            list_differing_fields(&strip_api_server_defaults(old_object), &strip_api_server_defaults(new_object));
+        let mut places = list_differing_fields(
+            &strip_defaults_and_normalize_for_comparison(old_object),
+            &strip_defaults_and_normalize_for_comparison(new_object),
+        );
         if places.is_empty() {
             // The API server treats some empty fields as different from missing fields, and rejects such an update.
-            places.extend(list_refused_changes(old_object, new_object).into_iter().map(|refused| refused.at));
+            places.extend(
+                list_changes_api_server_would_reject(old_object, new_object).into_iter().map(|refused| refused.at),
+            );
         }
         places.retain(|place| !random.is_random_field(new.manifest_set(), old_object, new_object, place));
         if !places.is_empty() {

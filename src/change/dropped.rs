@@ -40,8 +40,9 @@ pub(super) fn list_removed_namespace_and_claims(
             .unwrap_or_default();
         let is_own = old_workload.is_rendered() && std::ptr::eq(set, old_workload.manifest_set());
         let contains_object = |set: &ManifestSet| {
-            find_document_by_name(set, &name)
-                .is_some_and(|document| !new.owners.is_unlisted_and_undeployed_file(set, &document.file))
+            find_document_by_name(set, &name).is_some_and(|document| {
+                !new.owners.is_file_omitted_by_kustomization_and_undeployed(set, &document.file)
+            })
         };
         // Helm deletes an object that leaves its release, even if another release or overlay applies it too.
         let is_moved =

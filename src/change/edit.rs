@@ -45,7 +45,7 @@ pub(crate) fn judge_edit(
     let transition =
         Transition { rolls_out: update.triggers_rollout(), changed_secrets: secrets, ..Transition::default() };
     let before = WorkloadBeforeChange { transition: Some(&transition), ..to_state_before_change(old) };
-    let harms = new.judge_in_detail_with(policies, |policies, component| {
+    let harms = new.judge_with_and_suppress_ignored_findings(policies, |policies, component| {
         judge_manifest_change(policies, component, before, new.inventory_without_operator_objects())
     });
     let mut change = update.build_change_entry(new.source_file().to_owned(), before, &harms);

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::side::ProjectState;
 use crate::engine::list_client_service_names;
-use crate::kubernetes::{Inventory, ObjectRef, format_service_key};
+use crate::kubernetes::{Inventory, ObjectRef, format_namespace_slash_service_key};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::rules::ServicesInOtherReleases;
 
@@ -44,6 +44,6 @@ fn count_service_definitions(side: &ProjectState, service: &ObjectRef) -> usize 
 }
 
 fn list_service_clients(side: &ProjectState, service: &ObjectRef) -> Vec<Arc<Value>> {
-    let key = format_service_key(&service.namespace, &service.name);
-    side.project.manifest_sets().filter_map(|set| set.client_index().get(&key)).flatten().cloned().collect()
+    let key = format_namespace_slash_service_key(&service.namespace, &service.name);
+    side.project.manifest_sets().filter_map(|set| set.redis_clients_by_service().get(&key)).flatten().cloned().collect()
 }

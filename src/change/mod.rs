@@ -63,7 +63,7 @@ pub(crate) fn compare_project_states<'a>(
     // Several clusters may deploy the same files. Their pairs are grouped, so that the report has one line for them.
     let pair_groups: Vec<&[WorkloadPair]> = pairs.chunk_by(have_same_workloads).collect();
     let outcomes = map_in_parallel(&pair_groups, |pairs| judge_pairs_and_keep_worst(pairs, &old, &new, &random_places));
-    let mut old_decisions = judge_workloads(&old.policies.with_shown_advice(ShownAdvice::None), &old.workloads);
+    let mut old_decisions = judge_workloads(&old.policies.with_advice_computed_for(ShownAdvice::None), &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
     let mut comparison = Comparison::new(old_name, &old.unjudged, &new.unjudged);
     let mut harms_of_removed: Vec<Vec<DetailedFinding>> = vec![Vec::new(); old.workloads.len()];
@@ -242,9 +242,12 @@ fn judge_updated_workload(
         ..to_state_before_change(old_workload)
     };
     let stricter_policies = lost_purpose.as_ref().and_then(|lost| lost.policies.as_ref());
-    let harms = workload.judge_in_detail_with(stricter_policies.unwrap_or(new.policies), |policies, component| {
-        judge_manifest_change(policies, component, before, workload.inventory_without_operator_objects())
-    });
+    let harms = workload.judge_with_and_suppress_ignored_findings(
+        stricter_policies.unwrap_or(new.policies),
+        |policies, component| {
+            judge_manifest_change(policies, component, before, workload.inventory_without_operator_objects())
+        },
+    );
     let under_old_purpose = stricter_policies.map(|policies| {
         [old_workload, workload].map(|side| judge_workloads(policies, std::slice::from_ref(side)).concat())
     });
@@ -340,7 +343,7 @@ fn judge_removal_against_remaining_objects(
         transition: Some(transition),
         ..to_state_before_change(workload)
     };
-    let harms = workload.judge_in_detail_with(old.policies, |policies, component| {
+    let harms = workload.judge_with_and_suppress_ignored_findings(old.policies, |policies, component| {
         judge_manifest_change(policies, component, before, remaining_objects)
     });
     PairOutcome {

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::differences::RandomFieldDetector;
 use crate::kubernetes::{
-    ChangedKey, ObjectRef, array_at, list_changed_secret_keys, list_refused_changes, lowercase_command_line, text_at,
+    ChangedKey, ObjectRef, array_at, list_changed_secret_keys, list_changes_api_server_would_reject,
+    lowercase_command_line, text_at,
 };
 use crate::manifests::ManifestWorkload;
 use crate::workload::Role;
@@ -44,7 +45,9 @@ pub(super) fn list_changed_secrets(
 ) -> Vec<ChangedSecret> {
     let mut changed = Vec::new();
     for (name, references) in index_references_by_secret_name(new) {
-        let (Some(old_source), Some(new_source)) = (old.find_secret_source(name), new.find_secret_source(name)) else {
+        let (Some(old_source), Some(new_source)) =
+            (old.find_secret_or_its_generator(name), new.find_secret_or_its_generator(name))
+        else {
             continue;
         };
         let is_secret = old_source["kind"] == "Secret" && new_source["kind"] == "Secret";
@@ -56,7 +59,10 @@ pub(super) fn list_changed_secrets(
         let effect = match keys.iter().filter_map(|key| classify_changed_key(&references, key)).max() {
             Some(SecretEffect::Password) if !is_plain => SecretEffect::HiddenPassword,
             Some(effect) => effect,
-            None if is_secret && !is_only_random && !list_refused_changes(old_source, new_source).is_empty() => {
+            None if is_secret
+                && !is_only_random
+                && !list_changes_api_server_would_reject(old_source, new_source).is_empty() =>
+            {
                 SecretEffect::Unread
             }
             None => continue,
@@ -94,7 +100,7 @@ fn index_references_by_secret_name<'a>(workload: &'a ManifestWorkload) -> BTreeM
     let pod = workload.workload.template.key("spec").find(object).unwrap_or(&Value::Null);
     let mut containers: Vec<&Value> = array_at(pod, "/initContainers").iter().collect();
     for container in &workload.workload.containers {
-        if matches!(container.role_for_display(), Role::Server | Role::Sentinel | Role::Unknown) {
+        if matches!(container.role_with_dragonfly_as_server(), Role::Server | Role::Sentinel | Role::Unknown) {
             containers.extend(container.at.find(object));
         }
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::manifests::{
     BaseCheckout, DeployingObject, DeployingObjects, ManifestSet, ManifestWorkload, MessageLevel, Project,
-    make_relative_to_working_dir,
+    make_relative_if_under_working_dir,
 };
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
@@ -38,7 +38,7 @@ impl<'a> ProjectState<'a> {
             unjudged: Vec::new(),
             checkout,
         };
-        for gap in project.list_coverage_gaps() {
+        for gap in project.list_unchecked_inputs_with_suggested_settings() {
             // Advice is omitted for another checkout, because the settings can't refer to a file there.
             side.add_unjudged_input(if checkout.is_some() {
                 gap.diagnostic
@@ -90,7 +90,7 @@ impl<'a> ProjectState<'a> {
     pub(super) fn display_path_in_working_tree(&self, file: &str) -> String {
         let file = Path::new(file);
         let named = self.checkout.and_then(|checkout| checkout.to_working_tree_path(file));
-        named.unwrap_or_else(|| make_relative_to_working_dir(file)).display().to_string()
+        named.unwrap_or_else(|| make_relative_if_under_working_dir(file)).display().to_string()
     }
 
     /// Returns the manifests rendered from `file`, or the plain manifests if `file` has no rendering.

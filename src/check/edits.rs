@@ -4,7 +4,7 @@ use json_patch::PatchOperation;
 
 use crate::engine::Judged;
 use crate::kubernetes::{Place, Pointer};
-use crate::manifests::{ManifestWorkload, locate_values_in_manifests};
+use crate::manifests::{ManifestWorkload, locate_single_line_values_in_plain_files};
 use crate::report::TextEdit;
 
 /// A scalar value that a fix replaces, with the new text.
@@ -22,7 +22,7 @@ pub(crate) fn list_text_edits_per_finding(judged: &[(&ManifestWorkload, &Judged)
     for ((workload, _), replacements) in judged.iter().zip(&replacements) {
         wanted.extend(replacements.iter().map(|replacement| (*workload, &replacement.at)));
     }
-    let mut locations = locate_values_in_manifests(&wanted).into_iter();
+    let mut locations = locate_single_line_values_in_plain_files(&wanted).into_iter();
     let mut all = Vec::with_capacity(judged.len());
     for replacements in replacements {
         let located: Vec<_> = locations.by_ref().take(replacements.len()).collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::kubernetes::Place;
-use crate::manifests::{ManifestWorkload, STDIN, map_in_parallel, read_file};
+use crate::manifests::{ManifestWorkload, STDIN, map_in_parallel, read_file_unless_too_large};
 use crate::report::{ExcerptRequest, Excerpts, extract_source_excerpts};
 use crate::yaml::{Location, decode_file};
 
@@ -48,9 +48,9 @@ impl<'a> ExcerptSourceFile<'a> {
         let (workload, place) = self.place;
         let path = Path::new(self.name);
         if self.name != STDIN && path.is_file() {
-            return Some(decode_file(read_file(path).ok()?).ok()?.0.into());
+            return Some(decode_file(read_file_unless_too_large(path).ok()?).ok()?.0.into());
         }
         // Standard input and pipes can be read only once, so the text that was kept in memory is used.
-        workload.in_memory_file_text(place).map(Cow::Borrowed)
+        workload.file_text_of_place_if_in_memory(place).map(Cow::Borrowed)
     }
 }

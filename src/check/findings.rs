@@ -43,7 +43,7 @@ pub(crate) fn add_workloads_to_report(
     policies: &Policies,
     detail: SourceDetail,
 ) {
-    report.ruleset = policies.newest_ruleset();
+    report.ruleset = policies.newest_ruleset_named_by_any_policy();
     if matches!(detail, SourceDetail::Edits | SourceDetail::All) {
         report.namespaces.extend(measure_memory_requests_added_at_creation(policies, &workloads, &findings));
     }

@@ -18,7 +18,9 @@ pub(crate) fn warn_about_ineffective_ignores(report: &RunReport, entries: &[Igno
             let (Some(workload_spot), Some(spot)) = (&workload.spot, &finding.spot) else { continue };
             let rule = &finding.finding().rule;
             let mut of_rule = entries.iter().filter(|entry| ignore_item_matches_rule(&entry.rule, rule));
-            if !of_rule.any(|entry| fs::canonicalize(&*spot.file).is_ok_and(|file| entry.has_path_containing(&file))) {
+            if !of_rule
+                .any(|entry| fs::canonicalize(&*spot.file).is_ok_and(|file| entry.is_file_under_any_listed_path(&file)))
+            {
                 continue;
             }
             let message = format!(

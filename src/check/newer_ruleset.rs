@@ -22,14 +22,14 @@ pub(super) fn note_actions_under_newer_rulesets(
         if concerned.is_empty() {
             continue;
         }
-        let raised = policies.with_ruleset_raised_to(ruleset).with_shown_advice(ShownAdvice::None);
+        let raised = policies.with_ruleset_raised_to(ruleset).with_advice_computed_for(ShownAdvice::None);
         let stronger: Vec<Vec<Option<Action>>> = map_in_parallel(&concerned, |(workload, findings)| {
             let judged = workload.judge(&raised);
             findings.iter().map(|finding| find_stronger_action(finding, &judged)).collect()
         });
         for ((workload, findings), actions) in concerned.into_iter().zip(stronger) {
             let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-            let source = policies.ruleset_source(policy);
+            let source = policies.find_setting_that_selects_ruleset(policy);
             for (finding, action) in findings.iter_mut().zip(actions) {
                 if is_action_raised_by_ruleset(finding, ruleset)
                     && let Some(action) = action

@@ -29,7 +29,7 @@ impl<'a> ProjectCheck<'a> {
             .manifest_sets()
             .flat_map(|set| set.redis_workloads_with_image_aliases(Some(self.policies)))
             .collect();
-        if let Some(reached) = AffectedWorkloads::new(self.project, self.policies) {
+        if let Some(reached) = AffectedWorkloads::new_if_limited_to_changed_files(self.project, self.policies) {
             workloads.retain(|workload| reached.should_report_workload(workload));
         }
         workloads
@@ -43,9 +43,9 @@ impl<'a> ProjectCheck<'a> {
             SourceDetail::Places | SourceDetail::Edits => Vec::new(),
         };
         let mut findings = judge_workloads(self.policies, &workloads);
-        if let Some(reached) = AffectedWorkloads::new(self.project, self.policies) {
+        if let Some(reached) = AffectedWorkloads::new_if_limited_to_changed_files(self.project, self.policies) {
             for (workload, findings) in workloads.iter().zip(&mut findings) {
-                let is_reached = reached.make_finding_filter(workload);
+                let is_reached = reached.make_filter_for_affected_findings(workload);
                 findings.retain(|finding| is_reached(&finding.judged));
             }
         }

@@ -84,7 +84,7 @@ impl Adopt {
         let timing = if self.now { ApplyTiming::Now } else { ApplyTiming::AtRollout };
         let change = if self.undo { plan.summarise_pending_undo() } else { plan.summarise_pending_changes(timing) };
         if self.apply && !self.undo {
-            for line in plan.list_workloads_needing_eviction_consent() {
+            for line in plan.list_messages_on_missing_allow_eviction_flag() {
                 print_progress(&line);
             }
             if change.is_none() {
@@ -105,7 +105,7 @@ impl Adopt {
                     plan.undo_adoptions(&survey, &reader, &print_progress).await;
                     return Ok(());
                 }
-                plan.apply(&survey, &reader, timing, &print_progress)
+                plan.remeasure_and_apply_planned_changes(&survey, &reader, timing, &print_progress)
                     .await
                     .map_err(|error| to_pod_listing_failure(&error))
             })?;

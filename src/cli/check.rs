@@ -24,8 +24,8 @@ use crate::check::{ProjectCheck, list_located_findings_on_exceptions, warn_about
 use crate::check::{can_dry_run_fix, count_fixes_by_dry_run};
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{
-    ManifestWorkload, Project, find_misplaced_resource_fields, report_namespace_labels_missing_for_workloads,
-    report_non_string_values,
+    ManifestWorkload, Project, report_misplaced_cpu_and_memory_fields, report_namespace_labels_missing_for_workloads,
+    report_non_strings_in_string_fields,
 };
 use crate::policy::{Policies, ShownAdvice};
 use crate::report::{Baseline, RunReport};
@@ -74,7 +74,7 @@ impl CheckArgs {
         let baseline = self.read_baseline(baseline_file, &settings)?;
         let mut input = self.resolve_input(&settings, &policy_args)?;
         input.exclude_file_from_manifests(baseline_file);
-        input.set_ruleset(policies.newest_ruleset());
+        input.set_ruleset(policies.newest_ruleset_named_by_any_policy());
         input.shows_all = outputs.shows_all;
         let earlier = self.resolve_earlier_state(&input, &mut settings)?;
         let mut threshold = self.threshold.with_defaults_from_settings(&settings);
@@ -115,7 +115,7 @@ impl CheckArgs {
         report.settings = Some(settings.run_settings_with_their_sources(&policies));
         threshold.store_threshold_in_report(&mut report);
         outputs.write_findings(&report, threshold.failure_threshold())?;
-        print_note_if_newer_ruleset_exists(policies.newest_ruleset());
+        print_note_if_newer_ruleset_exists(policies.newest_ruleset_named_by_any_policy());
         let code = threshold.exit_code_for_report(&report, is_whole);
         std::mem::forget(report); // The process is about to exit, and a large report is slow to free.
         Ok(ExitCode::from(code))
@@ -152,7 +152,7 @@ impl CheckArgs {
         }
         report.add_unreadable_inputs(&refused, 0);
         report.fix_arguments = self.fix_arguments.format_for_shell(input.paths());
-        if check.project.unjudged.needs_download()
+        if check.project.unjudged.has_redis_input_that_needs_download()
             && !input.options.allows_download
             && !input.options.is_rendering_disabled
         {
@@ -190,8 +190,8 @@ fn print_manifest_mistakes_and_return_fatal_ones(
     let unknown: Vec<Diagnostic> =
         workloads.iter().flat_map(ManifestWorkload::report_unknown_rules_in_ignore_annotation).collect();
     print_diagnostics(&merge_duplicate_notes(&unknown));
-    print_diagnostics(&merge_duplicate_notes(&find_misplaced_resource_fields(workloads)));
-    let refused = report_non_string_values(workloads);
+    print_diagnostics(&merge_duplicate_notes(&report_misplaced_cpu_and_memory_fields(workloads)));
+    let refused = report_non_strings_in_string_fields(workloads);
     print_diagnostics(&refused);
     print_diagnostics(&report_namespace_labels_missing_for_workloads(policies, workloads));
     refused

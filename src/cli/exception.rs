@@ -124,7 +124,8 @@ impl CreateExceptionArgs {
             let message = format!("`{}` does not name a workload; write it as sts/NAME", self.workload);
             return Err(CliError::Usage(message));
         };
-        let known_kind = Kind::find_by_name_preferring_group(kind, self.api_version.as_deref().unwrap_or_default());
+        let known_kind =
+            Kind::find_workload_kind_by_name_preferring_group(kind, self.api_version.as_deref().unwrap_or_default());
         match (&self.api_version, known_kind) {
             (Some(api_version), Some(known_kind)) if known_kind.is_of(api_version) => {
                 Ok((api_version, known_kind.name, name))

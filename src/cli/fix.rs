@@ -22,7 +22,9 @@ use crate::fix::{
     FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
     fix_project, format_workload_argument, write_redacted_diff, write_short_summary, write_summary,
 };
-use crate::manifests::{ManifestSet, MessageLevel, STDIN, add_repository_facts_to_policies, read_stdin};
+use crate::manifests::{
+    ManifestSet, MessageLevel, STDIN, add_namespaces_purposes_and_clients_to_policies, read_stdin_unless_too_large,
+};
 use crate::policy::MemorySize;
 use crate::policy::Policies;
 use crate::report::Page;
@@ -113,7 +115,7 @@ impl FixCommand {
             policies = policies.with_fix_for_missing_memory_limit(size.bytes());
         }
         let mut input = self.input.resolve_input(&settings)?;
-        let ruleset = policies.newest_ruleset();
+        let ruleset = policies.newest_ruleset_named_by_any_policy();
         input.set_ruleset(ruleset);
         input.exclude_file_from_manifests(settings.file.baseline.as_ref());
         let settings_summary = settings.run_settings_with_their_sources(&policies).describe_as_sentence();
@@ -197,7 +199,7 @@ fn read_stdin_if_requested(input: &ProjectInput) -> Result<Option<Vec<u8>>, CliE
     if input.paths().len() > 1 {
         return Err(CliError::Usage("`-` can't be combined with other paths".to_owned()));
     }
-    read_stdin().map(Some).map_err(|error| CliError::Run(format!("{STDIN}: {error}")))
+    read_stdin_unless_too_large().map(Some).map_err(|error| CliError::Run(format!("{STDIN}: {error}")))
 }
 
 /// Computes the fixes for the manifests that were read from standard input.
@@ -211,8 +213,12 @@ fn fix_stdin_manifests(
     let (text, _) = yaml::decode_file(bytes.to_vec()).map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
     let mut set = ManifestSet::from_text(STDIN, &text, input.options.namespace.as_deref());
     print_manifest_diagnostics(&set);
-    let (policies, mistakes) =
-        add_repository_facts_to_policies(policies, [&set], &settings.file.purposes, &input.options.boundary);
+    let (policies, mistakes) = add_namespaces_purposes_and_clients_to_policies(
+        policies,
+        [&set],
+        &settings.file.purposes,
+        &input.options.boundary,
+    );
     print_diagnostics(&mistakes);
     warn_if_ruleset_ignores_purposes([&set], &policies);
     ensure_selected_workloads_exist(&[&set], selection)?;

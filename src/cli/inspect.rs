@@ -10,7 +10,9 @@ use super::failure::CliError;
 use super::output::print_report;
 use crate::check::into_model_with_detected_topology;
 use crate::kubernetes::{Place, Pointer};
-use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced_resource_fields, locate_places_in_manifests};
+use crate::manifests::{
+    ManifestSet, ManifestWorkload, locate_places_in_manifests, report_misplaced_cpu_and_memory_fields,
+};
 use crate::policy::Policies;
 use crate::report::{Format, Inspection, Model, ModelFacts};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Ruleset, Scene, ruleset};
@@ -48,7 +50,7 @@ impl InspectCommand {
 
 fn build_models_with_origins(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspection {
     let mut places = Vec::new();
-    print_diagnostics(&find_misplaced_resource_fields(&workloads));
+    print_diagnostics(&report_misplaced_cpu_and_memory_fields(&workloads));
     print_diagnostics(&explain_resources_without_workloads(&workloads));
     for workload in workloads.into_iter().filter(ManifestWorkload::is_accepted_by_operator) {
         let mut workload_places = vec![Place::new(workload.name().clone(), Pointer::root())];

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use crate::manifests::count_finished_and_total_items;
+use crate::manifests::read_finished_and_queued_progress_counters;
 
 /// The delay before the progress bar appears, so that short runs show no bar.
 const DELAY: Duration = Duration::from_secs(1);
@@ -55,7 +55,7 @@ impl Drop for ProgressGuard {
 pub(super) fn start_stage(name: &'static str) {
     if let Some(state) = lock_bar_state().as_mut() {
         state.stage = Some(name);
-        state.done_before = count_finished_and_total_items().0;
+        state.done_before = read_finished_and_queued_progress_counters().0;
     }
 }
 
@@ -87,7 +87,7 @@ fn draw_until_finished() {
 impl ProgressBarState {
     fn draw(&mut self) {
         let Some(stage) = self.stage else { return };
-        let (done, total) = count_finished_and_total_items();
+        let (done, total) = read_finished_and_queued_progress_counters();
         let template = if done < total { WITH_BAR } else { WITHOUT_BAR };
         if let Ok(style) = ProgressStyle::with_template(template) {
             self.bar.set_style(style.progress_chars("=> "));

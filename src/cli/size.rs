@@ -112,7 +112,7 @@ impl SizeCommand {
             return Err(CliError::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
         }
         let given = self.collect_sizing_options(self.choose_profile()?);
-        let load = Load::new(given.fill_from_measured(self.measure_server_load()?))
+        let load = Load::validate_and_fill_defaults(given.fill_unset_fields_from_measured(self.measure_server_load()?))
             .map_err(|error| CliError::Usage(error.to_string()))?;
         let sizes = RecommendedSizes::for_load(load);
         match (&self.chart, self.output) {
@@ -128,8 +128,8 @@ impl SizeCommand {
             (None, Some(Output::Deploy)) => {
                 let advice =
                     "-o deploy makes one server; for this topology name a chart, as in `--chart cloudpirates-redis`";
-                let documents =
-                    sizing::build_standalone_manifests(&sizes, &self.name).ok_or(CliError::Usage(advice.to_owned()))?;
+                let documents = sizing::build_all_manifests_if_standalone(&sizes, &self.name)
+                    .ok_or(CliError::Usage(advice.to_owned()))?;
                 documents.iter().try_for_each(print_document_with_comments)?;
             }
             (None, Some(Output::Json)) => {
@@ -177,7 +177,7 @@ impl SizeCommand {
         let (source, answers) = match (&self.info, &self.live_address) {
             (Some(path), _) => {
                 let (name, text) = text_file::read_text_file(path, "the output of `redis-cli info`")?;
-                sizing::ensure_single_server_output(&text)
+                sizing::reject_info_output_of_several_servers(&text)
                     .map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
                 (name, sizing::parse_info_output(&text))
             }

@@ -15,7 +15,7 @@ use crate::patch::resource_lines::{
     OmittedValue, extract_owned_resource_fields, find_last_option_offset, list_values_omitted_for_passwords,
 };
 use crate::patch::{MARK_ANNOTATION, Mark};
-use crate::redis::contains_no_password;
+use crate::redis::contains_no_literal_password;
 use crate::report::MarkedWorkload;
 
 /// The exit code if no workload has a value that Plimsoll wrote.
@@ -139,7 +139,7 @@ fn remove_fields_with_passwords(patch: &mut Value, owned: &Mark) -> Vec<OmittedV
         for container in containers.into_iter().flatten().filter_map(Value::as_object_mut) {
             for (field, deliveries) in [("command", &["script"][..]), ("args", &["args", "script"]), ("env", &["env:"])]
             {
-                if !container.get(field).is_none_or(contains_no_password) {
+                if !container.get(field).is_none_or(contains_no_literal_password) {
                     let removed_field = container.shift_remove(field).unwrap_or_default();
                     by_hand.extend(describe_directives_to_add_by_hand(container, deliveries, owned, &removed_field));
                 }

@@ -7,7 +7,7 @@ use arc_swap::ArcSwap;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::conditions::{PolicyState, read_generation};
+use super::conditions::{PolicyStatusInput, read_generation};
 use crate::kubernetes::ObjectRef;
 use crate::policy::{Labels, Policies, Refused, explain_ineffective_mode_label};
 
@@ -55,12 +55,12 @@ pub(crate) struct ActivePolicies {
     /// True if a namespace's mode label that has no effect is logged. Only the webhook sets this, because only it knows
     /// which label turns on `enforce`.
     pub(crate) checks_labels: bool,
-    logged: LoggedState,
+    logged: LoggedPolicyState,
 }
 
 /// The policy names, errors and warnings that were last logged, kept so that only changes are logged.
 #[derive(Default, PartialEq)]
-struct LoggedState {
+struct LoggedPolicyState {
     names: Vec<String>,
     refused: Vec<String>,
     watch_errors: Vec<String>,
@@ -76,13 +76,16 @@ impl ActivePolicies {
             last_good: None,
             counts: PolicyCounts::default(),
             checks_labels: true,
-            logged: LoggedState::default(),
+            logged: LoggedPolicyState::default(),
         }
     }
 
     /// Puts the watched policies into force, or the last valid ones if any is invalid. Returns the data from which
     /// their `status` is computed; `None` if policies are not watched.
-    pub(crate) fn update_from_snapshot(&mut self, snapshot: PolicyWatchSnapshot) -> Option<PolicyState> {
+    pub(crate) fn apply_snapshot_and_return_status_input(
+        &mut self,
+        snapshot: PolicyWatchSnapshot,
+    ) -> Option<PolicyStatusInput> {
         let Some([policies, exceptions]) = &snapshot.policies_and_exceptions else {
             let set = self.base.clone().with_namespaces(snapshot.namespaces);
             self.publish_policy_set(set, &[], snapshot.watch_errors);
@@ -99,7 +102,7 @@ impl ActivePolicies {
         if is_good {
             self.last_good = Some(policies.clone());
         }
-        let policy_state = PolicyState {
+        let policy_state = PolicyStatusInput {
             policies: policies.clone(),
             exceptions: exceptions.clone(),
             in_force: used.iter().map(|object| (ObjectRef::of(object).name, read_generation(object))).collect(),
@@ -122,11 +125,16 @@ impl ActivePolicies {
         }
         self.in_force.store(Arc::new(set));
         self.counts = PolicyCounts { active: names.len(), refused: refused.len(), failing_watches: watch_errors.len() };
-        let refused = refused.iter().map(describe_refusal).collect();
-        self.log_changes(LoggedState { names, refused, watch_errors, ineffective_mode_labels: idle_labels });
+        let refused = refused.iter().map(format_invalid_object_with_errors).collect();
+        self.log_changes_since_last_state(LoggedPolicyState {
+            names,
+            refused,
+            watch_errors,
+            ineffective_mode_labels: idle_labels,
+        });
     }
 
-    fn log_changes(&mut self, state: LoggedState) {
+    fn log_changes_since_last_state(&mut self, state: LoggedPolicyState) {
         if state.names != self.logged.names {
             tracing::info!(policies = state.names.join(","), "policies in force");
         }
@@ -145,7 +153,7 @@ impl ActivePolicies {
     }
 }
 
-fn describe_refusal(refused: &Refused) -> String {
+fn format_invalid_object_with_errors(refused: &Refused) -> String {
     let diagnostics: Vec<String> = refused.diagnostics.iter().map(ToString::to_string).collect();
     format!("{}: {}", refused.object, diagnostics.join("; "))
 }
@@ -173,7 +181,7 @@ mod tests {
         /// Updates the set with these policies, and returns the names of the policies in force.
         fn update_with(&mut self, policies: &[Arc<Value>]) -> Vec<String> {
             let own = Some([policies.to_vec(), Vec::new()]);
-            self.update_from_snapshot(PolicyWatchSnapshot {
+            self.apply_snapshot_and_return_status_input(PolicyWatchSnapshot {
                 policies_and_exceptions: own,
                 namespaces: BTreeMap::new(),
                 watch_errors: Vec::new(),

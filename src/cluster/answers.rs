@@ -63,7 +63,7 @@ impl BoundedLookupClient {
     }
 
     /// Waits for a concurrency permit of `namespace`, and returns the reader for one look-up.
-    pub(super) async fn acquire_reader(&self, namespace: &str) -> LookupResponseReader<'_> {
+    pub(super) async fn wait_for_permit_and_create_reader(&self, namespace: &str) -> LookupResponseReader<'_> {
         let permit = self.lookup_permits.acquire(namespace, 1).await;
         LookupResponseReader {
             client: &self.client,

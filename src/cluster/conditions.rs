@@ -10,7 +10,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::{Mode, Policies, Refused};
 
 /// The cluster's policies and exceptions, and which of them are in force or invalid.
-pub(crate) struct PolicyState {
+pub(crate) struct PolicyStatusInput {
     pub(crate) policies: Vec<Arc<Value>>,
     pub(crate) exceptions: Vec<Arc<Value>>,
     /// The `metadata.generation` in force for each policy, keyed by the policy's name.
@@ -53,7 +53,7 @@ fn build_accepted_condition(object: &Value, invalid_objects: &[Refused]) -> Stat
 }
 
 /// Computes the desired `status` of a `RedisPolicy`.
-pub(crate) fn compute_policy_status(object: &Value, state: &PolicyState) -> PolicyObjectStatus {
+pub(crate) fn compute_policy_status(object: &Value, state: &PolicyStatusInput) -> PolicyObjectStatus {
     let accepted = build_accepted_condition(object, &state.refused);
     let name = ObjectRef::of(object).name;
     let (holds, reason, message) = match state.in_force.get(&name) {
@@ -69,7 +69,7 @@ pub(crate) fn compute_policy_status(object: &Value, state: &PolicyState) -> Poli
 }
 
 /// Computes the desired `status` of a `RedisPolicyException`.
-pub(crate) fn compute_exception_status(object: &Value, state: &PolicyState) -> PolicyObjectStatus {
+pub(crate) fn compute_exception_status(object: &Value, state: &PolicyStatusInput) -> PolicyObjectStatus {
     let active = match state.set.is_active(object) {
         Ok(()) => {
             StatusCondition { name: "Active", is_true: true, reason: "Honoured", message: "it is honoured".to_owned() }
@@ -86,7 +86,7 @@ fn find_stored_condition<'a>(object: &'a Value, condition_type: &str) -> Option<
     conditions.iter().find(|condition| condition.get("type").and_then(Value::as_str) == Some(condition_type))
 }
 
-fn format_true_or_false(condition: &StatusCondition) -> &'static str {
+fn format_condition_status(condition: &StatusCondition) -> &'static str {
     if condition.is_true { "True" } else { "False" }
 }
 
@@ -98,7 +98,7 @@ pub(crate) fn is_status_up_to_date(object: &Value, status: &PolicyObjectStatus) 
     }
     status.conditions.iter().all(|condition| {
         find_stored_condition(object, condition.name).is_some_and(|stored| {
-            stored["status"] == format_true_or_false(condition)
+            stored["status"] == format_condition_status(condition)
                 && stored["reason"] == condition.reason
                 && stored["message"] == condition.message
                 && stored["observedGeneration"] == read_generation(object)
@@ -116,11 +116,11 @@ pub(crate) fn build_status_json(object: &Value, status: &PolicyObjectStatus) -> 
 /// Builds the JSON of a condition. `lastTransitionTime` is kept if the condition's status is unchanged.
 fn build_condition_json(object: &Value, condition: &StatusCondition) -> Value {
     let since = find_stored_condition(object, condition.name)
-        .filter(|stored| stored["status"] == format_true_or_false(condition));
+        .filter(|stored| stored["status"] == format_condition_status(condition));
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or(Timestamp::UNIX_EPOCH).to_string();
     json!({
         "type": condition.name,
-        "status": format_true_or_false(condition),
+        "status": format_condition_status(condition),
         "reason": condition.reason,
         "message": condition.message,
         "observedGeneration": read_generation(object),

@@ -6,8 +6,8 @@ use kube::core::response::{Status, StatusCause};
 use serde_json::Value;
 
 use super::lists::{ClusterReader, format_root_cause};
-use super::paths::{build_collection_request, is_object_name};
-use crate::kubernetes::{Kind, ObjectRef, parse_object};
+use super::paths::{create_request_builder_if_names_are_valid, is_valid_object_name};
+use crate::kubernetes::{Kind, ObjectRef, parse_json_without_managed_fields};
 
 /// The field manager of the audit's dry runs. The webhook uses it to distinguish them from a user's dry runs.
 pub(crate) const AUDIT_MANAGER: &str = "plimsoll-audit-dry-run";
@@ -56,7 +56,7 @@ impl ClusterReader {
         patch: &Value,
     ) -> Result<Value, DryRunError> {
         let text = self.send_patch(object, params, &Patch::Merge(patch)).await?;
-        parse_object(&text).map_err(|error| DryRunError::Failed(error.to_string()))
+        parse_json_without_managed_fields(&text).map_err(|error| DryRunError::Failed(error.to_string()))
     }
 
     async fn send_patch(
@@ -65,8 +65,9 @@ impl ClusterReader {
         params: &PatchParams,
         patch: &Patch<&Value>,
     ) -> Result<String, DryRunError> {
-        let kind = Kind::of(object).filter(|_| is_object_name(&object.name));
-        let requests = kind.and_then(|kind| build_collection_request(kind, &object.api_version, &object.namespace));
+        let kind = Kind::of(object).filter(|_| is_valid_object_name(&object.name));
+        let requests = kind
+            .and_then(|kind| create_request_builder_if_names_are_valid(kind, &object.api_version, &object.namespace));
         let requests = requests.ok_or_else(|| DryRunError::NotPatchable(object.clone()))?;
         let request = requests.patch(&object.name, params, patch);
         let response = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
@@ -75,7 +76,7 @@ impl ClusterReader {
             None => response.await,
         };
         response.map_err(|error| match error {
-            kube::Error::Api(status) => DryRunError::Refused(format_refusal_without_values(&status)),
+            kube::Error::Api(status) => DryRunError::Refused(format_api_error_without_field_values(&status)),
             error => DryRunError::Failed(format_root_cause(&error)),
         })
     }
@@ -87,15 +88,15 @@ fn build_dry_run_params() -> PatchParams {
 
 /// Formats the API server's refusal. The message for an invalid object (422) may quote passwords, so only the invalid
 /// fields and the kinds of error are kept.
-fn format_refusal_without_values(status: &Status) -> String {
+fn format_api_error_without_field_values(status: &Status) -> String {
     let causes = status.details.as_ref().map(|details| details.causes.as_slice()).unwrap_or_default();
     if status.code != 422 || causes.is_empty() {
         return status.message.lines().next().unwrap_or_default().to_owned();
     }
-    causes.iter().map(format_cause_without_value).collect::<Vec<_>>().join("; ")
+    causes.iter().map(format_status_cause_without_field_value).collect::<Vec<_>>().join("; ")
 }
 
-fn format_cause_without_value(StatusCause { field, message, .. }: &StatusCause) -> String {
+fn format_status_cause_without_field_value(StatusCause { field, message, .. }: &StatusCause) -> String {
     let line = message.lines().next().unwrap_or_default();
     if field.is_empty() {
         return line.to_owned(); // A cause without a field is the message of an admission policy.
@@ -123,7 +124,7 @@ mod tests {
             let status = json!({
                 "status": "Failure", "code": code, "message": message, "reason": "Invalid", "details": {"causes": causes},
             });
-            format_refusal_without_values(&serde_json::from_value(status).unwrap())
+            format_api_error_without_field_values(&serde_json::from_value(status).unwrap())
         };
         let cause = |message: &str| json!([{"reason": "FieldValueInvalid", "field": "spec", "message": message}]);
         let diff =

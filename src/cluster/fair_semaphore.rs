@@ -59,7 +59,7 @@ impl FairSemaphore {
     }
 
     /// Returns true if `namespace` has taken at least as many permits as remain free in the whole semaphore.
-    pub(crate) fn namespace_has_as_many_permits_as_are_free(&self, namespace: &str) -> bool {
+    pub(crate) fn has_namespace_taken_at_least_as_many_as_remain(&self, namespace: &str) -> bool {
         self.permits_per_namespace - self.get_or_create_namespace_semaphore(namespace).available_permits()
             >= self.all.available_permits()
     }

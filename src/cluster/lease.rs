@@ -41,7 +41,7 @@ impl Lease {
     }
 
     /// Sets the owner reference for a Lease that this replica creates, so that the Lease is deleted with its owner.
-    pub(crate) fn set_owner(&mut self, owner: OwnerReference) {
+    pub(crate) fn set_owner_reference(&mut self, owner: OwnerReference) {
         self.owner = Some(owner);
     }
 
@@ -56,7 +56,7 @@ impl Lease {
         let prefix = format!("system:serviceaccount:{}:", self.api.namespace().unwrap_or_default());
         let name = user.username.as_deref().and_then(|name| name.strip_prefix(&prefix));
         if let (Some(name), Some(uid)) = (name, user.uid) {
-            self.set_owner(OwnerReference {
+            self.set_owner_reference(OwnerReference {
                 api_version: "v1".to_owned(),
                 kind: "ServiceAccount".to_owned(),
                 name: name.to_owned(),
@@ -105,7 +105,7 @@ impl Lease {
             let lease = self.api.get_opt(&self.name).await.ok().flatten()?;
             if read_holder_identity(&lease) == self.identity {
                 self.api
-                    .replace(&self.name, &PostParams::default(), &self.renew_object_with_holder(lease, ""))
+                    .replace(&self.name, &PostParams::default(), &self.set_holder_and_renew_time(lease, ""))
                     .await
                     .ok()?;
             }
@@ -122,10 +122,10 @@ impl Lease {
             None => {
                 let mut lease = LeaseObject::default();
                 lease.metadata.owner_references = self.owner.clone().map(|owner| vec![owner]);
-                self.api.create(&params, &self.renew_object_with_holder(lease, &self.identity)).await
+                self.api.create(&params, &self.set_holder_and_renew_time(lease, &self.identity)).await
             }
-            Some(lease) if self.is_available_to_this_replica(&lease) => {
-                self.api.replace(&self.name, &params, &self.renew_object_with_holder(lease, &self.identity)).await
+            Some(lease) if self.observe_and_check_if_free_own_or_expired(&lease) => {
+                self.api.replace(&self.name, &params, &self.set_holder_and_renew_time(lease, &self.identity)).await
             }
             Some(_) => return Ok(false),
         };
@@ -136,7 +136,7 @@ impl Lease {
         }
     }
 
-    fn is_available_to_this_replica(&mut self, lease: &LeaseObject) -> bool {
+    fn observe_and_check_if_free_own_or_expired(&mut self, lease: &LeaseObject) -> bool {
         let holder = read_holder_identity(lease);
         if holder.is_empty() || holder == self.identity {
             return true;
@@ -151,7 +151,7 @@ impl Lease {
         }
     }
 
-    fn renew_object_with_holder(&self, mut lease: LeaseObject, holder: &str) -> LeaseObject {
+    fn set_holder_and_renew_time(&self, mut lease: LeaseObject, holder: &str) -> LeaseObject {
         let before = lease.spec.take().unwrap_or_default();
         let is_new = before.holder_identity.as_deref() != Some(holder);
         let now = Some(MicroTime(Timestamp::now()));
@@ -218,12 +218,15 @@ mod tests {
             .unwrap()
         };
         for version in 1..10 {
-            assert!(!candidate.is_available_to_this_replica(&build_lease(version, "2001-01-01T00:00:00.000000Z")));
+            assert!(
+                !candidate
+                    .observe_and_check_if_free_own_or_expired(&build_lease(version, "2001-01-01T00:00:00.000000Z"))
+            );
             tokio::time::advance(RENEW_DEADLINE).await;
         }
         let dead = build_lease(10, "2099-01-01T00:00:00.000000Z");
-        assert!(!candidate.is_available_to_this_replica(&dead));
+        assert!(!candidate.observe_and_check_if_free_own_or_expired(&dead));
         tokio::time::advance(LEASE_DURATION).await;
-        assert!(candidate.is_available_to_this_replica(&dead));
+        assert!(candidate.observe_and_check_if_free_own_or_expired(&dead));
     }
 }

@@ -11,8 +11,10 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::paths::{BuiltRequest, build_collection_request, build_page_params, is_object_name};
-use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, array_at, has_redis_keyword, parse_object};
+use super::paths::{BuiltRequest, build_page_params, create_request_builder_if_names_are_valid, is_valid_object_name};
+use crate::kubernetes::{
+    Kind, Lookup, ObjectRef, Seen, array_at, has_redis_keyword, parse_json_without_managed_fields,
+};
 
 /// The target size of a list page in bytes. The number of items per page is adapted to it.
 const PAGE_BYTES: usize = 1 << 20;
@@ -95,12 +97,13 @@ impl ClusterReader {
     /// # Errors
     /// Fails if the object does not exist, or can't be read.
     pub async fn get(&self, kind: &Kind, namespace: &str, name: &str) -> Result<Value, ReadError> {
-        if !is_object_name(name) {
+        if !is_valid_object_name(name) {
             return Err(ReadError::NotFound);
         }
-        let requests = build_collection_request(kind, kind.api_version, namespace).ok_or(ReadError::NotFound)?;
+        let requests =
+            create_request_builder_if_names_are_valid(kind, kind.api_version, namespace).ok_or(ReadError::NotFound)?;
         let text = self.send_and_read_text(requests.get(name, &GetParams::default())).await?;
-        parse_object(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
+        parse_json_without_managed_fields(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
     }
 
     /// Lists the objects of a kind, and collects each `Some` that `keep` returns. `keep` gets each item's JSON text,
@@ -126,7 +129,8 @@ impl ClusterReader {
         field_selector: Option<&str>,
         mut filter_map_item_json: impl FnMut(&str) -> Option<T>,
     ) -> Result<Vec<T>, ReadError> {
-        let requests = build_collection_request(kind, kind.api_version, &scope.namespace).ok_or(ReadError::NotFound)?;
+        let requests = create_request_builder_if_names_are_valid(kind, kind.api_version, &scope.namespace)
+            .ok_or(ReadError::NotFound)?;
         let mut restarts = 0;
         let (mut kept, mut token, mut limit) = (Vec::new(), String::new(), FIRST_PAGE_ITEMS);
         loop {
@@ -182,7 +186,7 @@ impl ClusterReader {
         }
         let request = hyper::Request::get(format!("/apis/{}", kind.api_version)).body(Vec::new());
         match self.send_and_read_text(request.map_err(kube::core::request::Error::BuildRequest)).await {
-            Ok(text) => parse_object(&text).is_ok_and(|served| {
+            Ok(text) => parse_json_without_managed_fields(&text).is_ok_and(|served| {
                 array_at(&served, "/resources").iter().all(|resource| resource["name"] != kind.plural)
             }),
             Err(error) => error == ReadError::NotFound,
@@ -221,14 +225,14 @@ pub(super) fn format_root_cause(error: &dyn std::error::Error) -> String {
 
 /// Returns true if a workload's JSON text may concern Redis. An Argo Rollout with a `workloadRef` always counts,
 /// because its Pod template is in a Deployment.
-pub(super) fn may_run_redis(item_json: &str) -> bool {
+pub(super) fn has_redis_keyword_or_workload_ref(item_json: &str) -> bool {
     has_redis_keyword(item_json.as_bytes()) || item_json.contains(r#""workloadRef""#)
 }
 
 /// Parses a list item and adds the `apiVersion` and `kind` that list items omit; `None` if the text is no JSON object.
 #[must_use]
 pub fn item_of_list(kind: &Kind, item_json: &str) -> Option<Value> {
-    let mut object = parse_object(item_json).ok()?;
+    let mut object = parse_json_without_managed_fields(item_json).ok()?;
     let fields = object.as_object_mut()?;
     fields.insert("apiVersion".to_owned(), kind.api_version.into());
     fields.insert("kind".to_owned(), kind.name.into());

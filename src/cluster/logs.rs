@@ -6,7 +6,7 @@ use kube::client::Body;
 use kube::core::Request;
 
 use super::lists::{ClusterReader, ReadError, format_root_cause};
-use super::paths::is_object_name;
+use super::paths::is_valid_object_name;
 use crate::kubernetes::ObjectRef;
 
 /// The number of log lines to read. A Redis crash report has about 400 lines, and the cause is logged before it.
@@ -31,7 +31,7 @@ impl ClusterReader {
         container: &str,
         run: ContainerRun,
     ) -> Result<String, ReadError> {
-        if !is_object_name(&pod.namespace) || !is_object_name(&pod.name) {
+        if !is_valid_object_name(&pod.namespace) || !is_valid_object_name(&pod.name) {
             return Err(ReadError::NotFound);
         }
         let params = LogParams {

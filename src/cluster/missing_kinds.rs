@@ -17,7 +17,7 @@ const MAX_AGE: Duration = Duration::from_secs(10);
 pub(crate) struct MissingKinds(Mutex<HashMap<&'static Kind, Instant>>);
 
 impl MissingKinds {
-    pub(super) fn record_not_found(&self, kind: &'static Kind) {
+    pub(super) fn record_not_found_if_custom_resource(&self, kind: &'static Kind) {
         if kind.is_defined_by_crd() {
             self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(kind, Instant::now());
         }
@@ -36,8 +36,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn remembers_only_optional_kinds_and_forgets_them_later() {
         let missing = MissingKinds::default();
-        missing.record_not_found(&Kind::VERTICAL_POD_AUTOSCALER);
-        missing.record_not_found(&Kind::SERVICE);
+        missing.record_not_found_if_custom_resource(&Kind::VERTICAL_POD_AUTOSCALER);
+        missing.record_not_found_if_custom_resource(&Kind::SERVICE);
         assert!(
             missing.was_recently_not_found(&Kind::VERTICAL_POD_AUTOSCALER)
                 && !missing.was_recently_not_found(&Kind::SERVICE)

@@ -42,9 +42,9 @@ pub use self::lists::{ClusterReader, ListScope, ReadError, item_of_list, name_of
 pub(crate) use self::logs::ContainerRun;
 pub use self::lookups::ClusterLookups;
 pub(crate) use self::node_watch::NodeWatch;
-pub(crate) use self::observed::{KindWatchState, create_watch_state_channel, watch_kind};
+pub(crate) use self::observed::{KindWatchState, create_watch_state_channel, watch_kind_forever};
 pub use self::policy_watch::PolicyWatch;
 pub use self::quota_watch::QuotaWatch;
 pub(crate) use self::resources::{api_resource_for_kind, to_json_with_type_meta};
-pub(crate) use self::series::{MAX_SERIES, overflow_metric_labels};
+pub(crate) use self::series::{MAX_SERIES, rule_and_namespace_labels_above_series_limit};
 pub(crate) use self::watched_object::WatchedObject;

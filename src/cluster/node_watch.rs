@@ -8,7 +8,7 @@ use serde_json::Value;
 use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
-use super::observed::{KindWatchState, create_watch_state_channel, watch_kind};
+use super::observed::{KindWatchState, create_watch_state_channel, watch_kind_forever};
 use super::resources::{api_resource_for_kind, to_json_with_type_meta};
 use super::watched_object::WatchedObject;
 use crate::kubernetes::capacity::reduce_node_to_scheduling_fields;
@@ -32,7 +32,7 @@ impl NodeWatch {
         let (sender, nodes) = create_watch_state_channel();
         let mut tasks = JoinSet::new();
         let config = watcher::Config::default().page_size(PAGE_ITEMS);
-        tasks.spawn(watch_kind(api, config, sender, move |WatchedObject(node, ())| {
+        tasks.spawn(watch_kind_forever(api, config, sender, move |WatchedObject(node, ())| {
             Some(Arc::new(reduce_node_to_scheduling_fields(&to_json_with_type_meta(node, &resource))))
         }));
         Self { nodes, _tasks: tasks }

@@ -33,7 +33,7 @@ pub(crate) struct KindWatchState<T> {
 impl<T> KindWatchState<T> {
     /// Returns the watch's error, or a message that the first list is still pending; `None` if the objects are current.
     pub(crate) fn explain_staleness(&self, plural_name: &str) -> Option<String> {
-        if self.has_listed_or_failed() {
+        if self.has_first_list_completed_or_failed() {
             self.watch_error.clone()
         } else {
             Some(format!("{plural_name} were not listed yet"))
@@ -41,13 +41,13 @@ impl<T> KindWatchState<T> {
     }
 
     /// Returns true if the first list has completed or failed.
-    pub(crate) fn has_listed_or_failed(&self) -> bool {
+    pub(crate) fn has_first_list_completed_or_failed(&self) -> bool {
         self.objects.is_some() || self.watch_error.is_some()
     }
 
     /// Returns true if the objects are listed and current, or if RBAC forbids the watch, so that waiting won't help.
     pub(crate) fn is_current_or_forbidden(&self) -> bool {
-        self.has_listed_or_failed() && (self.watch_error.is_none() || self.is_forbidden())
+        self.has_first_list_completed_or_failed() && (self.watch_error.is_none() || self.is_forbidden())
     }
 
     /// Returns true if RBAC forbids listing or watching the kind.
@@ -56,7 +56,7 @@ impl<T> KindWatchState<T> {
     }
 
     /// Returns true unless the API server responded with 404 for the kind.
-    pub(crate) fn is_kind_installed(&self) -> bool {
+    pub(crate) fn may_kind_be_installed(&self) -> bool {
         self.refusal_status != Some(404)
     }
 }
@@ -64,7 +64,11 @@ impl<T> KindWatchState<T> {
 impl<T: Clone + PartialEq> KindWatchState<T> {
     /// Stores `value` for an object, or removes the object if `value` is `None`. Returns false if that changes nothing.
     /// The map is edited in place, because there may be thousands of objects and many events a second.
-    fn upsert_or_remove_object(&mut self, namespace_and_name: (String, String), value: Option<T>) -> bool {
+    fn set_or_remove_object_and_report_change(
+        &mut self,
+        namespace_and_name: (String, String),
+        value: Option<T>,
+    ) -> bool {
         if self.objects.as_ref().and_then(|objects| objects.get(&namespace_and_name)) == value.as_ref() {
             return false;
         }
@@ -84,7 +88,7 @@ pub(crate) fn create_watch_state_channel<T>() -> (Sender<KindWatchState<T>>, Rec
 
 /// Watches a kind forever, and publishes through `state_sender` each `Some` that `filter_map_object` returns for an
 /// object.
-pub(crate) async fn watch_kind<K, T>(
+pub(crate) async fn watch_kind_forever<K, T>(
     api: Api<K>,
     config: watcher::Config,
     state_sender: Sender<KindWatchState<T>>,
@@ -96,7 +100,7 @@ pub(crate) async fn watch_kind<K, T>(
     let mut pause = RETRY_DELAYS.0;
     loop {
         // List again after each failure, because only a completed list shows that the watch has recovered.
-        if watch_until_failure(&api, &config, &state_sender, &filter_map_object).await {
+        if watch_until_failure_and_report_if_list_completed(&api, &config, &state_sender, &filter_map_object).await {
             pause = RETRY_DELAYS.0;
         }
         sleep(pause).await;
@@ -105,7 +109,7 @@ pub(crate) async fn watch_kind<K, T>(
 }
 
 /// Lists a kind and then watches it until an error occurs. Returns true if the list completed.
-pub(super) async fn watch_until_failure<K, T>(
+pub(super) async fn watch_until_failure_and_report_if_list_completed<K, T>(
     api: &Api<K>,
     config: &watcher::Config,
     state_sender: &Sender<KindWatchState<T>>,
@@ -134,12 +138,14 @@ where
             }
             Ok(Event::Apply(object)) => {
                 let kept = filter_map_object(&object);
-                state_sender
-                    .send_if_modified(|state| state.upsert_or_remove_object(read_namespace_and_name(&object), kept));
+                state_sender.send_if_modified(|state| {
+                    state.set_or_remove_object_and_report_change(read_namespace_and_name(&object), kept)
+                });
             }
             Ok(Event::Delete(object)) => {
-                state_sender
-                    .send_if_modified(|state| state.upsert_or_remove_object(read_namespace_and_name(&object), None));
+                state_sender.send_if_modified(|state| {
+                    state.set_or_remove_object_and_report_change(read_namespace_and_name(&object), None)
+                });
             }
         }
     }

@@ -12,10 +12,14 @@ pub(super) type BuiltRequest = Result<hyper::Request<Vec<u8>>, kube::core::reque
 /// Returns kube's request builder for the objects of `kind` in `namespace`, or in all namespaces if it is empty.
 /// Returns `None` if `api_version` or `namespace` is not a valid name. Secrets have no [`Kind`], so the path never
 /// leads to a Secret.
-pub(crate) fn build_collection_request(kind: &Kind, api_version: &str, namespace: &str) -> Option<Request> {
-    let is_version = api_version.split('/').count() <= 2 && api_version.split('/').all(is_object_name);
+pub(crate) fn create_request_builder_if_names_are_valid(
+    kind: &Kind,
+    api_version: &str,
+    namespace: &str,
+) -> Option<Request> {
+    let is_version = api_version.split('/').count() <= 2 && api_version.split('/').all(is_valid_object_name);
     let namespace = (!namespace.is_empty()).then_some(namespace);
-    if !is_version || !namespace.is_none_or(is_object_name) {
+    if !is_version || !namespace.is_none_or(is_valid_object_name) {
         return None;
     }
     let api_version: GroupVersion = api_version.parse().ok()?;
@@ -24,7 +28,7 @@ pub(crate) fn build_collection_request(kind: &Kind, api_version: &str, namespace
 }
 
 /// Returns true if `name` is a DNS subdomain (RFC 1123), as the name of an object must be.
-pub(crate) fn is_object_name(name: &str) -> bool {
+pub(crate) fn is_valid_object_name(name: &str) -> bool {
     let is_alphanumeric =
         |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
     let bytes = name.as_bytes();
@@ -33,7 +37,7 @@ pub(crate) fn is_object_name(name: &str) -> bool {
 }
 
 /// Formats `labels` as the selector `key=value,…`; `None` if a key or value is not valid in a label.
-pub(crate) fn format_label_selector(labels: &[(String, String)]) -> Option<String> {
+pub(crate) fn format_label_selector_if_valid(labels: &[(String, String)]) -> Option<String> {
     let is_label = |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
     let mut pairs = Vec::new();
     for (key, value) in labels {

@@ -18,9 +18,11 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::active_policies::{ActivePolicies, PolicyCounts, PolicyWatchSnapshot};
-use super::observed::{KindWatchState, create_watch_state_channel, watch_kind};
+use super::observed::{KindWatchState, create_watch_state_channel, watch_kind_forever};
 use super::quota_watch::QuotaWatch;
-use super::resources::{SMALL_PAGE_SIZE, api_resource_for_plimsoll_kind, to_json_without_bulky_metadata};
+use super::resources::{
+    SMALL_PAGE_SIZE, api_resource_for_policy_or_exception, to_json_without_unbounded_metadata_fields,
+};
 use super::status_writer::StatusWriter;
 use super::watched_object::WatchedObject;
 use crate::policy::{Labels, Policies};
@@ -50,17 +52,17 @@ impl PolicyWatch {
     /// Starts to watch all policies and exceptions of the cluster, which apply on top of `profile`.
     pub async fn start_for_cluster(client: Client, profile: Policies) -> Self {
         let mut tasks = JoinSet::new();
-        let policies = spawn_plimsoll_kind_watch(&mut tasks, &client, "RedisPolicy");
-        let exceptions = spawn_plimsoll_kind_watch(&mut tasks, &client, "RedisPolicyException");
-        Self::start_watches(client, profile, Some((policies, exceptions)), tasks).await
+        let policies = spawn_policy_or_exception_watch(&mut tasks, &client, "RedisPolicy");
+        let exceptions = spawn_policy_or_exception_watch(&mut tasks, &client, "RedisPolicyException");
+        Self::start_namespace_watch_and_await_first_lists(client, profile, Some((policies, exceptions)), tasks).await
     }
 
     /// Watches only the labels of namespaces, for policies that come from files.
     pub async fn start_for_namespaces(client: Client, policies: Policies) -> Self {
-        Self::start_watches(client, policies, None, JoinSet::new()).await
+        Self::start_namespace_watch_and_await_first_lists(client, policies, None, JoinSet::new()).await
     }
 
-    async fn start_watches(
+    async fn start_namespace_watch_and_await_first_lists(
         client: Client,
         base_policies: Policies,
         policies_and_exceptions: Option<(ObjectsReceiver, ObjectsReceiver)>,
@@ -68,10 +70,12 @@ impl PolicyWatch {
     ) -> Self {
         let api: Api<PartialObjectMeta<Namespace>> = Api::all(client.clone());
         let (sender, namespaces) = create_watch_state_channel();
-        tasks.spawn(watch_kind(api, watcher::Config::default(), sender, |namespace| Some(namespace.labels().clone())));
+        tasks.spawn(watch_kind_forever(api, watcher::Config::default(), sender, |namespace| {
+            Some(namespace.labels().clone())
+        }));
         let mut watch = Self { client, base_policies, policies_and_exceptions, namespaces, quotas: None, tasks };
         // After the timeout, the kinds that are not listed yet are still watched in the background.
-        let _ = timeout(START_TIMEOUT, watch.wait_until_listed()).await;
+        let _ = timeout(START_TIMEOUT, watch.wait_until_first_lists_complete_or_fail()).await;
         watch
     }
 
@@ -83,25 +87,25 @@ impl PolicyWatch {
     }
 
     /// Waits until the first list of each watched kind has succeeded or failed.
-    async fn wait_until_listed(&mut self) {
+    async fn wait_until_first_lists_complete_or_fail(&mut self) {
         if let Some((policies, exceptions)) = &mut self.policies_and_exceptions {
-            let _ = policies.wait_for(KindWatchState::has_listed_or_failed).await;
-            let _ = exceptions.wait_for(KindWatchState::has_listed_or_failed).await;
+            let _ = policies.wait_for(KindWatchState::has_first_list_completed_or_failed).await;
+            let _ = exceptions.wait_for(KindWatchState::has_first_list_completed_or_failed).await;
         }
-        let _ = self.namespaces.wait_for(KindWatchState::has_listed_or_failed).await;
+        let _ = self.namespaces.wait_for(KindWatchState::has_first_list_completed_or_failed).await;
     }
 
     /// Returns the policies that result from the current state of the cluster.
     #[must_use]
     pub fn policies(&mut self) -> Policies {
-        let state = self.read_cluster_state();
+        let state = self.take_snapshot_of_watches();
         match &state.policies_and_exceptions {
             Some([policies, exceptions]) => state.build_policy_set(&self.base_policies, policies, exceptions).0,
             None => self.base_policies.clone().with_namespaces(state.namespaces),
         }
     }
 
-    fn read_cluster_state(&mut self) -> PolicyWatchSnapshot {
+    fn take_snapshot_of_watches(&mut self) -> PolicyWatchSnapshot {
         let mut troubles = Vec::new();
         let own = self.policies_and_exceptions.as_mut().map(|(policies, exceptions)| {
             [policies, exceptions].map(|kind| {
@@ -124,15 +128,15 @@ impl PolicyWatch {
         let (statuses, states) = watch::channel(None);
         self.tasks.spawn(StatusWriter::new(self.client.clone()).write_statuses_until_closed(states));
         loop {
-            if let Some(state) = active.update_from_snapshot(self.read_cluster_state()) {
+            if let Some(state) = active.apply_snapshot_and_return_status_input(self.take_snapshot_of_watches()) {
                 statuses.send_replace(Some(Arc::new(state)));
             }
             report(active.counts);
-            self.wait_for_change().await;
+            self.wait_for_change_or_expiry_check_interval().await;
         }
     }
 
-    async fn wait_for_change(&mut self) {
+    async fn wait_for_change_or_expiry_check_interval(&mut self) {
         let own_changed = async {
             match &mut self.policies_and_exceptions {
                 None => std::future::pending().await,
@@ -150,13 +154,13 @@ impl PolicyWatch {
     }
 }
 
-fn spawn_plimsoll_kind_watch(tasks: &mut JoinSet<()>, client: &Client, kind: &str) -> ObjectsReceiver {
-    let resource = api_resource_for_plimsoll_kind(kind);
+fn spawn_policy_or_exception_watch(tasks: &mut JoinSet<()>, client: &Client, kind: &str) -> ObjectsReceiver {
+    let resource = api_resource_for_policy_or_exception(kind);
     let api: Api<WatchedObject> = Api::all_with(client.clone(), &resource);
     let (sender, receiver) = create_watch_state_channel();
     let config = watcher::Config::default().page_size(SMALL_PAGE_SIZE);
-    tasks.spawn(watch_kind(api, config, sender, move |WatchedObject(object, ())| {
-        Some(Arc::new(to_json_without_bulky_metadata(object, &resource)))
+    tasks.spawn(watch_kind_forever(api, config, sender, move |WatchedObject(object, ())| {
+        Some(Arc::new(to_json_without_unbounded_metadata_fields(object, &resource)))
     }));
     receiver
 }

@@ -61,12 +61,12 @@ impl ForwardedPort {
     fn poll_node_error(&mut self, context: &mut Context<'_>) -> Option<io::Error> {
         let Poll::Ready(message) = self.error.as_mut()?.as_mut().poll(context) else { return None };
         self.error = None;
-        Some(shorten_node_error(&message?, self.port))
+        Some(convert_node_message_to_short_io_error(&message?, self.port))
     }
 }
 
 /// Converts the node's error message to a short `io::Error`. Container runtimes put long sandbox IDs before the cause.
-fn shorten_node_error(message: &str, port: u16) -> io::Error {
+fn convert_node_message_to_short_io_error(message: &str, port: u16) -> io::Error {
     let lower = message.to_ascii_lowercase();
     if lower.contains("connection refused") {
         return io::Error::new(

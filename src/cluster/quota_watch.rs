@@ -11,8 +11,8 @@ use serde_json::Value;
 use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
-use super::observed::{KindWatchState, create_watch_state_channel, watch_kind};
-use super::resources::{SMALL_PAGE_SIZE, api_resource_for_kind, to_json_without_bulky_metadata};
+use super::observed::{KindWatchState, create_watch_state_channel, watch_kind_forever};
+use super::resources::{SMALL_PAGE_SIZE, api_resource_for_kind, to_json_without_unbounded_metadata_fields};
 use super::watched_object::WatchedObject;
 use crate::kubernetes::{Kind, Seen};
 
@@ -32,14 +32,14 @@ impl QuotaWatch {
         let (sender, quotas) = create_watch_state_channel();
         let mut tasks = JoinSet::new();
         let config = watcher::Config::default().page_size(SMALL_PAGE_SIZE);
-        tasks.spawn(watch_kind(api, config, sender, move |WatchedObject(quota, ())| {
-            Some(Arc::new(to_json_without_bulky_metadata(quota, &resource)))
+        tasks.spawn(watch_kind_forever(api, config, sender, move |WatchedObject(quota, ())| {
+            Some(Arc::new(to_json_without_unbounded_metadata_fields(quota, &resource)))
         }));
         Self { quotas, _tasks: tasks }
     }
 
     /// Returns the cached resource quotas of `namespace`; `None` if the cache may be stale.
-    pub(crate) fn look_up_quotas(&self, namespace: &str) -> Option<Seen<Vec<Arc<Value>>>> {
+    pub(crate) fn look_up_quotas_if_watch_is_current(&self, namespace: &str) -> Option<Seen<Vec<Arc<Value>>>> {
         let observed = self.quotas.borrow();
         if observed.watch_error.is_some() {
             return None;
@@ -68,7 +68,7 @@ mod tests {
     async fn does_not_serve_quotas_that_may_be_stale() {
         let (sender, quotas) = create_watch_state_channel();
         let watch = QuotaWatch { quotas, _tasks: JoinSet::new() };
-        assert_eq!(watch.look_up_quotas("shop"), None, "nothing was listed yet");
+        assert_eq!(watch.look_up_quotas_if_watch_is_current("shop"), None, "nothing was listed yet");
         let quota = |name: &str| Arc::new(Value::from(name));
         let named = [("shop", "a"), ("shop", "b"), ("shop-2", "c"), ("a", "d")];
         let objects: BTreeMap<_, _> = named
@@ -77,13 +77,13 @@ mod tests {
             .collect();
         let objects = Some(Arc::new(objects));
         sender.send_replace(KindWatchState { objects: objects.clone(), watch_error: None, refusal_status: None });
-        assert_eq!(watch.look_up_quotas("shop"), Some(Seen::Found(vec![quota("a"), quota("b")])));
-        assert_eq!(watch.look_up_quotas("sho"), Some(Seen::Absent));
+        assert_eq!(watch.look_up_quotas_if_watch_is_current("shop"), Some(Seen::Found(vec![quota("a"), quota("b")])));
+        assert_eq!(watch.look_up_quotas_if_watch_is_current("sho"), Some(Seen::Absent));
         sender.send_replace(KindWatchState {
             objects,
             watch_error: Some("the API server is away".to_owned()),
             refusal_status: None,
         });
-        assert_eq!(watch.look_up_quotas("shop"), None);
+        assert_eq!(watch.look_up_quotas_if_watch_is_current("shop"), None);
     }
 }

@@ -13,7 +13,7 @@ const VERSION: &str = "v1alpha1";
 pub(super) const SMALL_PAGE_SIZE: u32 = 10;
 
 /// Returns the `ApiResource` for `kind`, which is `RedisPolicy` or `RedisPolicyException`.
-pub(crate) fn api_resource_for_plimsoll_kind(kind: &str) -> ApiResource {
+pub(crate) fn api_resource_for_policy_or_exception(kind: &str) -> ApiResource {
     let plural = if kind == "RedisPolicy" { "redispolicies" } else { "redispolicyexceptions" };
     ApiResource {
         group: GROUP.to_owned(),
@@ -47,7 +47,7 @@ pub(crate) fn to_json_with_type_meta(object: &DynamicObject, resource: &ApiResou
 
 /// Converts `object` to JSON without its annotations, labels, finalizers, managed fields and owner references. Their
 /// size is unbounded, and the object stays cached as long as it exists.
-pub(super) fn to_json_without_bulky_metadata(object: &DynamicObject, resource: &ApiResource) -> Value {
+pub(super) fn to_json_without_unbounded_metadata_fields(object: &DynamicObject, resource: &ApiResource) -> Value {
     let metadata = ObjectMeta {
         annotations: None,
         labels: None,
@@ -69,7 +69,10 @@ mod tests {
     fn drops_annotations_and_labels_of_a_watched_object() {
         let metadata = json!({"name": "a", "generation": 2, "annotations": {"a": "b"}, "labels": {"a": "b"}});
         let object = serde_json::from_value(json!({"metadata": metadata, "spec": {}})).unwrap();
-        let kept = to_json_without_bulky_metadata(&object, &api_resource_for_plimsoll_kind("RedisPolicyException"));
+        let kept = to_json_without_unbounded_metadata_fields(
+            &object,
+            &api_resource_for_policy_or_exception("RedisPolicyException"),
+        );
         assert_eq!(kept["metadata"], json!({"name": "a", "generation": 2}));
     }
 }

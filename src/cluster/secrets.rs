@@ -7,8 +7,8 @@ use kube::api::GetParams;
 use kube::core::Request;
 
 use super::lists::{ClusterReader, ReadError};
-use super::paths::is_object_name;
-use crate::kubernetes::{parse_object, string_in_map};
+use super::paths::is_valid_object_name;
+use crate::kubernetes::{parse_json_without_managed_fields, string_in_map};
 
 impl ClusterReader {
     /// Returns the decoded value of `key` in the Secret `name`. No error message quotes the Secret.
@@ -16,12 +16,13 @@ impl ClusterReader {
     /// # Errors
     /// Fails if the Secret can't be read. A missing key is reported as `ReadError::NotFound`.
     pub(crate) async fn read_secret_value(&self, namespace: &str, name: &str, key: &str) -> Result<Vec<u8>, ReadError> {
-        if !is_object_name(namespace) || !is_object_name(name) {
+        if !is_valid_object_name(namespace) || !is_valid_object_name(name) {
             return Err(ReadError::NotFound);
         }
         let requests = Request::new(format!("/api/v1/namespaces/{namespace}/secrets"));
         let text = self.send_and_read_text(requests.get(name, &GetParams::default())).await?;
-        let secret = parse_object(&text).map_err(|_| ReadError::Unreachable("its answer is not JSON".to_owned()))?;
+        let secret = parse_json_without_managed_fields(&text)
+            .map_err(|_| ReadError::Unreachable("its answer is not JSON".to_owned()))?;
         string_in_map(&secret, "/data", key).and_then(|value| STANDARD.decode(value).ok()).ok_or(ReadError::NotFound)
     }
 }

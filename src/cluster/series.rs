@@ -7,7 +7,7 @@ pub(crate) const MAX_SERIES: usize = 2000;
 
 /// Returns the labels `rule` and `namespace` for a finding that gets no series of its own. The namespace label is
 /// `_others`, which is not a valid name of a namespace.
-pub(crate) fn overflow_metric_labels(rule: &str) -> (String, String) {
+pub(crate) fn rule_and_namespace_labels_above_series_limit(rule: &str) -> (String, String) {
     let rule = if rule.contains('/') { "custom" } else { rule };
     (rule.to_owned(), "_others".to_owned())
 }

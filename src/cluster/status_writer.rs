@@ -12,10 +12,10 @@ use tokio::sync::watch::Receiver;
 use tokio::time::{sleep, timeout};
 
 use super::conditions::{
-    PolicyObjectStatus, PolicyState, build_status_json, compute_exception_status, compute_policy_status,
+    PolicyObjectStatus, PolicyStatusInput, build_status_json, compute_exception_status, compute_policy_status,
     is_status_up_to_date, read_generation,
 };
-use super::resources::api_resource_for_plimsoll_kind;
+use super::resources::api_resource_for_policy_or_exception;
 use crate::kubernetes::ObjectRef;
 
 /// The timeout of one status patch.
@@ -45,7 +45,7 @@ impl StatusWriter {
 
     /// Writes the statuses for each new state until the channel closes. A failed write is retried with exponential
     /// backoff, until a newer state replaces it.
-    pub(crate) async fn write_statuses_until_closed(mut self, mut states: Receiver<Option<Arc<PolicyState>>>) {
+    pub(crate) async fn write_statuses_until_closed(mut self, mut states: Receiver<Option<Arc<PolicyStatusInput>>>) {
         while states.changed().await.is_ok() {
             let mut pause = RETRY_PAUSES.0;
             loop {
@@ -64,7 +64,7 @@ impl StatusWriter {
     }
 
     /// Writes each status that is out of date. Returns false if a write failed.
-    async fn try_write_changed_statuses(&mut self, state: &PolicyState) -> bool {
+    async fn try_write_changed_statuses(&mut self, state: &PolicyStatusInput) -> bool {
         let mut written = BTreeMap::new();
         let mut is_complete = true;
         let policies = state.policies.iter().map(|object| (object, compute_policy_status(object, state)));
@@ -72,7 +72,10 @@ impl StatusWriter {
         for (object, status) in policies.chain(exceptions) {
             let key = read_uid_and_generation(object);
             let is_written = self.written.get(&key) == Some(&status);
-            if is_status_up_to_date(object, &status) || is_written || self.write_status(object, &status).await.is_ok() {
+            if is_status_up_to_date(object, &status)
+                || is_written
+                || self.patch_status_ignoring_403_and_404(object, &status).await.is_ok()
+            {
                 written.insert(key, status);
             } else {
                 is_complete = false;
@@ -82,9 +85,13 @@ impl StatusWriter {
         is_complete
     }
 
-    async fn write_status(&mut self, object: &Value, status: &PolicyObjectStatus) -> Result<(), StatusWriteError> {
+    async fn patch_status_ignoring_403_and_404(
+        &mut self,
+        object: &Value,
+        status: &PolicyObjectStatus,
+    ) -> Result<(), StatusWriteError> {
         let name = ObjectRef::of(object);
-        let resource = api_resource_for_plimsoll_kind(&name.kind);
+        let resource = api_resource_for_policy_or_exception(&name.kind);
         let api: Api<DynamicObject> = match name.namespace.as_str() {
             "" => Api::all_with(self.client.clone(), &resource),
             namespace => Api::namespaced_with(self.client.clone(), namespace, &resource),
@@ -142,9 +149,9 @@ mod tests {
         (StatusWriter::new(Client::new(service, "default")), writes)
     }
 
-    fn policy_state(object: &Value, in_force: &[(&str, i64)]) -> PolicyState {
+    fn policy_state(object: &Value, in_force: &[(&str, i64)]) -> PolicyStatusInput {
         let (set, refused) = Policies::profile("baseline").unwrap().of_objects([object]);
-        PolicyState {
+        PolicyStatusInput {
             policies: vec![Arc::new(object.clone())],
             exceptions: Vec::new(),
             in_force: in_force.iter().map(|(name, generation)| ((*name).to_owned(), *generation)).collect(),
@@ -245,7 +252,8 @@ mod tests {
             tokio::task::yield_now().await;
         }
         let (set, refused) = Policies::profile("baseline").unwrap().of_objects([]);
-        let empty_state = PolicyState { policies: vec![], exceptions: vec![], in_force: BTreeMap::new(), refused, set };
+        let empty_state =
+            PolicyStatusInput { policies: vec![], exceptions: vec![], in_force: BTreeMap::new(), refused, set };
         states.send_replace(Some(Arc::new(empty_state)));
         drop(states);
         running.await.unwrap();

@@ -21,35 +21,35 @@ const MIN_MASTERS: usize = 3;
 /// The offset of the Cluster bus port from the client port, unless `cluster-port` is configured.
 const BUS_OFFSET: u16 = 10_000;
 
-fn read_cluster_info_number(node: &RedisInstance, field: &str) -> u64 {
+fn cluster_info_number_or_zero(node: &RedisInstance, field: &str) -> u64 {
     node.answers.cluster.number(field).unwrap_or(0)
 }
 
 fn count_unreachable_slots(node: &RedisInstance) -> u64 {
-    read_cluster_info_number(node, "cluster_slots_fail")
-        .saturating_add(read_cluster_info_number(node, "cluster_slots_pfail"))
+    cluster_info_number_or_zero(node, "cluster_slots_fail")
+        .saturating_add(cluster_info_number_or_zero(node, "cluster_slots_pfail"))
 }
 
 fn count_unassigned_slots(node: &RedisInstance) -> u64 {
-    u64::from(SLOTS).saturating_sub(read_cluster_info_number(node, "cluster_slots_assigned"))
+    u64::from(SLOTS).saturating_sub(cluster_info_number_or_zero(node, "cluster_slots_assigned"))
 }
 
-fn has_started_recently(node: &RedisInstance) -> bool {
+fn is_within_cluster_forming_grace_period(node: &RedisInstance) -> bool {
     node.info_number("uptime_in_seconds") < FORMING_SECONDS
 }
 
 fn knows_no_other_node(node: &RedisInstance) -> bool {
-    read_cluster_info_number(node, "cluster_known_nodes") <= 1
+    cluster_info_number_or_zero(node, "cluster_known_nodes") <= 1
 }
 
 fn has_no_peers_and_no_slots(node: &RedisInstance) -> bool {
-    knows_no_other_node(node) && read_cluster_info_number(node, "cluster_slots_assigned") == 0
+    knows_no_other_node(node) && cluster_info_number_or_zero(node, "cluster_slots_assigned") == 0
 }
 
 /// Returns false if one of the Cluster's masters may be among the servers that did not answer. Known nodes outside this
 /// set of servers are assumed to be the masters of further shards.
-pub(super) fn are_all_masters_accounted_for(set: &ServerSet) -> bool {
-    let highest = |name| set.servers.iter().map(|node| read_cluster_info_number(node, name)).max().unwrap_or(0);
+pub(super) fn have_all_cluster_masters_answered_or_run_elsewhere(set: &ServerSet) -> bool {
+    let highest = |name| set.servers.iter().map(|node| cluster_info_number_or_zero(node, name)).max().unwrap_or(0);
     let count = |nodes: usize| u64::try_from(nodes).unwrap_or(u64::MAX);
     let masters = set.masters();
     // A removed node stays in the Cluster's node table, and would be mistaken for a master in another workload.
@@ -67,7 +67,7 @@ pub(super) fn are_all_masters_accounted_for(set: &ServerSet) -> bool {
     count(masters.len()).saturating_add(elsewhere) >= highest("cluster_size")
 }
 
-pub(super) fn diagnose_cluster(set: &ServerSet) -> Option<Diagnosis> {
+pub(super) fn diagnose_cluster_slots_and_membership(set: &ServerSet) -> Option<Diagnosis> {
     let all = set.filter_servers(|node| node.response == QueryOutcome::Answered);
     // A node that has lost its nodes.conf claims the slots of the keys that it has loaded. So once a Cluster is formed,
     // a node without peers counts as unjoined even if it has slots.
@@ -83,10 +83,10 @@ pub(super) fn diagnose_cluster(set: &ServerSet) -> Option<Diagnosis> {
     // A joining node has no keys, and receives the slot assignments a moment later. So unassigned slots are a fault
     // only if all nodes report them, or a node with keys does.
     let lacking: Vec<&&RedisInstance> = nodes.iter().filter(|node| count_unassigned_slots(node) > 0).collect();
-    if lacking.len() == nodes.len() || lacking.iter().any(|node| node.sum_keyspace_counter("keys") > 0) {
+    if lacking.len() == nodes.len() || lacking.iter().any(|node| node.sum_keyspace_counter_over_databases("keys") > 0) {
         return diagnose_unassigned_slots(set, &all);
     }
-    if !set.stopped_servers().is_empty() && !are_all_masters_accounted_for(set) {
+    if !set.stopped_servers().is_empty() && !have_all_cluster_masters_answered_or_run_elsewhere(set) {
         return Some(Diagnosis::unknown("a master has stopped, and the Cluster has not noticed yet"));
     }
     let is_joining = |node: &&RedisInstance| {
@@ -103,10 +103,11 @@ fn diagnose_unjoined_nodes(
     joined: &[&RedisInstance],
     unjoined: &[&RedisInstance],
 ) -> Option<Diagnosis> {
-    let has_keys = unjoined.iter().any(|node| node.sum_keyspace_counter("keys") > 0);
-    let stray =
-        *unjoined.iter().max_by_key(|node| (receives_clients_from_a_service(node), !has_started_recently(node)))?;
-    if has_started_recently(stray) && !has_keys && !receives_clients_from_a_service(stray) {
+    let has_keys = unjoined.iter().any(|node| node.sum_keyspace_counter_over_databases("keys") > 0);
+    let stray = *unjoined
+        .iter()
+        .max_by_key(|node| (receives_clients_from_a_service(node), !is_within_cluster_forming_grace_period(node)))?;
+    if is_within_cluster_forming_grace_period(stray) && !has_keys && !receives_clients_from_a_service(stray) {
         return Some(Diagnosis::unknown(format!("{} is not part of the Cluster yet", stray.name)));
     }
     let cure = if has_keys || has_fewer_masters_than_cluster_size(joined) {
@@ -132,7 +133,7 @@ fn count_masters(nodes: &[&RedisInstance]) -> u64 {
 /// Returns true if every node reports more slot-owning masters (`cluster_size`) than there are masters in `nodes`.
 fn has_fewer_masters_than_cluster_size(nodes: &[&RedisInstance]) -> bool {
     let masters = count_masters(nodes);
-    nodes.iter().all(|node| read_cluster_info_number(node, "cluster_size") > masters)
+    nodes.iter().all(|node| cluster_info_number_or_zero(node, "cluster_size") > masters)
 }
 
 /// Diagnoses a master that lost its nodes.conf and came back as a new node. If the address is unchanged, Redis never
@@ -145,15 +146,16 @@ fn diagnose_master_that_lost_nodes_conf(
     let (node, servers) = (joined.first()?, u64::try_from(set.servers.len()).ok()?);
     // A workload with only one master may be one shard of a larger Cluster, and its unjoined nodes may be new replicas.
     let is_whole = count_masters(joined) > 1
-        && joined.iter().all(|server| read_cluster_info_number(server, "cluster_known_nodes") <= servers);
-    let is_late = |server: &&RedisInstance| !server.answers.has_just_started() || count_unreachable_slots(node) > 0;
+        && joined.iter().all(|server| cluster_info_number_or_zero(server, "cluster_known_nodes") <= servers);
+    let is_late =
+        |server: &&RedisInstance| !server.answers.has_uptime_under_ten_seconds() || count_unreachable_slots(node) > 0;
     let is_settled = set.have_all_servers_answered() && unjoined.iter().any(is_late);
     if !is_whole || !is_settled || !has_fewer_masters_than_cluster_size(joined) {
         return None;
     }
     let orphans =
         set.filter_servers(|server| server.is_replica() && !joined.iter().any(|other| server.is_replica_of(other)));
-    if orphans.iter().any(|replica| is_within_failover_election_time(replica)) {
+    if orphans.iter().any(|replica| has_lost_master_within_failover_election_time(replica)) {
         return Some(Diagnosis::unknown("a failover is in progress"));
     }
     let (names, data) = (
@@ -163,11 +165,11 @@ fn diagnose_master_that_lost_nodes_conf(
     let cure = if let Some(cure) = plan_replica_takeover(orphans.clone()) {
         cure
     } else if unjoined.len() == 1 && orphans.is_empty() {
-        let (lone, peers) = (unjoined.first()?, joined.iter().map(|peer| peer.target.clone()).collect());
-        let mut actions = vec![RecoveryCommand::ReturnSlots { node: lone.target.clone(), peers }];
+        let (lone, peers) = (unjoined.first()?, joined.iter().map(|peer| peer.endpoint.clone()).collect());
+        let mut actions = vec![RecoveryCommand::ReturnSlots { node: lone.endpoint.clone(), peers }];
         actions.extend(plan_cluster_meet(node, unjoined).actions);
         let cure = RecoveryStep::new(format!("{data}. Give it its slots, and add it again"), actions);
-        if lone.sum_keyspace_counter("keys") > 0 {
+        if lone.sum_keyspace_counter_over_databases("keys") > 0 {
             cure
         } else {
             cure.with_data_loss_warning("the slots of the lost master start empty")
@@ -180,14 +182,14 @@ fn diagnose_master_that_lost_nodes_conf(
 }
 
 fn diagnose_unassigned_slots(set: &ServerSet, nodes: &[&RedisInstance]) -> Option<Diagnosis> {
-    if nodes.iter().all(|node| node.sum_keyspace_counter("keys") == 0)
-        && nodes.iter().any(|node| has_started_recently(node))
+    if nodes.iter().all(|node| node.sum_keyspace_counter_over_databases("keys") == 0)
+        && nodes.iter().any(|node| is_within_cluster_forming_grace_period(node))
     {
         return Some(Diagnosis::unknown("the Cluster is forming"));
     }
     let node = nodes.iter().max_by_key(|node| (!knows_no_other_node(node), count_unassigned_slots(node)))?;
     // A node without peers may have lost its nodes.conf. Giving it all slots would create a second Cluster.
-    let cure = if let Some(cure) = plan_cluster_creation(set) {
+    let cure = if let Some(cure) = plan_cluster_creation_if_all_nodes_are_empty(set) {
         cure
     } else if knows_no_other_node(node) || !set.have_all_servers_answered() {
         let advice = "start all nodes with their nodes.conf, or join new ones with `redis-cli --cluster create`";
@@ -195,7 +197,7 @@ fn diagnose_unassigned_slots(set: &ServerSet, nodes: &[&RedisInstance]) -> Optio
     } else {
         RecoveryStep::new(
             "give each of those slots to a master",
-            vec![RecoveryCommand::AssignSlots { node: node.target.clone() }],
+            vec![RecoveryCommand::AssignSlots { node: node.endpoint.clone() }],
         )
         .with_data_loss_warning("a slot whose keys are on none of these nodes starts empty")
     };
@@ -206,16 +208,15 @@ fn diagnose_unassigned_slots(set: &ServerSet, nodes: &[&RedisInstance]) -> Optio
 
 /// Returns the step that creates a Cluster; `None` unless all nodes are empty and unjoined, so that no data can be
 /// lost.
-fn plan_cluster_creation(set: &ServerSet) -> Option<RecoveryStep> {
+fn plan_cluster_creation_if_all_nodes_are_empty(set: &ServerSet) -> Option<RecoveryStep> {
     let nodes = &set.servers;
-    if !nodes
-        .iter()
-        .all(|node| node.is_master() && has_no_peers_and_no_slots(node) && node.sum_keyspace_counter("keys") == 0)
-    {
+    if !nodes.iter().all(|node| {
+        node.is_master() && has_no_peers_and_no_slots(node) && node.sum_keyspace_counter_over_databases("keys") == 0
+    }) {
         return None;
     }
     let state = "each node is empty and knows no other";
-    if nodes.iter().any(|node| node.shape.is_operator_managed()) {
+    if nodes.iter().any(|node| node.declared_setup.is_operator_managed()) {
         return Some(RecoveryStep::without_command(format!(
             "{state}; its operator should form the Cluster, so read its log"
         )));
@@ -241,12 +242,13 @@ fn plan_cluster_creation(set: &ServerSet) -> Option<RecoveryStep> {
 
 fn diagnose_unreachable_slots(set: &ServerSet, nodes: &[&RedisInstance]) -> Option<Diagnosis> {
     let worst = *nodes.iter().max_by_key(|node| count_unreachable_slots(node))?;
-    if nodes.iter().all(|node| node.answers.has_just_started()) {
+    if nodes.iter().all(|node| node.answers.has_uptime_under_ten_seconds()) {
         return Some(Diagnosis::unknown("the nodes have just started"));
     }
     let has_whole_view =
         nodes.iter().any(|node| count_unreachable_slots(node) == 0 && count_unassigned_slots(node) == 0);
-    if u64::try_from(nodes.len()).is_ok_and(|running| running >= read_cluster_info_number(worst, "cluster_known_nodes"))
+    if u64::try_from(nodes.len())
+        .is_ok_and(|running| running >= cluster_info_number_or_zero(worst, "cluster_known_nodes"))
     {
         return Some(
             diagnose_cluster_partition(worst, nodes)
@@ -256,12 +258,12 @@ fn diagnose_unreachable_slots(set: &ServerSet, nodes: &[&RedisInstance]) -> Opti
     let orphans = set.filter_servers(|node| {
         node.seconds_since_master_link_down().is_some() && !nodes.iter().any(|other| node.is_replica_of(other))
     });
-    if has_whole_view || orphans.iter().any(|replica| is_within_failover_election_time(replica)) {
+    if has_whole_view || orphans.iter().any(|replica| has_lost_master_within_failover_election_time(replica)) {
         return Some(Diagnosis::unknown("a failover is in progress"));
     }
     // Unless the Cluster has agreed on the failure or a Pod is known to be down, the queried nodes may be the ones that
     // are cut off.
-    let is_agreed = nodes.iter().any(|node| read_cluster_info_number(node, "cluster_slots_fail") > 0);
+    let is_agreed = nodes.iter().any(|node| cluster_info_number_or_zero(node, "cluster_slots_fail") > 0);
     let is_proved = is_agreed || (set.unqueried_servers().is_empty() && !set.stopped_servers().is_empty());
     let message = format!(
         "{} reaches no master for {} of {SLOTS} slots, so clients get CLUSTERDOWN",
@@ -303,7 +305,7 @@ fn plan_replica_takeover(mut orphaned_replicas: Vec<&RedisInstance>) -> Option<R
     Some(cure.with_data_loss_warning("writes that have not reached the replica are dropped"))
 }
 
-fn is_within_failover_election_time(replica: &RedisInstance) -> bool {
+fn has_lost_master_within_failover_election_time(replica: &RedisInstance) -> bool {
     let timeout = replica.answers.config.number("cluster-node-timeout").unwrap_or(DEFAULT_NODE_TIMEOUT_MILLISECONDS);
     replica.seconds_since_master_link_down().is_some_and(|seconds| seconds < timeout / 1000 * 2 + ELECTION_SECONDS)
 }
@@ -314,7 +316,7 @@ fn diagnose_cluster_partition(most_isolated: &RedisInstance, nodes: &[&RedisInst
     let has_stale_addresses = match most_isolated.peers.as_slice() {
         // Redis 6 has no `CLUSTER SHARDS` to list peers. There, a node with stale addresses is recognised by having
         // received no bus message since it started.
-        [] => read_cluster_info_number(most_isolated, "cluster_stats_messages_received") == 0,
+        [] => cluster_info_number_or_zero(most_isolated, "cluster_stats_messages_received") == 0,
         peers => are_located && peers.iter().any(|peer| !nodes.iter().any(|node| node.has_address(peer))),
     };
     if has_stale_addresses {
@@ -344,7 +346,7 @@ fn plan_cluster_meet(node: &RedisInstance, new_peers: &[&RedisInstance]) -> Reco
     for peer in new_peers.iter().filter(|peer| peer.name != node.name) {
         let Some(address) = peer.address_known_to_peers() else { continue };
         let bus = peer.announced_port("cluster-announce-bus-port").or_else(|| peer.announced_port("cluster-port"));
-        let bus = bus.unwrap_or(peer.target.port.saturating_add(BUS_OFFSET));
+        let bus = bus.unwrap_or(peer.endpoint.port.saturating_add(BUS_OFFSET));
         actions.push(node.build_redis_command(&[
             "CLUSTER",
             "MEET",

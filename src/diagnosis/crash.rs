@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::cure::{ContainerCli, RecoveryCommand, RecoveryStep, ServerEndpoint};
 use super::shape::{persists_data_on_claim, persists_data_on_ephemeral_volume};
 use crate::kubernetes::{Inventory, ObjectRef, Quantity, array_at, quote_for_shell, scalar_to_string, text_at};
-use crate::redis::parse_image_version;
+use crate::redis::parse_image_version_if_publisher_is_known;
 use crate::rules::maxmemory::size;
 use crate::rules::{OutageCause, new_release_refuses_old_rdb_format};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
@@ -45,8 +45,8 @@ impl CrashingContainer<'_> {
     /// the volume; otherwise `None`.
     pub(crate) fn explain_if_image_cannot_read_old_data(&self) -> Option<String> {
         let (old, new) = (
-            parse_image_version(self.image_in_previous_revision()?)?,
-            parse_image_version(self.container.image.split('@').next()?)?,
+            parse_image_version_if_publisher_is_known(self.image_in_previous_revision()?)?,
+            parse_image_version_if_publisher_is_known(self.container.image.split('@').next()?)?,
         );
         if !new_release_refuses_old_rdb_format(old, new) || !persists_data_on_claim(self.container) {
             return None;
@@ -74,14 +74,14 @@ impl CrashingContainer<'_> {
 
     /// Returns the first recovery step for the cause of a crash; `None` if there is no safe step, so that the user has
     /// to decide.
-    pub(crate) fn find_recovery_step(&self, fault: OutageCause) -> Option<RecoveryStep> {
+    pub(crate) fn choose_first_recovery_step(&self, fault: OutageCause) -> Option<RecoveryStep> {
         let follows_change = self.previous.as_ref().is_some_and(|previous| previous.ended_at_failure);
         let has_other_image =
             follows_change && self.image_in_previous_revision() != self.container.image.split('@').next();
         match fault {
-            OutageCause::VolumeFull => self.plan_claim_expansion(),
+            OutageCause::VolumeFull => self.plan_doubling_of_volume_claim(),
             OutageCause::Loading => self.plan_longer_probe_delays(),
-            OutageCause::NodesFileDamaged => self.plan_nodes_conf_rebuild(),
+            OutageCause::NodesFileDamaged => self.plan_nodes_conf_rebuild_from_peer(),
             OutageCause::NewerFormat if self.explain_if_image_cannot_read_old_data().is_some() => self.plan_rollback(),
             // A server reports the intact files of another product as damaged, so after an image change a rollback
             // comes first.
@@ -196,7 +196,7 @@ impl CrashingContainer<'_> {
         Some(RecoveryStep::new("go back to the previous revision", actions))
     }
 
-    fn plan_claim_expansion(&self) -> Option<RecoveryStep> {
+    fn plan_doubling_of_volume_claim(&self) -> Option<RecoveryStep> {
         let (volume, claim) = self.container.storage.as_ref()?.claimed()?;
         let name = match &volume.source {
             VolumeSource::ClaimTemplate(_) => format!("{}-{}", volume.name, self.pod.name),
@@ -243,7 +243,7 @@ impl CrashingContainer<'_> {
 
     /// Returns the step that rebuilds a damaged nodes.conf from a peer's `CLUSTER NODES`. That output has the format of
     /// nodes.conf, so the node gets its ID, role and slots back.
-    fn plan_nodes_conf_rebuild(&self) -> Option<RecoveryStep> {
+    fn plan_nodes_conf_rebuild_from_peer(&self) -> Option<RecoveryStep> {
         if *self.resource != self.workload.object {
             return None;
         }

@@ -111,7 +111,7 @@ impl RecoveryStep {
     }
 
     /// Returns true if the step changes a Kubernetes object in a way that the user's next deployment would overwrite.
-    pub(crate) fn changes_field_set_by_manifest(&self) -> bool {
+    pub(crate) fn makes_change_that_next_deploy_overwrites(&self) -> bool {
         self.actions.iter().any(|action| {
             let RecoveryCommand::Kubectl { verb, object, .. } = action else { return false };
             ["patch", "edit", "rollout undo", "set resources"].contains(verb) && object.kind != "PersistentVolumeClaim"

@@ -15,7 +15,7 @@ const ID_DIGITS: usize = 6;
 
 /// The relation of a server's data to the data of a master that would overwrite it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum DataRelation {
+pub(super) enum DataRelationToMaster {
     /// The server is empty, or has an earlier state of the master's data.
     Contained,
     /// The server and the master share a history, but the server may have writes that the master lacks.
@@ -24,24 +24,31 @@ pub(super) enum DataRelation {
     Unrelated,
 }
 
-pub(super) fn compare_data_with_master(server: &RedisInstance, master: &RedisInstance) -> DataRelation {
-    let keys = server.sum_keyspace_counter("keys");
+pub(super) fn compare_data_with_master(server: &RedisInstance, master: &RedisInstance) -> DataRelationToMaster {
+    let keys = server.sum_keyspace_counter_over_databases("keys");
     if keys == 0 {
-        return DataRelation::Contained;
+        return DataRelationToMaster::Contained;
     }
-    let (server_ids, master_ids) = (list_replication_ids(server), list_replication_ids(master));
+    let (server_ids, master_ids) =
+        (list_current_and_previous_replication_ids(server), list_current_and_previous_replication_ids(master));
     // A master with less than half the keys may have had a `FLUSHALL`, so a lagging server may have the last copy.
-    if master.sum_keyspace_counter("keys") < keys.div_ceil(2) || !server_ids.iter().any(|id| master_ids.contains(id)) {
-        return DataRelation::Unrelated;
+    if master.sum_keyspace_counter_over_databases("keys") < keys.div_ceil(2)
+        || !server_ids.iter().any(|id| master_ids.contains(id))
+    {
+        return DataRelationToMaster::Unrelated;
     }
     let (id, offset) = (server.info_text("master_replid"), server.info_number("master_repl_offset"));
     let is_behind = (id == master.info_text("master_replid") && offset <= master.info_number("master_repl_offset"))
         || (id == master.info_text("master_replid2") && offset < master.info_number("second_repl_offset"));
-    if is_behind && server.info_text("slave_read_only") != "0" { DataRelation::Contained } else { DataRelation::Forked }
+    if is_behind && server.info_text("slave_read_only") != "0" {
+        DataRelationToMaster::Contained
+    } else {
+        DataRelationToMaster::Forked
+    }
 }
 
 /// Lists a server's current and previous replication IDs. An ID of all zeros means unset, and is left out.
-fn list_replication_ids(server: &RedisInstance) -> Vec<&str> {
+fn list_current_and_previous_replication_ids(server: &RedisInstance) -> Vec<&str> {
     let mut ids = vec![server.info_text("master_replid"), server.info_text("master_replid2")];
     ids.retain(|id| id.bytes().any(|digit| digit != b'0'));
     ids
@@ -62,19 +69,24 @@ pub(super) fn choose_master_that_preserves_data<'a>(set: &ServerSet<'a>) -> Opti
         let has_stray = set.servers.iter().any(|server| replicates_from_outside_set(set, server));
         candidates = set.filter_servers(|server| server.is_replica() && !(has_stray && server.is_master_link_up()));
     }
-    candidates
-        .retain(|master| set.servers.iter().all(|server| can_master_safely_overwrite_server(set, master, server)));
+    candidates.retain(|master| {
+        set.servers.iter().all(|server| can_master_overwrite_server_without_losing_used_data(set, master, server))
+    });
     candidates.into_iter().min_by_key(|server| {
         let may_be_promoted = server.info_text("slave_priority") != "0";
         let replicas = server.info_number("connected_slaves");
-        Reverse((may_be_promoted, is_master_used_by_clients(set, server), replicas))
+        Reverse((may_be_promoted, is_master_chosen_by_sentinels_or_write_service(set, server), replicas))
     })
 }
 
-fn can_master_safely_overwrite_server(set: &ServerSet, master: &RedisInstance, server: &RedisInstance) -> bool {
+fn can_master_overwrite_server_without_losing_used_data(
+    set: &ServerSet,
+    master: &RedisInstance,
+    server: &RedisInstance,
+) -> bool {
     if !server.is_master() && !server.is_replica() {
         // The server did not answer, so it may have data that an empty master lacks.
-        return master.sum_keyspace_counter("keys") > 0;
+        return master.sum_keyspace_counter_over_databases("keys") > 0;
     }
     // A connected replica only copies its master, and that master is compared separately.
     if std::ptr::eq(master, server)
@@ -83,17 +95,19 @@ fn can_master_safely_overwrite_server(set: &ServerSet, master: &RedisInstance, s
         return true;
     }
     match compare_data_with_master(server, master) {
-        DataRelation::Contained => true,
-        DataRelation::Forked => {
-            server.is_master() && is_master_used_by_clients(set, master) && !is_master_used_by_clients(set, server)
+        DataRelationToMaster::Contained => true,
+        DataRelationToMaster::Forked => {
+            server.is_master()
+                && is_master_chosen_by_sentinels_or_write_service(set, master)
+                && !is_master_chosen_by_sentinels_or_write_service(set, server)
         }
-        DataRelation::Unrelated => false,
+        DataRelationToMaster::Unrelated => false,
     }
 }
 
 /// Returns true if clients write to this server: most Sentinels report it as master or, without Sentinels, it is the
 /// only master behind a Service for writes.
-fn is_master_used_by_clients(set: &ServerSet, server: &RedisInstance) -> bool {
+fn is_master_chosen_by_sentinels_or_write_service(set: &ServerSet, server: &RedisInstance) -> bool {
     if set.sentinel_views.is_empty() {
         return is_only_master_behind_write_service(set, server);
     }
@@ -111,7 +125,7 @@ pub(super) fn replicates_from_outside_set(set: &ServerSet, replica: &RedisInstan
 pub(super) fn describe_keys_and_replication_ids(servers: &[&RedisInstance], set: &ServerSet) -> String {
     let mut parts = Vec::new();
     for server in servers.iter().filter(|server| server.is_master() || server.is_replica()).take(MAX_LISTED) {
-        let (name, keys) = (&server.name, server.sum_keyspace_counter("keys"));
+        let (name, keys) = (&server.name, server.sum_keyspace_counter_over_databases("keys"));
         let id: String =
             server.info_text("master_replid").chars().filter(char::is_ascii_hexdigit).take(ID_DIGITS).collect();
         let unit = if keys == 1 { "key" } else { "keys" };

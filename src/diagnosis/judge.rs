@@ -12,24 +12,30 @@ use crate::rules::OutageCause;
 /// Returns the verdict of each set of servers, keyed by the set's main workload, which is preferably the one with the
 /// master. A workload with several sets, such as Sentinels that monitor several unknown masters, gets the worst
 /// verdict.
-pub(crate) fn diagnose_all_server_sets(instances: &[RedisInstance]) -> BTreeMap<ObjectRef, ServerSetVerdict> {
+pub(crate) fn diagnose_server_sets_by_main_workload(
+    instances: &[RedisInstance],
+) -> BTreeMap<ObjectRef, ServerSetVerdict> {
     let mut by_namespace: BTreeMap<&str, Vec<&RedisInstance>> = BTreeMap::new();
     for instance in instances {
-        by_namespace.entry(&instance.shape.object.namespace).or_default().push(instance);
+        by_namespace.entry(&instance.declared_setup.object.namespace).or_default().push(instance);
     }
     let mut verdicts: BTreeMap<ObjectRef, ServerSetVerdict> = BTreeMap::new();
     for set in by_namespace.values().flat_map(|instances| group_into_server_sets(instances)) {
         let lead = set.servers_and_sentinels().min_by_key(|instance| {
-            (instance.is_sentinel, !instance.shape.must_contain_master(), instance.shape.master_hosts.len())
+            (
+                instance.is_sentinel,
+                !instance.declared_setup.must_one_of_own_servers_be_master(),
+                instance.declared_setup.master_hosts.len(),
+            )
         });
-        let Some(workload) = lead.map(|lead| lead.shape.object.clone()) else { continue };
-        let diagnosis = diagnose_server_set(&set);
+        let Some(workload) = lead.map(|lead| lead.declared_setup.object.clone()) else { continue };
+        let diagnosis = find_worst_diagnosis_of_server_set(&set);
         if let Some(verdict) = verdicts.get_mut(&workload) {
             verdict.replace_diagnosis_if_worse(&diagnosis);
             continue;
         }
         let mut others: BTreeSet<ObjectRef> =
-            set.servers_and_sentinels().map(|instance| instance.shape.object.clone()).collect();
+            set.servers_and_sentinels().map(|instance| instance.declared_setup.object.clone()).collect();
         others.remove(&workload);
         verdicts
             .insert(workload.clone(), ServerSetVerdict { workload, others: others.into_iter().collect(), diagnosis });
@@ -39,14 +45,15 @@ pub(crate) fn diagnose_all_server_sets(instances: &[RedisInstance]) -> BTreeMap<
 
 /// Returns the worst diagnosis of a set. Among equally bad diagnoses the first wins, so causes are checked before
 /// effects.
-fn diagnose_server_set(set: &ServerSet) -> Diagnosis {
+fn find_worst_diagnosis_of_server_set(set: &ServerSet) -> Diagnosis {
     let is_cluster = set.servers.iter().any(|server| server.info_number("cluster_enabled") == 1);
     let masters = set.masters();
-    let has_masters = if is_cluster { cluster::are_all_masters_accounted_for(set) } else { !masters.is_empty() };
+    let has_masters =
+        if is_cluster { cluster::have_all_cluster_masters_answered_or_run_elsewhere(set) } else { !masters.is_empty() };
     let mut diagnoses = server::diagnose_instances_rejecting_clients(set, has_masters);
     diagnoses.extend(services::diagnose_blocking_network_policy(set));
     if is_cluster {
-        diagnoses.extend(cluster::diagnose_cluster(set));
+        diagnoses.extend(cluster::diagnose_cluster_slots_and_membership(set));
         diagnoses.extend(masters.iter().filter_map(|master| server::diagnose_refused_writes(set, master)));
     } else {
         diagnoses.extend(diagnose_non_cluster_set(set));
@@ -55,7 +62,7 @@ fn diagnose_server_set(set: &ServerSet) -> Diagnosis {
     {
         diagnoses.push(Diagnosis::degraded(OutageCause::ServerDown, format!("{} is not running", down.name)));
     }
-    diagnoses.extend(sentinels::diagnose_all_sentinels_down(set));
+    diagnoses.extend(sentinels::diagnose_all_sentinels_down_if_clients_need_them(set));
     diagnoses.extend(server::diagnose_unresponsive_server(set, has_masters));
     for member in set.servers_and_sentinels() {
         if let QueryOutcome::NotQueried(needs) = &member.response {
@@ -74,12 +81,12 @@ fn diagnose_non_cluster_set(set: &ServerSet) -> Vec<Diagnosis> {
     let mut roles = Vec::from_iter(sentinels::diagnose_master_reported_down(set));
     roles.extend(replication::diagnose_missing_or_multiple_masters(set));
     roles.extend(sentinels::diagnose_sentinel_reporting_wrong_master(set));
-    roles.extend(services::diagnose_service_routing(set));
+    roles.extend(services::diagnose_writes_not_routed_to_master(set));
     let masters = set.masters();
     let links = replication::diagnose_disconnected_replica(set);
     let is_in_order = roles.is_empty() && links.is_none() && !masters.is_empty();
 
-    let mut diagnoses = Vec::from_iter(sentinels::diagnose_foreign_sentinels(set));
+    let mut diagnoses = Vec::from_iter(sentinels::diagnose_sentinels_merged_with_another_set(set));
     diagnoses.extend(sentinels::diagnose_tilt_mode(set));
     let writes = masters.iter().filter_map(|master| server::diagnose_refused_writes(set, master));
     if !is_in_order && sentinels::is_failover_in_progress(set) {

@@ -31,7 +31,7 @@ pub(crate) struct KnownFailureMessage {
 }
 
 impl KnownFailureMessage {
-    pub(crate) fn find_in_log(server_log: &str) -> Option<&'static Self> {
+    pub(crate) fn find_in_log_since_last_recovery(server_log: &str) -> Option<&'static Self> {
         let is_current = |line: &&str| !TABLE.recoveries.iter().any(|recovery| line.contains(recovery));
         let mut lines: Vec<&str> = server_log.lines().rev().take_while(is_current).collect();
         lines.retain(|line| !line.contains(&TABLE.relayed));
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     fn fault(output: &str) -> Option<OutageCause> {
-        KnownFailureMessage::find_in_log(output).map(|row| row.fault)
+        KnownFailureMessage::find_in_log_since_last_recovery(output).map(|row| row.fault)
     }
 
     #[test]

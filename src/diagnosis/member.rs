@@ -18,7 +18,7 @@ const MAX_HOST_LENGTH: usize = 253;
 pub(crate) struct RedisInstance {
     /// The name of the Redis instance's Pod, or the address at which the instance was queried.
     pub(crate) name: String,
-    pub(crate) shape: Arc<DeclaredSetup>,
+    pub(crate) declared_setup: Arc<DeclaredSetup>,
     pub(crate) is_sentinel: bool,
     pub(crate) response: QueryOutcome,
     pub(crate) answers: Answers,
@@ -27,15 +27,15 @@ pub(crate) struct RedisInstance {
     pub(crate) peers: Vec<HostPort>,
     /// The instance's announce directives, such as `replica-announce-ip`; empty if it refused `CONFIG GET`.
     pub(crate) announced: Fields,
-    pub(crate) target: ServerEndpoint,
+    pub(crate) endpoint: ServerEndpoint,
     pub(crate) pod: Option<InstancePod>,
     /// The lower of the running container's memory limit and the limit in the Pod template, in bytes.
     pub(crate) limit: Option<u64>,
     pub(crate) certificate_file: Option<String>,
     /// True if the server's `CONFIG` command is renamed or disabled.
-    pub(crate) lacks_config: bool,
+    pub(crate) is_config_command_disabled: bool,
     /// True if nothing listens on the instance's port, or if the instance did not answer in time.
-    pub(crate) is_silent: bool,
+    pub(crate) is_unresponsive: bool,
 }
 
 /// The outcome of querying a server or Sentinel.
@@ -103,18 +103,18 @@ impl RedisInstance {
     pub(crate) fn new(name: String, declared_setup: &Arc<DeclaredSetup>, response: QueryOutcome) -> Self {
         Self {
             name,
-            shape: Arc::clone(declared_setup),
+            declared_setup: Arc::clone(declared_setup),
             is_sentinel: false,
             response,
             answers: Answers::default(),
             peers: Vec::new(),
             announced: Fields::default(),
-            target: ServerEndpoint::default(),
+            endpoint: ServerEndpoint::default(),
             pod: None,
             limit: None,
             certificate_file: None,
-            lacks_config: false,
-            is_silent: false,
+            is_config_command_disabled: false,
+            is_unresponsive: false,
         }
     }
 
@@ -145,7 +145,7 @@ impl RedisInstance {
     pub(super) fn seconds_since_master_link_down(&self) -> Option<u64> {
         let uptime = self.info_number("uptime_in_seconds");
         let since = self.answers.info.number("master_link_down_since_seconds").unwrap_or(uptime);
-        self.answers.is_master_link_down().then_some(since.min(uptime))
+        self.answers.is_master_link_down_and_not_syncing().then_some(since.min(uptime))
     }
 
     /// Returns true if a replica of this master is waiting for its full sync, or receiving it.
@@ -170,7 +170,7 @@ impl RedisInstance {
     }
 
     /// Sums a keyspace counter of `INFO`, `keys` or `expires`, over all of the server's databases.
-    pub(super) fn sum_keyspace_counter(&self, counter_name: &str) -> u64 {
+    pub(super) fn sum_keyspace_counter_over_databases(&self, counter_name: &str) -> u64 {
         let mut sum: u64 = 0;
         for (_, database) in self.answers.info.iter().filter(|(name, _)| name.starts_with("db")) {
             let count =
@@ -195,7 +195,7 @@ impl RedisInstance {
     }
 
     fn address_ignoring_announce_directives(&self) -> Option<HostPort> {
-        let ServerEndpoint { host, port, .. } = &self.target;
+        let ServerEndpoint { host, port, .. } = &self.endpoint;
         let host = match &self.pod {
             Some(pod) => pod.ip.as_str(),
             None if self.answers.info.number("tcp_port").is_some_and(|direct| direct != u64::from(*port)) => {
@@ -211,16 +211,17 @@ impl RedisInstance {
         if self.address_known_to_peers().as_ref() == Some(address) {
             return true;
         }
-        if address.port != self.target.port {
+        if address.port != self.endpoint.port {
             return false;
         }
         let names_pod = self.pod.as_ref().is_some_and(|pod| address.host.split('.').next() == Some(&pod.object.name));
-        let is_named = (names_pod || self.shape.replicas == Some(1)) && self.shape.has_dns_name(&address.host);
+        let is_named = (names_pod || self.declared_setup.replicas == Some(1))
+            && self.declared_setup.is_dns_name_of_own_pod_or_service(&address.host);
         is_named || self.address_ignoring_announce_directives().as_ref() == Some(address)
     }
 
     pub(super) fn build_redis_command(&self, command: &[&str]) -> RecoveryCommand {
-        RecoveryCommand::redis_command(&self.target, command)
+        RecoveryCommand::redis_command(&self.endpoint, command)
     }
 
     pub(super) fn build_config_set_command(&self, directive: &str, value: &str) -> RecoveryCommand {
@@ -228,8 +229,8 @@ impl RedisInstance {
     }
 
     /// Returns the command that shows the instance's log, or its `INFO` if the instance's container is unknown.
-    pub(super) fn build_logs_or_info_command(&self) -> RecoveryCommand {
-        match &self.target.console {
+    pub(super) fn build_kubectl_logs_or_else_info_command(&self) -> RecoveryCommand {
+        match &self.endpoint.console {
             Some(console) => {
                 RecoveryCommand::kubectl_command("logs", &console.pod, &["-c", &console.container, "--tail", "50"])
             }

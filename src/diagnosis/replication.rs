@@ -2,11 +2,11 @@
 
 use super::cure::{RecoveryCommand, RecoveryStep, to_strings};
 use super::history::{
-    DataRelation, choose_master_that_preserves_data, compare_data_with_master, describe_keys_and_replication_ids,
-    replicates_from_outside_set,
+    DataRelationToMaster, choose_master_that_preserves_data, compare_data_with_master,
+    describe_keys_and_replication_ids, replicates_from_outside_set,
 };
 use super::member::{HostPort, RedisInstance, format_instance_names};
-use super::sets::{SentinelView, ServerSet};
+use super::sets::{SentinelViewOfMaster, ServerSet};
 use super::verdict::Diagnosis;
 use crate::rules::OutageCause;
 use crate::workload::Topology;
@@ -28,7 +28,7 @@ pub(super) fn diagnose_missing_or_multiple_masters(set: &ServerSet) -> Option<Di
         masters.iter().any(|old| old.answers.info.text("master_replid") == Some(server.info_text("master_replid2")))
     };
     let is_replicated = set.servers.iter().any(|server| {
-        was_promoted(server) || matches!(server.shape.topology, Topology::Replication | Topology::Sentinel)
+        was_promoted(server) || matches!(server.declared_setup.topology, Topology::Replication | Topology::Sentinel)
     });
     if masters.len() == 1
         || set.has_several_sentinel_master_names()
@@ -37,12 +37,15 @@ pub(super) fn diagnose_missing_or_multiple_masters(set: &ServerSet) -> Option<Di
         return None;
     }
     let ready = masters.iter().filter(|master| master.pod.as_ref().is_none_or(|pod| pod.is_ready));
-    if ready.filter(|master| !master.answers.has_just_started()).count() < 2 {
+    if ready.filter(|master| !master.answers.has_uptime_under_ten_seconds()).count() < 2 {
         return Some(Diagnosis::unknown("a server is starting, and has no role yet"));
     }
     let message =
         format!("{} are masters of one set, so clients write to different data", format_instance_names(&masters));
-    Some(Diagnosis { cure: plan_single_master_recovery(set), ..Diagnosis::outage(OutageCause::TwoMasters, message) })
+    Some(Diagnosis {
+        cure: plan_making_one_server_the_only_master(set),
+        ..Diagnosis::outage(OutageCause::TwoMasters, message)
+    })
 }
 
 fn diagnose_missing_master(set: &ServerSet) -> Option<Diagnosis> {
@@ -53,7 +56,7 @@ fn diagnose_missing_master(set: &ServerSet) -> Option<Diagnosis> {
     let Some(first) = replicas.first() else {
         return Some(Diagnosis::outage(OutageCause::ServerDown, "no server is running"));
     };
-    if !set.servers.iter().any(|server| server.shape.must_contain_master()) {
+    if !set.servers.iter().any(|server| server.declared_setup.must_one_of_own_servers_be_master()) {
         return None;
     }
     if let Some(down) = down.first() {
@@ -63,7 +66,7 @@ fn diagnose_missing_master(set: &ServerSet) -> Option<Diagnosis> {
         return (!replicas.iter().all(|replica| replica.is_master_link_up()))
             .then(|| Diagnosis::outage(OutageCause::ServerDown, message));
     }
-    if replicas.iter().all(|replica| replica.answers.has_just_started()) {
+    if replicas.iter().all(|replica| replica.answers.has_uptime_under_ten_seconds()) {
         return Some(Diagnosis::unknown("the servers have just started, and have no master yet"));
     }
     let stray = replicas
@@ -77,7 +80,7 @@ fn diagnose_missing_master(set: &ServerSet) -> Option<Diagnosis> {
     let name = &stray.unwrap_or(first).name;
     let message =
         format!("every server is a replica, so writes get READONLY; {name} follows {upstream}, which {which}");
-    Some(Diagnosis { cure: plan_single_master_recovery(set), ..Diagnosis::outage(fault, message) })
+    Some(Diagnosis { cure: plan_making_one_server_the_only_master(set), ..Diagnosis::outage(fault, message) })
 }
 
 /// Diagnoses the first replica that does not receive the master's writes; `None` if all do, or if the set does not have
@@ -85,7 +88,7 @@ fn diagnose_missing_master(set: &ServerSet) -> Option<Diagnosis> {
 pub(super) fn diagnose_disconnected_replica(set: &ServerSet) -> Option<Diagnosis> {
     let masters = set.masters();
     let [master] = masters.as_slice() else { return None };
-    for replica in set.replicas().into_iter().filter(|replica| !replica.answers.has_just_started()) {
+    for replica in set.replicas().into_iter().filter(|replica| !replica.answers.has_uptime_under_ten_seconds()) {
         let follows = set.servers.iter().any(|other| replica.is_replica_of(other));
         let is_cut_off =
             replica.seconds_since_master_link_down() >= Some(RECONNECT_SECONDS) && !master.has_replica_in_full_sync();
@@ -95,13 +98,13 @@ pub(super) fn diagnose_disconnected_replica(set: &ServerSet) -> Option<Diagnosis
         }
         let message =
             format!("{} follows {}, and gets no writes of {}", replica.name, replica.master_address()?, master.name);
-        let cure = if follows { None } else { plan_single_master_recovery(set) };
+        let cure = if follows { None } else { plan_making_one_server_the_only_master(set) };
         let cure = cure.unwrap_or_else(|| {
             let cure = RecoveryStep::new(
                 "check the replica's masterauth and its network",
-                vec![replica.build_logs_or_info_command()],
+                vec![replica.build_kubectl_logs_or_else_info_command()],
             );
-            if compare_data_with_master(replica, master) == DataRelation::Contained {
+            if compare_data_with_master(replica, master) == DataRelationToMaster::Contained {
                 return cure;
             }
             cure.with_data_loss_warning(format!(
@@ -112,7 +115,7 @@ pub(super) fn diagnose_disconnected_replica(set: &ServerSet) -> Option<Diagnosis
         return Some(
             Diagnosis::degraded(OutageCause::ReplicaCutOff, message)
                 .with_recovery_step(cure)
-                .with_reference_to_log_of(replica),
+                .with_container_whose_log_may_explain_fault(replica),
         );
     }
     None
@@ -132,7 +135,7 @@ fn reports_sync_that_no_master_sends(set: &ServerSet, replica: &RedisInstance) -
 
 /// Returns the step that makes one server the master for all servers and Sentinels that answered; `None` if that is
 /// already so, or no server answered. If no commands are safe, the step explains what the user has to do instead.
-pub(super) fn plan_single_master_recovery(set: &ServerSet) -> Option<RecoveryStep> {
+pub(super) fn plan_making_one_server_the_only_master(set: &ServerSet) -> Option<RecoveryStep> {
     if set.masters().is_empty() && set.replicas().is_empty() {
         return None; // No server has answered, so there is no candidate for master.
     }
@@ -145,20 +148,20 @@ pub(super) fn plan_single_master_recovery(set: &ServerSet) -> Option<RecoverySte
     let others = set.filter_servers(|server| {
         !std::ptr::eq(server, master) && (server.is_master() || (server.is_replica() && !server.is_replica_of(master)))
     });
-    let views: Vec<SentinelView> =
+    let views: Vec<SentinelViewOfMaster> =
         set.sentinel_views.iter().copied().filter(|view| !view.reports_as_master(master)).collect();
     if master.is_master() && others.is_empty() && views.is_empty() {
         return None;
     }
     let mut advice = format!("{data}. Make {} the only master", master.name);
-    if let Some(blocker) = find_reason_against_promotion_commands(set, master, &others) {
+    if let Some(blocker) = explain_why_promotion_commands_are_unsafe(set, master, &others) {
         return Some(RecoveryStep::without_command(format!("{advice}, after a backup of the others; {blocker}")));
     }
 
     // A master may still accept writes until the user runs the step, so even an empty master is backed up.
     let demoted: Vec<&RedisInstance> = others.iter().copied().filter(|other| other.is_master()).collect();
     let mut actions: Vec<RecoveryCommand> =
-        demoted.iter().map(|server| RecoveryCommand::KeepCopy { of: server.target.clone() }).collect();
+        demoted.iter().map(|server| RecoveryCommand::KeepCopy { of: server.endpoint.clone() }).collect();
     // Sentinels would revert the role change and gossip the old master to each other, so each of them first gets
     // `SENTINEL REMOVE` for the old master.
     actions.extend(
@@ -200,19 +203,19 @@ pub(super) fn plan_single_master_recovery(set: &ServerSet) -> Option<RecoverySte
 }
 
 /// Returns the reason why no command can safely make `new_master` the master; `None` if the commands are safe.
-fn find_reason_against_promotion_commands(
+fn explain_why_promotion_commands_are_unsafe(
     set: &ServerSet,
     new_master: &RedisInstance,
     servers_to_repoint: &[&RedisInstance],
 ) -> Option<&'static str> {
     let lacks_directory = |server: &&RedisInstance| {
-        server.is_master() && server.target.console.as_ref().is_some_and(|console| console.directory.is_none())
+        server.is_master() && server.endpoint.console.as_ref().is_some_and(|console| console.directory.is_none())
     };
-    if set.servers_and_sentinels().any(|member| member.shape.is_operator_managed()) {
+    if set.servers_and_sentinels().any(|member| member.declared_setup.is_operator_managed()) {
         Some("its operator sets the roles too, so read its log first, and stop it while you do that")
-    } else if set.find_foreign_sentinels().is_some() {
+    } else if set.find_sentinel_that_reaches_foreign_sentinels().is_some() {
         Some("Sentinels outside the set would undo that, so separate them first")
-    } else if new_master.shape.is_follower && set.sentinel_views.is_empty() {
+    } else if new_master.declared_setup.is_follower && set.sentinel_views.is_empty() {
         Some("it always starts as a replica, so copy its data to the configured master afterwards")
     } else if !set.sentinel_views.is_empty() && new_master.announced.text("replica-announce-port").is_none() {
         Some("use the address that it announces, which the audit can't read without CONFIG GET")
@@ -224,7 +227,7 @@ fn find_reason_against_promotion_commands(
 }
 
 fn build_sentinel_monitor_commands(
-    view: SentinelView,
+    view: SentinelViewOfMaster,
     master: &RedisInstance,
     address: &HostPort,
 ) -> Vec<RecoveryCommand> {
@@ -237,7 +240,7 @@ fn build_sentinel_monitor_commands(
         &port,
         view.master_field_text("quorum"),
     ])];
-    if master.target.needs_password {
+    if master.endpoint.needs_password {
         actions.extend(build_sentinel_auth_pass_commands(view, master));
     }
     let mut settings = Vec::new();
@@ -252,11 +255,14 @@ fn build_sentinel_monitor_commands(
     actions
 }
 
-pub(super) fn build_sentinel_auth_pass_commands(view: SentinelView, master: &RedisInstance) -> Vec<RecoveryCommand> {
+pub(super) fn build_sentinel_auth_pass_commands(
+    view: SentinelViewOfMaster,
+    master: &RedisInstance,
+) -> Vec<RecoveryCommand> {
     let mut actions = vec![RecoveryCommand::SendPassword {
-        to: view.sentinel.target.clone(),
+        to: view.sentinel.endpoint.clone(),
         words: to_strings(&["SENTINEL", "SET", view.master_name(), "auth-pass"]),
-        of: Box::new(master.target.clone()),
+        of: Box::new(master.endpoint.clone()),
     }];
     // A Redis 6 Sentinel keeps its existing connection, and would never send the new password without a reset.
     if view.sentinel.info_text("redis_version").starts_with("6.") {

@@ -3,9 +3,9 @@
 use super::cure::{RecoveryCommand, RecoveryStep};
 use super::history::have_same_replication_id;
 use super::member::{QueryOutcome, RedisInstance, format_instance_names};
-use super::replication::{build_sentinel_auth_pass_commands, plan_single_master_recovery};
+use super::replication::{build_sentinel_auth_pass_commands, plan_making_one_server_the_only_master};
 use super::services::do_clients_depend_on_sentinels;
-use super::sets::{ExcessSentinels, SentinelView, ServerSet};
+use super::sets::{ExcessSentinels, SentinelViewOfMaster, ServerSet};
 use super::verdict::Diagnosis;
 use crate::kubernetes::quote_for_shell;
 use crate::rules::OutageCause;
@@ -30,13 +30,15 @@ pub(super) fn is_failover_in_progress(set: &ServerSet) -> bool {
             server.seconds_since_master_link_down().is_some_and(|seconds| seconds < UNSEEN_FAILOVER_SECONDS)
         };
         return set.masters().is_empty()
-            && set.servers.iter().any(|server| server.shape.topology == Topology::Sentinel)
+            && set.servers.iter().any(|server| server.declared_setup.topology == Topology::Sentinel)
             && set.servers.iter().any(is_recent);
     }
-    set.sentinel_views.iter().any(|view| !is_in_tilt_mode(view.sentinel) && is_sentinel_handling_failover(set, *view))
+    set.sentinel_views
+        .iter()
+        .any(|view| !is_in_tilt_mode(view.sentinel) && is_sentinel_in_or_near_a_failover(set, *view))
 }
 
-fn is_sentinel_handling_failover(set: &ServerSet, view: SentinelView) -> bool {
+fn is_sentinel_in_or_near_a_failover(set: &ServerSet, view: SentinelViewOfMaster) -> bool {
     if view.master_field_text("failover-state") == "reconf_slaves" {
         return true;
     }
@@ -63,7 +65,7 @@ fn is_sentinel_handling_failover(set: &ServerSet, view: SentinelView) -> bool {
 }
 
 /// Returns true unless the Sentinel is known to have no replica that it could promote.
-fn may_have_promotable_replica(set: &ServerSet, view: SentinelView) -> bool {
+fn may_have_promotable_replica(set: &ServerSet, view: SentinelViewOfMaster) -> bool {
     let is_candidate = |server: &&RedisInstance| {
         server.response != QueryOutcome::Down
             && server.info_text("slave_priority") != "0"
@@ -72,7 +74,7 @@ fn may_have_promotable_replica(set: &ServerSet, view: SentinelView) -> bool {
     view.master_field_number("num-slaves") > 0 && (set.servers.is_empty() || set.servers.iter().any(is_candidate))
 }
 
-fn lacks_quorum(view: SentinelView) -> bool {
+fn lacks_quorum(view: SentinelViewOfMaster) -> bool {
     view.master_field_text("ckquorum").starts_with("NOQUORUM")
 }
 
@@ -90,7 +92,7 @@ pub(super) fn diagnose_tilt_mode(set: &ServerSet) -> Option<Diagnosis> {
     let effect = if is_stuck { "the dead master is not replaced" } else { "it takes no part in a failover" };
     let message = format!("Sentinel is in tilt mode on {}, so {effect}", format_instance_names(&tilted));
     let advice = "wait: tilt ends 30 seconds after the last stall; if it goes on, look for slow DNS, a CPU limit or a jumping clock";
-    let wait = RecoveryCommand::WaitWhile { on: first.target.clone(), line: "sentinel_tilt:1" };
+    let wait = RecoveryCommand::WaitWhile { on: first.endpoint.clone(), line: "sentinel_tilt:1" };
     Some(
         Diagnosis::outage(OutageCause::Tilt, message)
             .soften_to_degraded_if(!is_stuck)
@@ -100,7 +102,7 @@ pub(super) fn diagnose_tilt_mode(set: &ServerSet) -> Option<Diagnosis> {
 
 /// Diagnoses the Sentinels that consider their master down (`s_down`); `None` if no Sentinel does.
 pub(super) fn diagnose_master_reported_down(set: &ServerSet) -> Option<Diagnosis> {
-    let down: Vec<SentinelView> =
+    let down: Vec<SentinelViewOfMaster> =
         set.sentinel_views.iter().copied().filter(|view| view.master_has_flag("s_down")).collect();
     let view = *down.first()?;
     let other_sentinels_reach_master = set
@@ -109,7 +111,7 @@ pub(super) fn diagnose_master_reported_down(set: &ServerSet) -> Option<Diagnosis
         .any(|other| other.master_name() == view.master_name() && !other.master_has_flag("s_down"));
     let sentinels = format_instance_names(&down.iter().map(|view| view.sentinel).collect::<Vec<_>>());
     if let Some(master) = set.masters().into_iter().find(|master| view.reports_as_master(master)) {
-        let cure = if master.target.needs_password {
+        let cure = if master.endpoint.needs_password {
             let actions = down
                 .iter()
                 .filter(|view| view.reports_as_master(master))
@@ -122,7 +124,7 @@ pub(super) fn diagnose_master_reported_down(set: &ServerSet) -> Option<Diagnosis
         } else {
             RecoveryStep::new(
                 "check the network and the password between them",
-                vec![view.sentinel.build_logs_or_info_command()],
+                vec![view.sentinel.build_kubectl_logs_or_else_info_command()],
             )
         };
         let message = format!("{} runs, but Sentinel on {sentinels} tells clients that it is down", master.name);
@@ -146,7 +148,7 @@ pub(super) fn diagnose_master_reported_down(set: &ServerSet) -> Option<Diagnosis
 
 fn plan_dead_master_replacement(
     set: &ServerSet,
-    view: SentinelView,
+    view: SentinelViewOfMaster,
     other_sentinels_reach_master: bool,
 ) -> Option<RecoveryStep> {
     let replicas = set.replicas();
@@ -166,7 +168,7 @@ fn plan_dead_master_replacement(
         && !set.have_all_servers_answered()
     {
         let failover =
-            RecoveryCommand::FailOver { sentinel: view.sentinel.target.clone(), name: view.master_name().to_owned() };
+            RecoveryCommand::FailOver { sentinel: view.sentinel.endpoint.clone(), name: view.master_name().to_owned() };
         let cure = RecoveryStep::new("fail over without the missing Sentinels", vec![failover]);
         return Some(cure.with_data_loss_warning("writes that have not reached the replica are dropped"));
     }
@@ -176,20 +178,30 @@ fn plan_dead_master_replacement(
     let is_safe = !set.masters().is_empty()
         || set.have_all_servers_answered()
         || (is_gone && replicas.len() + 1 == set.servers.len());
-    let cure =
-        if is_safe && !set.has_several_sentinel_master_names() { plan_single_master_recovery(set) } else { None };
+    let cure = if is_safe && !set.has_several_sentinel_master_names() {
+        plan_making_one_server_the_only_master(set)
+    } else {
+        None
+    };
     let advice = if set.servers.is_empty() {
         "start that server again, or audit the Sentinels together with their servers to choose another"
     } else {
         "start that server again, or make all servers answer the audit, so that it can choose another"
     };
-    let cure = cure.or_else(|| suggest_unmonitored_masters(set, view));
-    Some(cure.unwrap_or_else(|| RecoveryStep::new(advice, vec![view.sentinel.build_logs_or_info_command()])))
+    let cure = cure.or_else(|| advise_pointing_sentinels_at_unmonitored_master(set, view));
+    Some(
+        cure.unwrap_or_else(|| {
+            RecoveryStep::new(advice, vec![view.sentinel.build_kubectl_logs_or_else_info_command()])
+        }),
+    )
 }
 
 /// Returns advice that lists the masters that no Sentinel monitors; `None` if there are none. There is no proof that
 /// the set's Sentinels belong to any of those masters, so the user has to decide.
-fn suggest_unmonitored_masters(set: &ServerSet, view: SentinelView) -> Option<RecoveryStep> {
+fn advise_pointing_sentinels_at_unmonitored_master(
+    set: &ServerSet,
+    view: SentinelViewOfMaster,
+) -> Option<RecoveryStep> {
     let mut masters = set.unmonitored_masters.clone();
     if masters.iter().any(|master| master.info_number("connected_slaves") > 0) {
         masters.retain(|master| master.info_number("connected_slaves") > 0);
@@ -197,7 +209,7 @@ fn suggest_unmonitored_masters(set: &ServerSet, view: SentinelView) -> Option<Re
     let (candidates, address) = match masters.as_slice() {
         [] => return None,
         [only] => (
-            format!("the master {} of {}; if it is theirs", only.name, only.shape.object),
+            format!("the master {} of {}; if it is theirs", only.name, only.declared_setup.object),
             only.address_known_to_peers(),
         ),
         all => (format!("the masters {}; if one is theirs", format_instance_names(all)), None),
@@ -216,19 +228,19 @@ pub(super) fn diagnose_sentinel_reporting_wrong_master(set: &ServerSet) -> Optio
     views.retain(|view| {
         !view.master_has_flag("s_down")
             && !view.master_field_text("runid").is_empty()
-            && !view.sentinel.answers.has_just_started()
+            && !view.sentinel.answers.has_uptime_under_ten_seconds()
     });
     if set.has_several_sentinel_master_names() {
         return None;
     }
     let first = *views.first()?;
     let (wrong, truth, cure) = match set.masters().as_slice() {
-        [master] if !master.answers.has_just_started() => {
+        [master] if !master.answers.has_uptime_under_ten_seconds() => {
             let wrong = views.iter().find(|view| !view.reports_as_master(master))?;
             (
                 wrong,
                 format!("the master is {}", master.name),
-                plan_single_master_recovery(set).filter(|_| set.unqueried_servers().is_empty()),
+                plan_making_one_server_the_only_master(set).filter(|_| set.unqueried_servers().is_empty()),
             )
         }
         [] => {
@@ -241,7 +253,8 @@ pub(super) fn diagnose_sentinel_reporting_wrong_master(set: &ServerSet) -> Optio
         _ => return None,
     };
     let advice = "audit the Sentinels together with all their servers, to choose one master";
-    let cure = cure.unwrap_or_else(|| RecoveryStep::new(advice, vec![wrong.sentinel.build_logs_or_info_command()]));
+    let cure = cure
+        .unwrap_or_else(|| RecoveryStep::new(advice, vec![wrong.sentinel.build_kubectl_logs_or_else_info_command()]));
     let message =
         format!("Sentinel on {} sends clients to {}, but {truth}", wrong.sentinel.name, wrong.format_master_address());
     Some(Diagnosis::outage(OutageCause::SentinelsDisagree, message).with_recovery_step(cure))
@@ -249,8 +262,8 @@ pub(super) fn diagnose_sentinel_reporting_wrong_master(set: &ServerSet) -> Optio
 
 /// Diagnoses Sentinels that have merged with the Sentinels of another set. Each group then reconfigures the other's
 /// servers.
-pub(super) fn diagnose_foreign_sentinels(set: &ServerSet) -> Option<Diagnosis> {
-    let ExcessSentinels { watch, usable, expected } = set.find_foreign_sentinels()?;
+pub(super) fn diagnose_sentinels_merged_with_another_set(set: &ServerSet) -> Option<Diagnosis> {
+    let ExcessSentinels { watch, usable, expected } = set.find_sentinel_that_reaches_foreign_sentinels()?;
     let message = format!(
         "Sentinel on {} reaches {usable} Sentinels, of which only {expected} belong to the set",
         watch.sentinel.name
@@ -264,7 +277,7 @@ pub(super) fn diagnose_foreign_sentinels(set: &ServerSet) -> Option<Diagnosis> {
 }
 
 /// Diagnoses a set whose clients depend on Sentinel while no Sentinel is running.
-pub(super) fn diagnose_all_sentinels_down(set: &ServerSet) -> Option<Diagnosis> {
+pub(super) fn diagnose_all_sentinels_down_if_clients_need_them(set: &ServerSet) -> Option<Diagnosis> {
     let first = set.sentinels.first()?;
     if set.sentinels.iter().any(|sentinel| sentinel.response != QueryOutcome::Down)
         || !do_clients_depend_on_sentinels(set)
@@ -273,23 +286,19 @@ pub(super) fn diagnose_all_sentinels_down(set: &ServerSet) -> Option<Diagnosis> 
     }
     let diagnosis =
         Diagnosis::outage(OutageCause::ServerDown, "no Sentinel is running, so clients can't find the master");
-    if set.servers.iter().all(|server| server.shape.object == first.shape.object) {
+    if set.servers.iter().all(|server| server.declared_setup.object == first.declared_setup.object) {
         return Some(diagnosis);
     }
-    Some(
-        diagnosis.with_recovery_step(RecoveryStep::without_command(format!(
-            "start the Sentinels of {}",
-            first.shape.object
-        ))),
-    )
+    Some(diagnosis.with_recovery_step(RecoveryStep::without_command(format!(
+        "start the Sentinels of {}",
+        first.declared_setup.object
+    ))))
 }
 
 pub(super) fn diagnose_missing_quorum(set: &ServerSet) -> Option<Diagnosis> {
-    for sentinel in set
-        .sentinels
-        .iter()
-        .filter(|sentinel| sentinel.response == QueryOutcome::Answered && !sentinel.answers.has_just_started())
-    {
+    for sentinel in set.sentinels.iter().filter(|sentinel| {
+        sentinel.response == QueryOutcome::Answered && !sentinel.answers.has_uptime_under_ten_seconds()
+    }) {
         let problem = if sentinel.answers.masters.is_empty() {
             "monitors no master"
         } else if set.sentinel_views.iter().any(|watch| std::ptr::eq(watch.sentinel, *sentinel) && lacks_quorum(*watch))
@@ -301,7 +310,7 @@ pub(super) fn diagnose_missing_quorum(set: &ServerSet) -> Option<Diagnosis> {
         let message = format!("Sentinel on {} {problem}, so it can't fail over", sentinel.name);
         let cure = RecoveryStep::new(
             "make all Sentinels run, monitor the master and reach each other",
-            vec![sentinel.build_logs_or_info_command()],
+            vec![sentinel.build_kubectl_logs_or_else_info_command()],
         );
         return Some(Diagnosis::degraded(OutageCause::NoQuorum, message).with_recovery_step(cure));
     }

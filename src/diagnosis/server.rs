@@ -39,17 +39,17 @@ pub(super) fn diagnose_instances_rejecting_clients(set: &ServerSet, has_working_
 /// Diagnoses a server that does not answer. That does not prove an outage, because a port-forward can't reach a server
 /// that binds only its Pod's IP.
 pub(super) fn diagnose_unresponsive_server(set: &ServerSet, has_working_masters: bool) -> Option<Diagnosis> {
-    let server = set.unqueried_servers().into_iter().find(|server| server.is_silent)?;
+    let server = set.unqueried_servers().into_iter().find(|server| server.is_unresponsive)?;
     let QueryOutcome::NotQueried(needs) = &server.response else { return None };
     let advice =
         format!("{} does not answer, and may be down; see in its log whether and where it listens", server.name);
     Some(Diagnosis {
         may_be_down: !has_working_masters,
         cure: server
-            .target
+            .endpoint
             .console
             .is_some()
-            .then(|| RecoveryStep::new(advice, vec![server.build_logs_or_info_command()])),
+            .then(|| RecoveryStep::new(advice, vec![server.build_kubectl_logs_or_else_info_command()])),
         ..Diagnosis::unknown(format!("a verdict requires {needs}"))
     })
 }
@@ -61,7 +61,7 @@ fn diagnose_client_rejection(
 ) -> Diagnosis {
     let name = &instance.name;
     match reason {
-        RejectionReason::Loading => diagnose_dataset_loading(instance),
+        RejectionReason::Loading => build_outage_diagnosis_for_loading_server(instance),
         RejectionReason::Busy(command) => {
             let advice =
                 "stop the script; if it has written already, only SHUTDOWN NOSAVE does, which drops unsaved data";
@@ -75,31 +75,31 @@ fn diagnose_client_rejection(
                 OutageCause::NoFreeConnection,
                 format!("{name} has reached maxclients, and refuses new clients"),
             )
-            .with_recovery_step(plan_pod_restart(&[instance], advice))
+            .with_recovery_step(plan_pod_restart_with_commands_only_if_safe(&[instance], advice))
         }
         RejectionReason::CertificateExpired => {
             let message =
                 format!("the certificate of {} has expired", format_instance_names(instances_with_same_reason));
             Diagnosis::outage(OutageCause::CertificateExpired, message)
-                .with_recovery_step(plan_certificate_reload(instances_with_same_reason))
+                .with_recovery_step(plan_certificate_reload_or_else_restart(instances_with_same_reason))
         }
         RejectionReason::PasswordRefused => {
             let message =
                 format!("{name} refuses the password in its Secret, so each client that restarts is locked out");
             let advice = "put the old password back, or restart the servers and then the clients that still use it";
             Diagnosis::outage(OutageCause::PasswordRefused, message)
-                .with_recovery_step(plan_pod_restart(instances_with_same_reason, advice))
+                .with_recovery_step(plan_pod_restart_with_commands_only_if_safe(instances_with_same_reason, advice))
         }
     }
 }
 
-fn diagnose_dataset_loading(instance: &RedisInstance) -> Diagnosis {
-    let wait = RecoveryCommand::WaitWhile { on: instance.target.clone(), line: "loading:1" };
+fn build_outage_diagnosis_for_loading_server(instance: &RedisInstance) -> Diagnosis {
+    let wait = RecoveryCommand::WaitWhile { on: instance.endpoint.clone(), line: "loading:1" };
     Diagnosis::outage(OutageCause::Loading, format!("{} is loading its data, and clients get LOADING", instance.name))
         .with_recovery_step(RecoveryStep::new("wait until it has loaded; a restart begins again", vec![wait]))
 }
 
-fn plan_pod_restart(instances: &[&RedisInstance], advice: &str) -> RecoveryStep {
+fn plan_pod_restart_with_commands_only_if_safe(instances: &[&RedisInstance], advice: &str) -> RecoveryStep {
     let pods = instances.iter().filter_map(|instance| instance.pod.as_ref());
     plan_restart_with_commands_only_if_data_survives(
         instances,
@@ -115,10 +115,10 @@ fn plan_restart_with_commands_only_if_data_survives(
     advice: &str,
     commands: Vec<RecoveryCommand>,
 ) -> RecoveryStep {
-    if instances.iter().any(|instance| instance.shape.object.kind == "Pod") {
+    if instances.iter().any(|instance| instance.declared_setup.object.kind == "Pod") {
         return RecoveryStep::without_command(format!("{advice}; nothing creates this Pod again if you delete it"));
     }
-    if instances.iter().all(|instance| instance.shape.keeps_data) {
+    if instances.iter().all(|instance| instance.declared_setup.keeps_data) {
         return RecoveryStep::new(advice, commands);
     }
     RecoveryStep::without_command(advice)
@@ -127,29 +127,34 @@ fn plan_restart_with_commands_only_if_data_survives(
 
 /// Returns the step that changes a directive with `CONFIG SET`. The step has no command if `CONFIG` is disabled, or if
 /// an operator may revert the change.
-fn plan_config_set(server: &RedisInstance, advice: &str, directive: &str, value: &str) -> RecoveryStep {
-    if server.shape.is_operator_managed() && server.answers.config.text(directive).is_some() {
+fn plan_config_set_or_manual_directive_change(
+    server: &RedisInstance,
+    advice: &str,
+    directive: &str,
+    value: &str,
+) -> RecoveryStep {
+    if server.declared_setup.is_operator_managed() && server.answers.config.text(directive).is_some() {
         return RecoveryStep::without_command(format!(
             "{advice}; do so in its resource, or the operator may set it back"
         ));
     }
-    if server.lacks_config {
+    if server.is_config_command_disabled {
         let advice = format!("{advice}; CONFIG is disabled, so edit the workload, which restarts its Pods");
         return plan_restart_with_commands_only_if_data_survives(&[server], &advice, Vec::new());
     }
     RecoveryStep::new(advice, vec![server.build_config_set_command(directive, value)])
 }
 
-fn plan_certificate_reload(instances: &[&RedisInstance]) -> RecoveryStep {
+fn plan_certificate_reload_or_else_restart(instances: &[&RedisInstance]) -> RecoveryStep {
     let mut commands = Vec::new();
     for instance in instances {
         match &instance.certificate_file {
             // A Sentinel has no `CONFIG` command, so it needs a restart to load the certificate.
-            Some(file) if !instance.is_sentinel && !instance.lacks_config => {
+            Some(file) if !instance.is_sentinel && !instance.is_config_command_disabled => {
                 commands.push(instance.build_config_set_command("tls-cert-file", file));
             }
             _ => {
-                return plan_pod_restart(
+                return plan_pod_restart_with_commands_only_if_safe(
                     instances,
                     "renew the certificate unless that is done, then restart the servers",
                 );
@@ -163,7 +168,7 @@ fn plan_certificate_reload(instances: &[&RedisInstance]) -> RecoveryStep {
 /// Diagnoses why a master refuses writes; `None` if no such fault is found.
 pub(super) fn diagnose_refused_writes(set: &ServerSet, master: &RedisInstance) -> Option<Diagnosis> {
     if master.info_number("loading") == 1 {
-        return Some(diagnose_dataset_loading(master));
+        return Some(build_outage_diagnosis_for_loading_server(master));
     }
     let diagnoses = [
         diagnose_protected_mode(master),
@@ -181,32 +186,33 @@ fn diagnose_protected_mode(master: &RedisInstance) -> Option<Diagnosis> {
     let config = &master.answers.config;
     // Up to Redis 6, any `bind` directive switches protected mode off.
     let is_bound = master.info_text("redis_version").starts_with("6.") && config.text("bind") != Some("");
-    let is_protected = config.text("protected-mode") == Some("yes") && !is_bound && !master.target.needs_password;
+    let is_protected = config.text("protected-mode") == Some("yes") && !is_bound && !master.endpoint.needs_password;
     // Without a Service, the server may be meant only for its own Pod, and the rejections may be the kubelet's probes.
-    let has_service = master.shape.services.iter().any(|service| service.ports.contains(&master.target.port));
+    let has_service =
+        master.declared_setup.services.iter().any(|service| service.ports.contains(&master.endpoint.port));
     if !is_protected
         || !has_service
-        || master.target.console.is_none()
+        || master.endpoint.console.is_none()
         || master.info_number("rejected_connections") == 0
     {
         return None;
     }
     let advice = "give it a password, or turn protected mode off, which admits everybody who reaches the Pod";
     let message = format!("{} is in protected mode, so clients in other Pods get DENIED", master.name);
-    Some(Diagnosis::outage(OutageCause::ProtectedMode, message).with_recovery_step(plan_config_set(
-        master,
-        advice,
-        "protected-mode",
-        "no",
-    )))
+    Some(
+        Diagnosis::outage(OutageCause::ProtectedMode, message)
+            .with_recovery_step(plan_config_set_or_manual_directive_change(master, advice, "protected-mode", "no")),
+    )
 }
 
 fn diagnose_maxmemory_reached(set: &ServerSet, master: &RedisInstance) -> Option<Diagnosis> {
     let (used, maxmemory) = (master.answers.bytes_counted_for_maxmemory()?, master.info_number(MAXMEMORY));
     let reason = match master.info_text("maxmemory_policy") {
         "noeviction" => "its policy is noeviction",
-        policy if policy.starts_with("volatile-") && master.sum_keyspace_counter("expires") == 0 => "no key has a TTL",
-        _ if master.sum_keyspace_counter("keys") == 0 => "it has no key left to evict",
+        policy if policy.starts_with("volatile-") && master.sum_keyspace_counter_over_databases("expires") == 0 => {
+            "no key has a TTL"
+        }
+        _ if master.sum_keyspace_counter_over_databases("keys") == 0 => "it has no key left to evict",
         _ => return None,
     };
     // Redis frees the buffers of a refused client, which leaves a full server just below its maxmemory.
@@ -236,9 +242,9 @@ fn plan_maxmemory_increase(set: &ServerSet, master: &RedisInstance, used_bytes: 
         let caveat =
             if limit.is_some() { "which leaves less room for snapshots" } else { "if its machine has the memory" };
         let amount = size::format_mb_rounded_up(fitting);
-        let until = if master.lacks_config { "" } else { " until its next restart" };
+        let until = if master.is_config_command_disabled { "" } else { " until its next restart" };
         let advice = format!("raise maxmemory to {amount}{until}, {caveat}; then remove data or resize it");
-        return plan_config_set(master, &advice, MAXMEMORY, &amount);
+        return plan_config_set_or_manual_directive_change(master, &advice, MAXMEMORY, &amount);
     }
     // The step has no command: changing the limit restarts the server, which would bring back the old maxmemory.
     let (limit, amount) = (
@@ -270,16 +276,20 @@ fn diagnose_failing_persistence(master: &RedisInstance) -> Option<Diagnosis> {
     if files.is_empty() {
         return None;
     }
-    let cure = if master.lacks_config {
+    let cure = if master.is_config_command_disabled {
         let advice = "repair or enlarge the volume, and don't restart the server, which drops all unsaved writes";
-        RecoveryStep::new(advice, vec![master.build_logs_or_info_command()])
+        RecoveryStep::new(advice, vec![master.build_kubectl_logs_or_else_info_command()])
     } else {
         let advice = format!("turn {} off, repair or enlarge the volume, and turn it on again", switches.join(" and "));
         RecoveryStep::new(advice, switches.iter().map(|switch| master.build_config_set_command(switch, "no")).collect())
             .with_data_loss_warning("until a save succeeds, a restart drops all new writes")
     };
     let message = format!("{name} can't write its {}, so writes get MISCONF", files.join(" or its "));
-    Some(Diagnosis::outage(OutageCause::SaveFailing, message).with_recovery_step(cure).with_reference_to_log_of(master))
+    Some(
+        Diagnosis::outage(OutageCause::SaveFailing, message)
+            .with_recovery_step(cure)
+            .with_container_whose_log_may_explain_fault(master),
+    )
 }
 
 fn diagnose_too_few_replicas_to_write(master: &RedisInstance) -> Option<Diagnosis> {
@@ -291,11 +301,11 @@ fn diagnose_too_few_replicas_to_write(master: &RedisInstance) -> Option<Diagnosi
         None if good > 0 => return Some(Diagnosis::unknown(format!("a verdict requires CONFIG GET on {name}"))),
         _ => {}
     }
-    if master.answers.has_just_started() || master.has_replica_in_full_sync() {
+    if master.answers.has_uptime_under_ten_seconds() || master.has_replica_in_full_sync() {
         return Some(Diagnosis::unknown(format!("{name} waits for the first sync of its replicas")));
     }
     let advice = format!("lower {MIN_REPLICAS} to {good} until the replicas are back");
-    let cure = plan_config_set(master, &advice, MIN_REPLICAS, &good.to_string())
+    let cure = plan_config_set_or_manual_directive_change(master, &advice, MIN_REPLICAS, &good.to_string())
         .with_data_loss_warning("new writes have fewer copies, and may be lost with the master");
     let message = format!("{name} has fewer working replicas ({good}) than {MIN_REPLICAS}, so writes get NOREPLICAS");
     Some(Diagnosis::outage(OutageCause::TooFewReplicas, message).with_recovery_step(cure))

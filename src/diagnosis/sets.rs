@@ -15,7 +15,7 @@ const PING_SECONDS: u64 = 5;
 pub(super) struct ServerSet<'a> {
     pub(super) servers: Vec<&'a RedisInstance>,
     pub(super) sentinels: Vec<&'a RedisInstance>,
-    pub(super) sentinel_views: Vec<SentinelView<'a>>,
+    pub(super) sentinel_views: Vec<SentinelViewOfMaster<'a>>,
     /// The masters in the namespace that no Sentinel monitors. It is filled only for a set of Sentinels without
     /// servers.
     pub(super) unmonitored_masters: Vec<&'a RedisInstance>,
@@ -23,7 +23,7 @@ pub(super) struct ServerSet<'a> {
 
 /// One Sentinel's view of one master that it monitors.
 #[derive(Clone, Copy)]
-pub(super) struct SentinelView<'a> {
+pub(super) struct SentinelViewOfMaster<'a> {
     pub(super) sentinel: &'a RedisInstance,
     /// The monitored master's entry in the Sentinel's reply to `SENTINEL MASTERS`.
     pub(super) fields: &'a Fields,
@@ -31,7 +31,7 @@ pub(super) struct SentinelView<'a> {
 
 /// The evidence that a Sentinel reaches more Sentinels than belong to its set.
 pub(super) struct ExcessSentinels<'a> {
-    pub(super) watch: SentinelView<'a>,
+    pub(super) watch: SentinelViewOfMaster<'a>,
     /// The number of usable Sentinels that `SENTINEL CKQUORUM` reports.
     pub(super) usable: u64,
     /// The number of Sentinels that are known to belong to this set of servers, from its Pods and manifests.
@@ -43,7 +43,7 @@ pub(super) fn group_into_server_sets<'a>(instances: &[&'a RedisInstance]) -> Vec
     let mut sentinels: BTreeMap<&ObjectRef, Vec<&RedisInstance>> = BTreeMap::new();
     for &instance in instances {
         if instance.is_sentinel {
-            sentinels.entry(&instance.shape.object).or_default().push(instance);
+            sentinels.entry(&instance.declared_setup.object).or_default().push(instance);
             continue;
         }
         let is_related = |set: &mut ServerSet| {
@@ -60,7 +60,7 @@ pub(super) fn group_into_server_sets<'a>(instances: &[&'a RedisInstance]) -> Vec
     }
     let lost: Vec<ServerSet> = sets.extract_if(.., |set| set.has_only_sentinels_whose_master_is_down()).collect();
     for set in lost {
-        attach_sentinels_with_stale_master_address(&mut sets, set);
+        attach_stale_sentinels_to_set_their_scripts_name(&mut sets, set);
     }
     sets
 }
@@ -68,15 +68,22 @@ pub(super) fn group_into_server_sets<'a>(instances: &[&'a RedisInstance]) -> Vec
 /// Merges Sentinels whose master address is stale into the set of servers that has no Sentinels yet, and whose host
 /// name appears in the Sentinels' scripts. If there is not exactly one such set, the Sentinels remain a set of their
 /// own.
-fn attach_sentinels_with_stale_master_address<'a>(sets: &mut Vec<ServerSet<'a>>, mut stale_sentinels: ServerSet<'a>) {
+fn attach_stale_sentinels_to_set_their_scripts_name<'a>(
+    sets: &mut Vec<ServerSet<'a>>,
+    mut stale_sentinels: ServerSet<'a>,
+) {
     let hosts: Vec<&String> =
-        stale_sentinels.sentinels.iter().flat_map(|sentinel| &sentinel.shape.named_hosts).collect();
+        stale_sentinels.sentinels.iter().flat_map(|sentinel| &sentinel.declared_setup.named_hosts).collect();
     // If a Sentinel monitors several masters, it is unknown which of them a host name in its scripts refers to.
     let watches_one = stale_sentinels.sentinels.iter().all(|sentinel| sentinel.answers.masters.len() <= 1);
     let mut named = Vec::new();
     for set in sets.iter_mut().filter(|set| set.is_non_cluster_without_sentinels()) {
         stale_sentinels.unmonitored_masters.extend(set.masters());
-        if set.servers.iter().any(|server| hosts.iter().any(|host| server.shape.has_dns_name(host))) {
+        if set
+            .servers
+            .iter()
+            .any(|server| hosts.iter().any(|host| server.declared_setup.is_dns_name_of_own_pod_or_service(host)))
+        {
             named.push(set);
         }
     }
@@ -91,22 +98,27 @@ fn attach_sentinels_with_stale_master_address<'a>(sets: &mut Vec<ServerSet<'a>>,
 /// Returns true if `server` belongs to the same set as `other_server`. Replicating from `other_server` does not count
 /// if the server's workload should have its own master, since `other_server` is then a foreign master.
 fn belongs_to_same_set(server: &RedisInstance, other_server: &RedisInstance) -> bool {
-    let is_lone_node =
-        |node: &RedisInstance| node.shape.object.kind == ADDRESS_ONLY_KIND && node.info_number("cluster_enabled") == 1;
-    server.shape.resource == other_server.shape.resource
-        || server.shape.master_hosts.iter().any(|host| other_server.shape.has_dns_name(host))
-        || (!server.shape.must_contain_master() && server.is_replica_of(other_server))
+    let is_lone_node = |node: &RedisInstance| {
+        node.declared_setup.object.kind == ADDRESS_ONLY_KIND && node.info_number("cluster_enabled") == 1
+    };
+    server.declared_setup.resource == other_server.declared_setup.resource
+        || server
+            .declared_setup
+            .master_hosts
+            .iter()
+            .any(|host| other_server.declared_setup.is_dns_name_of_own_pod_or_service(host))
+        || (!server.declared_setup.must_one_of_own_servers_be_master() && server.is_replica_of(other_server))
         || (is_lone_node(server) && server.peers.iter().any(|peer| other_server.has_address(peer)))
 }
 
 /// Adds the Sentinels of one workload to each set that they monitor. Sentinels may monitor several sets, so sharing
 /// them never merges two sets.
 fn attach_sentinels_to_monitored_sets<'a>(sets: &mut Vec<ServerSet<'a>>, sentinels: &[&'a RedisInstance]) {
-    let Some(shape) = sentinels.first().map(|sentinel| &sentinel.shape) else { return };
-    let mut by_name: BTreeMap<&str, Vec<SentinelView>> = BTreeMap::new();
+    let Some(shape) = sentinels.first().map(|sentinel| &sentinel.declared_setup) else { return };
+    let mut by_name: BTreeMap<&str, Vec<SentinelViewOfMaster>> = BTreeMap::new();
     for &sentinel in sentinels {
         for fields in &sentinel.answers.masters {
-            let view = SentinelView { sentinel, fields };
+            let view = SentinelViewOfMaster { sentinel, fields };
             by_name.entry(view.master_name()).or_default().push(view);
         }
     }
@@ -114,7 +126,8 @@ fn attach_sentinels_to_monitored_sets<'a>(sets: &mut Vec<ServerSet<'a>>, sentine
         by_name.insert("", Vec::new());
     }
     let is_declared = |server: &&RedisInstance| {
-        server.shape.resource == shape.resource || server.shape.watched_by.as_ref() == Some(&shape.object)
+        server.declared_setup.resource == shape.resource
+            || server.declared_setup.watched_by.as_ref() == Some(&shape.object)
     };
     let declared = sets.iter().position(|set| by_name.len() == 1 && set.servers.iter().any(is_declared));
     for views in by_name.into_values() {
@@ -133,7 +146,7 @@ fn attach_sentinels_to_monitored_sets<'a>(sets: &mut Vec<ServerSet<'a>>, sentine
 }
 
 impl<'a> ServerSet<'a> {
-    fn is_monitored_by(&self, view: SentinelView) -> bool {
+    fn is_monitored_by(&self, view: SentinelViewOfMaster) -> bool {
         self.servers.iter().any(|server| {
             view.reports_as_master(server) || (server.is_replica() && server.master_address() == view.master_address())
         })
@@ -178,11 +191,13 @@ impl<'a> ServerSet<'a> {
     }
 
     /// Finds a Sentinel that reaches more Sentinels than belong to the set; `None` if no Sentinel does.
-    pub(super) fn find_foreign_sentinels(&self) -> Option<ExcessSentinels<'a>> {
+    pub(super) fn find_sentinel_that_reaches_foreign_sentinels(&self) -> Option<ExcessSentinels<'a>> {
         let youngest = self.sentinels.iter().map(|sentinel| sentinel.info_number("uptime_in_seconds")).min()?;
         let pods = u64::try_from(self.sentinels.len()).ok()?;
-        for &watch in self.sentinel_views.iter().filter(|watch| watch.sentinel.shape.object.kind != ADDRESS_ONLY_KIND) {
-            let expected = pods.max(watch.sentinel.shape.sentinel_count);
+        for &watch in
+            self.sentinel_views.iter().filter(|watch| watch.sentinel.declared_setup.object.kind != ADDRESS_ONLY_KIND)
+        {
+            let expected = pods.max(watch.sentinel.declared_setup.sentinel_count);
             // The `CKQUORUM` reply begins like `OK 3 usable Sentinels`. The Sentinel of a replaced Pod is counted until
             // it is detected as down, so recently started sets are skipped.
             let usable =
@@ -204,7 +219,7 @@ impl<'a> ServerSet<'a> {
     }
 }
 
-impl<'a> SentinelView<'a> {
+impl<'a> SentinelViewOfMaster<'a> {
     pub(super) fn master_name(self) -> &'a str {
         self.master_field_text("name")
     }

@@ -3,7 +3,9 @@
 use serde_json::{Map, Value};
 
 use super::named_hosts::list_hosts_in_scripts_and_settings;
-use crate::kubernetes::{Inventory, Kind, Lookup, NamedClient, ObjectRef, array_at, format_service_key, text_at};
+use crate::kubernetes::{
+    Inventory, Kind, Lookup, NamedClient, ObjectRef, array_at, format_namespace_slash_service_key, text_at,
+};
 use crate::rules::Scene;
 use crate::workload::{Container, Persistence, Sentinels, Topology, VolumeSource, Workload};
 
@@ -33,14 +35,14 @@ pub(crate) struct DeclaredSetup {
     /// True if every server saves its data on a volume that outlives its Pod.
     pub(super) keeps_data: bool,
     pub(super) pod_labels: Map<String, Value>,
-    pub(super) services: Vec<FrontService>,
+    pub(super) services: Vec<RedisService>,
 }
 
 /// A Service that may select some of the workload's Pods. Role labels are not in the Pod template, so only the running
 /// Pods show which of them it selects.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(super) struct FrontService {
+pub(super) struct RedisService {
     pub(super) object: ObjectRef,
     pub(super) selector: Map<String, Value>,
     /// The Service's target ports on the Pods.
@@ -76,13 +78,14 @@ pub(crate) struct FrontProxy {
 
 impl DeclaredSetup {
     /// Reads the setup from the workload alone, without its Services, proxies or NetworkPolicies.
-    pub(crate) fn from_workload_only(workload: &Workload) -> Self {
+    pub(crate) fn from_workload_without_related_objects(workload: &Workload) -> Self {
         let configs = workload.servers().filter_map(|server| server.config.as_ref());
         let mut hosts = Vec::new();
         for config in configs {
             hosts.extend(config.master_host_per_start_command());
         }
-        let names_other = |host: Option<&str>| host.is_some_and(|host| !workload.is_host_of_own_pod(host));
+        let names_other =
+            |host: Option<&str>| host.is_some_and(|host| !workload.is_hostname_of_own_stateful_set_pod(host));
         Self {
             object: workload.object.clone(),
             resource: workload.object.clone(),
@@ -103,7 +106,7 @@ impl DeclaredSetup {
     }
 
     pub(crate) fn from_scene(scene: &Scene, inventory: &dyn Inventory) -> Self {
-        let mut shape = Self::from_workload_only(scene.workload());
+        let mut shape = Self::from_workload_without_related_objects(scene.workload());
         shape.pod_labels = scene.pod_labels().cloned().unwrap_or_default();
         shape.proxies = FrontProxy::list_for_workload(scene, inventory);
         if scene.workload().servers().next().is_none() {
@@ -115,14 +118,14 @@ impl DeclaredSetup {
             .map(ObjectRef::of);
         for service in scene.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default() {
             let Some(selector) = service["spec"]["selector"].as_object() else { continue };
-            if selector.iter().any(|(key, value)| shape.may_pods_have_label(key, value)) {
-                shape.services.push(FrontService::from_service(scene, service, selector));
+            if selector.iter().any(|(key, value)| shape.may_running_pods_have_label(key, value)) {
+                shape.services.push(RedisService::from_service(scene, service, selector));
             }
         }
         shape
     }
 
-    fn may_pods_have_label(&self, key: &str, value: &Value) -> bool {
+    fn may_running_pods_have_label(&self, key: &str, value: &Value) -> bool {
         self.pod_labels.get(key) == Some(value)
             || value.as_str().is_some_and(|text| text.starts_with(&self.object.name))
     }
@@ -132,7 +135,7 @@ impl DeclaredSetup {
     }
 
     /// Returns true if one of this workload's own servers has to be the master.
-    pub(super) fn must_contain_master(&self) -> bool {
+    pub(super) fn must_one_of_own_servers_be_master(&self) -> bool {
         if self.is_operator_managed() && self.replicas > Some(1) {
             return true;
         }
@@ -144,16 +147,22 @@ impl DeclaredSetup {
 
     /// Returns true if one of this workload's servers may have a Redis replica, in the same workload or in one of
     /// `other_workloads`.
-    pub(crate) fn may_have_replicas<'a>(&self, mut other_workloads: impl Iterator<Item = &'a Workload>) -> bool {
+    pub(crate) fn may_own_servers_have_redis_replicas<'a>(
+        &self,
+        mut other_workloads: impl Iterator<Item = &'a Workload>,
+    ) -> bool {
         let follows = |other: &Workload| {
             other.object.namespace == self.object.namespace
-                && Self::from_workload_only(other).master_hosts.iter().any(|host| self.has_dns_name(host))
+                && Self::from_workload_without_related_objects(other)
+                    .master_hosts
+                    .iter()
+                    .any(|host| self.is_dns_name_of_own_pod_or_service(host))
         };
         !self.is_follower && (self.replicas > Some(1) || self.watched_by.is_some() || other_workloads.any(follows))
     }
 
     /// Returns true if `host` is the DNS name of one of this workload's Services or Pods.
-    pub(super) fn has_dns_name(&self, host: &str) -> bool {
+    pub(super) fn is_dns_name_of_own_pod_or_service(&self, host: &str) -> bool {
         let labels: Vec<&str> = host.split('.').take_while(|label| *label != "svc").collect();
         let (first, namespace) = (labels.first().copied().unwrap_or_default(), self.object.namespace.as_str());
         let ordinal = first.strip_prefix(&self.object.name).and_then(|rest| rest.strip_prefix('-'));
@@ -168,7 +177,7 @@ impl DeclaredSetup {
     }
 }
 
-impl FrontService {
+impl RedisService {
     fn from_service(scene: &Scene, service: &Value, selector: &Map<String, Value>) -> Self {
         let clients = scene.list_connections_to_service(text_at(service, "/metadata/name"));
         Self {
@@ -233,9 +242,9 @@ impl FrontProxy {
         let namespace = &scene.workload().object.namespace;
         let mut proxies: Vec<Self> = Vec::new();
         for service in scene.service_names_including_single_pod() {
-            let clients = Lookup::All(&Kind::CLIENTS, format_service_key(namespace, service));
+            let clients = Lookup::All(&Kind::CLIENTS, format_namespace_slash_service_key(namespace, service));
             for summary in inventory.look(&clients).found().unwrap_or_default() {
-                let NamedClient { name, client } = NamedClient::from_workload_or_summary(summary);
+                let NamedClient { name, client } = NamedClient::from_workload_or_stub_object(summary);
                 let Some(proxy) = client.proxy.filter(|proxy| !proxy.services.is_empty()) else { continue };
                 let leads_here =
                     proxy.upstreams.iter().any(|host| host.service == service && host.namespace == *namespace);
@@ -256,16 +265,19 @@ impl FrontProxy {
 
 /// Returns true if a server is known to save its data on a volume that outlives its Pod.
 pub(super) fn persists_data_on_claim(server: &Container) -> bool {
-    matches!(find_persistence_volume(server), Some(VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(..)))
+    matches!(
+        find_data_volume_if_persistence_is_enabled(server),
+        Some(VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(..))
+    )
 }
 
 /// Returns true if a server saves its data on a volume that survives a container restart, but is deleted with the Pod.
 pub(crate) fn persists_data_on_ephemeral_volume(server: &Container) -> bool {
     use VolumeSource::{EmptyDir, EphemeralClaim, Memory};
-    matches!(find_persistence_volume(server), Some(EmptyDir | Memory | EphemeralClaim(_)))
+    matches!(find_data_volume_if_persistence_is_enabled(server), Some(EmptyDir | Memory | EphemeralClaim(_)))
 }
 
-fn find_persistence_volume(server: &Container) -> Option<&VolumeSource> {
+fn find_data_volume_if_persistence_is_enabled(server: &Container) -> Option<&VolumeSource> {
     server.config.as_ref()?.persistence.value().filter(|persistence| **persistence != Persistence::None)?;
     Some(&server.storage.as_ref()?.volume.value()?.source)
 }

@@ -8,10 +8,10 @@ use proptest::test_runner::TestRunner;
 use proptest::{collection, option, sample};
 use serde_json::json;
 
-use super::shape::FrontService;
+use super::shape::RedisService;
 use super::{
     DeclaredSetup, InstancePod, QueryOutcome, RecoveryCommand, RedisInstance, ServerEndpoint, ServerSetVerdict,
-    ServingState, diagnose_all_server_sets,
+    ServingState, diagnose_server_sets_by_main_workload,
 };
 use crate::kubernetes::ObjectRef;
 use crate::rules::OutageCause;
@@ -19,7 +19,11 @@ use crate::workload::{Fields, Topology, Workload};
 
 fn shape(name: &str, topology: Topology, replicas: u64) -> Arc<DeclaredSetup> {
     let object = ObjectRef::new("apps/v1", "StatefulSet", "shop", name);
-    let mut shape = DeclaredSetup::from_workload_only(&Workload { object, topology, ..Workload::of_address("") });
+    let mut shape = DeclaredSetup::from_workload_without_related_objects(&Workload {
+        object,
+        topology,
+        ..Workload::of_address("")
+    });
     shape.replicas = Some(replicas);
     Arc::new(shape)
 }
@@ -33,7 +37,7 @@ fn fields(text: &str) -> Fields {
 
 fn server(shape: &Arc<DeclaredSetup>, host: &str, info: &str) -> RedisInstance {
     let mut member = RedisInstance::new(host.to_owned(), shape, QueryOutcome::Answered);
-    member.target = ServerEndpoint { host: host.to_owned(), port: 6379, ..ServerEndpoint::default() };
+    member.endpoint = ServerEndpoint { host: host.to_owned(), port: 6379, ..ServerEndpoint::default() };
     member.answers.info = fields(&format!("role:master uptime_in_seconds:900 run_id:{host} {info}"));
     member
 }
@@ -53,7 +57,7 @@ fn sentinel(masters: &[&str]) -> RedisInstance {
 }
 
 fn judge(members: &[RedisInstance]) -> Vec<ServerSetVerdict> {
-    diagnose_all_server_sets(members).into_values().collect()
+    diagnose_server_sets_by_main_workload(members).into_values().collect()
 }
 
 fn states(members: &[RedisInstance]) -> Vec<ServingState> {
@@ -156,8 +160,8 @@ fn a_step_names_the_announced_address_and_leaves_roles_to_an_operator() {
 /// Returns the Pods `cart-0` and `cart-1` behind a Service that selects `role: master`. Only `cart-0` has that label.
 fn behind_role_label(mut old: RedisInstance, mut new: RedisInstance) -> Vec<RedisInstance> {
     let labels = |role: &str| json!({"role": role}).as_object().unwrap().clone();
-    let mut shape = DeclaredSetup::clone(&old.shape);
-    shape.services.push(FrontService {
+    let mut shape = DeclaredSetup::clone(&old.declared_setup);
+    shape.services.push(RedisService {
         object: ObjectRef::new("v1", "Service", "shop", "cart-master"),
         selector: labels("master"),
         ports: vec![6379],
@@ -170,7 +174,7 @@ fn behind_role_label(mut old: RedisInstance, mut new: RedisInstance) -> Vec<Redi
     for (member, name, role) in [(&mut old, "cart-0", "master"), (&mut new, "cart-1", "slave")] {
         let object = ObjectRef::new("v1", "Pod", "shop", name);
         member.pod = Some(InstancePod { object, ip: name.to_owned(), labels: labels(role), is_ready: true });
-        (member.shape, member.target.port) = (Arc::new(shape.clone()), 6379);
+        (member.declared_setup, member.endpoint.port) = (Arc::new(shape.clone()), 6379);
     }
     vec![old, new]
 }
@@ -179,7 +183,7 @@ fn behind_role_label(mut old: RedisInstance, mut new: RedisInstance) -> Vec<Redi
 fn a_service_that_leads_to_a_silent_server_is_an_outage_once_the_master_is_known() {
     let cart = shape("cart", Topology::Replication, 2);
     let hung = RedisInstance {
-        is_silent: true,
+        is_unresponsive: true,
         ..RedisInstance::new("a".to_owned(), &cart, QueryOutcome::NotQueried(String::new()))
     };
     let mut members = behind_role_label(hung, server(&cart, "b", ""));
@@ -257,7 +261,7 @@ fn assert_step_loses_no_data(servers: &[(Data, &str)], sentinels_master: Option<
             sentinel(
                 &[format!("name:main ip:{sentinels_master} port:6379 runid:{sentinels_master} quorum:1").as_str()],
             );
-        members.push(RedisInstance { shape: Arc::clone(&cart), ..watch });
+        members.push(RedisInstance { declared_setup: Arc::clone(&cart), ..watch });
     }
     let commands = list_commands(&members);
     let mut replaced = 0;
@@ -297,7 +301,7 @@ fn no_step_replaces_data_of_another_history() {
 fn a_silent_server_may_be_down_unless_a_master_answers() {
     let cart = shape("cart", Topology::Replication, 2);
     let mut silent = RedisInstance::new("a".to_owned(), &cart, QueryOutcome::NotQueried(String::new()));
-    silent.is_silent = true;
+    silent.is_unresponsive = true;
     for (other, may_be_down) in [(replica(&cart, "b", "a", "down"), true), (server(&cart, "b", ""), false)] {
         let diagnosis = judge(&[silent.clone(), other]).remove(0).diagnosis;
         assert_eq!((diagnosis.state, diagnosis.may_be_down), (ServingState::Unknown, may_be_down));
@@ -346,7 +350,7 @@ fn lost_sentinels_join_only_the_one_set_that_their_script_names() {
     for (hosts, sets) in [(&["cart-0.cart"][..], 2), (&["cart-0.cart", "wiki-0.wiki"], 3), (&["cart-0.cart.other"], 3)]
     {
         let mut lost = sentinel(&["name:main ip:gone port:6379 flags:s_down,master quorum:2"]);
-        Arc::make_mut(&mut lost.shape).named_hosts = hosts.iter().map(|host| (*host).to_owned()).collect();
+        Arc::make_mut(&mut lost.declared_setup).named_hosts = hosts.iter().map(|host| (*host).to_owned()).collect();
         let verdicts = judge(&[server(&cart, "a", ""), server(&wiki, "w", ""), lost]);
         assert_eq!(verdicts.len(), sets, "{hosts:?}");
         assert_eq!(verdicts.last().unwrap().diagnosis.state, ServingState::Serving);

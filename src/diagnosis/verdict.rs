@@ -97,8 +97,8 @@ impl Diagnosis {
         Self { cure: Some(step), ..self }
     }
 
-    pub(super) fn with_reference_to_log_of(self, instance: &RedisInstance) -> Self {
-        Self { witness: instance.target.console.clone(), ..self }
+    pub(super) fn with_container_whose_log_may_explain_fault(self, instance: &RedisInstance) -> Self {
+        Self { witness: instance.endpoint.console.clone(), ..self }
     }
 
     /// Returns true if an administrator should act. A set that is degraded only by a stopped Pod does not count: that

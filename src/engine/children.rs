@@ -8,7 +8,7 @@ use crate::kubernetes::{
     Inventory, ObjectRef, array_at, find_deployment_of_argo_rollout, json, list_possible_owning_workloads, text_at,
 };
 use crate::rules::{self, Ratio, Strongest};
-use crate::workload::{Container, CustomOwner, Workload};
+use crate::workload::{Container, CustomResourceOwner, Workload};
 
 /// The relation of a workload to its owner, which decides on which of the two a finding is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +29,7 @@ impl OwnerRelation {
         // An operator may set another maxmemory at run time.
         let is_managed_by_operator = [object, owner]
             .into_iter()
-            .filter_map(CustomOwner::find_in_owner_references)
+            .filter_map(CustomResourceOwner::find_in_owner_references)
             .any(|owner| owner.is_redis_operator);
         let is_shrunk = workload.object.kind == "Pod"
             && workload.servers().any(|server| is_limit_lowered_too_far_for_maxmemory(server, owner));

@@ -193,8 +193,9 @@ impl Resolution {
         };
         let cached = CachedReads { candidates, update, marks: Some(marks), intent: Some(intent), model: None };
         let review = Review::read(self.hook, &self.request, surroundings, options, cached);
-        let missing =
-            self.rounds.select_lookups_for_next_round(review.list_missing_lookups(&self.policies), &self.seen);
+        let missing = self
+            .rounds
+            .spend_round_and_return_unfetched_lookups(review.list_missing_lookups(&self.policies), &self.seen);
         if missing.is_empty() {
             return Progress::Done(Box::new(decide_review_and_add_receipt(&self.policies, review, &sent.object)));
         }

@@ -39,7 +39,7 @@ pub(crate) struct OperatorComponent {
 pub(crate) fn expand_components(resource: &Value, surroundings: Surroundings) -> Vec<ComponentModel> {
     let Some(expansion) = expand_into_components(resource, surroundings.inventory) else { return Vec::new() };
     let references = expansion.references.clone();
-    let models = expansion.into_components_with_models(surroundings).into_iter();
+    let models = expansion.into_redis_components_with_models(surroundings).into_iter();
     models.map(|(component, model)| ComponentModel::from_component(component, model, references.clone())).collect()
 }
 

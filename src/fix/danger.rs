@@ -173,7 +173,7 @@ pub(super) fn judge_changed_workloads(
     policies: &Policies,
     list_dangers: impl Fn(&EditedWorkload) -> Vec<Danger> + Sync,
 ) -> Vec<EditVerdict> {
-    let policies = &policies.with_shown_advice(ShownAdvice::None);
+    let policies = &policies.with_advice_computed_for(ShownAdvice::None);
     let identify = |workload: &ManifestWorkload| {
         (workload.file().to_owned(), workload.name().clone(), workload.workload.object.clone())
     };
@@ -275,7 +275,7 @@ impl EditedWorkload<'_> {
             dangers.push(Danger::EvictionPolicyWithoutMaxmemory);
         }
         let was_known_cache =
-            self.old.find_purpose(self.policies).is_some_and(|purpose| purpose.is_known_to_tolerate_eviction());
+            self.old.find_purpose(self.policies).is_some_and(|purpose| purpose.is_cache_by_declaration_or_labels());
         if !selection.withholds_as_in_0_6 && self.is_known_cache() && !was_known_cache {
             dangers.push(Danger::DeclaresCache);
         }
@@ -305,8 +305,8 @@ impl EditedWorkload<'_> {
             change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
         let key_keeping_purpose =
             purpose.as_ref().filter(|purpose| purpose.is_queue_or_store()).map(|purpose| purpose.value);
-        let may_be_emptied =
-            selection.withholds_as_in_0_6 || purpose.as_ref().is_some_and(KnownPurpose::is_known_to_tolerate_eviction);
+        let may_be_emptied = selection.withholds_as_in_0_6
+            || purpose.as_ref().is_some_and(KnownPurpose::is_cache_by_declaration_or_labels);
         if (key_keeping_purpose.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
             return Some(Danger::LosesData {
                 purpose: key_keeping_purpose,
@@ -338,7 +338,7 @@ impl EditedWorkload<'_> {
     /// Returns true if the server's purpose allows it to lose keys. An eviction policy alone does not prove that,
     /// because stores and queues often have one by mistake.
     fn is_known_cache(&self) -> bool {
-        self.new.find_purpose(self.policies).is_some_and(|purpose| purpose.is_known_to_tolerate_eviction())
+        self.new.find_purpose(self.policies).is_some_and(|purpose| purpose.is_cache_by_declaration_or_labels())
     }
 
     fn find_required_memory_check(&self) -> Option<MemoryUsageCheck> {

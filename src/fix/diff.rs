@@ -11,7 +11,9 @@ use similar::{Algorithm, ChangeTag, DiffOp, capture_diff_slices, group_diff_ops}
 
 use super::file::{EditedFile, split_concatenated_json_values};
 use crate::kubernetes::{list_differing_fields, to_printable_line};
-use crate::redis::{HIDDEN, Redacted, line_only_refers_to_secret, restore_secret_references};
+use crate::redis::{
+    HIDDEN, Redacted, is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables,
+};
 use crate::report::Page;
 use crate::yaml::{redact_document, split_documents};
 
@@ -153,7 +155,7 @@ fn redact_helm_template(text: &str) -> String {
         let (indent, content) = line.split_at(line.len() - line.trim_start().len());
         let is_content = !content.is_empty() && !content.starts_with("{{");
         let is_hidden = !content.is_empty() && (hides_next || indent.len() > secret_indent);
-        if line_only_refers_to_secret(content) {
+        if is_template_line_without_literal_secret(content) {
             shown.push(line.to_owned());
         } else {
             shown.push(if is_hidden { format!("{indent}{HIDDEN}") } else { redact_passwords_in_text(line) });
@@ -174,7 +176,7 @@ fn redact_passwords_in_text(text: &str) -> String {
 
 fn hide_passwords(document: &Value) -> Value {
     let mut shown = Redacted::object(document).into_value();
-    restore_secret_references(document, &mut shown);
+    unredact_secret_names_paths_and_variables(document, &mut shown);
     hide_secret_data(&mut shown, false);
     shown
 }

@@ -52,7 +52,7 @@ impl PlannedFixes {
     fn copy_manifests_without_fixes(&self, set: &ManifestSet) -> ManifestSet {
         let mut original = set.clone_documents_and_origin();
         for (document, object) in &self.originals {
-            original.replace_object(*document, Arc::clone(object));
+            original.replace_object_and_return_previous(*document, Arc::clone(object));
         }
         original
     }
@@ -132,7 +132,7 @@ impl PlannedFixes {
         let (mut culprits, mut state) = (BTreeMap::new(), set.clone_documents_and_origin());
         while !unresolved.is_empty() {
             for change in unresolved.iter().filter_map(|(changes, _)| changes.last()) {
-                state.replace_object(change.document, Arc::clone(&change.old));
+                state.replace_object_and_return_previous(change.document, Arc::clone(&change.old));
             }
             let current_verdicts = judge(&state);
             unresolved.retain_mut(|(changes, verdict)| {

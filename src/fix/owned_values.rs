@@ -7,7 +7,7 @@ use crate::kubernetes::scalar_to_string;
 use crate::patch::ownership::{ChartValues, chart_values};
 use crate::patch::{AppliedValue, applied_values};
 use crate::rules::{AdviceStep, ChartKeys};
-use crate::workload::{ChartRelease, DirectiveForm, ValueEdit, Workload};
+use crate::workload::{ChartRelease, DirectiveForm, HelmValueEdit, Workload};
 
 pub(crate) struct OwnedValuesForHelm {
     pub(crate) values: Value,
@@ -41,7 +41,7 @@ pub(crate) fn convert_owned_values_to_helm_values(workload: &Workload, object: &
         }
     }
     for edit in &edits {
-        if let ValueEdit::Directive(edit) = edit
+        if let HelmValueEdit::Directive(edit) = edit
             && edit.form != DirectiveForm::Whole
             && !owned.shared_keys.contains(&edit.key)
         {
@@ -59,7 +59,11 @@ fn is_covered_by_chart_values(AppliedValue { key, .. }: &AppliedValue, chart_fie
         .any(|(container, field)| *container == key.container && key.path.starts_with(field.as_str()))
 }
 
-fn to_helm_value_edits(applied: &AppliedValue, workload: &Workload, release: ChartRelease) -> Option<Vec<ValueEdit>> {
+fn to_helm_value_edits(
+    applied: &AppliedValue,
+    workload: &Workload,
+    release: ChartRelease,
+) -> Option<Vec<HelmValueEdit>> {
     let AppliedValue { key, entry, .. } = applied;
     let container = workload.containers.iter().find(|container| container.name == key.container)?;
     ChartKeys::for_container(release, workload, container, "")?.translate_step_to_value_edits(&match entry.via {

@@ -121,7 +121,7 @@ impl PlannedFixes {
         policies: &Policies,
         selection: &FixSelection,
     ) {
-        let without_advice = policies.with_shown_advice(ShownAdvice::None);
+        let without_advice = policies.with_advice_computed_for(ShownAdvice::None);
         let mut starts_over = true;
         while starts_over {
             self.revert_all_fixes(set);
@@ -143,7 +143,7 @@ impl PlannedFixes {
                     starts_over = matches!(step, FixRoundResult::StartOver);
                     let FixRoundResult::Changed(drafts) = step else { return false };
                     for (document, object) in drafts {
-                        if let Some(original) = set.replace_object(document, object) {
+                        if let Some(original) = set.replace_object_and_return_previous(document, object) {
                             self.originals.entry(document).or_insert(original);
                         }
                     }
@@ -163,7 +163,7 @@ impl PlannedFixes {
 
     pub(super) fn revert_all_fixes(&mut self, set: &mut ManifestSet) {
         for (document, original) in std::mem::take(&mut self.originals) {
-            set.replace_object(document, original);
+            set.replace_object_and_return_previous(document, original);
         }
         self.applied.clear();
         self.changes.clear();

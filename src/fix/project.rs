@@ -42,8 +42,11 @@ fn fix_manifests_and_overlays(
 ) -> FixRunOutcome {
     let mut outcome = fix_plain_manifests(project, policies, selection);
     outcome.is_partial |= project.unjudged.has_input_to_report();
-    let patched: Vec<_> =
-        project.renderings.iter().map(|set| project.patches.find_possibly_patched_documents(set, policies)).collect();
+    let patched: Vec<_> = project
+        .renderings
+        .iter()
+        .map(|set| project.patches.find_possibly_patched_workloads_and_services(set, policies))
+        .collect();
     let mut overlays = fix_overlays(project, editable_files, &patched, (policies, selection));
     outcome.append(std::mem::take(&mut overlays.outcome));
     for (index, (rendering, patched)) in project.renderings.iter_mut().zip(patched).enumerate() {
@@ -76,7 +79,7 @@ fn fix_manifests_and_overlays(
 /// Fixes the plain manifests. For objects that Flux or Argo CD may patch, the fixes are only listed.
 fn fix_plain_manifests(project: &mut Project, policies: &Policies, selection: &FixSelection) -> FixRunOutcome {
     let mut unpatched = FixSelection {
-        skipped: project.patches.find_possibly_patched_documents(&project.plain, policies),
+        skipped: project.patches.find_possibly_patched_workloads_and_services(&project.plain, policies),
         ..selection.clone()
     };
     for overlay in &project.overlays.outside_given_paths {

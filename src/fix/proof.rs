@@ -12,7 +12,7 @@ use super::plumbing::{is_heredoc_or_echo_boilerplate, without_config_map_volumes
 use super::words::are_directive_values_equivalent;
 use crate::engine::FixTrust;
 use crate::kubernetes::{
-    ObjectRef, Pointer, Quantity, list_differing_fields, list_refused_changes, scalar_to_string,
+    ObjectRef, Pointer, Quantity, list_changes_api_server_would_reject, list_differing_fields, scalar_to_string,
     strip_kustomize_hash_suffix,
 };
 use crate::manifests::ManifestSet;
@@ -43,7 +43,7 @@ impl Rendering {
         let objects = set.list_objects().map(|(name, object)| (name.clone(), Arc::clone(object))).collect();
         let (mut findings, mut maxmemory) = (BTreeSet::new(), BTreeMap::new());
         let mut serious = BTreeSet::new();
-        let policies = &policies.with_shown_advice(ShownAdvice::None);
+        let policies = &policies.with_advice_computed_for(ShownAdvice::None);
         for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
             for judged in workload.judge(policies) {
                 findings.insert(FindingId::from_finding(&judged.finding));
@@ -224,7 +224,7 @@ impl RenderingVerifier {
             return Ok(());
         }
         for (name, old) in &self.before.objects {
-            if after.find_object(name).is_some_and(|new| !list_refused_changes(old, new).is_empty()) {
+            if after.find_object(name).is_some_and(|new| !list_changes_api_server_would_reject(old, new).is_empty()) {
                 return Err(VerificationFailure::Refused(name.clone()));
             }
         }

@@ -22,7 +22,7 @@ use super::unproved_patch::UnprovedPatch;
 use super::unwritten::UnwrittenReleaseFixes;
 use super::waiting::ServerAwaitingLimit;
 use super::withheld::WithheldRiskyFix;
-use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file};
+use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file_unless_too_large};
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
 
@@ -216,7 +216,7 @@ fn read_canonical_path_and_bytes(file_name: &str) -> Result<(PathBuf, Vec<u8>), 
         return Err(FileRefusal::NotRegular);
     }
     let real_path = fs::canonicalize(path)?;
-    let bytes = read_file(path)?;
+    let bytes = read_file_unless_too_large(path)?;
     if real_path
         .ancestors()
         .any(|folder| folder.ends_with("templates") && folder.with_file_name("Chart.yaml").is_file())

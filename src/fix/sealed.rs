@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::cause::FileRefusal;
 use crate::manifests::{STDIN, find_repository_root};
-use crate::yaml::{has_no_content, parse_objects};
+use crate::yaml::{has_only_blanks_comments_and_markers, parse_objects};
 
 /// The annotation in which `kubectl sigstore sign` stores its signature.
 const SIGNATURE_ANNOTATION: &str = "cosign.sigstore.dev/signature";
@@ -60,7 +60,7 @@ fn is_sealed_by_sops(object: &Value) -> bool {
 }
 
 pub(crate) fn has_generated_header(text: &str) -> bool {
-    for line in text.lines().take_while(|line| has_no_content(line)) {
+    for line in text.lines().take_while(|line| has_only_blanks_comments_and_markers(line)) {
         let comment = line.to_ascii_lowercase().replace('-', " ");
         let comment = comment.trim_start_matches(|c: char| !c.is_alphanumeric() && c != '@');
         if forbids_editing_whole_file(comment)

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::growth::LargeMemoryChange;
 use super::round::PendingFileFix;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::is_listed_by_nearby_kustomization;
+use crate::manifests::is_used_by_kustomization_in_ancestor_folder;
 use crate::patch::stages::stage_of_finding;
 use crate::rules::{Edit, Finding, SAVE, Stage};
 use crate::workload::Config;
@@ -64,9 +64,9 @@ pub(super) fn disables_snapshots_in_shared_source(PendingFileFix { workload, cho
     chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { name, .. } if name == SAVE))
         && (workload.is_rendered()
             || workload
-                .list_own_and_related_files()
+                .list_own_referenced_and_service_files()
                 .iter()
-                .any(|file| is_listed_by_nearby_kustomization(Path::new(file))))
+                .any(|file| is_used_by_kustomization_in_ancestor_folder(Path::new(file))))
 }
 
 /// Returns true if a fix is derived from a configuration that only a Redis release newer than all known ones could
@@ -77,5 +77,6 @@ pub(super) fn relies_on_unknown_redis_release(
     let reads_config = matches!(stage_of_finding(&fixable.finding), Some(Stage::Limit | Stage::Maxmemory))
         || chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));
     let servers = workload.workload.servers().filter(|server| server.name == fixable.finding.subject);
-    reads_config && servers.filter_map(|server| server.config.as_ref()).any(Config::needs_release_newer_than_known)
+    reads_config
+        && servers.filter_map(|server| server.config.as_ref()).any(Config::starts_only_on_redis_newer_than_known)
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::change::UnderBothPolicies;
-use super::memory::{NamespaceMemory, RequestedMemory, StoredWorkload};
+use super::memory::{NamespaceMemoryImpact, RequestedMemory, WorkloadUnderBothPolicies};
 use crate::engine::{DetailedFinding, simulate_admission};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, WebhookNamespaceSelectors};
@@ -17,7 +17,7 @@ pub(crate) fn measure_memory_requests_added_at_creation(
     policies: &Policies,
     workloads: &[ManifestWorkload],
     findings_per_workload: &[Vec<DetailedFinding>],
-) -> Vec<NamespaceMemory> {
+) -> Vec<NamespaceMemoryImpact> {
     let pairs: Vec<_> = workloads.iter().zip(findings_per_workload).collect();
     let added =
         map_in_parallel(&pairs, |(workload, findings)| compute_added_memory_requests(policies, workload, findings));
@@ -30,7 +30,7 @@ pub(crate) fn measure_memory_requests_added_at_creation(
     }
     let mut namespaces = Vec::with_capacity(sums.len());
     for (namespace, added) in sums {
-        namespaces.push(NamespaceMemory { namespace: namespace.to_owned(), added, quotas: Vec::new() });
+        namespaces.push(NamespaceMemoryImpact { namespace: namespace.to_owned(), added, quotas: Vec::new() });
     }
     namespaces
 }
@@ -47,10 +47,10 @@ fn compute_added_memory_requests(
         return RequestedMemory::default();
     }
     let old = Arc::clone(workload.written_object());
-    let new = try_apply_only_memory_request_fixes(workload, findings).unwrap_or_else(|| {
+    let new = apply_memory_request_fixes_unless_simulation_needed(workload, findings).unwrap_or_else(|| {
         simulate_admission(policies, &old, None, workload.inventory_without_operator_objects()).stored
     });
-    let stored = StoredWorkload { object: workload.name().clone(), stored: UnderBothPolicies { old, new } };
+    let stored = WorkloadUnderBothPolicies { object: workload.name().clone(), stored: UnderBothPolicies { old, new } };
     let mut sum = RequestedMemory::default();
     for component in stored.expand_into_components(workload.inventory_without_operator_objects()) {
         sum = sum.plus(component.memory_requests_added_by_new_policy(workload.inventory_without_operator_objects()));
@@ -60,7 +60,7 @@ fn compute_added_memory_requests(
 
 /// Applies only the fixes that set a memory request, which avoids simulating admission again. Returns `None` if the
 /// simulation is needed: a new limit may raise a request in turn, and an operator's resource has several workloads.
-fn try_apply_only_memory_request_fixes(
+fn apply_memory_request_fixes_unless_simulation_needed(
     workload: &ManifestWorkload,
     findings: &[DetailedFinding],
 ) -> Option<Arc<Value>> {

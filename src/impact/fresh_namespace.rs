@@ -8,17 +8,17 @@ use serde_json::Value;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, array_at, text_at};
 
 /// An inventory that hides the Pods, revisions and claims that an existing workload of the same name has created.
-pub(super) struct FreshNamespace<'a> {
+pub(super) struct FirstCreateInventory<'a> {
     inner: &'a dyn Inventory,
     workload: &'a Value,
 }
 
-impl<'a> FreshNamespace<'a> {
+impl<'a> FirstCreateInventory<'a> {
     pub(super) fn new(inventory: &'a dyn Inventory, workload: &'a Value) -> Self {
         Self { inner: inventory, workload }
     }
 
-    fn is_created_by_workload(&self, object: &ObjectRef) -> bool {
+    fn is_pod_revision_or_workloads_own_claim(&self, object: &ObjectRef) -> bool {
         let is_revision = Kind::of(object).is_some_and(|kind| kind.role == KindRole::Revision);
         match object.kind.as_str() {
             "Pod" | "ReplicaSet" => true,
@@ -32,11 +32,11 @@ impl<'a> FreshNamespace<'a> {
     }
 }
 
-impl Inventory for FreshNamespace<'_> {
+impl Inventory for FirstCreateInventory<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         match lookup {
             Lookup::Pods(..) => Seen::Absent,
-            Lookup::Object(object) if self.is_created_by_workload(object) => Seen::Absent,
+            Lookup::Object(object) if self.is_pod_revision_or_workloads_own_claim(object) => Seen::Absent,
             other => self.inner.look(other),
         }
     }

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::change::UnderBothPolicies;
-use crate::kubernetes::capacity::{PodGroup, QuotaScopes, RequestsOrLimits, ResourceQuota, ScopeError};
+use crate::kubernetes::capacity::{QuotaScopes, RequestsOrLimits, ResourceQuota, ScopeError, WorkloadPods};
 use crate::kubernetes::{Inventory, Kind, KindRole, ObjectRef, text_at};
 use crate::manifests::ManifestSet;
-use crate::operators::expand_with_twins;
+use crate::operators::expand_including_identical_workloads;
 
 /// An amount of requested memory, summed over Pods.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub(crate) struct RequestedMemory {
 
 /// The effect of a proposed policy on the memory requests and quotas of one namespace.
 #[derive(Debug, Default)]
-pub(crate) struct NamespaceMemory {
+pub(crate) struct NamespaceMemoryImpact {
     pub(crate) namespace: String,
     /// The change in memory requests compared with the current policy; negative if they shrink.
     pub(crate) added: RequestedMemory,
@@ -63,17 +63,17 @@ pub(crate) struct QuotaRemainder {
 }
 
 /// A workload as the API server would store it after a rollout, under the current and under the proposed policy.
-pub(crate) struct StoredWorkload {
+pub(crate) struct WorkloadUnderBothPolicies {
     pub(crate) object: ObjectRef,
     pub(crate) stored: UnderBothPolicies<Arc<Value>>,
 }
 
-impl StoredWorkload {
+impl WorkloadUnderBothPolicies {
     /// Expands an operator's resource into its component workloads, which keep the resource's name. Any other workload
     /// is returned unchanged.
     pub(crate) fn expand_into_components(self, manifests: &dyn Inventory) -> Vec<Self> {
         let UnderBothPolicies { old: Some(old), new: Some(new) } =
-            self.stored.map(|stored| expand_with_twins(stored, manifests))
+            self.stored.map(|stored| expand_including_identical_workloads(stored, manifests))
         else {
             return vec![self];
         };
@@ -90,7 +90,7 @@ impl StoredWorkload {
     /// Returns how much more memory the workload's Pods request under the proposed policy.
     pub(super) fn memory_requests_added_by_new_policy(&self, inventory: &dyn Inventory) -> RequestedMemory {
         subtract_old_from_new_requests(
-            &self.stored.map(|stored| PodGroup::from_workload(stored, inventory)),
+            &self.stored.map(|stored| WorkloadPods::from_workload(stored, inventory)),
             &QuotaScopes::default(),
         )
     }
@@ -103,10 +103,14 @@ impl StoredWorkload {
 
     /// Returns one Pod's memory request in bytes under the proposed policy; `None` unless it exceeds `threshold_bytes`
     /// and the request under the current policy does not.
-    pub(crate) fn find_pod_request_newly_above(&self, threshold_bytes: u64, manifests: &ManifestSet) -> Option<u64> {
-        let requests = self
-            .stored
-            .map(|stored| PodGroup::from_workload(stored, manifests).memory_per_pod(RequestsOrLimits::Requests));
+    pub(crate) fn pod_memory_request_if_new_policy_raises_it_above(
+        &self,
+        threshold_bytes: u64,
+        manifests: &ManifestSet,
+    ) -> Option<u64> {
+        let requests = self.stored.map(|stored| {
+            WorkloadPods::from_workload(stored, manifests).effective_memory_bytes_per_pod(RequestsOrLimits::Requests)
+        });
         (requests.old <= threshold_bytes && requests.new > threshold_bytes).then_some(requests.new)
     }
 }
@@ -114,16 +118,19 @@ impl StoredWorkload {
 /// The Pods of one namespace: those of Redis workloads under both policies, and those of all other workloads.
 #[derive(Default)]
 struct NamespacePods<'a> {
-    redis: Vec<UnderBothPolicies<PodGroup<'a>>>,
-    others: Vec<PodGroup<'a>>,
+    redis: Vec<UnderBothPolicies<WorkloadPods<'a>>>,
+    others: Vec<WorkloadPods<'a>>,
 }
 
-impl NamespaceMemory {
+impl NamespaceMemoryImpact {
     /// Computes the proposed policy's effect on memory for each namespace whose memory requests change, or that has a
     /// quota on memory requests.
-    pub(crate) fn measure_for_each_namespace(workloads: &[StoredWorkload], manifests: &ManifestSet) -> Vec<Self> {
+    pub(crate) fn list_for_namespaces_with_change_or_quota(
+        workloads: &[WorkloadUnderBothPolicies],
+        manifests: &ManifestSet,
+    ) -> Vec<Self> {
         let mut namespaces = Vec::new();
-        for (namespace, pods) in group_pods_by_namespace(workloads, manifests) {
+        for (namespace, pods) in group_pods_by_namespace_that_has_redis(workloads, manifests) {
             let added = pods.requests_added_by_new_policy(&QuotaScopes::default());
             let mut quotas = Vec::new();
             for quota in manifests.objects_of_kind("ResourceQuota") {
@@ -140,14 +147,14 @@ impl NamespaceMemory {
 }
 
 /// Groups the Pods by namespace, for the namespaces that have Redis workloads.
-fn group_pods_by_namespace<'a>(
-    workloads: &'a [StoredWorkload],
+fn group_pods_by_namespace_that_has_redis<'a>(
+    workloads: &'a [WorkloadUnderBothPolicies],
     manifests: &'a ManifestSet,
 ) -> BTreeMap<String, NamespacePods<'a>> {
     let mut namespaces: BTreeMap<String, NamespacePods> = BTreeMap::new();
     let known: BTreeSet<&ObjectRef> = workloads.iter().map(|workload| &workload.object).collect();
     for workload in workloads {
-        let pods = workload.stored.map(|stored| PodGroup::from_workload(stored, manifests));
+        let pods = workload.stored.map(|stored| WorkloadPods::from_workload(stored, manifests));
         namespaces.entry(workload.object.namespace.clone()).or_default().redis.push(pods);
     }
     if manifests.is_from_cluster() {
@@ -155,8 +162,8 @@ fn group_pods_by_namespace<'a>(
     }
     // A quota in a manifest has no `status.used`, so its usage has to be summed from the other workloads in the
     // manifests.
-    let counted =
-        Kind::workloads().filter(|kind| kind.role == KindRole::Workload && !kind.shares_name_with_earlier_kind());
+    let counted = Kind::workloads()
+        .filter(|kind| kind.role == KindRole::Workload && !kind.is_shadowed_by_same_name_in_kinds_table());
     for object in counted.flat_map(|kind| manifests.objects_of_kind(kind.name)) {
         let name = ObjectRef::of(object);
         let is_child = object.pointer("/metadata/ownerReferences/0").is_some();
@@ -164,7 +171,7 @@ fn group_pods_by_namespace<'a>(
             continue;
         }
         if let Some(pods) = namespaces.get_mut(&name.namespace) {
-            pods.others.push(PodGroup::from_workload(object, manifests));
+            pods.others.push(WorkloadPods::from_workload(object, manifests));
         }
     }
     namespaces
@@ -219,18 +226,20 @@ impl QuotaRemainder {
             bytes: saturate_to_i64(hard_bytes).saturating_sub(after.bytes),
             each_node: after.each_node,
             scopes: scopes.format_each_scope(),
-            assumes_no_default_class: counted.any(|pods| scopes.depend_on_default_priority_class(pods)),
+            assumes_no_default_class: counted.any(|pods| scopes.depend_on_unknown_default_priority_class(pods)),
         }
     }
 }
 
 impl RequestedMemory {
     /// Returns the memory that these Pods request; zero if they are outside the quota scopes.
-    fn of_pods_in_quota_scopes(pods: &PodGroup, scopes: &QuotaScopes) -> Self {
-        if !scopes.match_pods(pods) {
+    fn of_pods_in_quota_scopes(pods: &WorkloadPods, scopes: &QuotaScopes) -> Self {
+        if !scopes.match_pods_ignoring_unknown_default_priority(pods) {
             return Self::default();
         }
-        let bytes = saturate_to_i64(pods.memory_per_pod(RequestsOrLimits::Requests).saturating_mul(pods.pod_count));
+        let bytes = saturate_to_i64(
+            pods.effective_memory_bytes_per_pod(RequestsOrLimits::Requests).saturating_mul(pods.pod_count),
+        );
         Self { bytes, each_node: if pods.is_one_per_node { bytes } else { 0 } }
     }
 
@@ -244,7 +253,7 @@ impl RequestedMemory {
 
 /// Returns the memory that the proposed policy adds to these Pods' requests. The policy may also move the Pods into a
 /// quota's scopes, and then their whole request is added.
-fn subtract_old_from_new_requests(pods: &UnderBothPolicies<PodGroup>, scopes: &QuotaScopes) -> RequestedMemory {
+fn subtract_old_from_new_requests(pods: &UnderBothPolicies<WorkloadPods>, scopes: &QuotaScopes) -> RequestedMemory {
     let old = RequestedMemory::of_pods_in_quota_scopes(&pods.old, scopes);
     RequestedMemory::of_pods_in_quota_scopes(&pods.new, scopes)
         .plus(RequestedMemory { bytes: old.bytes.saturating_neg(), each_node: old.each_node.saturating_neg() })

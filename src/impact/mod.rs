@@ -17,11 +17,11 @@ mod workload;
 
 pub(crate) use self::change::UnderBothPolicies;
 pub(crate) use self::creation::measure_memory_requests_added_at_creation;
-pub(crate) use self::memory::{MemoryQuota, NamespaceMemory, QuotaRemainder, StoredWorkload};
+pub(crate) use self::memory::{MemoryQuota, NamespaceMemoryImpact, QuotaRemainder, WorkloadUnderBothPolicies};
 pub(crate) use self::namespace_modes::NamespaceMode;
 pub(crate) use self::policies::{NO_POLICY, NamedPolicies};
-pub(crate) use self::rollout::{CreationOutcome, SimulatedRollout, forecast_admission};
-pub(crate) use self::side_effects::SideEffects;
+pub(crate) use self::rollout::{CreationOutcome, SimulatedRollout, forecast_admission_of_rollout_and_recreation};
+pub(crate) use self::side_effects::OwnedValueSideEffects;
 pub(crate) use self::summary::{ImpactSummary, RuleChanges};
 pub(crate) use self::workload::WorkloadImpact;
 
@@ -38,7 +38,7 @@ pub(crate) struct PolicyImpact {
     pub(crate) scope: Option<ReadScope>,
     pub(crate) workloads: Vec<WorkloadImpact>,
     /// The namespaces whose memory requests change, or whose quota is known.
-    pub(crate) namespaces: Vec<NamespaceMemory>,
+    pub(crate) namespaces: Vec<NamespaceMemoryImpact>,
 }
 
 /// The part of a cluster that was read.
@@ -57,7 +57,7 @@ impl PolicyImpact {
     ) -> Self {
         let workloads =
             map_in_parallel(workloads, |workload| WorkloadImpact::simulate_under_both_policies(policies, workload));
-        let stored: Vec<StoredWorkload> = workloads
+        let stored: Vec<WorkloadUnderBothPolicies> = workloads
             .iter()
             .flat_map(|workload| workload.stored_after_rollout().expand_into_components(manifests))
             .collect();
@@ -65,7 +65,7 @@ impl PolicyImpact {
             policies: policies.map(|policies| policies.name.clone()),
             object_count: manifests.object_count,
             scope: None,
-            namespaces: NamespaceMemory::measure_for_each_namespace(&stored, manifests),
+            namespaces: NamespaceMemoryImpact::list_for_namespaces_with_change_or_quota(&stored, manifests),
             workloads,
         }
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::fresh_namespace::FreshNamespace;
+use super::fresh_namespace::FirstCreateInventory;
 use crate::engine::{Outcome, simulate_admission};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
@@ -28,7 +28,7 @@ impl NamedPolicies {
     }
 
     /// Simulates the admission of `object`: an update if `old_object` is given, and otherwise a create.
-    pub(crate) fn simulate_create_or_update(
+    pub(crate) fn simulate_admission_of_create_or_update(
         &self,
         workload: &ManifestWorkload,
         object: &Arc<Value>,
@@ -40,7 +40,7 @@ impl NamedPolicies {
             WebhookNamespaceSelectors::default().explain_namespace_exclusion(policies, namespace).is_none()
         }) {
             Some(policies) if old_object.is_none() => {
-                simulate_admission(policies, object, None, &FreshNamespace::new(surroundings, object))
+                simulate_admission(policies, object, None, &FirstCreateInventory::new(surroundings, object))
             }
             Some(policies) => simulate_admission(policies, object, old_object, surroundings),
             None => Outcome { stored: Arc::clone(object), ..Outcome::default() },

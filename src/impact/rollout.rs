@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::fresh_namespace::FreshNamespace;
-use super::side_effects::SideEffects;
+use super::fresh_namespace::FirstCreateInventory;
+use super::side_effects::OwnedValueSideEffects;
 use crate::engine::{Outcome, Simulation, WorkloadCache, with_adopt_annotation, with_pod_restart_change};
 use crate::kubernetes::Lookup;
 use crate::kubernetes::capacity::strip_fields_irrelevant_to_quota;
@@ -17,7 +17,7 @@ pub(crate) struct SimulatedRollout {
     pub(crate) outcome: Outcome,
     /// The further rules that the rollout would fix if the workload had the annotation `plimsoll.dev/adopt`.
     pub(crate) rules_fixable_by_adoption: Vec<String>,
-    pub(crate) side_effects: SideEffects,
+    pub(crate) side_effects: OwnedValueSideEffects,
 }
 
 /// The predicted results of a stored workload's next rollout and of its creation.
@@ -28,7 +28,7 @@ pub(crate) struct AdmissionForecast {
 }
 
 /// Simulates the next rollout and the creation of a stored workload. Both simulations share the models that they read.
-pub(crate) fn forecast_admission(
+pub(crate) fn forecast_admission_of_rollout_and_recreation(
     policies: &Policies,
     namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
@@ -36,7 +36,7 @@ pub(crate) fn forecast_admission(
     let cache = WorkloadCache::default();
     AdmissionForecast {
         rollout: simulate_next_rollout(policies, namespace_selectors, workload, &cache),
-        creation: simulate_creation(policies, namespace_selectors, workload, &cache),
+        creation: simulate_recreation_if_webhook_is_called(policies, namespace_selectors, workload, &cache),
     }
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct CreationOutcome {
 
 /// Simulates creating a stored workload anew, without its existing Pods and claims. Returns `None` if the webhook would
 /// not be called, and for all components of a resource but the first.
-fn simulate_creation(
+fn simulate_recreation_if_webhook_is_called(
     policies: &Policies,
     namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
@@ -60,15 +60,15 @@ fn simulate_creation(
     {
         return None;
     }
-    let namespace = FreshNamespace::new(workload.inventory_without_operator_objects(), workload.written_object());
+    let namespace = FirstCreateInventory::new(workload.inventory_without_operator_objects(), workload.written_object());
     let Outcome { denied, patched, .. } =
-        Simulation::without_warnings(policies, &namespace, list_workload_lookups(workload))
+        Simulation::without_warnings(policies, &namespace, list_model_lookups_unless_operator_component(workload))
             .with_cache(cache)
             .simulate_request(workload.written_object(), None);
     Some(CreationOutcome { denied, patched })
 }
 
-fn list_workload_lookups<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
+fn list_model_lookups_unless_operator_component<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
     if workload.component().is_some() { &[] } else { &workload.workload.references }
 }
 
@@ -88,13 +88,13 @@ fn simulate_next_rollout(
         return Some(SimulatedRollout {
             outcome,
             rules_fixable_by_adoption: Vec::new(),
-            side_effects: SideEffects::default(),
+            side_effects: OwnedValueSideEffects::default(),
         });
     }
     let simulation = Simulation::without_warnings(
         policies,
         workload.inventory_without_operator_objects(),
-        list_workload_lookups(workload),
+        list_model_lookups_unless_operator_component(workload),
     )
     .with_cache(cache);
     let mut outcome = simulation.simulate_request(&restarted, Some(stored));
@@ -118,7 +118,7 @@ fn simulate_next_rollout(
             }
         }
     }
-    let side_effects = SideEffects::from_owned_values_diff(stored, &outcome.stored);
+    let side_effects = OwnedValueSideEffects::from_owned_values_diff(stored, &outcome.stored);
     if workload.component().is_none() {
         let mut counted = Arc::unwrap_or_clone(outcome.stored);
         strip_fields_irrelevant_to_quota(&mut counted);

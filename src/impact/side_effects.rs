@@ -13,20 +13,20 @@ use crate::patch::resource::FieldMark;
 
 /// The owned values that one state of a workload has lost, or has moved out of its plan, compared with another state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct SideEffects {
+pub(crate) struct OwnedValueSideEffects {
     /// True if the owned values move from a plan into the Pod template, which then differs from its manifest.
     pub(crate) drifts: bool,
     /// The names of the owned values that are removed, such as `save`.
     pub(crate) lost: BTreeSet<String>,
 }
 
-impl SideEffects {
+impl OwnedValueSideEffects {
     pub(super) fn from_owned_values_diff(before: &Arc<Value>, after: &Arc<Value>) -> Self {
         let mut effects = Self::default();
-        if Kind::of(&ObjectRef::of(before)).is_some_and(Kind::is_operator_resource) {
+        if Kind::of(&ObjectRef::of(before)).is_some_and(Kind::is_redis_operator_custom_resource) {
             let kept = FieldMark::read(after).owned;
             for field in FieldMark::read(before).owned.keys().filter(|field| !kept.contains_key(field)) {
-                effects.lost.insert(field.name().to_owned());
+                effects.lost.insert(field.directive_name_or_path_in_block().to_owned());
             }
             return effects;
         }

@@ -49,9 +49,10 @@ impl ImpactSummary {
             summary.denied += usize::from(!create.denied.is_empty());
             summary.denied_at_rollout += usize::from(!rollout.denied.is_empty());
             summary.patched += usize::from(!create.patched.is_empty());
-            summary.changed_at_rollout += usize::from(!workload.list_spec_pointers_changed_at_rollout().is_empty());
+            summary.changed_at_rollout +=
+                usize::from(!workload.list_spec_pointers_new_policy_changes_at_rollout().is_empty());
             summary.warned += usize::from(!(create.warned.is_empty() && rollout.warned.is_empty()));
-            let side_effects = workload.rollout_side_effects();
+            let side_effects = workload.owned_values_lost_or_moved_at_rollout();
             summary.drifting += usize::from(side_effects.drifts);
             summary.losing_values += usize::from(!side_effects.lost.is_empty());
             if let Some(UnderBothPolicies { new, .. }) = &workload.rollout {

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::change::UnderBothPolicies;
-use super::memory::StoredWorkload;
+use super::memory::WorkloadUnderBothPolicies;
 use super::policies::NamedPolicies;
-use super::side_effects::SideEffects;
+use super::side_effects::OwnedValueSideEffects;
 use crate::engine::{Outcome, changed_paths, with_pod_restart_change};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::ManifestWorkload;
@@ -28,27 +28,31 @@ impl WorkloadImpact {
         workload: &ManifestWorkload,
     ) -> Self {
         let object = workload.written_object();
-        let create = policies.map(|policies| policies.simulate_create_or_update(workload, object, None));
+        let create = policies.map(|policies| policies.simulate_admission_of_create_or_update(workload, object, None));
         // The rollout is an update, so it needs a stored object. An object from a cluster is already stored. For a
         // manifest, the result of the create under the old policy takes its place.
         let is_stored = object.pointer("/metadata/uid").is_some();
         let stored = if is_stored { Arc::clone(object) } else { Arc::clone(&create.old.stored) };
         let restarted = with_pod_restart_change(object).map(Arc::new);
         let rollout = restarted.map(|restarted| {
-            policies.map(|policies| policies.simulate_create_or_update(workload, &restarted, Some(&stored)))
+            policies
+                .map(|policies| policies.simulate_admission_of_create_or_update(workload, &restarted, Some(&stored)))
         });
         let policy = policies.map(|policies| policies.policy_name_for(workload));
         Self { object: ObjectRef::of(object), policy, create, rollout }
     }
 
     /// Returns the workload as each policy would store it after the next rollout, or after the create for a bare Pod.
-    pub(crate) fn stored_after_rollout(&self) -> StoredWorkload {
+    pub(crate) fn stored_after_rollout(&self) -> WorkloadUnderBothPolicies {
         let outcomes = self.rollout.as_ref().unwrap_or(&self.create);
-        StoredWorkload { object: self.object.clone(), stored: outcomes.map(|outcome| Arc::clone(&outcome.stored)) }
+        WorkloadUnderBothPolicies {
+            object: self.object.clone(),
+            stored: outcomes.map(|outcome| Arc::clone(&outcome.stored)),
+        }
     }
 
     /// Lists the JSON pointers under `/spec` at which the next rollout's result differs between the two policies.
-    pub(crate) fn list_spec_pointers_changed_at_rollout(&self) -> Vec<String> {
+    pub(crate) fn list_spec_pointers_new_policy_changes_at_rollout(&self) -> Vec<String> {
         let Some(rollout) = &self.rollout else { return Vec::new() };
         let mut paths = changed_paths(&rollout.old.stored, &rollout.new.stored);
         paths.retain(|path| path.starts_with("/spec/"));
@@ -58,12 +62,12 @@ impl WorkloadImpact {
 
     /// Returns the owned values that the next rollout removes, or moves out of a plan, under the new policy but not the
     /// old. The result is empty if there is no rollout, or if the new policy denies it.
-    pub(crate) fn rollout_side_effects(&self) -> SideEffects {
+    pub(crate) fn owned_values_lost_or_moved_at_rollout(&self) -> OwnedValueSideEffects {
         match &self.rollout {
             Some(UnderBothPolicies { old, new }) if new.denied.is_empty() => {
-                SideEffects::from_owned_values_diff(&old.stored, &new.stored)
+                OwnedValueSideEffects::from_owned_values_diff(&old.stored, &new.stored)
             }
-            _ => SideEffects::default(),
+            _ => OwnedValueSideEffects::default(),
         }
     }
 

@@ -11,10 +11,10 @@ use super::hosts::{ServiceHost, find_hosts_in_line};
 use super::inventory::Inventory;
 use super::json;
 use super::kinds::Kind;
-use super::logins::{may_contain_redis_credentials, may_mount_redis_credentials};
+use super::logins::{may_contain_redis_credentials, may_get_redis_credentials_from_secret};
 use super::object::{ObjectRef, Place, Pointer};
 use super::proxy::Proxy;
-use crate::purpose::{ClientEvidence, Purpose, SettingUse};
+use crate::purpose::{ClientEvidence, Purpose, SettingNameHint};
 
 /// The top-level field that contains a client's facts in the stub object that an audit keeps in place of the client's
 /// workload.
@@ -54,8 +54,8 @@ pub(crate) enum ClientRole {
 pub(crate) struct HostMention {
     pub(crate) host: ServiceHost,
     pub(crate) role: ClientRole,
-    #[serde(default, skip_serializing_if = "SettingUse::has_no_purpose_hint")]
-    pub(crate) usage: SettingUse,
+    #[serde(default, skip_serializing_if = "SettingNameHint::has_no_purpose_hint")]
+    pub(crate) usage: SettingNameHint,
     /// True if the setting's name marks the host as used for reads, as `REDIS_READ_HOST` does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_for_reads: bool,
@@ -111,7 +111,7 @@ pub(crate) struct NamedClient {
 pub(crate) type ClientIndex = BTreeMap<String, Vec<Arc<Value>>>;
 
 /// Returns `namespace/service`, the key of a Service in a [`ClientIndex`].
-pub(crate) fn format_service_key(namespace: &str, service: &str) -> String {
+pub(crate) fn format_namespace_slash_service_key(namespace: &str, service: &str) -> String {
     format!("{namespace}/{service}")
 }
 
@@ -123,14 +123,17 @@ pub(crate) fn index_clients_by_service(
 ) -> ClientIndex {
     let mut index = ClientIndex::new();
     for NamedClient { name, mut client } in clients {
-        client.scan_config_maps(&name.namespace, inventory);
+        client.collect_facts_from_referenced_config_maps(&name.namespace, inventory);
         client.mentions.retain(|mention| mention.role != ClientRole::Tool);
         let mentioned = client.mentions.iter().map(|mention| &mention.host);
         let hosts = mentioned.chain(client.proxy.iter().flat_map(|proxy| &proxy.upstreams));
-        let mut keys: Vec<String> = hosts.map(|host| format_service_key(&host.namespace, &host.service)).collect();
+        let mut keys: Vec<String> =
+            hosts.map(|host| format_namespace_slash_service_key(&host.namespace, &host.service)).collect();
         keys.sort_unstable();
         keys.dedup();
-        let Some(summary) = (!keys.is_empty()).then(|| Arc::new(client.to_summary_object(&name))) else { continue };
+        let Some(summary) = (!keys.is_empty()).then(|| Arc::new(client.to_stub_object_with_client_facts(&name))) else {
+            continue;
+        };
         for key in keys {
             index.entry(key).or_default().push(Arc::clone(&summary));
         }
@@ -140,7 +143,7 @@ pub(crate) fn index_clients_by_service(
 
 impl NamedClient {
     /// Reads the client facts from a workload, a CronJob, or the stub object that an audit keeps in place of either.
-    pub(crate) fn from_workload_or_summary(object: &Value) -> Self {
+    pub(crate) fn from_workload_or_stub_object(object: &Value) -> Self {
         let name = ObjectRef::of(object);
         let client = match object.get(SUMMARY_FIELD) {
             Some(summary) => ClientFacts::deserialize(summary).unwrap_or_default(),
@@ -162,13 +165,13 @@ impl NamedClient {
 impl ClientFacts {
     /// Returns a stub object with only the workload's name and these facts, which an audit keeps in place of the
     /// workload.
-    pub(crate) fn to_summary_object(&self, name: &ObjectRef) -> Value {
+    pub(crate) fn to_stub_object_with_client_facts(&self, name: &ObjectRef) -> Value {
         let metadata = json!({"name": name.name, "namespace": name.namespace});
         json!({"apiVersion": name.api_version, "kind": name.kind, "metadata": metadata, SUMMARY_FIELD: self})
     }
 
     /// Returns true for a stub object that contains a client's facts in place of a workload's `spec`.
-    pub(crate) fn is_summary_object(object: &Value) -> bool {
+    pub(crate) fn is_stub_object_with_client_facts(object: &Value) -> bool {
         object.get(SUMMARY_FIELD).is_some()
     }
 
@@ -184,36 +187,38 @@ impl ClientFacts {
         let namespace = namespaces.into_iter().find(|namespace| !namespace.is_empty()).unwrap_or_default();
         let mut client = Self::default();
         client.signs.add_evidence_from_chart_name(text_at(spec, "/chartRef/name"));
-        client.scan_helm_values(
+        client.collect_facts_from_helm_values(
             "",
             spec,
-            &SettingContext { role: ClientRole::Application, namespace, config_map: None },
+            &ClientConfigSource { role: ClientRole::Application, namespace, config_map: None },
         );
         let Self { mentions, signs, .. } = &mut client;
         mentions.retain(|mention| {
-            signs.strictest_evidence_for_setting(&mention.usage).is_some_and(|sign| sign.purpose != Purpose::Cache)
+            signs
+                .strictest_evidence_for_server_in_setting(&mention.usage)
+                .is_some_and(|sign| sign.purpose != Purpose::Cache)
         });
         client
     }
 
     /// Adds the Redis hosts and other client facts found in the Helm value at the dotted `path`, and in its children.
-    fn scan_helm_values(&mut self, path: &str, value: &Value, origin: &SettingContext) {
+    fn collect_facts_from_helm_values(&mut self, path: &str, value: &Value, origin: &ClientConfigSource) {
         match value {
             Value::Object(fields) => {
                 for (key, field) in fields {
                     // An environment variable is written as `{name, value}`, so its name serves as the key.
                     let key = if key == "value" { text_at(value, "/name") } else { key };
-                    self.scan_helm_values(&format!("{path}.{key}"), field, origin);
+                    self.collect_facts_from_helm_values(&format!("{path}.{key}"), field, origin);
                 }
             }
             Value::Array(items) => {
                 for item in items {
-                    self.scan_helm_values(path, item, origin);
+                    self.collect_facts_from_helm_values(path, item, origin);
                 }
             }
             Value::String(lines) if lines.contains('\n') => {
                 for line in lines.lines().filter(|line| !line.trim_start().starts_with('#')) {
-                    self.scan_setting_line(line, origin, &Pointer::root(), None);
+                    self.collect_hosts_and_facts_from_config_line(line, origin, &Pointer::root(), None);
                 }
             }
             Value::String(scalar) => match path.rsplit('.').next() {
@@ -221,7 +226,12 @@ impl ClientFacts {
                 Some("image" | "repository") => {
                     self.signs.try_add_evidence_from_container(scalar, "");
                 }
-                _ => self.scan_setting_line(&format!("{path}={scalar}"), origin, &Pointer::root(), None),
+                _ => self.collect_hosts_and_facts_from_config_line(
+                    &format!("{path}={scalar}"),
+                    origin,
+                    &Pointer::root(),
+                    None,
+                ),
             },
             _ => {}
         }
@@ -240,7 +250,7 @@ impl ClientFacts {
         }
         client.is_idle = object["spec"]["replicas"] == 0;
         client.lacks_password =
-            json::at(object, template).is_some_and(|template| !may_mount_redis_credentials(template));
+            json::at(object, template).is_some_and(|template| !may_get_redis_credentials_from_secret(template));
         let runs_redis =
             array_at(pod, "/containers").iter().any(|container| is_redis_image(text_at(container, "/image")));
         if !runs_redis && let Some(template) = json::at(object, template) {
@@ -262,51 +272,54 @@ impl ClientFacts {
                     ClientRole::Tool if is_known_application => ClientRole::Gateway,
                     role => role,
                 };
-                client.scan_container(container, &at.key(field).key(index), role, &name.namespace);
+                client.collect_facts_from_container(container, &at.key(field).key(index), role, &name.namespace);
             }
         }
         for volume in array_at(pod, "/volumes") {
-            push_unique_name(&mut client.claims, text_at(volume, "/persistentVolumeClaim/claimName"));
+            push_name_unless_empty_or_listed(&mut client.claims, text_at(volume, "/persistentVolumeClaim/claimName"));
             if !runs_redis {
-                push_unique_name(&mut client.config_maps, text_at(volume, "/configMap/name"));
+                push_name_unless_empty_or_listed(&mut client.config_maps, text_at(volume, "/configMap/name"));
             }
         }
         if !client.signs.is_empty() {
             client.proxy = None; // A known application, such as oauth2-proxy, uses Redis itself.
         }
-        client.is_backup |=
-            name.name.contains("backup") && !array_at(pod, "/containers").iter().all(runs_bgsave_without_copying);
+        client.is_backup |= name.name.contains("backup")
+            && !array_at(pod, "/containers").iter().all(runs_bgsave_without_copying_rdb_file);
         if client.is_backup && name.kind == Kind::CRON_JOB.name {
             client.mentions.iter_mut().for_each(|mention| mention.role = ClientRole::Backup);
         }
         client
     }
 
-    fn scan_container(&mut self, container: &Value, at: &Pointer, role: ClientRole, namespace: &str) {
+    fn collect_facts_from_container(&mut self, container: &Value, at: &Pointer, role: ClientRole, namespace: &str) {
         self.is_backup |= role == ClientRole::Backup;
-        let origin = SettingContext { role, namespace, config_map: None };
+        let origin = ClientConfigSource { role, namespace, config_map: None };
         for (index, variable) in array_at(container, "/env").iter().enumerate() {
             let line = format!("{}={}", text_at(variable, "/name"), text_at(variable, "/value"));
-            self.scan_setting_line(&line, &origin, &at.key("env").key(index), None);
+            self.collect_hosts_and_facts_from_config_line(&line, &origin, &at.key("env").key(index), None);
             if role == ClientRole::Application {
-                push_unique_name(&mut self.config_maps, text_at(variable, "/valueFrom/configMapKeyRef/name"));
+                push_name_unless_empty_or_listed(
+                    &mut self.config_maps,
+                    text_at(variable, "/valueFrom/configMapKeyRef/name"),
+                );
             }
         }
         for field in ["command", "args"] {
             for line in strings_at(container, &format!("/{field}")).join(" ").lines() {
                 self.visits_all_nodes |=
                     ["for ", "while ", "xargs", "--cluster"].iter().any(|word| line.contains(word));
-                self.scan_setting_line(line, &origin, &at.key(field), None);
+                self.collect_hosts_and_facts_from_config_line(line, &origin, &at.key(field), None);
             }
         }
         if role == ClientRole::Application {
             for source in array_at(container, "/envFrom") {
-                push_unique_name(&mut self.config_maps, text_at(source, "/configMapRef/name"));
+                push_name_unless_empty_or_listed(&mut self.config_maps, text_at(source, "/configMapRef/name"));
             }
         }
     }
 
-    fn scan_config_maps(&mut self, namespace: &str, inventory: &dyn Inventory) {
+    fn collect_facts_from_referenced_config_maps(&mut self, namespace: &str, inventory: &dyn Inventory) {
         let role = if self.is_backup { ClientRole::Backup } else { ClientRole::Application };
         for name in std::mem::take(&mut self.config_maps) {
             let data = inventory
@@ -314,21 +327,27 @@ impl ClientFacts {
                 .found()
                 .and_then(|config_map| json::at(config_map, "/data")?.as_object());
             self.lacks_password &= data.is_some();
-            let origin = SettingContext { role, namespace, config_map: Some(&name) };
+            let origin = ClientConfigSource { role, namespace, config_map: Some(&name) };
             for (key, value) in data.into_iter().flatten() {
                 let (value, at) = (value.as_str().unwrap_or_default(), Pointer::new("/data").key(key));
                 if !value.contains('\n') {
-                    self.scan_setting_line(&format!("{key}={value}"), &origin, &at, None);
+                    self.collect_hosts_and_facts_from_config_line(&format!("{key}={value}"), &origin, &at, None);
                     continue;
                 }
                 for (number, line) in (1..).zip(value.lines()).filter(|(_, line)| !line.trim_start().starts_with('#')) {
-                    self.scan_setting_line(line, &origin, &at, Some(number));
+                    self.collect_hosts_and_facts_from_config_line(line, &origin, &at, Some(number));
                 }
             }
         }
     }
 
-    fn scan_setting_line(&mut self, text: &str, origin: &SettingContext, at: &Pointer, line_number: Option<u32>) {
+    fn collect_hosts_and_facts_from_config_line(
+        &mut self,
+        text: &str,
+        origin: &ClientConfigSource,
+        at: &Pointer,
+        line_number: Option<u32>,
+    ) {
         let lower = text.to_ascii_lowercase();
         self.knows_sentinel |= !lower.ends_with("false") && SENTINEL_WORDS.iter().any(|word| lower.contains(word));
         self.lacks_password = self.lacks_password && !may_contain_redis_credentials(&lower);
@@ -339,7 +358,7 @@ impl ClientFacts {
         if let Some(proxy) = &mut self.proxy {
             proxy.add_upstreams_from_line(text, origin.namespace);
         }
-        let usage = self.signs.add_and_classify_setting(&lower);
+        let usage = self.signs.add_setting_evidence_and_return_name_hint(&lower);
         let (key, value) = lower.split_once(['=', ':']).unwrap_or_default();
         self.names_master |= lower.contains("mymaster") || MASTER_NAME_WORDS.iter().any(|word| key.contains(word));
         if key.trim_end_matches(['"', ' ']).ends_with("port")
@@ -365,7 +384,7 @@ impl ClientFacts {
 }
 
 /// The source of lines of a client's configuration: the container's role, the namespace, and the ConfigMap if any.
-struct SettingContext<'a> {
+struct ClientConfigSource<'a> {
     role: ClientRole,
     namespace: &'a str,
     config_map: Option<&'a str>,
@@ -382,7 +401,7 @@ pub(crate) fn guess_client_role(container: &Value) -> ClientRole {
     let has_variable = array_at(container, "/env").iter().any(|variable| variable["name"] == "REDIS_ADDR");
     if image.contains("exporter") && (names_server || has_variable || command.contains("redis.addr")) {
         ClientRole::Exporter
-    } else if runs_bgsave_without_copying(container) {
+    } else if runs_bgsave_without_copying_rdb_file(container) {
         ClientRole::Tool
     } else if command.contains("bgsave")
         || BACKUP_WORDS.iter().any(|word| command.contains(word) || image.contains(word) || name.contains(word))
@@ -401,7 +420,7 @@ fn is_helm_test_hook(object: &Value) -> bool {
     hooks.split(',').all(|hook| hook.trim().starts_with("test"))
 }
 
-fn runs_bgsave_without_copying(container: &Value) -> bool {
+fn runs_bgsave_without_copying_rdb_file(container: &Value) -> bool {
     let command = lowercase_command_line(container);
     command.contains("bgsave") && !COPY_WORDS.iter().any(|word| command.contains(word))
 }
@@ -416,7 +435,7 @@ fn is_redis_image(image: &str) -> bool {
     ["redis", "valkey", "keydb"].contains(&name.trim_end_matches("-cluster").trim_end_matches("-sentinel"))
 }
 
-fn push_unique_name(names: &mut Vec<String>, name: &str) {
+fn push_name_unless_empty_or_listed(names: &mut Vec<String>, name: &str) {
     if !name.is_empty() && !names.iter().any(|listed| listed == name) {
         names.reserve_exact(1);
         names.push(name.to_owned());

@@ -74,7 +74,7 @@ const STORAGE_METADATA_FIELDS: [&str; 6] =
 
 /// Returns an object without its defaults, empty fields, status and namespace, and with each quantity normalized. Lists
 /// keep their positions, so a pointer into the result is also valid for the original object.
-pub(crate) fn strip_api_server_defaults(object: &Value) -> Value {
+pub(crate) fn strip_defaults_and_normalize_for_comparison(object: &Value) -> Value {
     let mut normalized = strip_defaults_from_field("", object);
     if object["kind"] == "Pod"
         && let Some(spec) = normalized.get_mut("spec").and_then(Value::as_object_mut)
@@ -110,7 +110,9 @@ fn strip_defaults_from_field(field_name: &str, value: &Value) -> Value {
                     "updateStrategy" => strip_defaults_from_field(ROLLING_UPDATE_OF_SET, field),
                     _ => strip_defaults_from_field(key, field),
                 };
-                if !is_null_or_empty_field(key, &field) && !has_default_value(field_name, key, value) {
+                if !is_null_or_empty_like_absent_field(key, &field)
+                    && !is_field_default_or_ignored_in_comparison(field_name, key, value)
+                {
                     let key = if key == "serviceAccount" { "serviceAccountName" } else { key };
                     kept.insert(key.to_owned(), field);
                 }
@@ -128,7 +130,7 @@ fn normalize_quantity(value: &Value) -> Value {
     }
 }
 
-fn is_null_or_empty_field(key: &str, value: &Value) -> bool {
+fn is_null_or_empty_like_absent_field(key: &str, value: &Value) -> bool {
     match value {
         Value::Null => true,
         _ if SIGNIFICANT_IF_EMPTY.contains(&key) => false,
@@ -141,7 +143,7 @@ fn is_null_or_empty_field(key: &str, value: &Value) -> bool {
 
 /// Returns true if the field `key` of `parent` has the value that the API server would fill in anyway, or is ignored in
 /// comparisons, as `status` is.
-fn has_default_value(parent_name: &str, key: &str, parent: &Value) -> bool {
+fn is_field_default_or_ignored_in_comparison(parent_name: &str, key: &str, parent: &Value) -> bool {
     let value = &parent[key];
     match (parent_name, key) {
         ("" | "volumeClaimTemplates", "apiVersion" | "kind" | "status") => true,

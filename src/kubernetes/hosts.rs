@@ -40,7 +40,7 @@ pub(crate) fn find_hosts_in_line(line: &str, namespace: &str) -> Vec<ServiceHost
             None => (address, None),
         };
         if url.is_some() || (!is_after_secret_word && (port.is_some() || (names_hosts && !word.ends_with(':')))) {
-            add_hosts_for_dns_name(&mut hosts, name, port, namespace);
+            add_each_service_or_pod_dns_name_may_mean(&mut hosts, name, port, namespace);
         }
     }
     hosts
@@ -58,7 +58,7 @@ pub(super) fn find_proxy_upstreams(line: &str, namespace: &str) -> Vec<ServiceHo
                 if let Ok(port) = port.parse()
                     && name.starts_with(char::is_alphabetic)
                 {
-                    add_hosts_for_dns_name(&mut hosts, name, Some(port), namespace);
+                    add_each_service_or_pod_dns_name_may_mean(&mut hosts, name, Some(port), namespace);
                 }
             }
         }
@@ -69,7 +69,12 @@ pub(super) fn find_proxy_upstreams(line: &str, namespace: &str) -> Vec<ServiceHo
 }
 
 /// Adds each interpretation of a DNS name: `a.b` is a Service in namespace `b`, or a Pod behind Service `b`.
-fn add_hosts_for_dns_name(hosts: &mut Vec<ServiceHost>, name: &str, port: Option<u16>, own_namespace: &str) {
+fn add_each_service_or_pod_dns_name_may_mean(
+    hosts: &mut Vec<ServiceHost>,
+    name: &str,
+    port: Option<u16>,
+    own_namespace: &str,
+) {
     let (name, has_svc_suffix) = match name.split_once(".svc") {
         Some((name, rest)) if rest.is_empty() || rest.starts_with('.') => (name, true),
         _ => (name, false),

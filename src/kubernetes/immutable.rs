@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::defaults::strip_api_server_defaults;
+use super::defaults::strip_defaults_and_normalize_for_comparison;
 use super::differences::list_differing_fields;
 use super::fields::{array_at, scalar_to_string, text_at};
 use super::invalid::{FieldConflict, forbids_rolling_update, list_field_conflicts, update_strategy_pointer};
@@ -48,7 +48,7 @@ impl RefusedChange {
 }
 
 /// Lists the changes between two manifests of an object that the API server rejects.
-pub(crate) fn list_refused_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
+pub(crate) fn list_changes_api_server_would_reject(old: &Value, new: &Value) -> Vec<RefusedChange> {
     if old == new {
         return Vec::new();
     }
@@ -60,7 +60,10 @@ pub(crate) fn list_refused_changes(old: &Value, new: &Value) -> Vec<RefusedChang
     let old_contradictions = list_field_conflicts(old);
     for contradiction in list_field_conflicts(new) {
         if !old_contradictions.contains(&contradiction) {
-            refused.push(RefusedChange::new(contradiction.field_pointer(), RefusalCause::Invalid(contradiction)));
+            refused.push(RefusedChange::new(
+                contradiction.json_pointer_to_rejected_field(),
+                RefusalCause::Invalid(contradiction),
+            ));
         }
     }
     refused
@@ -91,7 +94,7 @@ fn list_immutable_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
 /// Normalizes an object as the API server does before it compares an immutable field. Defaults and empty fields are
 /// dropped, except a claim template's namespace and empty selector.
 fn normalize_for_comparison(object: &Value) -> Value {
-    let mut normal = strip_api_server_defaults(object);
+    let mut normal = strip_defaults_and_normalize_for_comparison(object);
     default_selector_to_pod_labels(&mut normal);
     let templates = normal.pointer_mut(CLAIM_TEMPLATES).and_then(Value::as_array_mut).into_iter().flatten();
     for (template, written) in templates.zip(array_at(object, CLAIM_TEMPLATES)) {

@@ -18,7 +18,7 @@ pub(crate) enum FieldConflict {
 }
 
 impl FieldConflict {
-    pub(super) fn field_pointer(self) -> &'static str {
+    pub(super) fn json_pointer_to_rejected_field(self) -> &'static str {
         match self {
             Self::LabelsMismatchSelector => "/spec/template/metadata/labels",
             Self::RollingUpdateForbiddenByType(strategy) => strategy,

@@ -19,7 +19,7 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
     while !rest.is_empty() {
         // `strip_prefix` is avoided here, because it calls `memcmp` in the build that `cargo install` makes.
         let ("/", tail) = rest.split_at_checked(1)? else { return None };
-        let (end, escaped) = scan_first_pointer_key(tail);
+        let (end, escaped) = measure_first_key_and_detect_escape(tail);
         let (key, next) = tail.split_at_checked(end)?;
         current = match current {
             Value::Object(map) if escaped => get(map, &unescape_pointer_key(key))?,
@@ -33,7 +33,7 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
 }
 
 /// Returns the length of a JSON pointer's first key, and true if that key contains a `~` escape.
-fn scan_first_pointer_key(pointer: &str) -> (usize, bool) {
+fn measure_first_key_and_detect_escape(pointer: &str) -> (usize, bool) {
     let mut escaped = false;
     let mut rest = pointer.as_bytes();
     while let [byte, tail @ ..] = rest
@@ -89,15 +89,15 @@ pub fn holds(tree: &Value, exact_text: &str) -> bool {
 /// Returns true if any string value in a JSON tree contains `substring`. Keys are not searched.
 #[must_use]
 pub fn mentions(tree: &Value, substring: &str) -> bool {
-    contains_any_substring(tree, &[substring])
+    any_string_value_contains_any(tree, &[substring])
 }
 
 /// Returns true if any string value in a JSON tree contains one of `substrings`. Keys are not searched.
-pub(crate) fn contains_any_substring(tree: &Value, substrings: &[&str]) -> bool {
+pub(crate) fn any_string_value_contains_any(tree: &Value, substrings: &[&str]) -> bool {
     match tree {
         Value::String(string) => substrings.iter().any(|text| string.len() >= text.len() && string.contains(text)),
-        Value::Array(list) => list.iter().any(|value| contains_any_substring(value, substrings)),
-        Value::Object(map) => map.values().any(|value| contains_any_substring(value, substrings)),
+        Value::Array(list) => list.iter().any(|value| any_string_value_contains_any(value, substrings)),
+        Value::Object(map) => map.values().any(|value| any_string_value_contains_any(value, substrings)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }

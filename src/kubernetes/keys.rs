@@ -19,12 +19,17 @@ const PASSIVE_DOMAINS: [&str; 6] = [
 ];
 
 /// The data keys of one ConfigMap or Secret.
-pub(crate) struct DataKeys<'a>(&'a Value);
+pub(crate) struct ConfigMapOrSecretKeys<'a>(&'a Value);
 
-impl<'a> DataKeys<'a> {
+impl<'a> ConfigMapOrSecretKeys<'a> {
     /// Looks up the keys of a `ConfigMap` or `Secret`; `None` if it is not in the inventory, has no keys, has a
     /// placeholder in a key, or may get more keys from a controller.
-    pub(crate) fn look_up(inventory: &'a dyn Inventory, kind: &str, namespace: &str, name: &str) -> Option<Self> {
+    pub(crate) fn look_up_if_all_keys_are_known(
+        inventory: &'a dyn Inventory,
+        kind: &str,
+        namespace: &str,
+        name: &str,
+    ) -> Option<Self> {
         let object = inventory.object(&ObjectRef::new("v1", kind, namespace, name)).found()?;
         let mut annotations = object["metadata"]["annotations"].as_object().into_iter().flatten();
         let is_passive =
@@ -40,7 +45,7 @@ impl<'a> DataKeys<'a> {
 
     /// Returns true if the object certainly lacks `key`. A `key` with a placeholder may become any key, so it is never
     /// missing.
-    pub(crate) fn is_key_missing(&self, key: &str) -> bool {
+    pub(crate) fn is_key_certainly_missing(&self, key: &str) -> bool {
         !key.is_empty() && !key.contains(['$', '{', '<']) && self.key_names().all(|name| name != key)
     }
 

@@ -156,18 +156,21 @@ impl Kind {
         ..Self::new("networking.k8s.io/v1", "NetworkPolicy", "networkpolicies", KindRole::Neighbour)
     };
 
-    pub(crate) const CRON_JOB: Self = Self::new_listed_neighbour("batch/v1", "CronJob", "cronjobs");
-    pub(crate) const STORAGE_CLASS: Self =
-        Self { namespaced: false, ..Self::new_listed_neighbour("storage.k8s.io/v1", "StorageClass", "storageclasses") };
+    pub(crate) const CRON_JOB: Self = Self::new_related_kind_listed_per_namespace("batch/v1", "CronJob", "cronjobs");
+    pub(crate) const STORAGE_CLASS: Self = Self {
+        namespaced: false,
+        ..Self::new_related_kind_listed_per_namespace("storage.k8s.io/v1", "StorageClass", "storageclasses")
+    };
     pub(crate) const VOLUME_SNAPSHOT: Self =
-        Self::new_listed_neighbour("snapshot.storage.k8s.io/v1", "VolumeSnapshot", "volumesnapshots");
-    pub(crate) const VELERO_SCHEDULE: Self = Self::new_listed_neighbour("velero.io/v1", "Schedule", "schedules");
+        Self::new_related_kind_listed_per_namespace("snapshot.storage.k8s.io/v1", "VolumeSnapshot", "volumesnapshots");
+    pub(crate) const VELERO_SCHEDULE: Self =
+        Self::new_related_kind_listed_per_namespace("velero.io/v1", "Schedule", "schedules");
     pub(crate) const SERVICE_MONITOR: Self =
-        Self::new_listed_neighbour("monitoring.coreos.com/v1", "ServiceMonitor", "servicemonitors");
+        Self::new_related_kind_listed_per_namespace("monitoring.coreos.com/v1", "ServiceMonitor", "servicemonitors");
     pub(crate) const POD_MONITOR: Self =
-        Self::new_listed_neighbour("monitoring.coreos.com/v1", "PodMonitor", "podmonitors");
+        Self::new_related_kind_listed_per_namespace("monitoring.coreos.com/v1", "PodMonitor", "podmonitors");
     pub(crate) const PROMETHEUS_RULE: Self =
-        Self::new_listed_neighbour("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules");
+        Self::new_related_kind_listed_per_namespace("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules");
 
     /// A pseudo-kind for looking up the clients of a Service. The list look-up passes the Service's `namespace/name` in
     /// place of a namespace.
@@ -243,7 +246,11 @@ impl Kind {
 
     /// Creates a kind that is related to workloads, such as `ServiceMonitor`, and whose objects the rules list in a
     /// workload's namespace.
-    const fn new_listed_neighbour(api_version: &'static str, name: &'static str, plural: &'static str) -> Self {
+    const fn new_related_kind_listed_per_namespace(
+        api_version: &'static str,
+        name: &'static str,
+        plural: &'static str,
+    ) -> Self {
         Self { listed: true, ..Self::new(api_version, name, plural, KindRole::Neighbour) }
     }
 
@@ -284,7 +291,7 @@ impl Kind {
     }
 
     /// Returns the kinds that can have findings: workloads and the resources of operators.
-    pub(crate) fn judged_kinds() -> impl Iterator<Item = &'static Self> {
+    pub(crate) fn kinds_that_can_have_findings() -> impl Iterator<Item = &'static Self> {
         KINDS.iter().filter(|kind| kind.can_have_findings())
     }
 
@@ -326,18 +333,21 @@ impl Kind {
     pub fn named(text: &str) -> Option<&'static Self> {
         let text = text.to_ascii_lowercase();
         let (name, group) = text.split_once('.').map_or((text.as_str(), None), |(name, group)| (name, Some(group)));
-        Self::judged_kinds()
+        Self::kinds_that_can_have_findings()
             .find(|kind| kind.has_name_or_alias(name) && group.is_none_or(|group| group == kind.group()))
     }
 
     /// Finds the workload kind for a name that a user typed, and prefers a kind in the group of `api_version`.
-    pub(crate) fn find_by_name_preferring_group(kind_name: &str, api_version: &str) -> Option<&'static Self> {
+    pub(crate) fn find_workload_kind_by_name_preferring_group(
+        kind_name: &str,
+        api_version: &str,
+    ) -> Option<&'static Self> {
         let group = api_version.split_once('/').map_or("", |(group, _)| group);
         Self::named(&format!("{kind_name}.{group}")).or_else(|| Self::named(kind_name))
     }
 
     /// Returns true if an earlier entry of `KINDS` has the same name, as is the case for OpenKruise's StatefulSet.
-    pub(crate) fn shares_name_with_earlier_kind(&self) -> bool {
+    pub(crate) fn is_shadowed_by_same_name_in_kinds_table(&self) -> bool {
         KINDS.iter().find(|kind| kind.name == self.name).is_some_and(|first| first != self)
     }
 
@@ -347,7 +357,7 @@ impl Kind {
 
     /// Returns true for the custom resource of a Redis operator, such as `RedisFailover`: a workload kind without a Pod
     /// template.
-    pub(crate) fn is_operator_resource(&self) -> bool {
+    pub(crate) fn is_redis_operator_custom_resource(&self) -> bool {
         self.role == KindRole::Workload && self.template.is_none()
     }
 
@@ -358,7 +368,7 @@ impl Kind {
     }
 
     /// Returns true for Pods, for the kinds that have a Pod template, and for CronJobs.
-    pub(crate) fn runs_pods(&self) -> bool {
+    pub(crate) fn has_pod_template_or_is_cron_job(&self) -> bool {
         self.template.is_some() || *self == Self::CRON_JOB
     }
 
@@ -397,14 +407,14 @@ mod tests {
         assert_eq!(Kind::named("CronJob"), None);
         let kruise = Kind::find("apps.kruise.io", "StatefulSet");
         assert_eq!([Kind::named("asts"), Kind::named("statefulsets.apps.kruise.io")], [kruise; 2]);
-        assert_eq!(Kind::find_by_name_preferring_group("StatefulSet", "apps.kruise.io/v1alpha1"), kruise);
+        assert_eq!(Kind::find_workload_kind_by_name_preferring_group("StatefulSet", "apps.kruise.io/v1alpha1"), kruise);
         assert_eq!(Kind::named("statefulset").map(Kind::group), Some("apps"));
         assert_eq!(Kind::named("cm"), None, "it is no workload");
     }
 
     #[test]
     fn reads_a_model_for_exactly_the_kinds_with_a_template() {
-        for kind in Kind::all().iter().filter(|kind| !kind.is_operator_resource()) {
+        for kind in Kind::all().iter().filter(|kind| !kind.is_redis_operator_custom_resource()) {
             let spec = json!({"containers": [{"name": "redis", "image": "redis:7.4"}]});
             let spec = if kind.name == "Pod" { spec } else { json!({"template": {"spec": spec}}) };
             let object = json!({

@@ -35,7 +35,7 @@ impl<'a> Layered<'a> {
 
     /// Returns this inventory changed so that the look-up `list` yields only the replacement object, and not the base
     /// inventory's list.
-    pub(crate) fn with_object_as_only_item_of(self, list: Lookup) -> Self {
+    pub(crate) fn answer_list_with_only_replacement_object(self, list: Lookup) -> Self {
         Self { list: Some(list), ..self }
     }
 }

@@ -21,17 +21,18 @@ pub(super) fn may_contain_redis_credentials(lowercase_line: &str) -> bool {
     let has_user =
         lowercase_line.split("://").skip(1).any(|rest| rest.contains('@')) || lowercase_line.contains("password=");
     let names_login = LOGIN_WORDS.iter().any(|word| name.contains(word)) || name.contains(" -a ");
-    (has_user && !is_for_non_redis_system(lowercase_line)) || (names_login && !is_for_non_redis_system(name))
+    (has_user && !names_other_system_and_not_redis(lowercase_line))
+        || (names_login && !names_other_system_and_not_redis(name))
 }
 
 /// Returns true if a Pod uses a Secret, or has one injected, that may contain Redis credentials.
-pub(super) fn may_mount_redis_credentials(pod_template: &Value) -> bool {
+pub(super) fn may_get_redis_credentials_from_secret(pod_template: &Value) -> bool {
     let containers =
         array_at(pod_template, "/spec/containers").iter().chain(array_at(pod_template, "/spec/initContainers"));
     for container in containers {
         let mut secrets =
             array_at(container, "/env").iter().filter(|entry| entry["valueFrom"]["secretKeyRef"].is_object());
-        if secrets.any(|entry| !is_for_non_redis_system(&text_at(entry, "/name").to_ascii_lowercase()))
+        if secrets.any(|entry| !names_other_system_and_not_redis(&text_at(entry, "/name").to_ascii_lowercase()))
             || array_at(container, "/envFrom").iter().any(|source| source["secretRef"].is_object())
         {
             return true;
@@ -43,7 +44,7 @@ pub(super) fn may_mount_redis_credentials(pod_template: &Value) -> bool {
         || annotations.any(|(key, _)| key.contains("vault") || key.contains("secret"))
 }
 
-fn is_for_non_redis_system(setting: &str) -> bool {
+fn names_other_system_and_not_redis(setting: &str) -> bool {
     OTHER_SYSTEMS.split(' ').any(|word| setting.contains(word))
         && !REDIS_WORDS.iter().any(|word| setting.contains(word))
 }
@@ -52,7 +53,7 @@ fn is_for_non_redis_system(setting: &str) -> bool {
 mod tests {
     use serde_json::json;
 
-    use super::{may_contain_redis_credentials, may_mount_redis_credentials};
+    use super::{may_contain_redis_credentials, may_get_redis_credentials_from_secret};
 
     #[test]
     fn counts_only_credentials_that_may_be_for_redis() {
@@ -69,11 +70,16 @@ mod tests {
     #[test]
     fn a_secret_counts_unless_its_variable_names_another_system() {
         let with = |name: &str| json!({"spec": {"containers": [{"env": [{"name": name, "valueFrom": {"secretKeyRef": {"name": "a"}}}]}]}});
-        assert!(may_mount_redis_credentials(&with("PW")) && may_mount_redis_credentials(&with("REDIS_DB_PASSWORD")));
-        assert!(!may_mount_redis_credentials(&with("DATABASE_URL")));
-        assert!(may_mount_redis_credentials(
+        assert!(
+            may_get_redis_credentials_from_secret(&with("PW"))
+                && may_get_redis_credentials_from_secret(&with("REDIS_DB_PASSWORD"))
+        );
+        assert!(!may_get_redis_credentials_from_secret(&with("DATABASE_URL")));
+        assert!(may_get_redis_credentials_from_secret(
             &json!({"spec": {"containers": [{"envFrom": [{"secretRef": {"name": "a"}}]}]}})
         ));
-        assert!(may_mount_redis_credentials(&json!({"spec": {"volumes": [{"secret": {"secretName": "a"}}]}})));
+        assert!(may_get_redis_credentials_from_secret(
+            &json!({"spec": {"volumes": [{"secret": {"secretName": "a"}}]}})
+        ));
     }
 }

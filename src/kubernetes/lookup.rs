@@ -23,7 +23,7 @@ impl Lookup {
 
     /// Returns the look-ups of lists (by namespace, or across all namespaces) whose results would include the object
     /// `name`.
-    pub(crate) fn list_lookups_containing(name: &ObjectRef) -> Vec<Self> {
+    pub(crate) fn lookups_of_lists_that_include_object(name: &ObjectRef) -> Vec<Self> {
         let Some(kind) = Kind::of(name) else { return Vec::new() };
         let mut lists = vec![Self::All(kind, name.namespace.clone())];
         if kind.template.is_some() {

@@ -22,7 +22,7 @@ impl Default for LookupRounds {
 impl LookupRounds {
     /// Starts a round, and returns the `wanted` look-ups that `snapshot` has no result for. If the result is empty,
     /// nothing is missing or no round remains, and the evaluation uses what it has.
-    pub(crate) fn select_lookups_for_next_round(
+    pub(crate) fn spend_round_and_return_unfetched_lookups(
         &mut self,
         mut wanted: Vec<Lookup>,
         snapshot: &Snapshot,

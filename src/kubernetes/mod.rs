@@ -38,23 +38,23 @@ mod snapshot;
 mod tree_size;
 
 pub(crate) use self::clients::{
-    ClientFacts, ClientIndex, ClientRole, HostMention, NamedClient, format_service_key, guess_client_role,
-    index_clients_by_service, lowercase_command_line,
+    ClientFacts, ClientIndex, ClientRole, HostMention, NamedClient, format_namespace_slash_service_key,
+    guess_client_role, index_clients_by_service, lowercase_command_line,
 };
 pub(crate) use self::custom_workloads::{
-    find_argo_rollout_of_deployment, find_deployment_of_argo_rollout, is_kruise_in_place_update,
+    find_argo_rollout_of_scaled_down_deployment, find_deployment_of_argo_rollout, is_kruise_in_place_update,
 };
-pub(crate) use self::defaults::strip_api_server_defaults;
+pub(crate) use self::defaults::strip_defaults_and_normalize_for_comparison;
 pub(crate) use self::differences::list_differing_fields;
 pub(crate) use self::fields::{
     array_at, is_being_deleted, is_exposed_outside_cluster, iter_strings_at, json_member, scalar_to_string,
     string_in_map, strings_at, text_at,
 };
 pub(crate) use self::hosts::find_hosts_in_line;
-pub(crate) use self::immutable::{CLAIM_SIZE, RefusalCause, RefusedChange, list_refused_changes};
+pub(crate) use self::immutable::{CLAIM_SIZE, RefusalCause, RefusedChange, list_changes_api_server_would_reject};
 pub(crate) use self::invalid::FieldConflict;
 pub use self::inventory::{Inventory, Seen};
-pub(crate) use self::keys::DataKeys;
+pub(crate) use self::keys::ConfigMapOrSecretKeys;
 pub use self::kinds::{Kind, KindRole};
 pub use self::layered::Layered;
 pub use self::lookup::Lookup;
@@ -66,12 +66,12 @@ pub(crate) use self::names::{
 };
 pub use self::object::{ObjectRef, Place, Pointer};
 pub(crate) use self::owner::{
-    find_controller_owner, has_name_generated_by_workload, is_controlled_by_deployment_or_custom_resource,
-    is_custom_resource_version, list_possible_owning_workloads,
+    find_controller_owner, has_name_generated_by_workload, is_api_version_of_custom_resource,
+    is_controlled_by_deployment_or_custom_resource, list_possible_owning_workloads,
 };
-pub(crate) use self::parse::{deserialize_object, parse_object};
+pub(crate) use self::parse::{deserialize_object, parse_json_without_managed_fields};
 pub(crate) use self::printable::{is_unprintable, quote_for_shell, to_printable_line, to_printable_lines};
-pub(crate) use self::proxied_clients::{ProxiedClient, find_proxied_clients};
+pub(crate) use self::proxied_clients::{ProxiedClient, find_queue_and_store_clients_behind_proxies};
 pub use self::quantity::Quantity;
 pub(crate) use self::recorder::{LookupRecorder, RecordedLookups};
 pub(crate) use self::redis_words::{has_redis_keyword, has_redis_or_dragonfly_keyword, may_be_exposed_outside_cluster};

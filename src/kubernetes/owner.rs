@@ -10,12 +10,12 @@ use super::object::ObjectRef;
 /// other owner exempts the object from review, because its author could name any ConfigMap as the controller.
 pub(crate) fn is_controlled_by_deployment_or_custom_resource(object: &Value) -> bool {
     find_controller_owner(object)
-        .is_some_and(|owner| owner.kind == "Deployment" || is_custom_resource_version(&owner.api_version))
+        .is_some_and(|owner| owner.kind == "Deployment" || is_api_version_of_custom_resource(&owner.api_version))
 }
 
 /// Returns true if `api_version` belongs to a custom resource: its group has a dot and doesn't end in `.k8s.io`, which
 /// is reserved for Kubernetes.
-pub(crate) fn is_custom_resource_version(api_version: &str) -> bool {
+pub(crate) fn is_api_version_of_custom_resource(api_version: &str) -> bool {
     let group = api_version.split_once('/').map_or("", |(group, _)| group);
     group.contains('.') && !group.ends_with(".k8s.io")
 }

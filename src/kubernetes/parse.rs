@@ -14,7 +14,7 @@ const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
 ///
 /// # Errors
 /// Fails if the text is not JSON, or is nested deeper than 128 levels.
-pub(crate) fn parse_object(text: &str) -> serde_json::Result<Value> {
+pub(crate) fn parse_json_without_managed_fields(text: &str) -> serde_json::Result<Value> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
     let tree = deserialize_object(&mut deserializer)?;
     deserializer.end()?;
@@ -126,7 +126,10 @@ mod tests {
         let deep = "[".repeat(200) + &"]".repeat(200);
         let mixed = r#"{"b":[1,-2,0.5,[null,{}],true],"a":{"x":"\u00e9\n","y":[],"x":2},"c":18446744073709551615}"#;
         for text in [mixed, "[]", "7", "", "{} {}", r#"{"a":}"#, r#""\ud800""#, "1e999", &deep] {
-            assert_eq!(format!("{:?}", parse_object(text)), format!("{:?}", serde_json::from_str::<Value>(text)));
+            assert_eq!(
+                format!("{:?}", parse_json_without_managed_fields(text)),
+                format!("{:?}", serde_json::from_str::<Value>(text))
+            );
         }
     }
 
@@ -136,13 +139,13 @@ mod tests {
         let mut object = json!({"metadata": {"labels": inner}, "data": inner, "managedFields": [inner]});
         let expected = object.clone();
         object["metadata"]["managedFields"] = json!([{"manager": "helm"}]);
-        assert_eq!(parse_object(&object.to_string()).unwrap(), expected);
+        assert_eq!(parse_json_without_managed_fields(&object.to_string()).unwrap(), expected);
     }
 
     #[test]
     fn does_not_parse_the_raw_value_key() {
         let text = json!({"data": {RAW_VALUE_KEY: "[0,0]"}}).to_string();
         assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), json!({"data": [0, 0]}));
-        assert_eq!(parse_object(&text).unwrap(), json!({"data": {}}));
+        assert_eq!(parse_json_without_managed_fields(&text).unwrap(), json!({"data": {}}));
     }
 }

@@ -20,7 +20,7 @@ pub(crate) struct ProxiedClient {
 }
 
 /// A Service that leads to the Redis server, directly or through a proxy.
-struct RouteToServer {
+struct ServiceLeadingToRedis {
     namespace: String,
     service: String,
     /// The proxy workload behind the Service; `None` for the Redis server's own Service.
@@ -28,21 +28,21 @@ struct RouteToServer {
 }
 
 impl ProxiedClient {
-    pub(crate) fn to_known_purpose(&self) -> KnownPurpose {
+    pub(crate) fn to_inferred_server_purpose(&self) -> KnownPurpose {
         self.sign.to_inferred_purpose(&format!("{}, through {}", self.name, self.proxy))
     }
 }
 
 /// Finds the queue and store clients that reach a server's `services` through proxies. `list_clients` takes a namespace
 /// and a Service name, and returns the clients that name that Service.
-pub(crate) fn find_proxied_clients<'a>(
+pub(crate) fn find_queue_and_store_clients_behind_proxies<'a>(
     namespace: &str,
     services: &[impl AsRef<str>],
     list_clients: impl Fn(&str, &str) -> Vec<&'a Arc<Value>>,
 ) -> Vec<ProxiedClient> {
     let mut pending = Vec::new();
     for service in services {
-        pending.push(RouteToServer {
+        pending.push(ServiceLeadingToRedis {
             namespace: namespace.to_owned(),
             service: service.as_ref().to_owned(),
             proxy: None,
@@ -52,8 +52,8 @@ pub(crate) fn find_proxied_clients<'a>(
     let mut proxied_clients = Vec::new();
     while let Some(route) = pending.pop() {
         for summary in list_clients(&route.namespace, &route.service) {
-            let named_client = NamedClient::from_workload_or_summary(summary);
-            proxied_clients.extend(route.detect_proxied_client(&named_client));
+            let named_client = NamedClient::from_workload_or_stub_object(summary);
+            proxied_clients.extend(route.detect_queue_or_store_client_via_proxy(&named_client));
             let Some(proxy) = named_client.client.proxy else { continue };
             if !proxy.upstreams.iter().any(|host| route.matches_host(host)) {
                 continue;
@@ -62,7 +62,7 @@ pub(crate) fn find_proxied_clients<'a>(
                 let namespace = named_client.name.namespace.clone();
                 // Each Service is followed only once, because proxies may refer to each other in a cycle.
                 if followed.insert((namespace.clone(), service.clone())) {
-                    pending.push(RouteToServer { namespace, service, proxy: Some(named_client.name.clone()) });
+                    pending.push(ServiceLeadingToRedis { namespace, service, proxy: Some(named_client.name.clone()) });
                 }
             }
         }
@@ -70,18 +70,18 @@ pub(crate) fn find_proxied_clients<'a>(
     proxied_clients
 }
 
-impl RouteToServer {
+impl ServiceLeadingToRedis {
     fn matches_host(&self, host: &ServiceHost) -> bool {
         host.namespace == self.namespace && host.service == self.service
     }
 
-    fn detect_proxied_client(&self, named_client: &NamedClient) -> Option<ProxiedClient> {
+    fn detect_queue_or_store_client_via_proxy(&self, named_client: &NamedClient) -> Option<ProxiedClient> {
         let proxy = self.proxy.as_ref()?;
         let mut signs = Vec::new();
         for mention in &named_client.client.mentions {
             if self.matches_host(&mention.host) && matches!(mention.role, ClientRole::Application | ClientRole::Gateway)
             {
-                signs.extend(named_client.client.signs.strictest_evidence_for_setting(&mention.usage));
+                signs.extend(named_client.client.signs.strictest_evidence_for_server_in_setting(&mention.usage));
             }
         }
         signs.retain(|sign| sign.purpose != Purpose::Cache);

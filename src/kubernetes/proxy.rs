@@ -29,7 +29,7 @@ impl Proxy {
     pub(super) fn detect_in_workload(workload: &Value, template: &Value) -> Option<Self> {
         let container = array_at(template, "/spec/containers").first()?;
         let is_named = contains_proxy_keyword(text_at(workload, "/metadata/name"))
-            || contains_proxy_keyword(strip_image_registry(text_at(container, "/image")))
+            || contains_proxy_keyword(strip_image_registry_and_path(text_at(container, "/image")))
             || iter_strings_at(container, "/command").next().is_some_and(|program| contains_proxy_keyword(&program));
         let has_redis_port = array_at(container, "/ports").iter().any(|port| port["containerPort"] == 6379);
         if !is_named && !has_redis_port {
@@ -51,7 +51,7 @@ fn contains_proxy_keyword(name: &str) -> bool {
 }
 
 /// Strips the registry and path from an image, because a registry's name often contains `proxy`.
-fn strip_image_registry(image: &str) -> &str {
+fn strip_image_registry_and_path(image: &str) -> &str {
     image.rsplit('/').next().unwrap_or_default()
 }
 

@@ -44,7 +44,7 @@ impl Quantity {
             None => ("", rest),
         };
         let scale = parse_unit_suffix(suffix)?;
-        let magnitude = scale.scale_to_nanos(whole.trim_start_matches('0'), fraction);
+        let magnitude = scale.scale_number_to_billionths(whole.trim_start_matches('0'), fraction);
         // Go caps quantities with a binary suffix at 2^63-1.
         let cap = i128::from(i64::MAX) * NANO;
         let magnitude = if matches!(scale, UnitScale::Binary(_)) { magnitude.min(cap) } else { magnitude };
@@ -120,7 +120,7 @@ fn parse_exponent(suffix: &str) -> Result<i32, BadQuantity> {
 
 impl UnitScale {
     /// Converts the number `whole.fraction` with this suffix to units of 10^-9, saturating on overflow.
-    fn scale_to_nanos(self, whole_digits: &str, fraction_digits: &str) -> i128 {
+    fn scale_number_to_billionths(self, whole_digits: &str, fraction_digits: &str) -> i128 {
         match self {
             Self::Binary(power) => {
                 let factor = 1i128 << (10 * power);
@@ -135,7 +135,7 @@ impl UnitScale {
                 let kept: String = fraction_digits.chars().take(27).collect();
                 let numerator = kept.parse::<i128>().unwrap_or(0);
                 let denominator = 10i128.pow(u32::try_from(kept.len()).unwrap_or(0));
-                units.saturating_add(scale_fraction_to_nanos(numerator, factor, denominator))
+                units.saturating_add(multiply_fraction_into_billionths_rounding_up(numerator, factor, denominator))
             }
             Self::Decimal(power) => multiply_by_power_of_ten(
                 &format!("{whole_digits}{fraction_digits}"),
@@ -150,7 +150,7 @@ fn count_fraction_digits(fraction: &str) -> i64 {
 }
 
 /// Returns `numerator / denominator * factor` in units of 10^-9, rounded up, without intermediate overflow.
-fn scale_fraction_to_nanos(numerator: i128, factor: i128, denominator: i128) -> i128 {
+fn multiply_fraction_into_billionths_rounding_up(numerator: i128, factor: i128, denominator: i128) -> i128 {
     // `factor` is at most 2^60 and `numerator` is below 10^27, so their product could overflow. The quotient and the
     // remainder are therefore multiplied separately.
     let scaled_whole = numerator / denominator;

@@ -37,14 +37,14 @@ impl<'a> LookupRecorder<'a> {
 
     /// Returns an object only if the inventory already has it. The look-up is recorded as optional, so no door fetches
     /// it.
-    pub(crate) fn peek_object(&self, object: ObjectRef) -> Option<&'a Value> {
+    pub(crate) fn get_object_without_requesting_fetch(&self, object: ObjectRef) -> Option<&'a Value> {
         let lookup = Lookup::Object(object);
         self.record_lookup(&lookup, false);
         self.inventory.first(&lookup).found()
     }
 
     /// Lists the recorded look-ups that are worth a request to the API server, sorted and without duplicates.
-    pub(crate) fn list_needed_lookups(&self) -> Vec<Lookup> {
+    pub(crate) fn list_lookups_worth_fetching(&self) -> Vec<Lookup> {
         let recording = self.recording.borrow();
         recording.0.iter().filter(|(_, recorded)| recorded.is_needed).map(|(lookup, _)| lookup.clone()).collect()
     }
@@ -79,7 +79,7 @@ impl Inventory for LookupRecorder<'_> {
 
 impl RecordedLookups {
     /// Yields the recorded look-ups whose result in `inventory` differs from the recorded result.
-    pub(crate) fn find_changed_lookups(&self, inventory: &dyn Inventory) -> impl Iterator<Item = &Lookup> {
+    pub(crate) fn find_lookups_whose_result_changed(&self, inventory: &dyn Inventory) -> impl Iterator<Item = &Lookup> {
         let changed =
             self.0.iter().filter(|(lookup, recorded)| !recorded.equals_current_result(inventory.look(lookup)));
         changed.map(|(lookup, _)| lookup)
@@ -127,11 +127,12 @@ mod tests {
         let mut snapshot = Snapshot::new();
         let recorder = LookupRecorder::new(&snapshot);
         for (asked, peeked) in [("b", "a"), ("a", "c"), ("b", "b")] {
-            let _ = (recorder.object(&config_map(asked)), recorder.peek_object(config_map(peeked)));
+            let _ =
+                (recorder.object(&config_map(asked)), recorder.get_object_without_requesting_fetch(config_map(peeked)));
         }
-        assert_eq!(recorder.list_needed_lookups(), ["a", "b"].map(config_map).map(Lookup::Object));
+        assert_eq!(recorder.list_lookups_worth_fetching(), ["a", "b"].map(config_map).map(Lookup::Object));
         let (recording, peeked) = (recorder.into_recording(), Lookup::Object(config_map("c")));
         snapshot.insert(peeked.clone(), Seen::Absent);
-        assert_eq!(recording.find_changed_lookups(&snapshot).collect::<Vec<_>>(), [&peeked]);
+        assert_eq!(recording.find_lookups_whose_result_changed(&snapshot).collect::<Vec<_>>(), [&peeked]);
     }
 }

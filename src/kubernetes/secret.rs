@@ -18,8 +18,8 @@ pub(crate) struct ChangedKey {
 /// Lists the keys that differ between two manifests of a Secret. Moving a value between `data` and `stringData` is no
 /// change.
 pub(crate) fn list_changed_secret_keys(old: &Value, new: &Value) -> Vec<ChangedKey> {
-    let old_values = collect_base64_values(old);
-    let new_values = collect_base64_values(new);
+    let old_values = merge_data_and_string_data_as_base64(old);
+    let new_values = merge_data_and_string_data_as_base64(new);
     let removed = old_values.keys().filter(|name| !new_values.contains_key(*name));
     let mut changed = Vec::new();
     for name in new_values.keys().chain(removed) {
@@ -31,7 +31,7 @@ pub(crate) fn list_changed_secret_keys(old: &Value, new: &Value) -> Vec<ChangedK
     changed
 }
 
-fn collect_base64_values(secret: &Value) -> BTreeMap<String, String> {
+fn merge_data_and_string_data_as_base64(secret: &Value) -> BTreeMap<String, String> {
     let mut values = BTreeMap::new();
     for (name, value) in secret["data"].as_object().into_iter().flatten() {
         values.insert(name.clone(), scalar_to_string(value).split_whitespace().collect());

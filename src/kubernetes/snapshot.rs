@@ -35,7 +35,7 @@ impl Snapshot {
         let mut seen: HashMap<Lookup, Seen<Vec<Arc<Value>>>> = HashMap::new();
         for object in objects {
             let name = ObjectRef::of(object);
-            for list in Lookup::list_lookups_containing(&name) {
+            for list in Lookup::lookups_of_lists_that_include_object(&name) {
                 if let Seen::Found(listed) = seen.entry(list).or_insert_with(|| Seen::Found(Vec::new())) {
                     listed.push(Arc::clone(object));
                 }

@@ -12,7 +12,7 @@ pub(crate) struct RedisPassword(String);
 
 impl RedisPassword {
     /// Takes the first line of a file as the password, since editors add a final line break that is not part of it.
-    pub(crate) fn from_file_contents(contents: &str) -> Self {
+    pub(crate) fn from_first_line_of_file(contents: &str) -> Self {
         Self(contents.trim_start_matches('\u{feff}').lines().next().unwrap_or_default().to_owned())
     }
 

@@ -42,10 +42,11 @@ impl ServerAddress {
     ///
     /// # Errors
     /// Fails if no workload has the given name, or if several have it.
-    pub(crate) fn add_to_matching_query(&self, queries: &mut [WorkloadQuery]) -> Result<(), AddressError> {
+    pub(crate) fn add_to_query_of_named_workload(&self, queries: &mut [WorkloadQuery]) -> Result<(), AddressError> {
         let Some(name) = &self.workload else { return Ok(()) };
-        let is_resource =
-            |query: &WorkloadQuery| query.is_first_component && matches_qualified_name(&query.shape.resource, name);
+        let is_resource = |query: &WorkloadQuery| {
+            query.is_first_component && matches_qualified_name(&query.declared_setup.resource, name)
+        };
         let by_resource = queries.iter().any(is_resource);
         let mut matching = queries
             .iter_mut()

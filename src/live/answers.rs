@@ -36,13 +36,15 @@ pub(super) async fn query_server_state(
     session: &mut RedisSession<'_>,
     directives: &[String],
 ) -> Result<QueryResult, QueryError> {
-    let mut answers =
-        Answers { info: parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?), ..Answers::default() };
+    let mut answers = Answers {
+        info: parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?),
+        ..Answers::default()
+    };
     // Valkey may report the mode as `server_mode`.
     let mode = answers.info.text("redis_mode").or(answers.info.text("server_mode")).unwrap_or_default().to_owned();
     let (mut command_errors, mut peers) = (Vec::new(), Vec::new());
     let mode_result = match mode.as_str() {
-        "sentinel" => query_sentinel_masters(session, &mut answers).await,
+        "sentinel" => query_sentinel_masters_and_quorums(session, &mut answers).await,
         "cluster" => query_cluster_state(session, &mut answers, &mut peers).await,
         _ => Ok(()),
     };
@@ -54,13 +56,13 @@ pub(super) async fn query_server_state(
             &mut command_errors,
         )?;
         // Errors are ignored for the extra directives that only the outage diagnosis reads, since no rule needs them.
-        let diagnosis_directives = list_directives_needed_for_diagnosis(session, &answers);
+        let diagnosis_directives = list_unread_directives_needed_for_diagnosis(session, &answers);
         let _ = query_config_directives(session, &diagnosis_directives, &mut answers).await;
         let pattern = if mode == "cluster" { "cluster-*" } else { "replica-announce-*" };
-        announced = query_announce_directives(session, pattern).await;
+        announced = query_directives_by_pattern_ignoring_errors(session, pattern).await;
         // `INFO` already reports forks, the most important pauses, so a refused `LATENCY LATEST` is ignored.
         answers.pauses = session
-            .run_command(ReadOnlyCommand::LatencyLatest)
+            .run_command_and_log_in_if_required(ReadOnlyCommand::LatencyLatest)
             .await
             .map(|events| parse_max_latency_by_event(&events))
             .unwrap_or_default();
@@ -77,7 +79,7 @@ pub(super) async fn query_server_state(
 
 /// Lists the directives that are not in `answers` yet, and that decide whether a symptom in `INFO`, such as a failed
 /// save, is an outage.
-fn list_directives_needed_for_diagnosis(session: &RedisSession<'_>, answers: &Answers) -> Vec<String> {
+fn list_unread_directives_needed_for_diagnosis(session: &RedisSession<'_>, answers: &Answers) -> Vec<String> {
     let mut names = Vec::new();
     if answers.info.text("rdb_last_bgsave_status") == Some("err") {
         names.extend(["stop-writes-on-bgsave-error", "save"]);
@@ -88,7 +90,7 @@ fn list_directives_needed_for_diagnosis(session: &RedisSession<'_>, answers: &An
     if !session.has_logged_in && answers.info.number("rejected_connections") > Some(0) {
         names.extend(["protected-mode", "bind"]);
     }
-    if answers.is_master_link_down() && answers.info.number("cluster_enabled") == Some(1) {
+    if answers.is_master_link_down_and_not_syncing() && answers.info.number("cluster_enabled") == Some(1) {
         names.push("cluster-node-timeout");
     }
     names.into_iter().filter(|name| answers.config.text(name).is_none()).map(str::to_owned).collect()
@@ -114,7 +116,7 @@ async fn query_config_directives(
     answers: &mut Answers,
 ) -> Result<(), QueryError> {
     for name in directives {
-        let reply = session.run_command(ReadOnlyCommand::ConfigGet(name)).await?;
+        let reply = session.run_command_and_log_in_if_required(ReadOnlyCommand::ConfigGet(name)).await?;
         // A server version without this directive replies with an empty list.
         if let Some(value) = reply.find_value_by_name(name).and_then(Reply::as_text) {
             answers.config.insert(name, value.to_owned());
@@ -125,9 +127,12 @@ async fn query_config_directives(
 
 /// Reads the directives that match `directive_pattern` with `CONFIG GET`. After an error the result is empty, which
 /// affects no rule.
-async fn query_announce_directives(session: &mut RedisSession<'_>, directive_pattern: &str) -> Fields {
+async fn query_directives_by_pattern_ignoring_errors(
+    session: &mut RedisSession<'_>,
+    directive_pattern: &str,
+) -> Fields {
     session
-        .run_command(ReadOnlyCommand::ConfigGet(directive_pattern))
+        .run_command_and_log_in_if_required(ReadOnlyCommand::ConfigGet(directive_pattern))
         .await
         .map(|reply| parse_name_value_pairs(&reply))
         .unwrap_or_default()
@@ -138,13 +143,19 @@ async fn query_cluster_state(
     answers: &mut Answers,
     peers: &mut Vec<HostPort>,
 ) -> Result<(), QueryError> {
-    answers.cluster = parse_info_reply(&session.run_command(ReadOnlyCommand::ClusterInfo).await?);
+    answers.cluster =
+        parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::ClusterInfo).await?);
     let serves_all_slots = answers.cluster.number("cluster_slots_ok").is_none_or(|served| served >= u64::from(SLOTS));
     // Redis 6 has no `CLUSTER SHARDS`, so the finding then does not name the unserved slots.
-    if !serves_all_slots && let Ok(shards) = session.run_command(ReadOnlyCommand::ClusterShards).await {
+    if !serves_all_slots
+        && let Ok(shards) = session.run_command_and_log_in_if_required(ReadOnlyCommand::ClusterShards).await
+    {
         answers.served_slots = Some(list_slots_with_online_master(&shards));
-        for node in
-            shards.as_list().iter().filter_map(|shard| shard.find_value_by_name("nodes")).flat_map(Reply::as_list)
+        for node in shards
+            .as_list_or_empty()
+            .iter()
+            .filter_map(|shard| shard.find_value_by_name("nodes"))
+            .flat_map(Reply::as_list_or_empty)
         {
             let node = parse_name_value_pairs(node);
             peers.extend(
@@ -156,9 +167,12 @@ async fn query_cluster_state(
     Ok(())
 }
 
-async fn query_sentinel_masters(session: &mut RedisSession<'_>, answers: &mut Answers) -> Result<(), QueryError> {
-    let masters = session.run_command(ReadOnlyCommand::SentinelMasters).await?;
-    for master in masters.as_list().iter().take(MAX_MASTERS) {
+async fn query_sentinel_masters_and_quorums(
+    session: &mut RedisSession<'_>,
+    answers: &mut Answers,
+) -> Result<(), QueryError> {
+    let masters = session.run_command_and_log_in_if_required(ReadOnlyCommand::SentinelMasters).await?;
+    for master in masters.as_list_or_empty().iter().take(MAX_MASTERS) {
         let mut fields = parse_name_value_pairs(master);
         let Some(name) = fields.text("name").map(str::to_owned) else { continue };
         let command = ReadOnlyCommand::SentinelCkquorum(&name);
@@ -182,8 +196,8 @@ pub(super) fn parse_info_reply(reply: &Reply) -> Fields {
 /// Maps each event in a reply to `LATENCY LATEST` to its maximum latency.
 fn parse_max_latency_by_event(events: &Reply) -> Fields {
     let mut pauses = Fields::default();
-    for event in events.as_list() {
-        if let [Reply::Text(name), _, _, Reply::Text(longest), ..] = event.as_list() {
+    for event in events.as_list_or_empty() {
+        if let [Reply::Text(name), _, _, Reply::Text(longest), ..] = event.as_list_or_empty() {
             pauses.insert(name, longest.clone());
         }
     }
@@ -193,7 +207,7 @@ fn parse_max_latency_by_event(events: &Reply) -> Fields {
 /// Parses a flat list in which names and values alternate.
 fn parse_name_value_pairs(reply: &Reply) -> Fields {
     let mut fields = Fields::default();
-    for pair in reply.as_list().chunks_exact(2) {
+    for pair in reply.as_list_or_empty().chunks_exact(2) {
         if let [Reply::Text(name), Reply::Text(value)] = pair {
             fields.insert(name, value.clone());
         }
@@ -209,11 +223,12 @@ fn is_online_master(node: &Reply) -> bool {
 /// Returns the slot ranges of the shards whose master is online, from a reply to `CLUSTER SHARDS`.
 fn list_slots_with_online_master(shards: &Reply) -> Vec<RangeInclusive<u16>> {
     let mut served = Vec::new();
-    for shard in shards.as_list() {
-        if !shard.find_value_by_name("nodes").is_some_and(|nodes| nodes.as_list().iter().any(is_online_master)) {
+    for shard in shards.as_list_or_empty() {
+        if !shard.find_value_by_name("nodes").is_some_and(|nodes| nodes.as_list_or_empty().iter().any(is_online_master))
+        {
             continue;
         }
-        let slots = shard.find_value_by_name("slots").map_or(&[] as &[Reply], Reply::as_list);
+        let slots = shard.find_value_by_name("slots").map_or(&[] as &[Reply], Reply::as_list_or_empty);
         for slot_range in slots.chunks_exact(2) {
             if let [Reply::Text(first), Reply::Text(last)] = slot_range
                 && let (Ok(first), Ok(last)) = (first.parse(), last.parse())

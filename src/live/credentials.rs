@@ -86,7 +86,7 @@ fn format_line_number_suffix(line: Option<u64>) -> String {
 
 /// Returns an error for the first tab in a line's indentation, or no-break space there or after the line's first colon;
 /// `None` if there is neither.
-fn find_invalid_whitespace_error(text: &str) -> Option<CredentialsError> {
+fn find_misplaced_tab_or_no_break_space(text: &str) -> Option<CredentialsError> {
     for (index, line) in text.lines().enumerate() {
         let start = line.trim_start_matches([' ', '-']);
         let value = start.split_once(':').map_or("", |(_, value)| value);
@@ -118,7 +118,7 @@ impl ServerCredentials {
         let text = str::from_utf8(bytes).map_err(|_| CredentialsError::Encoding)?;
         // A tab or no-break space may be part of a password, so it is reported only if the file fails to parse.
         Self::parse_credentials_yaml(text, default_login, read_file)
-            .map_err(|error| find_invalid_whitespace_error(text).unwrap_or(error))
+            .map_err(|error| find_misplaced_tab_or_no_break_space(text).unwrap_or(error))
     }
 
     fn parse_credentials_yaml(
@@ -171,17 +171,17 @@ impl CredentialsEntry {
             _ => return Err(EntryError::Password),
         };
         let entry = Self {
-            namespace: read_field_without_wildcards(fields, "namespace")?,
-            workload: read_field_without_wildcards(fields, "workload")?,
-            container: read_field_without_wildcards(fields, "container")?,
-            address: read_field_without_wildcards(fields, "address")?,
+            namespace: read_string_field_and_reject_wildcards(fields, "namespace")?,
+            workload: read_string_field_and_reject_wildcards(fields, "workload")?,
+            container: read_string_field_and_reject_wildcards(fields, "container")?,
+            address: read_string_field_and_reject_wildcards(fields, "address")?,
             login: RedisLogin { user: read_nonempty_string_field(fields, "user")?, password: Some(password) },
         };
-        entry.validate_selectors()?;
+        entry.validate_namespace_workload_and_address_fields()?;
         Ok(entry)
     }
 
-    fn validate_selectors(&self) -> Result<(), EntryError> {
+    fn validate_namespace_workload_and_address_fields(&self) -> Result<(), EntryError> {
         if self.namespace.is_none() && (self.workload.is_some() || self.container.is_some()) {
             return Err(EntryError::NoNamespace);
         }
@@ -202,7 +202,7 @@ impl CredentialsEntry {
         self.namespace.as_ref().is_none_or(|namespace| *namespace == query.object.namespace)
             && self.workload.as_ref().is_none_or(|name| {
                 matches_name_with_optional_kind(&query.object, name)
-                    || matches_name_with_optional_kind(&query.shape.resource, name)
+                    || matches_name_with_optional_kind(&query.declared_setup.resource, name)
             })
             && self.container.as_deref().is_none_or(|name| name == container_name)
             && self.address.as_deref().is_none_or(|entry_address| Some(entry_address) == address)
@@ -229,7 +229,7 @@ fn read_nonempty_string_field(
     }
 }
 
-fn read_field_without_wildcards(
+fn read_string_field_and_reject_wildcards(
     fields: &Map<String, Value>,
     field_name: &'static str,
 ) -> Result<Option<String>, EntryError> {
@@ -241,6 +241,6 @@ fn read_field_without_wildcards(
 
 fn read_password_file(path: &Path, read_file: ReadFile) -> Result<RedisPassword, EntryError> {
     let bytes = read_file(path).map_err(|error| EntryError::File(error.kind()))?;
-    let password = RedisPassword::from_file_contents(str::from_utf8(&bytes).map_err(|_| EntryError::FileContent)?);
+    let password = RedisPassword::from_first_line_of_file(str::from_utf8(&bytes).map_err(|_| EntryError::FileContent)?);
     if password.as_bytes().is_empty() { Err(EntryError::FileContent) } else { Ok(password) }
 }

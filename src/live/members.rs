@@ -20,7 +20,7 @@ pub(super) struct ServerContext<'a> {
 }
 
 impl ServerContext<'_> {
-    pub(super) fn to_diagnosis_member(
+    pub(super) fn to_redis_instance_for_diagnosis(
         self,
         server_name: &str,
         route: &ServerRoute,
@@ -35,7 +35,7 @@ impl ServerContext<'_> {
             Some(_) => answers.info.text("sentinel_masters").is_some(),
             None => self.container.is_some_and(|container| container.is_sentinel),
         };
-        let mut target = self.build_cli_target(route);
+        let mut target = self.build_endpoint_for_recovery_commands(route);
         target.has_expired_certificate = refusals.contains(&QueryError::CertificateExpired);
         // An expired certificate prevents the handshake, so only the Pod spec shows whether a password is needed.
         target.needs_password = *needs_password || (target.needs_password && target.has_expired_certificate);
@@ -44,22 +44,22 @@ impl ServerContext<'_> {
             answers: answers.clone(),
             peers: peers.clone(),
             announced: announced.clone(),
-            target,
+            endpoint: target,
             pod: self.pod.map(|pod| pod.member.clone()),
             limit: current_limit.into_iter().chain(self.container.and_then(|container| container.limit)).min(),
             certificate_file: self.container.and_then(|container| container.certificate_file.clone()),
-            lacks_config: refusals.contains(&QueryError::UnknownCommand("CONFIG GET")),
-            is_silent: refusals
+            is_config_command_disabled: refusals.contains(&QueryError::UnknownCommand("CONFIG GET")),
+            is_unresponsive: refusals
                 .iter()
                 .any(|error| matches!(error, QueryError::ConnectionRefused(_) | QueryError::TimedOut(_))),
-            ..RedisInstance::new(server_name.to_owned(), &self.query.shape, response)
+            ..RedisInstance::new(server_name.to_owned(), &self.query.declared_setup, response)
         }
     }
 
-    fn build_cli_target(self, route: &ServerRoute) -> ServerEndpoint {
+    fn build_endpoint_for_recovery_commands(self, route: &ServerRoute) -> ServerEndpoint {
         match (route, self.pod.zip(self.container)) {
             (ServerRoute::Pod { port, .. }, Some((pod, container))) => {
-                container.build_cli_target(&pod.name, *port, pod.login_inside_container(&container.name))
+                container.build_redis_cli_endpoint(&pod.name, *port, pod.login_inside_container(&container.name))
             }
             (ServerRoute::Pod { .. }, None) => ServerEndpoint::default(),
             (ServerRoute::Address(address), _) => {
@@ -76,7 +76,9 @@ impl ServerContext<'_> {
     fn classify_server_response(self, server_name: &str, query_result: &QueryResult) -> QueryOutcome {
         // A failed `CONFIG GET` or `SENTINEL CKQUORUM` is minor, since `INFO` already gives the server's role.
         let is_minor = |refusal: &&QueryError| {
-            refusal.failed_command_name().is_some_and(|command| ["CONFIG GET", "SENTINEL CKQUORUM"].contains(&command))
+            refusal
+                .command_name_if_only_one_command_failed()
+                .is_some_and(|command| ["CONFIG GET", "SENTINEL CKQUORUM"].contains(&command))
         };
         let Some(refusal) = query_result.errors.iter().find(|refusal| !is_minor(refusal)) else {
             let info = &query_result.answers.info;
@@ -112,7 +114,7 @@ impl ServerContext<'_> {
 
 /// Removes the duplicates of servers that were reached twice. Then adds a placeholder instance with
 /// `outcome_if_missing` for each server or Sentinel that the workload should have, but that was not queried.
-pub(super) fn deduplicate_and_add_missing_members(
+pub(super) fn deduplicate_and_add_expected_unqueried_instances(
     query: &WorkloadQuery,
     queried_instances: Vec<RedisInstance>,
     outcome_if_missing: &QueryOutcome,
@@ -124,7 +126,7 @@ pub(super) fn deduplicate_and_add_missing_members(
         instances.push(instance);
     }
     let name = format!("a Pod of {}", query.object.name);
-    let pods = query.shape.replicas.unwrap_or(1);
+    let pods = query.declared_setup.replicas.unwrap_or(1);
     for is_sentinel in [false, true] {
         let in_pod = query.containers.iter().filter(|container| container.is_sentinel == is_sentinel).count();
         let present = instances.iter().filter(|instance| instance.is_sentinel == is_sentinel).count();
@@ -132,14 +134,14 @@ pub(super) fn deduplicate_and_add_missing_members(
         for _ in 0..pods.saturating_mul(in_pod).saturating_sub(present).min(MAX_MISSING_MEMBERS) {
             instances.push(RedisInstance {
                 is_sentinel,
-                ..RedisInstance::new(name.clone(), &query.shape, outcome_if_missing.clone())
+                ..RedisInstance::new(name.clone(), &query.declared_setup, outcome_if_missing.clone())
             });
         }
     }
     if instances.is_empty() && query.expects_pods {
         instances.push(RedisInstance::new(
             name,
-            &query.shape,
+            &query.declared_setup,
             QueryOutcome::NotQueried("a container that is known to run Redis".to_owned()),
         ));
     }

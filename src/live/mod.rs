@@ -30,5 +30,5 @@ pub(crate) use self::pods::ContainerRestarts;
 pub(crate) use self::query::{WorkloadAnswers, WorkloadQuery};
 pub(crate) use self::refusal::QueryError;
 pub(crate) use self::reply::{Reply, read_reply};
-pub(crate) use self::route::{OpenServer, ServerQuerier, ServerQuery, ServerRoute, run_with_timeout};
+pub(crate) use self::route::{LoggedInConnection, ServerQuerier, ServerQuery, ServerRoute, run_with_timeout};
 pub(crate) use self::survey::{MAX_CONCURRENT_QUERIES, ServerSurvey, SurveyResult};

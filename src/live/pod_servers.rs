@@ -6,8 +6,8 @@ use super::access::RedisLogin;
 use super::pods::{ContainerRestarts, RunningPod};
 use super::query::{ContainerQuery, WorkloadQuery};
 use super::refusal::QueryError;
-use super::route::{OpenServer, ServerQuery, ServerRoute};
-use super::secrets::PasswordKey;
+use super::route::{LoggedInConnection, ServerQuery, ServerRoute};
+use super::secrets::PasswordSecretKey;
 use super::survey::{MAX_CONCURRENT_QUERIES, ServerSurvey, await_with_index};
 use crate::cluster::ReadError;
 use crate::workload::{Answers, LiveServer};
@@ -27,7 +27,7 @@ pub(crate) struct PodEndpoint {
     pod: String,
     port: u16,
     login: RedisLogin,
-    secrets: Option<Vec<PasswordKey>>,
+    secrets: Option<Vec<PasswordSecretKey>>,
 }
 
 impl PodEndpoint {
@@ -77,8 +77,11 @@ impl ServerSurvey {
     ///
     /// # Errors
     /// Fails if the connection, the login or `INFO` fails.
-    pub(crate) async fn open_authenticated_connection(&self, endpoint: &PodEndpoint) -> Result<OpenServer, QueryError> {
-        self.querier.connect_with_secret_fallback(&endpoint.to_server_query(&[])).await
+    pub(crate) async fn connect_log_in_and_read_info(
+        &self,
+        endpoint: &PodEndpoint,
+    ) -> Result<LoggedInConnection, QueryError> {
+        self.querier.connect_and_retry_with_password_from_secret(&endpoint.to_server_query(&[])).await
     }
 
     async fn query_server_in_container(
@@ -90,9 +93,11 @@ impl ServerSurvey {
         let contact = PodEndpoint {
             namespace: pod.name.namespace.clone(),
             pod: pod.name.name.clone(),
-            port: self.select_tls_or_plain_port(container),
+            port: self.tls_port_if_tls_is_enabled_else_plain_port(container),
             login: self.credentials.login_for_container(query, &container.name, None).clone(),
-            secrets: self.secret_keys_if_allowed(pod, container).map(<[PasswordKey]>::to_vec),
+            secrets: self
+                .password_secret_keys_if_secrets_may_be_read(pod, container)
+                .map(<[PasswordSecretKey]>::to_vec),
         };
         let restarts = pod.container_restarts(&container.name);
         let (answers, refusals) = if restarts.is_down {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::query::WorkloadQuery;
-use super::secrets::{ContainerLogin, PasswordKey, list_candidate_password_secret_keys};
+use super::secrets::{ContainerLogin, PasswordSecretKey, list_candidate_password_secret_keys};
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
 use crate::diagnosis::InstancePod;
 use crate::kubernetes::{
@@ -20,7 +20,7 @@ pub(super) struct RunningPod {
     limits: BTreeMap<String, u64>,
     container_restarts: BTreeMap<String, ContainerRestarts>,
     /// The Secret keys that may contain the password of each server and Sentinel, by container name.
-    candidate_password_secret_keys: BTreeMap<String, Vec<PasswordKey>>,
+    candidate_password_secret_keys: BTreeMap<String, Vec<PasswordSecretKey>>,
     own_logins: BTreeMap<String, ContainerLogin>,
     pub(super) member: InstancePod,
 }
@@ -51,7 +51,7 @@ impl RunningPods {
         let names = map_workloads_to_query_indexes(queries);
         let mut pods = Self::default();
         let Some(kind) = Kind::find("", "Pod").filter(|_| !names.is_empty()) else { return Ok(pods) };
-        let scope = ListScope { namespace: common_namespace(names.keys()), selector: String::new() };
+        let scope = ListScope { namespace: shared_namespace_or_empty(names.keys()), selector: String::new() };
         for (index, pod) in reader
             .list(kind, &scope, |item| read_running_pod_with_query_index(&item_of_list(kind, item)?, &names, queries))
             .await?
@@ -61,7 +61,7 @@ impl RunningPods {
         Ok(pods)
     }
 
-    pub(super) fn from_dumped_pods(dumped_pods: &[&Value], queries: &[WorkloadQuery]) -> Self {
+    pub(super) fn from_pods_in_cluster_dump(dumped_pods: &[&Value], queries: &[WorkloadQuery]) -> Self {
         let (names, mut pods) = (map_workloads_to_query_indexes(queries), Self::default());
         for (index, pod) in dumped_pods.iter().filter_map(|pod| read_running_pod_with_query_index(pod, &names, queries))
         {
@@ -110,7 +110,7 @@ fn read_running_pod_with_query_index(
 }
 
 /// Returns the namespace that all `objects` share; an empty string if they are in several namespaces.
-fn common_namespace<'a>(mut objects: impl Iterator<Item = &'a ObjectRef>) -> String {
+fn shared_namespace_or_empty<'a>(mut objects: impl Iterator<Item = &'a ObjectRef>) -> String {
     let first = objects.next().map_or("", |object| object.namespace.as_str());
     if objects.all(|object| object.namespace == first) { first.to_owned() } else { String::new() }
 }
@@ -159,7 +159,7 @@ impl RunningPod {
         self.container_restarts.get(container_name).copied().unwrap_or_default()
     }
 
-    pub(super) fn candidate_password_secret_keys(&self, container_name: &str) -> &[PasswordKey] {
+    pub(super) fn candidate_password_secret_keys(&self, container_name: &str) -> &[PasswordSecretKey] {
         self.candidate_password_secret_keys.get(container_name).map(Vec::as_slice).unwrap_or_default()
     }
 

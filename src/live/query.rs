@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::secrets::ContainerLogin;
 use crate::diagnosis::{ContainerCli, DeclaredSetup, ServerEndpoint};
-use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment, text_at};
+use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_scaled_down_deployment, text_at};
 use crate::redis::{has_one_plain_value, has_placeholder};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene};
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
@@ -16,7 +16,7 @@ use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload
 #[derive(Debug, Clone)]
 pub(crate) struct WorkloadQuery {
     pub(crate) object: ObjectRef,
-    pub(crate) shape: Arc<DeclaredSetup>,
+    pub(crate) declared_setup: Arc<DeclaredSetup>,
     /// The UID of the object to which the workload's Events are attached; empty outside the continuous audit.
     pub(crate) uid: String,
     /// True for a plain workload and for the first component of an operator's resource.
@@ -70,10 +70,10 @@ impl WorkloadQuery {
         let scene = Scene::new(&context, workload, object, inventory);
         Self {
             object: workload.object.clone(),
-            shape: Arc::new(DeclaredSetup::from_scene(&scene, inventory)),
+            declared_setup: Arc::new(DeclaredSetup::from_scene(&scene, inventory)),
             uid: String::new(),
             is_first_component: true,
-            rollout: find_argo_rollout_of_deployment(object, inventory).map(ObjectRef::of),
+            rollout: find_argo_rollout_of_scaled_down_deployment(object, inventory).map(ObjectRef::of),
             expects_pods: workload.replicas.value() != Some(&0),
             containers: workload.redis_containers().map(|container| ContainerQuery::new(&scene, container)).collect(),
             addresses: Vec::new(),
@@ -84,7 +84,7 @@ impl WorkloadQuery {
     pub(crate) fn for_standalone_address(address: &str) -> Self {
         let workload = Workload::of_address(address);
         Self {
-            shape: Arc::new(DeclaredSetup::from_workload_only(&workload)),
+            declared_setup: Arc::new(DeclaredSetup::from_workload_without_related_objects(&workload)),
             uid: String::new(),
             object: workload.object,
             is_first_component: true,
@@ -96,16 +96,20 @@ impl WorkloadQuery {
     }
 
     /// Records that the queried workload is a component of the operator's custom resource `resource`.
-    pub(crate) fn into_operator_component(mut self, resource: &ObjectRef, is_first_of_resource: bool) -> Self {
-        Arc::make_mut(&mut self.shape).resource = resource.clone();
+    pub(crate) fn with_owning_operator_resource(mut self, resource: &ObjectRef, is_first_of_resource: bool) -> Self {
+        Arc::make_mut(&mut self.declared_setup).resource = resource.clone();
         Self { is_first_component: is_first_of_resource, ..self }
     }
 
     /// Returns the details for running `redis-cli` against the server in `pod`; `None` if the workload has only
     /// Sentinels.
-    pub(crate) fn build_cli_target_for_pod(&self, pod: &ObjectRef, pod_template: &Value) -> Option<ServerEndpoint> {
+    pub(crate) fn build_redis_cli_endpoint_for_server_in_pod(
+        &self,
+        pod: &ObjectRef,
+        pod_template: &Value,
+    ) -> Option<ServerEndpoint> {
         let server = self.containers.iter().find(|container| !container.is_sentinel)?;
-        Some(server.build_cli_target(
+        Some(server.build_redis_cli_endpoint(
             pod,
             server.port,
             ContainerLogin::from_container_env(pod_template, &server.name, server.is_sentinel),
@@ -113,7 +117,7 @@ impl WorkloadQuery {
     }
 
     /// Removes the Sentinels from the query, and makes `directive` the only directive that the servers are queried for.
-    pub(crate) fn restrict_to_servers_and_directive(mut self, directive: &str) -> Self {
+    pub(crate) fn without_sentinels_and_reading_only_directive(mut self, directive: &str) -> Self {
         self.containers.retain(|container| !container.is_sentinel);
         for container in &mut self.containers {
             container.directives = vec![directive.to_owned()];
@@ -129,8 +133,10 @@ impl ContainerQuery {
         let auth = scene.ports_and_auth(container);
         let plain = auth.port.number().or_else(|| configured_port(container, "port"));
         let tls = auth.tls_port.number().or_else(|| configured_port(container, "tls-port"));
-        let fallback =
-            find_redis_container_port(scene.container_json(container), if is_sentinel { 26379 } else { 6379 });
+        let fallback = container_port_with_redis_name_or_default(
+            scene.container_json(container),
+            if is_sentinel { 26379 } else { 6379 },
+        );
         let settings = container.config.as_ref().map(Config::settings).unwrap_or_default();
         Self {
             name: container.name.clone(),
@@ -149,7 +155,7 @@ impl ContainerQuery {
         }
     }
 
-    pub(super) fn build_cli_target(&self, pod: &ObjectRef, port: u16, login: ContainerLogin) -> ServerEndpoint {
+    pub(super) fn build_redis_cli_endpoint(&self, pod: &ObjectRef, port: u16, login: ContainerLogin) -> ServerEndpoint {
         let mut options = Vec::new();
         if self.has_tls && port == self.tls_port {
             // `--insecure` is acceptable: the connection stays inside the Pod, and a bad certificate may be the fault.
@@ -196,7 +202,7 @@ fn configured_absolute_path(container: &Container, directive: &str) -> Option<St
 
 /// Returns the `containerPort` with a Redis-like name, or else `default_port`. This is the fallback if the server's
 /// configuration can't be read.
-fn find_redis_container_port(container: &Value, default_port: u16) -> u16 {
+fn container_port_with_redis_name_or_default(container: &Value, default_port: u16) -> u16 {
     let names = ["redis", "tcp-redis", "valkey", "sentinel", "redis-sentinel"];
     let named = array_at(container, "/ports").iter().find(|port| names.contains(&text_at(port, "/name")));
     named.and_then(|port| u16::try_from(port.get("containerPort")?.as_u64()?).ok()).unwrap_or(default_port)
@@ -204,13 +210,14 @@ fn find_redis_container_port(container: &Value, default_port: u16) -> u16 {
 
 impl WorkloadAnswers {
     /// Adds the servers' answers and the missing inputs to the model.
-    pub(crate) fn add_to_model(self, workload: &mut Workload) {
+    pub(crate) fn add_to_model_unless_dragonfly(self, workload: &mut Workload) {
         // Dragonfly's `INFO` uses the field names of Redis, but its allocator, snapshots and flags differ.
         let is_dragonfly = self.servers.iter().any(|server| server.answers.info.text("dragonfly_version").is_some());
-        if is_dragonfly || workload.is_dragonfly() {
+        if is_dragonfly || workload.runs_dragonfly_and_no_redis() {
             let needs = Needs::thing("a Redis server: the rules on running servers do not hold for Dragonfly");
-            return workload
-                .add_unasked(needs.with_reason_clause("the rules on running servers do not hold for Dragonfly"));
+            return workload.add_unasked(
+                needs.with_custom_reason_for_unknown_fact("the rules on running servers do not hold for Dragonfly"),
+            );
         }
         workload.live.extend(self.servers);
         for missing in self.missing_inputs {

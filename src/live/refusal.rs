@@ -69,11 +69,11 @@ impl QueryError {
     /// Returns true if the error concerns the connection, the login or the whole server, so that further commands would
     /// fail too.
     pub(super) fn affects_all_commands(&self) -> bool {
-        self.failed_command_name().is_none()
+        self.command_name_if_only_one_command_failed().is_none()
     }
 
     /// Returns the name of the failed command if the error affects only that command; `None` otherwise.
-    pub(super) fn failed_command_name(&self) -> Option<&'static str> {
+    pub(super) fn command_name_if_only_one_command_failed(&self) -> Option<&'static str> {
         match self {
             Self::NotPermitted(command) | Self::UnknownCommand(command) | Self::CommandFailed(command) => Some(command),
             _ => None,

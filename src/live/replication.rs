@@ -24,47 +24,50 @@ const SYNC_SAMPLES: usize = 10;
 const SYNC_POLL_INTERVAL: Duration = Duration::from_millis(60);
 
 /// Repeats `INFO` and updates `answers` until replication looks healthy or the waiting time is over.
-pub(super) async fn poll_until_replication_settles(
+pub(super) async fn poll_info_until_replication_is_healthy_or_timeout(
     session: &mut RedisSession<'_>,
     answers: &mut Answers,
 ) -> Result<(), QueryError> {
     let began = Instant::now();
-    poll_while_sync_has_no_data(session, answers).await?;
-    while answers.has_never_synced() && !answers.has_just_started() && began.elapsed() < MAX_WAIT {
+    poll_info_briefly_while_sync_has_no_data(session, answers).await?;
+    while answers.has_never_synced() && !answers.has_uptime_under_ten_seconds() && began.elapsed() < MAX_WAIT {
         sleep(POLL_INTERVAL).await;
-        answers.info = parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?);
-        poll_while_sync_has_no_data(session, answers).await?;
+        answers.info = parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?);
+        poll_info_briefly_while_sync_has_no_data(session, answers).await?;
     }
     while is_waiting_for_replica_acknowledgement(answers) && began.elapsed() < ACKNOWLEDGEMENT_WAIT {
         sleep(POLL_INTERVAL).await;
-        let later = parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?);
-        answers.info = merge_later_replica_fields(&answers.info, &later);
+        let later = parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?);
+        answers.info = update_replica_lines_from_later_info(&answers.info, &later);
     }
     Ok(())
 }
 
 /// Repeats `INFO` while a sync is in progress but has received no data. A replica that its master rejects briefly
 /// reports such a sync during each attempt.
-async fn poll_while_sync_has_no_data(session: &mut RedisSession<'_>, answers: &mut Answers) -> Result<(), QueryError> {
+async fn poll_info_briefly_while_sync_has_no_data(
+    session: &mut RedisSession<'_>,
+    answers: &mut Answers,
+) -> Result<(), QueryError> {
     for _ in 0..SYNC_SAMPLES {
         let info = &answers.info;
         if info.number("master_sync_in_progress") != Some(1) || info.number("master_sync_read_bytes") > Some(0) {
             break;
         }
         sleep(SYNC_POLL_INTERVAL).await;
-        answers.info = parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?);
+        answers.info = parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?);
     }
     Ok(())
 }
 
 fn is_waiting_for_replica_acknowledgement(answers: &Answers) -> bool {
-    !answers.has_just_started()
+    !answers.has_uptime_under_ten_seconds()
         && answers.list_lagging_replicas().iter().any(|replica| !replica.has_stopped_acknowledging())
 }
 
 /// Returns the master's earlier `INFO` with its per-replica lines taken from the later `INFO`. The replicas' later
 /// acknowledgements can then be compared with the master's earlier offset.
-fn merge_later_replica_fields(earlier_info: &Fields, later_info: &Fields) -> Fields {
+fn update_replica_lines_from_later_info(earlier_info: &Fields, later_info: &Fields) -> Fields {
     let master_fields = earlier_info.iter().filter(|(name, _)| !Answers::is_replica_info_field(name));
     let replicas = later_info.iter().filter(|(name, _)| Answers::is_replica_info_field(name));
     master_fields.chain(replicas).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()

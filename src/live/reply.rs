@@ -25,13 +25,13 @@ impl Reply {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
-    pub(crate) fn as_list(&self) -> &[Self] {
+    pub(crate) fn as_list_or_empty(&self) -> &[Self] {
         if let Self::List(list) = self { list } else { &[] }
     }
 
     /// Returns the value that follows `name` in a flat list of alternating names and values.
     pub(crate) fn find_value_by_name(&self, name: &str) -> Option<&Self> {
-        let pairs = self.as_list().chunks_exact(2);
+        let pairs = self.as_list_or_empty().chunks_exact(2);
         pairs.filter_map(|pair| pair.split_first()).find(|(key, _)| key.as_text() == Some(name))?.1.first()
     }
 }

@@ -14,7 +14,7 @@ use super::answers::{QueryResult, parse_info_reply, query_server_state};
 use super::command::ReadOnlyCommand;
 use super::refusal::QueryError;
 use super::replication;
-use super::secrets::{PasswordKey, SecretLogin, read_logins_from_first_existing_key};
+use super::secrets::{LoginsFromSecret, PasswordSecretKey, read_logins_from_first_existing_key};
 use super::session::{RedisSession, ServerStream};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::workload::Answers;
@@ -34,13 +34,13 @@ pub(crate) struct ServerQuery<'a> {
     pub(crate) route: ServerRoute,
     pub(crate) login: &'a RedisLogin,
     /// The Secret keys of the server's Pod, to try if the server rejects `login`; `None` if Secrets may not be read.
-    pub(crate) secrets: Option<&'a [PasswordKey]>,
+    pub(crate) secrets: Option<&'a [PasswordSecretKey]>,
     /// The directives to read with `CONFIG GET`.
     pub(crate) directives: &'a [String],
 }
 
 /// A connection that is logged in, and the `INFO` that the server has just sent over it.
-pub(crate) struct OpenServer {
+pub(crate) struct LoggedInConnection {
     pub(crate) stream: BufReader<Box<dyn ServerStream>>,
     pub(crate) answers: Answers,
 }
@@ -55,11 +55,11 @@ pub(crate) struct ServerQuerier {
 impl ServerQuerier {
     /// Queries one server, and returns the answers together with the errors.
     pub(crate) async fn query_answers_and_errors(&self, query: &ServerQuery<'_>) -> (Answers, Vec<QueryError>) {
-        let QueryResult { answers, errors: refusals, .. } = self.query_with_secret_fallback(query).await;
+        let QueryResult { answers, errors: refusals, .. } = self.query_and_retry_with_password_from_secret(query).await;
         (answers, refusals)
     }
 
-    pub(super) async fn query_with_secret_fallback(&self, query: &ServerQuery<'_>) -> QueryResult {
+    pub(super) async fn query_and_retry_with_password_from_secret(&self, query: &ServerQuery<'_>) -> QueryResult {
         let mut failed = QueryResult { needs_password: query.login.password.is_some(), ..QueryResult::default() };
         let mut result = self.query_with_login(query, query.login).await;
         if query.should_retry_with_secret(result.as_ref().err()) {
@@ -88,14 +88,17 @@ impl ServerQuerier {
         }
     }
 
-    pub(super) async fn connect_with_secret_fallback(&self, query: &ServerQuery<'_>) -> Result<OpenServer, QueryError> {
-        let mut opened = self.connect_with_login(&query.route, query.login).await;
+    pub(super) async fn connect_and_retry_with_password_from_secret(
+        &self,
+        query: &ServerQuery<'_>,
+    ) -> Result<LoggedInConnection, QueryError> {
+        let mut opened = self.connect_with_login_and_read_info(&query.route, query.login).await;
         if !query.should_retry_with_secret(opened.as_ref().err()) {
             return opened;
         }
         for login in &self.read_logins_from_pod_secret(query).await?.logins {
             if query.should_retry_with_secret(opened.as_ref().err()) {
-                opened = self.connect_with_login(&query.route, login).await;
+                opened = self.connect_with_login_and_read_info(&query.route, login).await;
             }
         }
         opened
@@ -103,7 +106,7 @@ impl ServerQuerier {
 
     /// Reads the logins from the Secret that the server's Pod references. A direct address never gets this password,
     /// because only a port-forward is sure to reach that Pod.
-    async fn read_logins_from_pod_secret(&self, query: &ServerQuery<'_>) -> Result<SecretLogin, QueryError> {
+    async fn read_logins_from_pod_secret(&self, query: &ServerQuery<'_>) -> Result<LoginsFromSecret, QueryError> {
         match (&query.route, &self.cluster, query.secrets) {
             (ServerRoute::Pod { namespace, .. }, Some(cluster), Some(keys)) => {
                 read_logins_from_first_existing_key(cluster, namespace, keys).await
@@ -112,11 +115,15 @@ impl ServerQuerier {
         }
     }
 
-    async fn connect_with_login(&self, route: &ServerRoute, login: &RedisLogin) -> Result<OpenServer, QueryError> {
+    async fn connect_with_login_and_read_info(
+        &self,
+        route: &ServerRoute,
+        login: &RedisLogin,
+    ) -> Result<LoggedInConnection, QueryError> {
         let open = async {
             let mut session = RedisSession::start_and_log_in_if_user_given(self.connect(route).await?, login).await?;
-            let info = parse_info_reply(&session.run_command(ReadOnlyCommand::Info).await?);
-            Ok(OpenServer { stream: session.into_stream(), answers: Answers { info, ..Answers::default() } })
+            let info = parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?);
+            Ok(LoggedInConnection { stream: session.into_stream(), answers: Answers { info, ..Answers::default() } })
         };
         run_with_timeout(self.settings.timeout, open).await
     }
@@ -131,8 +138,11 @@ impl ServerQuerier {
         let (mut session, mut examination) = run_with_timeout(self.settings.timeout, first).await?;
         // Plimsoll itself waits for replication to settle, so that wait is added to the server's timeout.
         let timeout = self.settings.timeout.map(|timeout| timeout.saturating_add(replication::MAX_WAIT));
-        run_with_timeout(timeout, replication::poll_until_replication_settles(&mut session, &mut examination.answers))
-            .await?;
+        run_with_timeout(
+            timeout,
+            replication::poll_info_until_replication_is_healthy_or_timeout(&mut session, &mut examination.answers),
+        )
+        .await?;
         Ok(examination)
     }
 

@@ -34,7 +34,7 @@ const MAX_KEYS: usize = 24;
 
 /// A key of a Secret in the Pod's namespace that may contain a server's password.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct PasswordKey {
+pub(crate) struct PasswordSecretKey {
     secret: String,
     key: String,
     /// True if the Pod mounts the key as a file. Start scripts drop the last line break of a file, but not of a
@@ -48,7 +48,7 @@ pub(crate) struct PasswordKey {
 }
 
 /// The logins to try with the password from one Secret key.
-pub(super) struct SecretLogin {
+pub(super) struct LoginsFromSecret {
     pub(super) logins: Vec<RedisLogin>,
     pub(super) is_own: bool,
 }
@@ -74,14 +74,14 @@ impl ContainerLogin {
                 (None, Some(file)) => PasswordSource::File(text_at(file, "/value").to_owned()),
                 (None, None) => continue,
             };
-            return Self { user: find_acl_user_in_env(container), password: Some(password) };
+            return Self { user: find_acl_user_in_env_unless_requirepass_is_used(container), password: Some(password) };
         }
         Self::default()
     }
 }
 
 fn list_candidate_password_variables(container: &Value, is_sentinel: bool) -> Vec<String> {
-    let mut variables = list_variables_after_requirepass(container);
+    let mut variables = list_variables_used_as_requirepass_value(container);
     if is_sentinel {
         variables.extend(SENTINEL_VARIABLES.map(str::to_owned));
     }
@@ -89,10 +89,10 @@ fn list_candidate_password_variables(container: &Value, is_sentinel: bool) -> Ve
     variables
 }
 
-fn find_acl_user_in_env(container: &Value) -> Option<String> {
+fn find_acl_user_in_env_unless_requirepass_is_used(container: &Value) -> Option<String> {
     let user = text_at(USER_VARIABLES.iter().find_map(|name| find_env_entry(container, name))?, "/value");
     // A password that follows `requirepass` belongs to the user `default`, so no other user is returned for it.
-    (!user.is_empty() && list_variables_after_requirepass(container).is_empty()).then(|| user.to_owned())
+    (!user.is_empty() && list_variables_used_as_requirepass_value(container).is_empty()).then(|| user.to_owned())
 }
 
 /// Lists the Secret keys that may contain the password of a container's server, the likeliest first.
@@ -100,7 +100,7 @@ pub(super) fn list_candidate_password_secret_keys(
     pod: &Value,
     container_name: &str,
     is_sentinel: bool,
-) -> Vec<PasswordKey> {
+) -> Vec<PasswordSecretKey> {
     let mut containers: Vec<&Value> = array_at(pod, "/spec/containers").iter().collect();
     containers.extend(array_at(pod, "/spec/initContainers"));
     // Search the server's container first, then the others: an init container or an exporter may have the password too.
@@ -117,11 +117,11 @@ pub(super) fn list_candidate_password_secret_keys(
             keys.extend(find_secret_key_of_variable(container, variable));
             let file = find_env_entry(container, &format!("{variable}_FILE"));
             keys.extend(file.and_then(|file| find_secret_key_mounted_at(pod, container, text_at(file, "/value"))));
-            possible.extend(list_env_from_secret_keys(container, variable));
+            possible.extend(list_env_from_secret_keys_that_may_set_variable(container, variable));
         }
         keys.extend(possible);
         for key in keys.iter_mut().skip(first) {
-            key.user = find_acl_user_in_env(container);
+            key.user = find_acl_user_in_env_unless_requirepass_is_used(container);
             // A Sentinel's container also references its master's password, so a key found there is only a guess.
             key.is_own = !is_sentinel && text_at(container, "/name") == container_name;
         }
@@ -141,9 +141,9 @@ pub(super) fn list_candidate_password_secret_keys(
 pub(super) async fn read_logins_from_first_existing_key(
     cluster: &ClusterReader,
     namespace: &str,
-    keys: &[PasswordKey],
-) -> Result<SecretLogin, QueryError> {
-    for PasswordKey { secret, key, is_file, user, is_own } in keys {
+    keys: &[PasswordSecretKey],
+) -> Result<LoginsFromSecret, QueryError> {
+    for PasswordSecretKey { secret, key, is_file, user, is_own } in keys {
         let value = match cluster.read_secret_value(namespace, secret, key).await {
             Ok(value) => value,
             Err(ReadError::NotFound) => continue,
@@ -151,17 +151,18 @@ pub(super) async fn read_logins_from_first_existing_key(
             Err(error) => return Err(QueryError::NoSecret(format!("Secret {secret}: {error}"))),
         };
         let value = String::from_utf8(value).map_err(|_| QueryError::NoSecret("it is not UTF-8".to_owned()))?;
-        let password = if *is_file { RedisPassword::from_file_contents(&value) } else { RedisPassword::from(value) };
+        let password =
+            if *is_file { RedisPassword::from_first_line_of_file(&value) } else { RedisPassword::from(value) };
         let users = user.clone().map(Some).into_iter().chain([None]);
         let logins = users.map(|user| RedisLogin { user, password: Some(password.clone()) }).collect();
-        return Ok(SecretLogin { logins, is_own: *is_own });
+        return Ok(LoginsFromSecret { logins, is_own: *is_own });
     }
     Err(QueryError::NoSecret("the Pod names no Secret key that holds one; use --live-credentials FILE".to_owned()))
 }
 
 /// Lists the environment variables that are the value of `requirepass`, as in `--requirepass $PW`, in a container's
 /// command, args or `env` values.
-fn list_variables_after_requirepass(container: &Value) -> Vec<String> {
+fn list_variables_used_as_requirepass_value(container: &Value) -> Vec<String> {
     let mut line = [strings_at(container, "/command"), strings_at(container, "/args")].concat();
     line.extend(array_at(container, "/env").iter().map(|entry| text_at(entry, "/value").to_owned()));
     let mut variables = Vec::new();
@@ -194,13 +195,13 @@ fn find_env_entry<'a>(container: &'a Value, variable_name: &str) -> Option<&'a V
     array_at(container, "/env").iter().rfind(|entry| text_at(entry, "/name") == variable_name)
 }
 
-fn find_secret_key_of_variable(container: &Value, variable_name: &str) -> Option<PasswordKey> {
+fn find_secret_key_of_variable(container: &Value, variable_name: &str) -> Option<PasswordSecretKey> {
     let reference = find_env_entry(container, variable_name)?.pointer("/valueFrom/secretKeyRef")?;
     let [secret, key] = ["/name", "/key"].map(|at| text_at(reference, at).to_owned());
-    Some(PasswordKey { secret, key, is_file: false, ..PasswordKey::default() })
+    Some(PasswordSecretKey { secret, key, is_file: false, ..PasswordSecretKey::default() })
 }
 
-fn list_env_from_secret_keys(container: &Value, variable_name: &str) -> Vec<PasswordKey> {
+fn list_env_from_secret_keys_that_may_set_variable(container: &Value, variable_name: &str) -> Vec<PasswordSecretKey> {
     let mut keys = Vec::new();
     // A later `envFrom` source overrides an earlier source, so the list is searched backwards.
     for source in array_at(container, "/envFrom").iter().rev() {
@@ -208,11 +209,11 @@ fn list_env_from_secret_keys(container: &Value, variable_name: &str) -> Vec<Pass
         if !secret.is_empty()
             && let Some(key) = variable_name.strip_prefix(text_at(source, "/prefix"))
         {
-            keys.push(PasswordKey {
+            keys.push(PasswordSecretKey {
                 secret: secret.to_owned(),
                 key: key.to_owned(),
                 is_file: false,
-                ..PasswordKey::default()
+                ..PasswordSecretKey::default()
             });
         }
     }
@@ -220,7 +221,7 @@ fn list_env_from_secret_keys(container: &Value, variable_name: &str) -> Vec<Pass
 }
 
 /// Finds the Secret key that is mounted at `path` in the container; `None` if no Secret provides that path.
-fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Option<PasswordKey> {
+fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Option<PasswordSecretKey> {
     let mut mounts = Vec::new();
     for mount in array_at(container, "/volumeMounts") {
         let rest = path.strip_prefix(text_at(mount, "/mountPath").trim_end_matches('/'));
@@ -238,11 +239,11 @@ fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Opt
         };
         if let Some(key) = key {
             let secret = source.get("secretName").or(source.get("name"))?.as_str()?;
-            return Some(PasswordKey {
+            return Some(PasswordSecretKey {
                 secret: secret.to_owned(),
                 key: key.to_owned(),
                 is_file: true,
-                ..PasswordKey::default()
+                ..PasswordSecretKey::default()
             });
         }
     }

@@ -32,7 +32,10 @@ impl<'a> RedisSession<'a> {
 
     /// Sends a command and returns the reply. After `NOAUTH` it logs in and retries; any other error reply becomes an
     /// `Err`.
-    pub(super) async fn run_command(&mut self, command: ReadOnlyCommand<'_>) -> Result<Reply, QueryError> {
+    pub(super) async fn run_command_and_log_in_if_required(
+        &mut self,
+        command: ReadOnlyCommand<'_>,
+    ) -> Result<Reply, QueryError> {
         let mut reply = self.send_and_read_raw_reply(command).await?;
         if self.login.password.is_some() && matches!(&reply, Reply::Error(error) if error.starts_with("NOAUTH")) {
             self.authenticate().await?;

@@ -7,14 +7,14 @@ use serde_json::Value;
 
 use super::answers::QueryResult;
 use super::credentials::ServerCredentials;
-use super::members::{ServerContext, deduplicate_and_add_missing_members};
+use super::members::{ServerContext, deduplicate_and_add_expected_unqueried_instances};
 use super::pods::{RunningPod, RunningPods};
 use super::query::{ContainerQuery, WorkloadAnswers, WorkloadQuery};
 use super::refusal::QueryError;
 use super::route::{ServerQuerier, ServerQuery, ServerRoute, host_without_port};
-use super::secrets::PasswordKey;
+use super::secrets::PasswordSecretKey;
 use crate::cluster::ReadError;
-use crate::diagnosis::{QueryOutcome, RedisInstance, ServerSetVerdict, diagnose_all_server_sets};
+use crate::diagnosis::{QueryOutcome, RedisInstance, ServerSetVerdict, diagnose_server_sets_by_main_workload};
 use crate::kubernetes::ObjectRef;
 use crate::workload::LiveServer;
 
@@ -30,7 +30,7 @@ pub(crate) struct ServerSurvey {
 }
 
 /// A server to query, with its route, its login and the workload that it belongs to.
-struct SurveyTarget<'a> {
+struct ServerToQuery<'a> {
     server: LiveServer,
     query: ServerQuery<'a>,
     context: ServerContext<'a>,
@@ -53,7 +53,7 @@ impl ServerSurvey {
         queries: &[WorkloadQuery],
         dumped_pods: &[&Value],
     ) -> Result<SurveyResult, ReadError> {
-        let dumped_pods = RunningPods::from_dumped_pods(dumped_pods, queries);
+        let dumped_pods = RunningPods::from_pods_in_cluster_dump(dumped_pods, queries);
         let pods = self.list_running_pods(queries).await?;
         let mut observations = vec![WorkloadAnswers::default(); queries.len()];
         let mut pending_queries = Vec::new();
@@ -63,7 +63,7 @@ impl ServerSurvey {
             if self.uses_port_forwards && targets.is_empty() && query.expects_pods {
                 observation.missing_inputs.push("a running Pod".to_owned());
             }
-            pending_queries.extend(targets.into_iter().map(|target| self.query_target(index, target)));
+            pending_queries.extend(targets.into_iter().map(|target| self.query_one_server(index, target)));
         }
         let mut answers: Vec<_> = stream::iter(pending_queries)
             .enumerate()
@@ -74,8 +74,8 @@ impl ServerSurvey {
         answers.sort_by_key(|(position, _)| *position);
         let mut refusals: BTreeMap<(usize, QueryError), Vec<String>> = BTreeMap::new();
         let mut queried_members: BTreeMap<usize, Vec<RedisInstance>> = BTreeMap::new();
-        for (_, (index, SurveyTarget { mut server, query: server_query, context }, query_result)) in answers {
-            queried_members.entry(index).or_default().push(context.to_diagnosis_member(
+        for (_, (index, ServerToQuery { mut server, query: server_query, context }, query_result)) in answers {
+            queried_members.entry(index).or_default().push(context.to_redis_instance_for_diagnosis(
                 &server.name,
                 &server_query.route,
                 &query_result,
@@ -96,25 +96,25 @@ impl ServerSurvey {
         }
         let mut members = Vec::new();
         for (index, query) in queries.iter().enumerate() {
-            let missing = self.response_for_unqueried_servers(query, pods.pods_for_query(index));
-            members.extend(deduplicate_and_add_missing_members(
+            let missing = self.outcome_to_record_for_missing_servers(query, pods.pods_for_query(index));
+            members.extend(deduplicate_and_add_expected_unqueried_instances(
                 query,
                 queried_members.remove(&index).unwrap_or_default(),
                 &missing,
             ));
         }
-        Ok(SurveyResult { observations, verdicts: diagnose_all_server_sets(&members) })
+        Ok(SurveyResult { observations, verdicts: diagnose_server_sets_by_main_workload(&members) })
     }
 
     /// Returns the outcome to record for the servers that a workload should have but that were not queried: `Down` if
     /// their Pods are known to be missing, and otherwise `NotQueried`.
-    fn response_for_unqueried_servers(&self, query: &WorkloadQuery, pods: &[RunningPod]) -> QueryOutcome {
+    fn outcome_to_record_for_missing_servers(&self, query: &WorkloadQuery, pods: &[RunningPod]) -> QueryOutcome {
         if !self.uses_port_forwards {
             return QueryOutcome::NotQueried(format!("a --live-address for each server of {}", query.object.name));
         }
         // An empty list of Pods does not always mean an outage: an operator may name its workloads differently, and a
         // DaemonSet may match no node.
-        if pods.is_empty() && (query.shape.is_operator_managed() || query.shape.replicas.is_none()) {
+        if pods.is_empty() && (query.declared_setup.is_operator_managed() || query.declared_setup.replicas.is_none()) {
             return QueryOutcome::NotQueried(format!("a running Pod of {}", query.object.name));
         }
         QueryOutcome::Down
@@ -129,18 +129,18 @@ impl ServerSurvey {
         }
     }
 
-    async fn query_target<'a>(
+    async fn query_one_server<'a>(
         &self,
         query_index: usize,
-        target: SurveyTarget<'a>,
-    ) -> (usize, SurveyTarget<'a>, QueryResult) {
+        target: ServerToQuery<'a>,
+    ) -> (usize, ServerToQuery<'a>, QueryResult) {
         if matches!(target.query.route, ServerRoute::Pod { .. })
             && target.context.container.is_some_and(|container| container.is_portless)
         {
             let refusal = QueryError::Unreachable("it can't be asked, since it has `port 0`".to_owned());
             return (query_index, target, QueryResult { errors: vec![refusal], ..QueryResult::default() });
         }
-        let examination = self.querier.query_with_secret_fallback(&target.query).await;
+        let examination = self.querier.query_and_retry_with_password_from_secret(&target.query).await;
         (query_index, target, examination)
     }
 
@@ -149,10 +149,10 @@ impl ServerSurvey {
         query: &'a WorkloadQuery,
         pods: &'a [RunningPod],
         dumped_pods: &'a [RunningPod],
-    ) -> Vec<SurveyTarget<'a>> {
+    ) -> Vec<ServerToQuery<'a>> {
         let mut targets = Vec::new();
         for address in &query.addresses {
-            let mut target = self.build_target_for_address(query, pods, address);
+            let mut target = self.build_server_to_query_for_explicit_address(query, pods, address);
             let owners: Vec<&RunningPod> =
                 pods.iter().chain(dumped_pods).filter(|pod| pod.member.ip == host_without_port(address)).collect();
             if let [pod] = owners[..] {
@@ -165,8 +165,10 @@ impl ServerSurvey {
         }
         for pod in pods {
             for container in &query.containers {
-                let (port, secrets) =
-                    (self.select_tls_or_plain_port(container), self.secret_keys_if_allowed(pod, container));
+                let (port, secrets) = (
+                    self.tls_port_if_tls_is_enabled_else_plain_port(container),
+                    self.password_secret_keys_if_secrets_may_be_read(pod, container),
+                );
                 let route =
                     ServerRoute::Pod { namespace: pod.name.namespace.clone(), name: pod.name.name.clone(), port };
                 let login = self.credentials.login_for_container(query, &container.name, None);
@@ -176,7 +178,7 @@ impl ServerSurvey {
                     pod.memory_limit_bytes(&container.name),
                 );
                 let server_query = ServerQuery { route, login, secrets, directives: &container.directives };
-                targets.push(SurveyTarget {
+                targets.push(ServerToQuery {
                     server,
                     query: server_query,
                     context: ServerContext { query, container: Some(container), pod: Some(pod) },
@@ -186,26 +188,26 @@ impl ServerSurvey {
         targets
     }
 
-    pub(super) fn select_tls_or_plain_port(&self, container: &ContainerQuery) -> u16 {
+    pub(super) fn tls_port_if_tls_is_enabled_else_plain_port(&self, container: &ContainerQuery) -> u16 {
         if self.querier.settings.tls.is_some() { container.tls_port } else { container.port }
     }
 
-    pub(super) fn secret_keys_if_allowed<'a>(
+    pub(super) fn password_secret_keys_if_secrets_may_be_read<'a>(
         &self,
         pod: &'a RunningPod,
         container: &ContainerQuery,
-    ) -> Option<&'a [PasswordKey]> {
+    ) -> Option<&'a [PasswordSecretKey]> {
         self.credentials.reads_secrets.then(|| pod.candidate_password_secret_keys(&container.name))
     }
 
     /// Prepares the query of an address from `--live-address`. The address is assumed to lead to the workload's first
     /// server container, or else its first Sentinel container.
-    fn build_target_for_address<'a>(
+    fn build_server_to_query_for_explicit_address<'a>(
         &'a self,
         query: &'a WorkloadQuery,
         pods: &[RunningPod],
         address: &str,
-    ) -> SurveyTarget<'a> {
+    ) -> ServerToQuery<'a> {
         let container = query.containers.iter().min_by_key(|container| container.is_sentinel);
         let name = container.map_or("", |container| container.name.as_str());
         let server_query = ServerQuery {
@@ -216,7 +218,7 @@ impl ServerSurvey {
         };
         let server =
             new_server_without_answers(address, name, RunningPod::memory_limit_if_same_in_all_pods(pods, name));
-        SurveyTarget { server, query: server_query, context: ServerContext { query, container, pod: None } }
+        ServerToQuery { server, query: server_query, context: ServerContext { query, container, pod: None } }
     }
 }
 

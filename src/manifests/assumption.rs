@@ -18,12 +18,13 @@ pub(super) struct RenderAssumption {
 }
 
 impl RenderAssumption {
-    pub(super) fn about_substitute_chart(text: String) -> Self {
+    pub(super) fn that_substitute_chart_renders_the_same(text: String) -> Self {
         Self { text, is_about_substitute_chart: true, ..Self::default() }
     }
 
     pub(super) fn applies_to(&self, document: &ManifestDocument) -> bool {
-        if self.chart_number.is_some() && self.chart_number != document.find_kustomize_chart_number() {
+        if self.chart_number.is_some() && self.chart_number != document.find_number_of_helm_charts_entry_that_rendered()
+        {
             return false;
         }
         let Some(template) = document.find_helm_template_path().filter(|_| !self.dependency_names.is_empty()) else {
@@ -33,7 +34,7 @@ impl RenderAssumption {
     }
 
     /// Joins the assumptions into one clause that begins with "assuming"; `None` if there are no assumptions.
-    pub(super) fn format_assuming_clause<'a>(assumptions: impl Iterator<Item = &'a Self>) -> Option<String> {
+    pub(super) fn join_into_clause_for_message<'a>(assumptions: impl Iterator<Item = &'a Self>) -> Option<String> {
         let mut texts: Vec<&str> = assumptions.map(|assumption| assumption.text.as_str()).collect();
         texts.sort_unstable();
         texts.dedup();

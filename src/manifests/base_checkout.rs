@@ -40,7 +40,10 @@ impl BaseCheckout {
 
     /// Treats `base_folder` as a checkout of the whole repository if it contains any of `checked_paths`. Otherwise
     /// treats it as a copy of the only checked folder. Returns `None` if neither applies.
-    pub(crate) fn detect_for_checked_paths(base_folder: &Path, checked_paths: &[PathBuf]) -> io::Result<Option<Self>> {
+    pub(crate) fn from_copy_of_repository_or_of_checked_folder(
+        base_folder: &Path,
+        checked_paths: &[PathBuf],
+    ) -> io::Result<Option<Self>> {
         let Some(first) = checked_paths.first() else { return Ok(None) };
         let checkout = Self::new(base_folder, first)?;
         let mut versions = checked_paths.iter().map(|path| checkout.to_base_path(path));
@@ -55,7 +58,7 @@ impl BaseCheckout {
 
     /// Finds the base checkout's version of `path`, following renames; `None` if there is none, or if a symlink leads
     /// out of the checkout.
-    pub(crate) fn find_existing_base_path(&self, path: &Path) -> Option<PathBuf> {
+    pub(crate) fn find_base_version_following_renames(&self, path: &Path) -> Option<PathBuf> {
         let mut version = self.to_base_path(path);
         if !version.exists() {
             version = self.folder.join(self.find_path_before_rename(version.strip_prefix(&self.folder).ok()?)?);
@@ -97,13 +100,13 @@ impl BaseCheckout {
     /// Maps a file of the base checkout to its path in the working tree; `None` if the file is outside the base
     /// checkout.
     pub(crate) fn to_working_tree_path(&self, base_file: &Path) -> Option<PathBuf> {
-        Some(make_relative_to_working_dir(&self.checked_root.join(base_file.strip_prefix(&self.folder).ok()?)))
+        Some(make_relative_if_under_working_dir(&self.checked_root.join(base_file.strip_prefix(&self.folder).ok()?)))
     }
 
     /// Rewrites each path of the base checkout in `text` to the corresponding path in the working tree.
     pub(crate) fn replace_base_paths_with_working_tree_paths(&self, text: &str) -> String {
         let folder = self.folder.display().to_string();
-        match make_relative_to_working_dir(&self.checked_root).display().to_string().as_str() {
+        match make_relative_if_under_working_dir(&self.checked_root).display().to_string().as_str() {
             "" => text.replace(&format!("{folder}/"), "").replace(&folder, "."),
             top => text.replace(&folder, top),
         }
@@ -127,7 +130,7 @@ impl BaseCheckout {
 }
 
 /// Normalizes a path, so that it is relative if it lies below the working directory and absolute otherwise.
-pub(crate) fn make_relative_to_working_dir(file: &Path) -> PathBuf {
+pub(crate) fn make_relative_if_under_working_dir(file: &Path) -> PathBuf {
     let working = std::env::current_dir().unwrap_or_default();
     let absolute = join_paths_lexically(&working, file).unwrap_or_else(|| file.to_owned());
     absolute.strip_prefix(&working).unwrap_or(&absolute).to_owned()

@@ -19,14 +19,14 @@ const WORKLOADS_PER_BATCH: usize = 256;
 pub(crate) struct WorkloadBatch(Vec<DocumentId>);
 
 impl ManifestSet {
-    pub(crate) fn collect_workloads_into_one_batch(&self) -> WorkloadBatch {
+    pub(crate) fn collect_redis_candidates_into_one_batch(&self) -> WorkloadBatch {
         WorkloadBatch(self.redis_candidate_documents().filter_map(|document| self.id_of(document)).collect())
     }
 
     /// Splits the possible workloads into at least one batch. If Sentinels in one namespace monitor a server in
     /// another, both namespaces are in the same batch.
-    pub(crate) fn split_workloads_into_batches(&mut self, policies: &Policies) -> Vec<WorkloadBatch> {
-        let all = self.collect_workloads_into_one_batch();
+    pub(crate) fn split_redis_candidates_into_namespace_batches(&mut self, policies: &Policies) -> Vec<WorkloadBatch> {
+        let all = self.collect_redis_candidates_into_one_batch();
         if all.0.len() <= WORKLOADS_PER_BATCH {
             return vec![all];
         }
@@ -35,7 +35,7 @@ impl ManifestSet {
             namespaces.entry(document.name.namespace.clone()).or_default().0.extend(self.id_of(document));
         }
         let mut current = WorkloadBatch::default();
-        for namespace in self.find_namespaces_linked_by_sentinels(&namespaces, policies) {
+        for namespace in self.find_namespaces_that_sentinels_may_link(&namespaces, policies) {
             current.0.extend(namespaces.remove(&namespace).unwrap_or_default().0);
         }
         let mut batches = Vec::new();
@@ -53,7 +53,7 @@ impl ManifestSet {
     }
 
     /// Parses the documents of a batch of namespaces, and returns the Redis workloads among them.
-    pub(crate) fn read_workloads_of_batch(
+    pub(crate) fn parse_redis_workloads_of_batch(
         &self,
         batch: &WorkloadBatch,
         policies: &Policies,
@@ -64,7 +64,7 @@ impl ManifestSet {
 
     /// Finds the namespaces whose Sentinels monitor an IP address or a host in another namespace, and those other
     /// namespaces.
-    fn find_namespaces_linked_by_sentinels(
+    fn find_namespaces_that_sentinels_may_link(
         &mut self,
         namespaces: &BTreeMap<String, WorkloadBatch>,
         policies: &Policies,
@@ -79,8 +79,8 @@ impl ManifestSet {
         for (sentinel_namespace, batch) in
             namespaces.iter().filter(|(namespace, _)| with_sentinels.contains(*namespace))
         {
-            for workload in self.read_workloads_of_batch(batch, policies) {
-                for host in workload.workload.peer().monitored_master_hosts() {
+            for workload in self.parse_redis_workloads_of_batch(batch, policies) {
+                for host in workload.workload.peer().known_non_loopback_master_hosts() {
                     if host.parse::<IpAddr>().is_ok() {
                         linked.insert(sentinel_namespace.clone());
                     }
@@ -93,7 +93,7 @@ impl ManifestSet {
                     }
                 }
             }
-            self.free_parsed_json();
+            self.free_json_that_can_be_parsed_again();
         }
         linked
     }
@@ -101,7 +101,8 @@ impl ManifestSet {
 
 fn may_configure_sentinel(document: &ManifestDocument) -> bool {
     let DocumentSource::ClusterJson(text) = &*document.source else { return true };
-    Kind::of(&document.name).is_some_and(Kind::is_operator_resource) || text.to_ascii_lowercase().contains("sentinel")
+    Kind::of(&document.name).is_some_and(Kind::is_redis_operator_custom_resource)
+        || text.to_ascii_lowercase().contains("sentinel")
 }
 
 #[cfg(test)]
@@ -135,12 +136,12 @@ mod tests {
         let mut set = ManifestSet::from_cluster_documents(documents, 0, UnseenClusterObjects::default());
         let policies = Policies::profile("baseline").unwrap();
 
-        let batches = set.split_workloads_into_batches(&policies);
+        let batches = set.split_redis_candidates_into_namespace_batches(&policies);
         let sizes: Vec<usize> = batches.iter().map(|batch| batch.0.len()).collect();
         assert_eq!(sizes, [WORKLOADS_PER_BATCH + 2, 1]);
-        let master = set.read_workloads_of_batch(&batches[0], &policies).remove(0).workload;
+        let master = set.parse_redis_workloads_of_batch(&batches[0], &policies).remove(0).workload;
         assert_eq!(master.watched_by.unwrap().name, "watchers");
-        set.free_parsed_json();
+        set.free_json_that_can_be_parsed_again();
         assert!(set.redis_candidate_documents().all(|document| document.value.get().is_none()));
     }
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 /// A `[[chart]]` entry for plimsoll.toml: a Helm chart with its values files and `set` values.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ChartEntry {
+pub(crate) struct SettingsChartEntry {
     pub(crate) path: String,
     /// The chart's name, if the chart comes from `--charts` and lies outside the repository. The entry then has the
     /// name instead of the path.
@@ -15,7 +15,7 @@ pub(crate) struct ChartEntry {
     pub(crate) set: Vec<String>,
 }
 
-impl ChartEntry {
+impl SettingsChartEntry {
     pub(super) fn new(chart_path: &str, values_files: impl IntoIterator<Item = Arc<str>>) -> Self {
         let name = |label: &str| label.trim_start_matches("./").to_owned();
         Self {

@@ -6,11 +6,11 @@ use serde_json::Value;
 use super::document::{ManifestDocument, hash_each_label};
 use crate::kubernetes::{NamedClient, service_selects_labels};
 
-pub(super) fn read_client_with_proxy_services<'a>(
+pub(super) fn read_as_redis_client_with_services_if_proxy<'a>(
     workload: &ManifestDocument,
     services: impl Iterator<Item = &'a ManifestDocument>,
 ) -> NamedClient {
-    let mut named = workload.read_as_redis_client();
+    let mut named = workload.read_connections_as_redis_client();
     let Some(proxy) = &mut named.client.proxy else { return named };
     let labels = hash_each_label(&Value::Object(proxy.pod_labels.clone()), "");
     for service in services {

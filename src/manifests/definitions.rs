@@ -17,7 +17,7 @@ pub(super) fn drop_crd_schemas(rendered_yaml: &str) -> String {
 
 /// Empties the `spec` in the Helm template of one CRD; `None` unless the `spec` is literal text at the end of the
 /// template.
-pub(super) fn drop_crd_schema_from_template(helm_template: &str) -> Option<String> {
+pub(super) fn drop_crd_schema_from_template_if_literal(helm_template: &str) -> Option<String> {
     let (head, spec) = helm_template.split_once("\nspec:\n").filter(|(head, _)| is_crd_header(head))?;
     let (schema, actions) = spec.split_at(spec.find("{{").unwrap_or(spec.len()));
     let is_literal = !schema.contains("}}") && schema.lines().all(|line| line.is_empty() || line.starts_with(' '));
@@ -37,13 +37,13 @@ mod tests {
     #[test]
     fn drops_only_a_literal_schema_at_the_end_of_a_template() {
         let head = "{{- if .Values.crds }}\nkind: CustomResourceDefinition\nmetadata:\n  name: a\nspec:\n";
-        let cut = |rest: &str| drop_crd_schema_from_template(&format!("{head}{rest}{{{{- end }}}}\n"));
+        let cut = |rest: &str| drop_crd_schema_from_template_if_literal(&format!("{head}{rest}{{{{- end }}}}\n"));
         assert_eq!(cut("  group: a\n\n  scope: b\n"), Some(format!("{head}  versions: []\n{{{{- end }}}}\n")));
         for rest in
             ["  group: {{ .Values.a }}\n", "  group: a\n---\nkind: Pod\n", "  a: b\n{{ end }}\n---\nkind: Pod\n"]
         {
             assert_eq!(cut(rest), None, "{rest}");
         }
-        assert_eq!(drop_crd_schema_from_template(&head.replace("CustomResourceDefinition", "Pod")), None);
+        assert_eq!(drop_crd_schema_from_template_if_literal(&head.replace("CustomResourceDefinition", "Pod")), None);
     }
 }

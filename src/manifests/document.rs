@@ -8,8 +8,8 @@ use std::sync::{Arc, LazyLock, OnceLock};
 
 use serde_json::{Map, Value};
 
-use super::read_bounded::{read_byte_range, read_file};
-use crate::kubernetes::{ClientFacts, Kind, NamedClient, ObjectRef, json, parse_object};
+use super::read_bounded::{read_byte_range, read_file_unless_too_large};
+use crate::kubernetes::{ClientFacts, Kind, NamedClient, ObjectRef, json, parse_json_without_managed_fields};
 use crate::patch::plan;
 use crate::yaml::{Diagnostic, DocumentRange, ItemRange, Path, Position, Span, decode_file, parse_document};
 
@@ -83,7 +83,7 @@ impl DocumentSource {
             Self::Text(text) => Cow::Borrowed(text.as_bytes()),
             Self::ClusterJson(text) => Cow::Borrowed(text.as_bytes()),
             Self::File(path) => {
-                let decoded = read_file(path).ok().and_then(|bytes| decode_file(bytes).ok());
+                let decoded = read_file_unless_too_large(path).ok().and_then(|bytes| decode_file(bytes).ok());
                 Cow::Owned(decoded.map(|(text, _)| text.into_bytes()).unwrap_or_default())
             }
             Self::Item(item) => item.list_source.read_list_item(item.range),
@@ -143,13 +143,13 @@ impl ManifestDocument {
         document.expand_plan_into_pod_template();
         if let Ok(text) = serde_json::to_string(&**document.load_object()) {
             document.source = Arc::new(DocumentSource::ClusterJson(text.as_str().into()));
-            document.free_parsed_object();
+            document.free_parsed_object_if_stored_as_json();
         }
         document
     }
 
     /// Frees the parsed object if the document also stores the object as JSON text.
-    pub(super) fn free_parsed_object(&mut self) {
+    pub(super) fn free_parsed_object_if_stored_as_json(&mut self) {
         if self.value.get().is_some() && matches!(*self.source, DocumentSource::ClusterJson(_)) {
             self.value.take();
         }
@@ -157,7 +157,7 @@ impl ManifestDocument {
 
     /// Returns true if the whole object is in memory, parsed or as JSON text; false if it must be read again from its
     /// source.
-    pub(super) fn is_object_in_memory(&self) -> bool {
+    pub(super) fn is_in_memory_parsed_or_as_json(&self) -> bool {
         self.value.get().is_some() || matches!(*self.source, DocumentSource::ClusterJson(_))
     }
 
@@ -172,10 +172,10 @@ impl ManifestDocument {
     }
 
     /// Reads the connections that a workload or CronJob makes as a client.
-    pub(super) fn read_as_redis_client(&self) -> NamedClient {
+    pub(super) fn read_connections_as_redis_client(&self) -> NamedClient {
         match &self.client {
             Some(client) => NamedClient { name: self.name.clone(), client: ClientFacts::clone(client) },
-            None => NamedClient::from_workload_or_summary(&self.load_object_without_caching()),
+            None => NamedClient::from_workload_or_stub_object(&self.load_object_without_caching()),
         }
     }
 
@@ -195,16 +195,16 @@ impl ManifestDocument {
     /// Returns the template path from Helm's `# Source:` comment above the object, such as
     /// `shop/charts/redis/templates/a.yaml`; `None` if there is no such comment.
     pub(crate) fn find_helm_template_path(&self) -> Option<String> {
-        self.find_comment_after_prefix("# Source: ")
+        self.find_rest_of_source_line_with_prefix("# Source: ")
     }
 
     /// Returns the number of the entry in a Kustomize overlay's `helmCharts` that rendered the object; `None` if no
     /// such entry did.
-    pub(crate) fn find_kustomize_chart_number(&self) -> Option<usize> {
-        self.find_comment_after_prefix(CHART_NUMBER_PREFIX)?.parse().ok()
+    pub(crate) fn find_number_of_helm_charts_entry_that_rendered(&self) -> Option<usize> {
+        self.find_rest_of_source_line_with_prefix(CHART_NUMBER_PREFIX)?.parse().ok()
     }
 
-    fn find_comment_after_prefix(&self, prefix: &str) -> Option<String> {
+    fn find_rest_of_source_line_with_prefix(&self, prefix: &str) -> Option<String> {
         let bytes = self.source.read_all_bytes();
         let text = std::str::from_utf8(self.part.slice_of_file(&bytes)).ok()?;
         text.lines().find_map(|line| line.strip_prefix(prefix)).map(|rest| rest.trim().to_owned())
@@ -212,7 +212,7 @@ impl ManifestDocument {
 
     fn reparse_object_from_source(&self) -> Value {
         if let DocumentSource::ClusterJson(text) = &*self.source {
-            return parse_object(text).unwrap_or_default();
+            return parse_json_without_managed_fields(text).unwrap_or_default();
         }
 
         let mut items = parse_document(&self.file, &self.source.read_all_bytes(), self.part).items;
@@ -220,7 +220,7 @@ impl ManifestDocument {
             return Value::Null;
         };
         upgrade_removed_api_version(&mut item.value);
-        set_namespace(&mut item.value, &self.name.namespace);
+        set_namespace_unless_empty(&mut item.value, &self.name.namespace);
         if ObjectRef::of(&item.value) == self.name { item.value } else { Value::Null }
     }
 
@@ -240,7 +240,7 @@ impl ManifestDocument {
         namespace.clone_into(&mut self.name.namespace);
         self.client.take_if(|client| !client.mentions.is_empty()); // The cached client's hosts depend on the namespace.
         if let Some(value) = self.value.get_mut() {
-            set_namespace(Arc::make_mut(value), namespace);
+            set_namespace_unless_empty(Arc::make_mut(value), namespace);
         }
     }
 
@@ -268,7 +268,7 @@ pub(super) fn upgrade_removed_api_version(object: &mut Value) {
     }
 }
 
-fn set_namespace(object: &mut Value, namespace: &str) {
+fn set_namespace_unless_empty(object: &mut Value, namespace: &str) {
     if namespace.is_empty() {
         return;
     }

@@ -9,7 +9,7 @@ use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
 use super::base_checkout::BaseCheckout;
 use super::boundary::find_repository_root;
-use super::test_data::{is_archive_folder, is_test_data_folder};
+use super::test_data::{is_named_like_obsolete_manifests_folder, is_test_data_folder};
 
 /// The paths and `.gitignore`-style patterns that the search for manifests skips. All paths given to the methods are
 /// canonical.
@@ -59,13 +59,13 @@ impl Excludes {
     }
 
     /// Excludes a file or folder from the search, unless it contains the canonical `search_root`.
-    pub(crate) fn exclude_path(&mut self, path: &Path, search_root: &Path) {
+    pub(crate) fn exclude_path_unless_it_contains_search_root(&mut self, path: &Path, search_root: &Path) {
         self.paths.extend(fs::canonicalize(path).ok().filter(|real| !search_root.starts_with(real)));
     }
 
     /// Returns a copy of these excludes with every path mapped from the working tree into `checkout`. If `checkout` is
     /// `None`, the copy keeps the patterns unchanged and drops the excluded paths.
-    pub(crate) fn rebase_onto_checkout(&self, checkout: Option<&BaseCheckout>) -> Self {
+    pub(crate) fn copy_with_paths_mapped_into_checkout(&self, checkout: Option<&BaseCheckout>) -> Self {
         let mut moved = Self { base: None, paths: Vec::new(), ..self.clone() };
         let Some(checkout) = checkout else { return moved };
         for (folder, _) in moved.command_line_patterns.iter_mut().chain(&mut moved.settings_file_patterns) {
@@ -78,7 +78,7 @@ impl Excludes {
 
     /// Reads the `.gitignore` files from the base checkout from now on, and excludes that checkout's folder from the
     /// search.
-    pub(crate) fn use_gitignores_of_base_checkout(&mut self, base: &BaseCheckout) {
+    pub(crate) fn exclude_base_checkout_and_use_its_gitignores(&mut self, base: &BaseCheckout) {
         self.paths.push(base.folder.clone());
         self.base = Some(base.clone());
     }
@@ -96,8 +96,8 @@ impl Excludes {
 
     /// Returns true if `folder` is skipped because it is a test-data or archived folder that is not deployed.
     pub(super) fn is_skipped_test_or_archive_folder(&self, folder: &Path) -> bool {
-        let is_skipped =
-            (self.skips_test_data && is_test_data_folder(folder)) || (self.skips_archives && is_archive_folder(folder));
+        let is_skipped = (self.skips_test_data && is_test_data_folder(folder))
+            || (self.skips_archives && is_named_like_obsolete_manifests_folder(folder));
         is_skipped && !self.deployed.iter().any(|deployed| deployed == folder)
     }
 
@@ -129,7 +129,7 @@ impl Excludes {
 
 /// Returns true if a `.gitignore` in a parent folder ignores the absolute path `file` or one of its folders.
 pub(super) fn is_ignored_by_git(file: &Path) -> bool {
-    GitIgnoreStack::read_from_parent_folders(file, &Excludes::default()).is_none()
+    GitIgnoreStack::read_from_parents_unless_root_is_ignored(file, &Excludes::default()).is_none()
 }
 
 fn compile_gitignore_patterns(patterns: &[String]) -> Result<Gitignore, String> {
@@ -156,7 +156,7 @@ pub(super) struct GitIgnoreStack {
 impl GitIgnoreStack {
     /// Reads the `.gitignore` files from the repository root down to `search_root`. Returns `None` if they ignore
     /// `search_root` or all of its contents, because a user who names such a folder wants it read.
-    pub(super) fn read_from_parent_folders(search_root: &Path, excludes: &Excludes) -> Option<Self> {
+    pub(super) fn read_from_parents_unless_root_is_ignored(search_root: &Path, excludes: &Excludes) -> Option<Self> {
         let mut ignores = Self { files: Vec::new(), base: excludes.base.clone() };
         let Some(top) = find_repository_root(search_root) else { return Some(ignores) };
         ignores.push_ignore_file(top, ".git/info/exclude");

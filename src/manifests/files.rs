@@ -44,7 +44,7 @@ pub(super) struct FileListing {
 
 /// Lists `path` itself if it is a file, or else all manifest files under it, sorted. Hidden entries are skipped,
 /// symlinks are followed, and no folder is read twice. Also returns a diagnostic for each entry that can't be read.
-pub(crate) fn list_manifest_files(path: &Path) -> (Vec<PathBuf>, Vec<Diagnostic>) {
+pub(crate) fn list_yaml_and_json_files_and_errors(path: &Path) -> (Vec<PathBuf>, Vec<Diagnostic>) {
     let listing = FolderWalk::default().list_files_under(path);
     (listing.files, listing.errors)
 }
@@ -62,7 +62,8 @@ pub(super) fn search_for_manifests(
     if excludes.excludes_user_named_path(&root, is_folder) {
         return FileListing::default();
     }
-    let ignores = if is_folder { GitIgnoreStack::read_from_parent_folders(&root, excludes) } else { None };
+    let ignores =
+        if is_folder { GitIgnoreStack::read_from_parents_unless_root_is_ignored(&root, excludes) } else { None };
     let excludes = Some(excludes).filter(|excludes| !excludes.is_empty());
     FolderWalk {
         root,
@@ -97,7 +98,9 @@ impl FolderWalk<'_> {
             Ok(_) if self.separates_charts_and_overlays && path.ends_with(CHART) => {
                 self.listing.charts.push(parent_folder(path));
             }
-            Ok(_) if self.is_kustomization(path) => self.listing.kustomizations.push(path.to_owned()),
+            Ok(_) if self.should_list_separately_as_kustomization(path) => {
+                self.listing.kustomizations.push(path.to_owned())
+            }
             Ok(_) => self.listing.files.push(path.to_owned()),
             Err(error) => self.listing.errors.push(make_io_error_diagnostic(path, &error)),
         }
@@ -159,7 +162,7 @@ impl FolderWalk<'_> {
                 .as_ref()
                 .is_some_and(|ignores| ignores.ignores_folder(&canonical_parent.join(entry.file_name())))
         } else {
-            is_manifest || self.is_kustomization(&path)
+            is_manifest || self.should_list_separately_as_kustomization(&path)
         };
         if !is_wanted {
             if !is_link && !is_folder {
@@ -194,7 +197,9 @@ impl FolderWalk<'_> {
             Ok(_) if is_folder => {
                 self.visit_folder(&path, &target.unwrap_or_else(|| canonical_parent.join(entry.file_name())));
             }
-            Ok(kind) if kind.is_file() && self.is_kustomization(&path) => self.listing.kustomizations.push(path),
+            Ok(kind) if kind.is_file() && self.should_list_separately_as_kustomization(&path) => {
+                self.listing.kustomizations.push(path)
+            }
             Ok(kind) if kind.is_file() => self.listing.files.push(path),
             Err(error) if is_manifest => self.listing.errors.push(make_io_error_diagnostic(&path, &error)),
             Ok(_) | Err(_) => {}
@@ -206,7 +211,7 @@ impl FolderWalk<'_> {
             .is_some_and(|excludes| excludes.excludes_discovered_path(&self.root, &folder.join(name), is_folder))
     }
 
-    fn is_kustomization(&self, path: &Path) -> bool {
+    fn should_list_separately_as_kustomization(&self, path: &Path) -> bool {
         self.separates_charts_and_overlays
             && path.file_name().is_some_and(|name| KUSTOMIZATIONS.iter().any(|known| name == *known))
     }

@@ -7,13 +7,17 @@ use serde_json::Value;
 
 use super::document::{ManifestDocument, hash_each_label};
 use super::read::ObjectRetention;
-use super::render::is_gitops_release_kind;
+use super::render::is_gitops_release_source_or_deployer_kind;
 use crate::kubernetes::{Kind, KindRole, ObjectRef, Snapshot, json, text_at};
 use crate::policy;
 use crate::workload::Reading;
 
 /// Chooses how much of an object stays in memory after its file is read: all of it, only its name, or no part.
-pub(super) fn choose_object_retention(name: &ObjectRef, object: &Value, mentions_redis: bool) -> ObjectRetention {
+pub(super) fn choose_how_much_of_object_to_keep(
+    name: &ObjectRef,
+    object: &Value,
+    mentions_redis: bool,
+) -> ObjectRetention {
     let Some(kind) = Kind::of(name) else {
         return match (name.group(), name.kind.as_str()) {
             (policy::GROUP, _) | ("admissionregistration.k8s.io", "MutatingWebhookConfiguration") => {
@@ -22,12 +26,12 @@ pub(super) fn choose_object_retention(name: &ObjectRef, object: &Value, mentions
             ("", "Node" | "Event" | "Secret") | ("events.k8s.io", "Event") | (_, "ExternalSecret" | "SealedSecret") => {
                 ObjectRetention::NameOnly
             }
-            _ if is_gitops_release_kind(name) => ObjectRetention::WholeObject,
+            _ if is_gitops_release_source_or_deployer_kind(name) => ObjectRetention::WholeObject,
             _ => ObjectRetention::Nothing,
         };
     };
     match kind.role {
-        KindRole::Workload if kind.is_operator_resource() => ObjectRetention::WholeObject,
+        KindRole::Workload if kind.is_redis_operator_custom_resource() => ObjectRetention::WholeObject,
         KindRole::Workload | KindRole::Controller if mentions_redis || may_be_redis(object) => {
             ObjectRetention::WholeObject
         }
@@ -36,7 +40,7 @@ pub(super) fn choose_object_retention(name: &ObjectRef, object: &Value, mentions
         KindRole::Surroundings | KindRole::Policy => ObjectRetention::WholeObject,
         KindRole::Configuration | KindRole::Neighbour if kind.listed => ObjectRetention::WholeObject,
         KindRole::Neighbour
-            if *kind == Kind::SERVICE && (mentions_redis || !is_service_matched_only_by_template_labels(object)) =>
+            if *kind == Kind::SERVICE && (mentions_redis || !selects_by_template_labels_without_cluster_ip(object)) =>
         {
             ObjectRetention::WholeObject
         }
@@ -60,7 +64,7 @@ pub(super) fn may_be_redis(object: &Value) -> bool {
 
 /// Returns true if rules find a Service only through the labels of a Pod template. Returns false if they may find it by
 /// its cluster IP, or by a label that the StatefulSet controller adds.
-fn is_service_matched_only_by_template_labels(service: &Value) -> bool {
+fn selects_by_template_labels_without_cluster_ip(service: &Value) -> bool {
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
     matches!(text_at(service, "/spec/clusterIP"), "" | "None")
         && selector.is_some_and(|selector| !selector.is_empty() && !selector.keys().any(|key| key.contains("/pod-")))
@@ -90,7 +94,7 @@ impl RedisPodLabels {
     }
 
     /// Returns true if a Service may affect a Redis Pod; false if its selector shares no label with any such Pod.
-    pub(super) fn may_be_affected_by_service(&self, service: &ManifestDocument) -> bool {
+    pub(super) fn may_service_select_or_affect_redis_pods(&self, service: &ManifestDocument) -> bool {
         // A Service named `dfly…` injects `DFLY…` environment variables into every Pod, which make Dragonfly exit.
         service.name.name.starts_with("dfly")
             || service.selector_hashes.is_empty()

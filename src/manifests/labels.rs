@@ -25,7 +25,7 @@ pub(crate) fn add_namespace_name_label(namespace: &str, mut labels: Labels) -> L
 
 /// Reports each policy that selects namespaces by labels that are not known, so that a different policy was applied. A
 /// policy is reported once for each namespace. Each workload comes with its file and its raw object.
-pub(crate) fn report_missing_namespace_labels<'a>(
+pub(crate) fn report_policies_needing_unknown_namespace_labels<'a>(
     policies: &Policies,
     workloads: impl IntoIterator<Item = (&'a Arc<str>, &'a Workload, &'a Value)>,
 ) -> Vec<Diagnostic> {

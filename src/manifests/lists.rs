@@ -29,7 +29,7 @@ impl ObjectsByNamespace {
     /// Records a document under its namespace if look-ups of this kind return it. `document_index` is the document's
     /// index in the manifest set.
     pub(super) fn add_document(&mut self, document_index: usize, document: &ManifestDocument) {
-        for lookup in Lookup::list_lookups_containing(&document.name) {
+        for lookup in Lookup::lookups_of_lists_that_include_object(&document.name) {
             if let Lookup::All(kind, namespace) = lookup
                 && kind == self.kind
             {

@@ -15,17 +15,20 @@ type SpanQueryBuilder = fn(&ManifestDocument, &Place) -> SpanQuery;
 /// Returns the source location of each field, in the order of `places`. A field that does not exist gets the location
 /// of its nearest existing parent.
 pub(crate) fn locate_places(places: &[(&ManifestDocument, &Place)]) -> Vec<Location> {
-    locate_in_files(places, build_span_query_for_place)
+    locate_places_with_query_builder(places, build_span_query_for_place)
 }
 
 /// Returns the source location of each field's value, so that the value can be replaced in the file; `None` for a value
 /// that is not written on a single line.
 pub(crate) fn locate_single_line_values(places: &[(&ManifestDocument, &Place)]) -> Vec<Option<Location>> {
-    let located = locate_in_files(places, build_span_query_for_value).into_iter();
+    let located = locate_places_with_query_builder(places, build_span_query_for_value).into_iter();
     located.map(|location| Some(location).filter(|location| location.span.start != location.span.end)).collect()
 }
 
-fn locate_in_files(requests: &[(&ManifestDocument, &Place)], build_query: SpanQueryBuilder) -> Vec<Location> {
+fn locate_places_with_query_builder(
+    requests: &[(&ManifestDocument, &Place)],
+    build_query: SpanQueryBuilder,
+) -> Vec<Location> {
     // Group the requests by file, so that each file is read only once.
     let mut files: BTreeMap<*const DocumentSource, Vec<usize>> = BTreeMap::new();
     for (index, (document, _)) in requests.iter().enumerate() {
@@ -64,7 +67,7 @@ fn locate_places_in_one_file(
                 index,
                 Location {
                     file: Arc::clone(&document.file),
-                    span: span.offset_by(document.source.start_position_in_file()),
+                    span: span.excerpt_to_file_span(document.source.start_position_in_file()),
                 },
             ));
         }

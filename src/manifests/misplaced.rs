@@ -13,7 +13,7 @@ const VALID_RESOURCES_FIELDS: [&str; 3] = ["limits", "requests", "claims"];
 const KEYS_MISPLACED_BESIDE_RESOURCES: [&str; 4] = ["limits", "requests", "memory", "cpu"];
 
 /// Returns a diagnostic, with its source location, for each misplaced CPU or memory setting in the workloads.
-pub(crate) fn find_misplaced_resource_fields(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
+pub(crate) fn report_misplaced_cpu_and_memory_fields(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut unlocated: Vec<(&ManifestWorkload, Place, Diagnostic)> = Vec::new();
     for workload in workloads {
         for MisplacedResourceField { at, message, help } in
@@ -74,7 +74,7 @@ fn find_misplaced_in_container_or_pod(object: &Value, owner_pointer: &Pointer) -
         misplaced.push(MisplacedResourceField {
             at: owner_pointer.key(key),
             message,
-            help: suggest_correct_resource_field(key),
+            help: format_help_for_misplaced_resources_key(key),
         });
     }
     let resources = owner_pointer.key("resources");
@@ -83,7 +83,7 @@ fn find_misplaced_in_container_or_pod(object: &Value, owner_pointer: &Pointer) -
         misplaced.push(MisplacedResourceField {
             at: resources.key(key),
             message,
-            help: suggest_correct_resource_field(key),
+            help: format_help_for_misplaced_resources_key(key),
         });
     }
     misplaced
@@ -93,7 +93,7 @@ fn list_keys_at<'a>(object: &'a Value, map_pointer: &Pointer) -> impl Iterator<I
     map_pointer.find(object).and_then(Value::as_object).into_iter().flat_map(|map| map.keys())
 }
 
-fn suggest_correct_resource_field(key: &str) -> String {
+fn format_help_for_misplaced_resources_key(key: &str) -> String {
     match key {
         "limit" | "request" => format!("write `{key}s`"),
         "limits" | "requests" => format!("write it under `resources`, as `resources.{key}`"),

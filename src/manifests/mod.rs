@@ -44,37 +44,39 @@ mod unseen;
 mod workload;
 mod wrong_types;
 
-pub(crate) use self::base_checkout::{BaseCheckout, make_relative_to_working_dir};
+pub(crate) use self::base_checkout::{BaseCheckout, make_relative_if_under_working_dir};
 pub(crate) use self::boundary::{PathBoundary, find_repository_root, find_symlink_leaving_repository};
-pub(crate) use self::chart_entry::{ChartEntry, quote_toml_string};
+pub(crate) use self::chart_entry::{SettingsChartEntry, quote_toml_string};
 pub(crate) use self::document::ManifestDocument;
 pub(crate) use self::excludes::Excludes;
 pub(crate) use self::files::parent_folder;
 pub(crate) use self::labels::{
-    add_namespace_name_label, read_namespace_name_and_labels, report_missing_namespace_labels,
+    add_namespace_name_label, read_namespace_name_and_labels, report_policies_needing_unknown_namespace_labels,
 };
 pub(crate) use self::locate::locate_places;
-pub(crate) use self::misplaced::find_misplaced_resource_fields;
-pub(crate) use self::parallel::{count_finished_and_total_items, map_in_parallel, map_in_parallel_batches};
+pub(crate) use self::misplaced::report_misplaced_cpu_and_memory_fields;
+pub(crate) use self::parallel::{map_in_parallel, map_in_parallel_batches, read_finished_and_queued_progress_counters};
 pub(crate) use self::purposes::declaration_matches_any_workload;
 pub(crate) use self::read::{Manifests, STDIN};
-pub(crate) use self::read_bounded::{read_file, read_start_of_file, read_stdin, set_max_file_size};
+pub(crate) use self::read_bounded::{
+    read_file_unless_too_large, read_start_of_file, read_stdin_unless_too_large, set_max_file_size,
+};
 pub(crate) use self::render::{
-    AffectedWorkloads, ChangedFiles, CoverageGap, SuggestedSetting, UnpairedValues, describe_skipped_folders,
-    find_deployed_sources, read_new_and_old_project,
+    AffectedWorkloads, ChangedFiles, SuggestedSetting, UncheckedRedisInput, UnpairedValues, describe_skipped_folders,
+    find_sources_skipping_undeployed_folders, read_new_and_old_project,
 };
 pub(crate) use self::render::{
     Capabilities, ChartStore, Project, ProjectSources, RenderOptions, UserChartValues, find_all_as_plain_files,
-    find_manifests_overlays_and_charts, normalize_path, run_as_helm_wrapper_if_requested,
+    find_manifests_overlays_and_charts, normalize_path_lexically, run_as_helm_wrapper_if_requested,
 };
 pub(crate) use self::render::{ChartFolder, HelmRelease, HelmReleases, ReleaseEdits, ValuesKind, ValuesSource};
 pub(crate) use self::render::{
-    DeployedIgnores, DocumentKeyPath, DownloadSettings, DraftFiles, FragmentKind, KustomizeOverlay, OverlayFragment,
-    OverlayFragments, PatchList, ProjectOverlays, YamlAddress, is_flux_kustomization_or_application,
-    is_listed_by_nearby_kustomization, read_project,
+    DeployerIgnoreAnnotations, DocumentKeyPath, DownloadSettings, EditedFileContents, FragmentKind, KustomizeOverlay,
+    OverlayFragment, OverlayFragments, PatchInsertionPoint, ProjectOverlays, YamlAddress,
+    is_flux_kustomization_or_application, is_used_by_kustomization_in_ancestor_folder, read_project,
 };
 pub(crate) use self::render::{DeployingObject, DeployingObjects, InstalledRelease};
-pub(crate) use self::repository::add_repository_facts_to_policies;
+pub(crate) use self::repository::add_namespaces_purposes_and_clients_to_policies;
 pub(crate) use self::resource::is_owning_resource_in_inventory;
 pub(crate) use self::set::{DocumentId, ManifestSet};
 pub(crate) use self::subchart::list_subcharts_in_template_path;
@@ -83,10 +85,10 @@ pub(crate) use self::unjudged::describe_unjudged_objects;
 pub(crate) use self::unjudged_inputs::{MessageLevel, UnjudgedInput};
 pub(crate) use self::unseen::UnseenClusterObjects;
 pub(crate) use self::workload::{
-    ManifestWorkload, judge_workloads, locate_places_in_manifests, locate_values_in_manifests,
+    ManifestWorkload, judge_workloads, locate_places_in_manifests, locate_single_line_values_in_plain_files,
     report_namespace_labels_missing_for_workloads,
 };
-pub(crate) use self::wrong_types::report_non_string_values;
+pub(crate) use self::wrong_types::report_non_strings_in_string_fields;
 
 #[cfg(test)]
 mod tests;

@@ -50,7 +50,7 @@ impl DuplicateNameIndex {
     pub(super) fn new<'a>(documents: impl Iterator<Item = (usize, &'a ObjectRef, &'a str)>) -> Self {
         let mut index = Self { hasher: RandomState::new(), last: HashMap::new() };
         for (position, name, file) in documents {
-            for scope in list_file_and_parent_folders(file) {
+            for scope in list_file_then_parent_folders_then_none(file) {
                 index.last.insert(index.hasher.hash_one((name, scope)), position);
             }
         }
@@ -59,14 +59,18 @@ impl DuplicateNameIndex {
 
     /// Returns the positions of documents that may have this name, nearest to `file` first: at most one for the file,
     /// one for each parent folder, and one overall.
-    pub(super) fn find_positions_nearest_to_file(&self, name: &ObjectRef, file: &str) -> impl Iterator<Item = usize> {
-        list_file_and_parent_folders(file)
+    pub(super) fn find_positions_of_name_nearest_file_first(
+        &self,
+        name: &ObjectRef,
+        file: &str,
+    ) -> impl Iterator<Item = usize> {
+        list_file_then_parent_folders_then_none(file)
             .filter_map(move |scope| self.last.get(&self.hasher.hash_one((name, scope))).copied())
     }
 }
 
 /// Lists `file`, then its parent folders from the innermost outwards, and finally `None`, which stands for all files.
-fn list_file_and_parent_folders(file: &str) -> impl Iterator<Item = Option<&str>> {
+fn list_file_then_parent_folders_then_none(file: &str) -> impl Iterator<Item = Option<&str>> {
     let folders = file.rmatch_indices('/').filter_map(|(at, _)| file.get(..=at));
     let here = (!file.contains('/')).then_some("");
     std::iter::once(file).chain(folders).chain(here).map(Some).chain([None])
@@ -82,7 +86,7 @@ mod tests {
         for count in [10, 10_000] {
             let files: Vec<String> = (0..count).map(|number| format!("stages/{}/{number}.yaml", number / 2)).collect();
             let index = DuplicateNameIndex::new(files.iter().enumerate().map(|(at, file)| (at, &name, file.as_str())));
-            let near = |file| index.find_positions_nearest_to_file(&name, file).collect::<Vec<_>>();
+            let near = |file| index.find_positions_of_name_nearest_file_first(&name, file).collect::<Vec<_>>();
             assert_eq!(near("stages/1/2.yaml"), [2, 3, count - 1, count - 1]);
             assert_eq!(near("stages/1/other.yaml"), [3, count - 1, count - 1]);
             assert_eq!(near("elsewhere.yaml"), [count - 1]);

@@ -26,7 +26,7 @@ type NamespacesByObject<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a s
 
 /// Gives objects without a namespace the namespace of their workloads, if that is unambiguous. Returns a note for each
 /// such assumption.
-pub(super) fn infer_missing_namespaces(documents: &mut [ManifestDocument]) -> Vec<Diagnostic> {
+pub(super) fn infer_missing_namespaces_and_return_notes(documents: &mut [ManifestDocument]) -> Vec<Diagnostic> {
     let mut notes = Vec::new();
     for grouping in [DocumentGrouping::Rendering, DocumentGrouping::Folder] {
         if !documents.iter().any(lacks_namespace) || documents.iter().all(|document| document.name.namespace.is_empty())
@@ -108,7 +108,7 @@ fn infer_namespace_of_group<'a>(group: &[&'a ManifestDocument], grouping: Docume
     }
     let mut candidates = BTreeSet::new();
     for (namespace, object) in &workloads {
-        collect_namespaces_from_references(&mut candidates, &object_namespaces, namespace, object);
+        collect_namespaces_implied_by_object_references(&mut candidates, &object_namespaces, namespace, object);
     }
     match grouping {
         DocumentGrouping::Rendering if candidates.is_empty() => {
@@ -122,7 +122,7 @@ fn infer_namespace_of_group<'a>(group: &[&'a ManifestDocument], grouping: Docume
 
 /// Searches a workload's `value` for names of other objects. If exactly one of the workload and such an object has a
 /// namespace, adds that namespace to `candidates`.
-fn collect_namespaces_from_references<'a>(
+fn collect_namespaces_implied_by_object_references<'a>(
     candidates: &mut BTreeSet<&'a str>,
     object_namespaces: &NamespacesByObject<'a>,
     workload_namespace: &'a str,
@@ -140,12 +140,22 @@ fn collect_namespaces_from_references<'a>(
         }
         Value::Array(items) => {
             for item in items {
-                collect_namespaces_from_references(candidates, object_namespaces, workload_namespace, item);
+                collect_namespaces_implied_by_object_references(
+                    candidates,
+                    object_namespaces,
+                    workload_namespace,
+                    item,
+                );
             }
         }
         Value::Object(fields) => {
             for field in fields.values() {
-                collect_namespaces_from_references(candidates, object_namespaces, workload_namespace, field);
+                collect_namespaces_implied_by_object_references(
+                    candidates,
+                    object_namespaces,
+                    workload_namespace,
+                    field,
+                );
             }
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}

@@ -25,7 +25,7 @@ impl<'a> NearestFileInventory<'a> {
 
     /// Finds the document with this name whose file is nearest to the file of the inventory's own document; `None` if
     /// no document has the name.
-    pub(super) fn find_nearest_document(&self, name: &ObjectRef) -> Option<&'a ManifestDocument> {
+    pub(super) fn find_named_document_in_nearest_file(&self, name: &ObjectRef) -> Option<&'a ManifestDocument> {
         if *name == self.document.name {
             return Some(self.document);
         }
@@ -35,7 +35,7 @@ impl<'a> NearestFileInventory<'a> {
     /// Returns true if a single manifest defines all keys of a Secret. Returns false for a cluster dump, whose Secrets
     /// are never read.
     fn is_secret_defined_by_one_manifest(&self, secret: &ObjectRef) -> bool {
-        let Some(nearest) = self.find_nearest_document(secret) else { return false };
+        let Some(nearest) = self.find_named_document_in_nearest_file(secret) else { return false };
         let beside = self
             .set
             .documents_named(secret)
@@ -50,9 +50,11 @@ impl<'a> NearestFileInventory<'a> {
 
     /// Finds a Secret in the document's namespace, or else the `SealedSecret` or `ExternalSecret` that creates the
     /// Secret.
-    pub(super) fn find_secret_or_its_generator(&self, secret_name: &str) -> Option<&'a ManifestDocument> {
+    pub(super) fn find_secret_or_sealed_or_external_secret(&self, secret_name: &str) -> Option<&'a ManifestDocument> {
         let namespace = &self.document.name.namespace;
-        if let Some(secret) = self.find_nearest_document(&ObjectRef::new("v1", "Secret", namespace, secret_name)) {
+        if let Some(secret) =
+            self.find_named_document_in_nearest_file(&ObjectRef::new("v1", "Secret", namespace, secret_name))
+        {
             return Some(secret);
         }
         let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
@@ -60,13 +62,13 @@ impl<'a> NearestFileInventory<'a> {
             maker.name.namespace == *namespace
                 && (maker.name.name == secret_name || text_at(maker.load_object(), "/spec/target/name") == secret_name)
         })?;
-        self.find_nearest_document(&maker.name)
+        self.find_named_document_in_nearest_file(&maker.name)
     }
 
     /// Returns true if `kind` is PodDisruptionBudget or NetworkPolicy, the manifest set is only a part of what is
     /// deployed, and no such object in the set selects the workload's Pods. A manifest outside the set might then have
     /// one.
-    fn may_be_missing_pdb_or_network_policy(&self, kind: &'static Kind, lookup: &Lookup) -> bool {
+    fn may_partial_set_omit_pdb_or_network_policy(&self, kind: &'static Kind, lookup: &Lookup) -> bool {
         let selector = match kind.name {
             "PodDisruptionBudget" if self.set.is_partial => "/spec/selector/matchLabels",
             "NetworkPolicy" if self.set.is_partial => "/spec/podSelector/matchLabels",
@@ -99,12 +101,12 @@ impl Inventory for NearestFileInventory<'_> {
             Lookup::Object(name) => name,
             // Manifests have not been applied yet, so no Pods exist.
             Lookup::Pods(_, _) => return self.set.result_for_missing_object(lookup),
-            Lookup::All(kind, _) if self.may_be_missing_pdb_or_network_policy(kind, lookup) => {
+            Lookup::All(kind, _) if self.may_partial_set_omit_pdb_or_network_policy(kind, lookup) => {
                 return Seen::Unknown(lookup.needs());
             }
             Lookup::All(kind, _) => return self.set.look_up_list(kind, lookup),
         };
-        match self.find_nearest_document(name).map(ManifestDocument::load_object) {
+        match self.find_named_document_in_nearest_file(name).map(ManifestDocument::load_object) {
             None => self.set.result_for_missing_object(lookup),
             // The object has disappeared from its file since the file was first read.
             Some(value) if value.is_null() => Seen::Absent,

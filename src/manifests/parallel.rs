@@ -17,7 +17,7 @@ static FINISHED_ITEMS: AtomicUsize = AtomicUsize::new(0);
 static QUEUED_ITEMS: AtomicUsize = AtomicUsize::new(0);
 
 /// Returns, for the progress bar, the numbers of work items that all parallel maps have finished and have been given.
-pub(crate) fn count_finished_and_total_items() -> (usize, usize) {
+pub(crate) fn read_finished_and_queued_progress_counters() -> (usize, usize) {
     (FINISHED_ITEMS.load(Ordering::Relaxed), QUEUED_ITEMS.load(Ordering::Relaxed))
 }
 
@@ -49,11 +49,14 @@ pub(super) fn map_on_threads<T: Sync, R: Send>(
         let mut workers = Vec::new();
         for _ in 0..thread_count {
             workers.extend(
-                spawn_with_large_stack(scope, || claim_and_map_batches(items, batch_size, &next_index, &work)).ok(),
+                spawn_with_large_stack(scope, || {
+                    map_next_batches_until_none_remain(items, batch_size, &next_index, &work)
+                })
+                .ok(),
             );
         }
         if workers.is_empty() {
-            return claim_and_map_batches(items, batch_size, &next_index, &work);
+            return map_next_batches_until_none_remain(items, batch_size, &next_index, &work);
         }
         workers.into_iter().flat_map(join_or_resume_panic).collect()
     });
@@ -64,7 +67,7 @@ pub(super) fn map_on_threads<T: Sync, R: Send>(
 }
 
 /// Claims and processes batches until none remain. Returns the results of each batch with the index of its first item.
-fn claim_and_map_batches<T, R>(
+fn map_next_batches_until_none_remain<T, R>(
     items: &[T],
     batch_size: usize,
     next_index: &AtomicUsize,

@@ -6,17 +6,17 @@ use std::sync::{Arc, OnceLock};
 use serde_json::Value;
 
 use super::document::{DocumentSource, ListItem, ManifestDocument, hash_each_label, upgrade_removed_api_version};
-use super::large_lists::scan_document_for_large_lists;
+use super::large_lists::find_list_item_ranges_if_document_is_large;
 use super::parallel::map_in_parallel_batches;
 use super::read::{FILES_AT_ONCE, Manifests, ObjectRetention, RetentionChooser};
 use super::signs;
-use super::slips::{LocatedTypo, UnlocatedTypos, find_missing_object_separator};
+use super::slips::{LocatedTypo, UnlocatedTypos, report_objects_without_separator};
 use super::typos::{self, TypoEffect};
 use super::unjudged::{UnjudgedObject, UnjudgedReason};
 use crate::kubernetes::{ClientFacts, Kind, ObjectRef, has_redis_keyword, has_redis_or_dragonfly_keyword, json};
 use crate::yaml::{
-    self, Diagnostic, DocumentRange, Position, ScannedList, Span, find_helm_namespace, parse_document,
-    parse_essential_fields, split_documents,
+    self, Diagnostic, DocumentRange, Position, ScannedList, Span, find_namespace_in_helm_release_header,
+    parse_document, split_documents, try_parse_only_identity_and_container_fields,
 };
 
 /// The size in bytes above which a document is parsed only if it looks like a manifest. A parsed document takes up to
@@ -37,11 +37,11 @@ pub(super) fn parse_manifest_text(
     let mut end = 0;
     for part in split_documents(bytes) {
         let skipped = bytes.get(end..part.start).filter(|skipped| !skipped.is_empty());
-        reader.release_namespace = skipped.and_then(find_helm_namespace).or(reader.release_namespace);
-        reader.parse_yaml_document(part);
+        reader.release_namespace = skipped.and_then(find_namespace_in_helm_release_header).or(reader.release_namespace);
+        reader.parse_yaml_document_and_add_its_objects(part);
         end = part.end;
     }
-    reader.into_manifests()
+    reader.classify_parse_errors_into_manifests()
 }
 
 /// Parses Lists item by item; `None` if an item can't be parsed separately from the rest of its List.
@@ -143,18 +143,18 @@ impl<'a> ManifestFileParser<'a> {
         Some(self.manifests)
     }
 
-    fn parse_yaml_document(&mut self, part: DocumentRange) {
+    fn parse_yaml_document_and_add_its_objects(&mut self, part: DocumentRange) {
         let text = std::str::from_utf8(part.slice_of_file(self.bytes)).unwrap_or_default();
         if text.len() > MAX_NON_MANIFEST_SIZE && !signs::looks_like_manifest(text) {
             return;
         }
         if let (Some(choose), None) = (self.choose_retention, self.release_namespace)
-            && let Some(lists) = scan_document_for_large_lists(text, part.start_position())
+            && let Some(lists) = find_list_item_ranges_if_document_is_large(text, part.start_position())
             && let Some(read) = parse_lists_item_by_item(&self.file, &self.source, &lists, choose)
         {
             return self.manifests.append(read);
         }
-        if let Some((object, keep)) = self.scan_object_if_not_fully_kept(text) {
+        if let Some((object, keep)) = self.scan_essential_fields_if_full_parse_is_needless(text) {
             let first_line = part.first_content_line(self.bytes);
             let facts = YamlDocumentFacts {
                 part,
@@ -165,7 +165,12 @@ impl<'a> ManifestFileParser<'a> {
                 mentions_plimsoll: false,
                 chosen_retention: Some(keep),
             };
-            return self.add_object(ObjectRef::of(&object), yaml::Path::default(), object, facts);
+            return self.add_object_keeping_as_much_as_chosen(
+                ObjectRef::of(&object),
+                yaml::Path::default(),
+                object,
+                facts,
+            );
         }
         let read = parse_document(&self.file, self.bytes, part);
         if let Some(error) = read.errors.into_iter().next() {
@@ -185,11 +190,11 @@ impl<'a> ManifestFileParser<'a> {
         for item in read.items {
             self.check_typos_and_add_object(&mut typos, item.path, item.value, facts);
         }
-        if let Some(lost) = find_missing_object_separator(&read.notes) {
+        if let Some(lost) = report_objects_without_separator(&read.notes) {
             self.broken_documents.push((lost, text));
         } else if self.manifests.object_count > before {
             self.manifests.notes.extend(read.notes);
-        } else if typos.is_empty() && mentions_redis && before > 0 && signs::is_workload_fragment(text) {
+        } else if typos.is_empty() && mentions_redis && before > 0 && signs::is_lower_half_of_split_workload(text) {
             let message = "containers outside any object; is the `---` above them meant to be there?";
             let start = Span::empty_at(Position { line: facts.first_line, ..part.start_position() });
             self.broken_documents
@@ -200,12 +205,12 @@ impl<'a> ManifestFileParser<'a> {
 
     /// Scans a few fields of an object that is unrelated to Redis, and returns them with the amount of the object to
     /// keep in memory. Returns `None` if the object needs a full parse.
-    fn scan_object_if_not_fully_kept(&self, text: &str) -> Option<(Value, ObjectRetention)> {
+    fn scan_essential_fields_if_full_parse_is_needless(&self, text: &str) -> Option<(Value, ObjectRetention)> {
         let choose = self.choose_retention?;
         if !signs::is_clearly_unrelated_to_redis(text) {
             return None;
         }
-        let object = parse_essential_fields(text)?;
+        let object = try_parse_only_identity_and_container_fields(text)?;
         let name = ObjectRef::of(&object);
         if Kind::of(&name)?.api_version != name.api_version {
             return None;
@@ -242,10 +247,16 @@ impl<'a> ManifestFileParser<'a> {
             }
             typos.add_object_typos(object_typos, &path, &value);
         }
-        self.add_object(name, path, value, facts);
+        self.add_object_keeping_as_much_as_chosen(name, path, value, facts);
     }
 
-    fn add_object(&mut self, mut name: ObjectRef, path: yaml::Path, mut object: Value, facts: YamlDocumentFacts) {
+    fn add_object_keeping_as_much_as_chosen(
+        &mut self,
+        mut name: ObjectRef,
+        path: yaml::Path,
+        mut object: Value,
+        facts: YamlDocumentFacts,
+    ) {
         self.manifests.object_count += 1;
         let (file, line, part) = (Arc::clone(&self.file), facts.first_line, facts.part);
         if let Some(reason) = UnjudgedReason::for_object(&name, &object) {
@@ -263,7 +274,9 @@ impl<'a> ManifestFileParser<'a> {
             (None, None) => ObjectRetention::WholeObject,
         };
         let mut client = None;
-        if keep == ObjectRetention::NameOnly && facts.has_single_object && Kind::of(&name).is_some_and(Kind::runs_pods)
+        if keep == ObjectRetention::NameOnly
+            && facts.has_single_object
+            && Kind::of(&name).is_some_and(Kind::has_pod_template_or_is_cron_job)
         {
             client = Some(Box::new(ClientFacts::from_workload(&name, &object)));
         }
@@ -302,7 +315,8 @@ impl<'a> ManifestFileParser<'a> {
 
     fn report_typos(&mut self, typos: UnlocatedTypos, part: DocumentRange) {
         for LocatedTypo { mut diagnostic, effect, hides_redis } in typos.locate_in_file(&self.file, self.bytes, part) {
-            diagnostic.span = diagnostic.span.map(|span| span.offset_by(self.source.start_position_in_file()));
+            diagnostic.span =
+                diagnostic.span.map(|span| span.excerpt_to_file_span(self.source.start_position_in_file()));
             match effect {
                 TypoEffect::Unused => self.manifests.notes.push(diagnostic),
                 TypoEffect::Refused | TypoEffect::PreventsJudging => {
@@ -314,7 +328,7 @@ impl<'a> ManifestFileParser<'a> {
 
     /// Classifies the documents that failed to parse as a Helm template, broken manifests or unrelated data, and
     /// returns the result.
-    fn into_manifests(self) -> Manifests {
+    fn classify_parse_errors_into_manifests(self) -> Manifests {
         let Self { file, bytes, broken_documents: broken, mut manifests, .. } = self;
         manifests.documents.shrink_to_fit();
         if broken.is_empty() && manifests.diagnostics.is_empty() {
@@ -333,7 +347,7 @@ impl<'a> ManifestFileParser<'a> {
                 error = error.with_help("render Jsonnet first: `jsonnet FILE | plimsoll check -`");
             }
             if has_manifests {
-                manifests.add_read_error(error, signs::may_contain_redis(text));
+                manifests.add_read_error(error, signs::mentions_redis_or_is_truncated_workload(text));
             } else {
                 manifests.skipped.push(error);
             }

@@ -7,13 +7,14 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::clients::read_client_with_proxy_services;
+use super::clients::read_as_redis_client_with_services_if_proxy;
 use super::document::ManifestDocument;
 use super::nearest::NearestFileInventory;
 use super::parallel::map_in_parallel;
 use super::set::ManifestSet;
 use crate::kubernetes::{
-    ClientFacts, Kind, NamedClient, ObjectRef, ProxiedClient, find_proxied_clients, index_clients_by_service, text_at,
+    ClientFacts, Kind, NamedClient, ObjectRef, ProxiedClient, find_queue_and_store_clients_behind_proxies,
+    index_clients_by_service, text_at,
 };
 use crate::policy::{PurposeDeclaration, RepositoryPurposes, ServiceAddress};
 use crate::purpose::{KnownPurpose, PurposeSource, RepositoryEvidence};
@@ -22,7 +23,11 @@ const RELEASE_KINDS: [&str; 4] = ["HelmRelease", "HelmChart", "Application", "Ap
 
 /// Adds the Redis clients in `set` to the repository's index of clients by Service.
 pub(crate) fn index_redis_clients(repository: &mut RepositoryPurposes, set: &ManifestSet) {
-    let kinds = Kind::all().iter().filter(|kind| kind.runs_pods()).map(|kind| kind.name).chain(RELEASE_KINDS);
+    let kinds = Kind::all()
+        .iter()
+        .filter(|kind| kind.has_pod_template_or_is_cron_job())
+        .map(|kind| kind.name)
+        .chain(RELEASE_KINDS);
     let documents: Vec<&ManifestDocument> = kinds.flat_map(|kind| set.documents_of_kind(kind)).collect();
     let indexes = map_in_parallel(&documents, |document| {
         let client = if RELEASE_KINDS.contains(&document.name.kind.as_str()) {
@@ -31,14 +36,18 @@ pub(crate) fn index_redis_clients(repository: &mut RepositoryPurposes, set: &Man
                 client: ClientFacts::from_helm_release(&document.load_object_without_caching()),
             }
         } else {
-            read_client_with_proxy_services(document, set.documents_of_kind("Service"))
+            read_as_redis_client_with_services_if_proxy(document, set.documents_of_kind("Service"))
         };
         index_clients_by_service(std::iter::once(client), &NearestFileInventory::new(set, document))
     });
     for (document, index) in documents.iter().zip(indexes) {
         for (service, summaries) in index {
             let Some((namespace, name)) = service.split_once('/') else { continue };
-            let address = resolve_service_address(&NearestFileInventory::new(set, document), namespace, name);
+            let address = make_service_address_with_nearest_definition(
+                &NearestFileInventory::new(set, document),
+                namespace,
+                name,
+            );
             repository.clients.entry(address).or_default().extend(summaries);
         }
     }
@@ -65,13 +74,16 @@ pub(super) fn gather_purpose_evidence(
     let mut clients = Vec::new();
     for service in service_names {
         clients.extend(
-            list_clients_of_service(repository, resolve_service_address(manifests, namespace, service))
-                .into_iter()
-                .cloned(),
+            list_clients_of_service(
+                repository,
+                make_service_address_with_nearest_definition(manifests, namespace, service),
+            )
+            .into_iter()
+            .cloned(),
         );
     }
-    let proxied = find_proxied_clients(namespace, service_names, |namespace, service| {
-        let address = resolve_service_address(manifests, namespace, service);
+    let proxied = find_queue_and_store_clients_behind_proxies(namespace, service_names, |namespace, service| {
+        let address = make_service_address_with_nearest_definition(manifests, namespace, service);
         if address.defined_at.is_some() {
             list_clients_of_service(repository, address)
         } else {
@@ -80,17 +92,19 @@ pub(super) fn gather_purpose_evidence(
     });
     RepositoryEvidence {
         network_policies: origin
-            .map(|origin| list_nearby_network_policies(repository, origin.other_names.last(), workload))
+            .map(|origin| {
+                list_network_policies_in_parent_or_child_folders(repository, origin.other_names.last(), workload)
+            })
             .unwrap_or_default(),
         declared: KnownPurpose::merge_into_strictest(declared),
         clients,
-        through_proxies: proxied.iter().map(ProxiedClient::to_known_purpose).collect(),
+        through_proxies: proxied.iter().map(ProxiedClient::to_inferred_server_purpose).collect(),
     }
 }
 
 /// Lists the NetworkPolicies in a rendered workload's namespace whose files lie in, above or below the folder of the
 /// workload's values file or release. Sibling folders are skipped, because they may belong to another environment.
-fn list_nearby_network_policies(
+fn list_network_policies_in_parent_or_child_folders(
     repository: &RepositoryPurposes,
     values_file: Option<&PathBuf>,
     workload: &ManifestDocument,
@@ -159,14 +173,18 @@ fn declaration_matches_workload(
     if declaration.paths.is_empty() {
         return true;
     }
-    let base = set.find_base_resource(&workload.name).map(|(file, _)| file);
+    let base = set.find_file_and_name_of_base_resource(&workload.name).map(|(file, _)| file);
     let files = base.iter().chain([&workload.file]).filter_map(|file| fs::canonicalize(&**file).ok());
     let other_names = set.origin().map(|origin| origin.other_names.clone()).unwrap_or_default();
     files.chain(other_names).any(|file| declaration.paths.iter().any(|path| file.starts_with(path)))
 }
 
-fn resolve_service_address(manifests: &NearestFileInventory, namespace: &str, name: &str) -> ServiceAddress {
-    let service = manifests.find_nearest_document(&ObjectRef::new("v1", "Service", namespace, name));
+fn make_service_address_with_nearest_definition(
+    manifests: &NearestFileInventory,
+    namespace: &str,
+    name: &str,
+) -> ServiceAddress {
+    let service = manifests.find_named_document_in_nearest_file(&ObjectRef::new("v1", "Service", namespace, name));
     ServiceAddress {
         namespace: namespace.to_owned(),
         name: name.to_owned(),

@@ -9,15 +9,15 @@ use serde_json::Value;
 
 use super::document::{DocumentSource, ManifestDocument};
 use super::files;
-use super::large_lists::scan_file_for_large_lists;
-use super::namespaces::infer_missing_namespaces;
+use super::large_lists::find_list_item_ranges_if_file_is_large;
+use super::namespaces::infer_missing_namespaces_and_return_notes;
 use super::parallel::{map_in_parallel, run_on_large_stack};
 use super::parse::{parse_lists_item_by_item, parse_manifest_text};
 use super::read_bounded;
 use super::signs;
 use super::unjudged::UnjudgedObject;
 use crate::kubernetes::ObjectRef;
-use crate::yaml::{DecodeError, Diagnostic, decode_file, warn_about_invalid_utf8};
+use crate::yaml::{DecodeError, Diagnostic, decode_file, warn_about_invalid_utf8_outside_comments};
 
 /// The file name that stands for standard input in diagnostics and source locations.
 pub(crate) const STDIN: &str = "<stdin>";
@@ -75,7 +75,7 @@ impl Manifests {
 
     /// Reads files and folders, and keeps only as much of each object as `choose_retention` returns. Memory use is
     /// bounded by the kept objects plus the largest file.
-    pub(crate) fn read_with_retention(paths: &[PathBuf], choose_retention: RetentionChooser) -> Self {
+    pub(crate) fn read_keeping_only_chosen_objects(paths: &[PathBuf], choose_retention: RetentionChooser) -> Self {
         Self::read_paths(paths, Some(choose_retention))
     }
 
@@ -85,8 +85,11 @@ impl Manifests {
         let mut seen = HashSet::new();
         for path in paths {
             let is_stdin = path.as_os_str() == "-";
-            let (listed, errors) =
-                if is_stdin { (vec![path.clone()], Vec::new()) } else { files::list_manifest_files(path) };
+            let (listed, errors) = if is_stdin {
+                (vec![path.clone()], Vec::new())
+            } else {
+                files::list_yaml_and_json_files_and_errors(path)
+            };
             manifests.has_missing_path |= listed.is_empty() && !path.is_dir();
             // A single path can't yield a file twice, so duplicates are only checked if there are several paths.
             inputs.extend(listed.into_iter().filter(|path| paths.len() == 1 || seen.insert(path.clone())));
@@ -122,18 +125,18 @@ impl Manifests {
 
     /// Gives `namespace` to the objects that have none. With `None`, infers the namespace from nearby objects and adds
     /// a note.
-    pub(crate) fn fill_missing_namespaces(&mut self, namespace: Option<&str>) {
+    pub(crate) fn set_or_infer_missing_namespaces(&mut self, namespace: Option<&str>) {
         match namespace {
             Some(namespace) => {
                 self.documents.iter_mut().for_each(|document| document.set_namespace_if_missing(namespace));
             }
-            None => self.notes.extend(infer_missing_namespaces(&mut self.documents)),
+            None => self.notes.extend(infer_missing_namespaces_and_return_notes(&mut self.documents)),
         }
     }
 
     /// Removes and returns the warnings that never fail a run. If no object was read, the parse errors of non-manifest
     /// files are included, as they may explain why.
-    pub(crate) fn take_notes(&mut self) -> Vec<Diagnostic> {
+    pub(crate) fn take_non_failing_warnings(&mut self) -> Vec<Diagnostic> {
         if self.object_count == 0 {
             self.notes.append(&mut self.skipped);
         }
@@ -173,14 +176,14 @@ impl Manifests {
 
 fn read_manifest_file(path: &Path, choose_retention: Option<RetentionChooser>) -> Manifests {
     if path.as_os_str() == "-" {
-        return match read_bounded::read_stdin() {
+        return match read_bounded::read_stdin_unless_too_large() {
             Ok(bytes) => decode_and_parse_manifests(STDIN, None, bytes, choose_retention),
             Err(error) => Manifests::for_unreadable_file(STDIN, files::describe_io_error(&error)),
         };
     }
     let name = path.display().to_string();
     if let Some(choose_retention) = choose_retention
-        && let Some(lists) = scan_file_for_large_lists(path)
+        && let Some(lists) = find_list_item_ranges_if_file_is_large(path)
         && let Some(read) = parse_lists_item_by_item(
             &Arc::from(&*name),
             &Arc::new(DocumentSource::File(path.to_owned())),
@@ -190,7 +193,7 @@ fn read_manifest_file(path: &Path, choose_retention: Option<RetentionChooser>) -
     {
         return read;
     }
-    let error = match read_bounded::read_file(path) {
+    let error = match read_bounded::read_file_unless_too_large(path) {
         // A pipe, as in `check <(helm template …)`, can't be read again.
         Ok(bytes) => {
             return decode_and_parse_manifests(
@@ -228,7 +231,7 @@ fn decode_and_parse_manifests(
             match error {
                 DecodeError::Compressed => manifests.add_read_error(diagnostic, true),
                 _ if signs::looks_like_manifest(&ascii_text) => {
-                    manifests.add_read_error(diagnostic, signs::may_contain_redis(&ascii_text));
+                    manifests.add_read_error(diagnostic, signs::mentions_redis_or_is_truncated_workload(&ascii_text));
                 }
                 _ => manifests.skipped.push(diagnostic),
             }
@@ -236,7 +239,7 @@ fn decode_and_parse_manifests(
         }
     };
     drop(ascii_text);
-    let replaced = warn_about_invalid_utf8(file_name, &text, encoding);
+    let replaced = warn_about_invalid_utf8_outside_comments(file_name, &text, encoding);
     let mut manifests = match reread_path.filter(|_| text.len() <= MAX_REREAD_SIZE) {
         Some(reread_path) => parse_manifest_text(
             file_name,

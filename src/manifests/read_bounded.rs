@@ -28,11 +28,11 @@ pub(super) fn max_file_size() -> u64 {
 ///
 /// # Errors
 /// Fails if the file can't be read, or is larger than `--max-file-size`.
-pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+pub(crate) fn read_file_unless_too_large(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
     if !metadata.is_file() || metadata.len() == 0 {
-        return read_stream_with_limit(file, max_file_size());
+        return read_stream_unless_too_large(file, max_file_size());
     }
     if metadata.len() > max_file_size() {
         return Err(make_too_large_error(max_file_size()));
@@ -48,8 +48,8 @@ pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
 ///
 /// # Errors
 /// Fails if the input can't be read, or is larger than `--max-file-size`.
-pub(crate) fn read_stdin() -> io::Result<Vec<u8>> {
-    read_stream_with_limit(io::stdin().lock(), max_file_size())
+pub(crate) fn read_stdin_unless_too_large() -> io::Result<Vec<u8>> {
+    read_stream_unless_too_large(io::stdin().lock(), max_file_size())
 }
 
 /// Returns the first 64 KiB of a regular file; `None` if the read fails, and for a pipe or device, which can't be read
@@ -73,7 +73,7 @@ fn make_too_large_error(max_bytes: u64) -> io::Error {
     io::Error::new(io::ErrorKind::FileTooLarge, message)
 }
 
-fn read_stream_with_limit(stream: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
+fn read_stream_unless_too_large(stream: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let read = stream.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
     if read as u64 > max_bytes {
@@ -88,9 +88,9 @@ mod tests {
 
     #[test]
     fn rejects_an_endless_stream() {
-        let error = read_stream_with_limit(io::repeat(0), 1 << 20).unwrap_err();
+        let error = read_stream_unless_too_large(io::repeat(0), 1 << 20).unwrap_err();
         assert_eq!(error.to_string(), "is larger than 1Mi; split it, or raise --max-file-size");
-        assert_eq!(read_stream_with_limit(&b"port 1"[..], 6).unwrap(), b"port 1");
-        assert_eq!(read_file(Path::new("/dev/null")).unwrap(), b"");
+        assert_eq!(read_stream_unless_too_large(&b"port 1"[..], 6).unwrap(), b"port 1");
+        assert_eq!(read_file_unless_too_large(Path::new("/dev/null")).unwrap(), b"");
     }
 }

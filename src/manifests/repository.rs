@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::boundary::PathBoundary;
 use super::purposes::index_redis_clients;
-use super::render::add_purposes_of_deployed_folders;
+use super::render::add_folder_purpose_annotations_and_return_errors;
 use super::set::ManifestSet;
 use crate::policy::{Policies, PurposeDeclaration, RepositoryPurposes};
 use crate::rules::ruleset;
@@ -13,7 +13,7 @@ use crate::yaml::Diagnostic;
 
 /// Returns the policies with these facts added: Namespace labels, the purposes that plimsoll.toml and GitOps objects
 /// declare, Redis clients and NetworkPolicies. Also returns diagnostics for invalid purpose declarations.
-pub(crate) fn add_repository_facts_to_policies<'a>(
+pub(crate) fn add_namespaces_purposes_and_clients_to_policies<'a>(
     policies: Policies,
     sets: impl IntoIterator<Item = &'a ManifestSet>,
     declared_purposes: &[PurposeDeclaration],
@@ -27,7 +27,7 @@ pub(crate) fn add_repository_facts_to_policies<'a>(
         policies.any_policy(|policy| ruleset::should_infer_and_respect_server_purpose(policy.ruleset));
     for set in sets {
         namespaces.extend(set.labels_by_namespace());
-        mistakes.extend(add_purposes_of_deployed_folders(&mut repository.declarations, set, boundary));
+        mistakes.extend(add_folder_purpose_annotations_and_return_errors(&mut repository.declarations, set, boundary));
         if set.origin().is_none() {
             for policy in set.documents_of_kind("NetworkPolicy").filter(|policy| !policy.load_object().is_null()) {
                 let file_policies = repository.network_policies.entry(Arc::clone(&policy.file)).or_default();

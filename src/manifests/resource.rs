@@ -24,9 +24,9 @@ pub(super) fn read_resource_components<'a>(
     manifests: NearestFileInventory<'a>,
     surroundings: Surroundings,
 ) -> Option<Vec<(Workload, ComponentContext<'a>)>> {
-    let expansion = operators::expand_with_twins(object, &manifests)?;
+    let expansion = operators::expand_including_identical_workloads(object, &manifests)?;
     let (is_served, mut components) = (expansion.is_accepted_by_operator, Vec::new());
-    for (component, workload) in expansion.into_components_with_models(surroundings) {
+    for (component, workload) in expansion.into_redis_components_with_models(surroundings) {
         let inventory = component.owned_inventory_with_generated_objects(manifests);
         components
             .push((workload, ComponentContext { component, inventory, is_first: components.is_empty(), is_served }));

@@ -21,14 +21,14 @@ pub(super) fn looks_like_manifest(text: &str) -> bool {
 }
 
 /// Returns true if a text is the lower half of a workload that a stray `---` has split.
-pub(super) fn is_workload_fragment(text: &str) -> bool {
+pub(super) fn is_lower_half_of_split_workload(text: &str) -> bool {
     let TopLevelKeys([.., spec]) = find_top_level_keys(text);
     let first = text.lines().find(|line| !line.trim().is_empty() && !line.trim_start().starts_with(['#', '-']));
     text.contains("containers:") && (spec || first.is_some_and(|line| line.starts_with(' ')))
 }
 
 /// Returns true if a manifest mentions Redis, or is a workload that is cut off before its image.
-pub(super) fn may_contain_redis(text: &str) -> bool {
+pub(super) fn mentions_redis_or_is_truncated_workload(text: &str) -> bool {
     has_redis_keyword(text.as_bytes()) || (!text.contains("image") && text.lines().any(is_workload_kind_line))
 }
 
@@ -98,7 +98,7 @@ fn find_top_level_keys(text: &str) -> TopLevelKeys {
             keys.record_flow_style_keys(text.as_bytes().get(start - content.len()..).unwrap_or_default());
             break;
         }
-        keys.record_key(content.split([':', ' ', '\n']).next().unwrap_or_default().as_bytes());
+        keys.record_if_manifest_key(content.split([':', ' ', '\n']).next().unwrap_or_default().as_bytes());
         if keys.are_those_of_a_manifest() {
             break;
         }
@@ -112,7 +112,7 @@ impl TopLevelKeys {
         (version && (kind || metadata || items)) || (metadata && (kind || spec))
     }
 
-    fn record_key(&mut self, raw_key: &[u8]) {
+    fn record_if_manifest_key(&mut self, raw_key: &[u8]) {
         let key = match raw_key.trim_ascii() {
             [b'"' | b'\'', key @ .., b'"' | b'\''] | key => key,
         };
@@ -137,7 +137,7 @@ impl TopLevelKeys {
                 b'}' => depth = depth.saturating_sub(1),
                 b',' => key_start = at + 1,
                 b':' if depth == 1 => {
-                    self.record_key(text.get(key_start..at).unwrap_or_default());
+                    self.record_if_manifest_key(text.get(key_start..at).unwrap_or_default());
                     key_start = at;
                     if self.are_those_of_a_manifest() {
                         return;

@@ -65,7 +65,7 @@ impl UnlocatedTypos {
 
 /// Returns an error if duplicate keys show two objects with no `---` or `- ` between them. Such text parses as the
 /// second object alone.
-pub(super) fn find_missing_object_separator(duplicate_key_notes: &[Diagnostic]) -> Option<Diagnostic> {
+pub(super) fn report_objects_without_separator(duplicate_key_notes: &[Diagnostic]) -> Option<Diagnostic> {
     let paths: BTreeSet<&Path> = duplicate_key_notes.iter().map(|note| &note.path).collect();
     for note in duplicate_key_notes {
         let object = note.path.parent();

@@ -36,7 +36,7 @@ const SERVER_KEYS: [&str; 10] = [
 impl ManifestSet {
     /// Lists the common values keys for Redis that the chart probably ignores, because no subchart and no workload
     /// template in this rendering is named after them.
-    pub(crate) fn list_values_keys_ignored_by_chart(&self) -> Vec<&'static str> {
+    pub(crate) fn list_redis_values_keys_ignored_by_chart(&self) -> Vec<&'static str> {
         let mut unread = SERVER_KEYS.to_vec();
         for template in self.redis_candidate_documents().filter_map(ManifestDocument::find_helm_template_path) {
             let path = template.split_once('/').map_or("", |(_, path)| path);
@@ -51,7 +51,11 @@ impl ManifestSet {
 
 impl ManifestDocument {
     /// Returns the chart or subchart that rendered this document. `values` are the merged values of the release.
-    pub(super) fn find_rendering_chart(&self, values: Option<Value>, unread_keys: Vec<&'static str>) -> RenderedChart {
+    pub(super) fn describe_chart_that_rendered_it(
+        &self,
+        values: Option<Value>,
+        unread_keys: Vec<&'static str>,
+    ) -> RenderedChart {
         let template = self.find_helm_template_path().unwrap_or_default();
         let subcharts = list_subcharts_in_template_path(&template);
         if subcharts.is_empty() {

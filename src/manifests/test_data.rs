@@ -19,7 +19,7 @@ const ARCHIVE_FOLDERS: [&str; 8] =
 const ARCHIVE_SUFFIXES: [&str; 9] =
     ["archived", "bak", "decommissioned", "deprecated", "disabled", "obsolete", "old", "retired", "unused"];
 
-pub(super) fn is_archive_folder(folder: &Path) -> bool {
+pub(super) fn is_named_like_obsolete_manifests_folder(folder: &Path) -> bool {
     let name = folder.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
     let words: Vec<&str> = name.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty()).collect();
     match words.as_slice() {

@@ -402,8 +402,8 @@ fn a_large_list_reads_the_same_item_by_item_and_keeps_only_redis() {
         (yaml.replace("\n\n", "\n- [\n"), 0),
     ] {
         fs::write(&paths[0], text).unwrap();
-        let chosen = Manifests::read_with_retention(&paths, keep::choose_object_retention);
-        assert_eq!(chosen.documents.iter().filter(|document| document.is_object_in_memory()).count(), kept);
+        let chosen = Manifests::read_keeping_only_chosen_objects(&paths, keep::choose_how_much_of_object_to_keep);
+        assert_eq!(chosen.documents.iter().filter(|document| document.is_in_memory_parsed_or_as_json()).count(), kept);
         assert_eq!(
             format_objects_and_messages(&chosen),
             format_objects_and_messages(&Manifests::read_keeping_all_objects(&paths))

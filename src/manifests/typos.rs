@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::engine::IGNORE;
 use crate::kubernetes::{Kind, ObjectRef, Pointer, array_at, json, text_at};
-use crate::yaml::{describe_invisible_character, find_correct_spelling};
+use crate::yaml::{describe_invisible_character, find_intended_name_if_misspelt};
 
 const POD_FIELDS: &str = "containers initContainers ephemeralContainers volumes affinity tolerations nodeSelector \
     securityContext serviceAccountName topologySpreadConstraints terminationGracePeriodSeconds priorityClassName";
@@ -62,7 +62,7 @@ pub(super) fn find_api_version_or_kind_typo(value: &Value, mentions_redis: bool)
         return find_misplaced_list_items(value);
     }
     let in_group = Kind::all().iter().filter(|known| known.group() == group).map(|known| known.name);
-    let meant = if contains_objects { Some("List") } else { find_correct_spelling(kind, in_group) };
+    let meant = if contains_objects { Some("List") } else { find_intended_name_if_misspelt(kind, in_group) };
     let advice = match meant {
         Some(meant) => format!("did you mean `{meant}`?"),
         // A group with a dot belongs to a custom resource, whose kinds Plimsoll can't check.
@@ -73,7 +73,7 @@ pub(super) fn find_api_version_or_kind_typo(value: &Value, mentions_redis: bool)
             None => return None,
         },
     };
-    let message = format!("{version} has no kind {}; {advice}", quote_name_for_message(kind));
+    let message = format!("{version} has no kind {}; {advice}", quote_name_and_flag_invisible_characters(kind));
     Some(Typo::new(Pointer::new("/kind"), message, TypoEffect::PreventsJudging))
 }
 
@@ -85,7 +85,9 @@ fn find_misplaced_list_items(list: &Value) -> Option<Typo> {
     })?;
     let message = match key.as_str() {
         "items" => "`items` must be a list; start each object with `- `".to_owned(),
-        _ => format!("{} is not a field of a List; did you mean `items`?", quote_name_for_message(key)),
+        _ => {
+            format!("{} is not a field of a List; did you mean `items`?", quote_name_and_flag_invisible_characters(key))
+        }
     };
     Some(Typo::new(Pointer::root().key(key), message, TypoEffect::PreventsJudging))
 }
@@ -130,7 +132,7 @@ pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
     if template != Pointer::root() {
         collect_non_string_labels_and_annotations(&mut typos, object, &template);
         collect_misspelt_fields(&mut typos, object, &Pointer::new("/spec"), SPEC_FIELDS);
-        typos.extend(find_quoted_number(object, Pointer::new("/spec/replicas")));
+        typos.extend(typo_if_number_is_quoted(object, Pointer::new("/spec/replicas")));
     }
     collect_misspelt_fields(&mut typos, object, &pod, POD_FIELDS);
     for containers in [pod.key("containers"), pod.key("initContainers")] {
@@ -138,7 +140,7 @@ pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
             let at = containers.key(index);
             collect_misspelt_fields(&mut typos, object, &at, CONTAINER_FIELDS);
             for port in 0..array_at(container, "/ports").len() {
-                typos.extend(find_quoted_number(object, at.key("ports").key(port).key("containerPort")));
+                typos.extend(typo_if_number_is_quoted(object, at.key("ports").key(port).key("containerPort")));
             }
         }
     }
@@ -151,7 +153,7 @@ fn find_misplaced_containers(object: &Value, containers_pointer: &Pointer) -> Op
     if !array_at(object, containers_pointer.as_str()).is_empty() {
         return None;
     }
-    let image = find_image_key(object, &Pointer::root())?;
+    let image = find_image_key_that_needs_containers(object, &Pointer::root())?;
     let mut at = Pointer::root();
     for key in containers_pointer.segments() {
         if let Some(typo) = at.find(object).and_then(|around| find_misspelt_key(around, &at, &key)) {
@@ -171,14 +173,21 @@ fn find_misplaced_containers(object: &Value, containers_pointer: &Pointer) -> Op
 }
 
 /// Finds an `image` key, skipping the fields that may validly have an image without any `containers`, as in a patch.
-fn find_image_key(value: &Value, at: &Pointer) -> Option<Pointer> {
+fn find_image_key_that_needs_containers(value: &Value, at: &Pointer) -> Option<Pointer> {
     const OTHERS: [&str; 6] = ["initContainers", "ephemeralContainers", "volumes", "status", "labels", "annotations"];
     if let Value::Array(items) = value {
-        return items.iter().enumerate().find_map(|(index, item)| find_image_key(item, &at.key(index)));
+        return items
+            .iter()
+            .enumerate()
+            .find_map(|(index, item)| find_image_key_that_needs_containers(item, &at.key(index)));
     }
     for (key, below) in value.as_object()?.iter().filter(|(key, _)| !OTHERS.contains(&key.as_str())) {
         let is_image = key.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '-') == "image";
-        let found = if is_image && below.is_string() { Some(at.key(key)) } else { find_image_key(below, &at.key(key)) };
+        let found = if is_image && below.is_string() {
+            Some(at.key(key))
+        } else {
+            find_image_key_that_needs_containers(below, &at.key(key))
+        };
         if found.is_some() {
             return found;
         }
@@ -190,7 +199,8 @@ fn find_image_key(value: &Value, at: &Pointer) -> Option<Pointer> {
 fn find_misspelt_key(mapping: &Value, at: &Pointer, required_key: &str) -> Option<Typo> {
     let mut keys = mapping.as_object()?.keys();
     let key = keys.find(|key| {
-        find_correct_spelling(key, [required_key]).is_some() || differs_only_by_invisible_characters(key, required_key)
+        find_intended_name_if_misspelt(key, [required_key]).is_some()
+            || differs_only_by_invisible_characters(key, required_key)
     })?;
     Some(Typo::new(at.key(key), format_unknown_field_message(key, at, required_key), TypoEffect::PreventsJudging))
 }
@@ -205,7 +215,8 @@ fn collect_misspelt_fields(typos: &mut Vec<Typo>, object: &Value, at: &Pointer, 
         let hidden = space_separated_fields
             .split(' ')
             .find(|field| !key.is_ascii() && differs_only_by_invisible_characters(key, field));
-        let Some(meant) = hidden.or_else(|| find_correct_spelling(key, space_separated_fields.split(' '))) else {
+        let Some(meant) = hidden.or_else(|| find_intended_name_if_misspelt(key, space_separated_fields.split(' ')))
+        else {
             continue;
         };
         let effect = if meant == "image" { TypoEffect::PreventsJudging } else { TypoEffect::Refused };
@@ -220,11 +231,14 @@ fn format_unknown_field_message(key: &str, at: &Pointer, intended_field: &str) -
         path if path.contains("ontainers/") => "a container".to_owned(),
         _ => format!("`{}`", format_dotted_path(at)),
     };
-    format!("{} is not a field of {parent}; did you mean `{intended_field}`?", quote_name_for_message(key))
+    format!(
+        "{} is not a field of {parent}; did you mean `{intended_field}`?",
+        quote_name_and_flag_invisible_characters(key)
+    )
 }
 
 /// Quotes a name for a message, and points out any invisible character in it.
-fn quote_name_for_message(name: &str) -> String {
+fn quote_name_and_flag_invisible_characters(name: &str) -> String {
     let shown: String = name.chars().take(64).collect();
     match describe_invisible_character(name) {
         Some(character) => format!("`{shown}`, with {character},"),
@@ -261,7 +275,7 @@ pub(super) fn describe_non_string_type(value: &Value) -> Option<&'static str> {
     }
 }
 
-fn find_quoted_number(object: &Value, at: Pointer) -> Option<Typo> {
+fn typo_if_number_is_quoted(object: &Value, at: Pointer) -> Option<Typo> {
     // Only a string of digits is reported, because other strings may be placeholders.
     text_at(object, at.as_str()).parse::<u32>().ok()?;
     let message = format!("the API server refuses a string where a number belongs ({at}); remove the quotes");
@@ -283,7 +297,10 @@ pub(super) fn find_ineffective_ignore_annotations(object: &Value, name: &ObjectR
         let message = if !kind.can_have_findings() {
             format!("{key} has no effect on a {}; it belongs in metadata.annotations of the workload", name.kind)
         } else if parent == annotations {
-            format!("annotation {} has no effect; did you mean `{IGNORE}`?", quote_name_for_message(&key))
+            format!(
+                "annotation {} has no effect; did you mean `{IGNORE}`?",
+                quote_name_and_flag_invisible_characters(&key)
+            )
         } else {
             format!(
                 "{key} has no effect in {}; it belongs in metadata.annotations of the {}",
@@ -301,7 +318,9 @@ fn collect_ignore_annotation_pointers(places: &mut Vec<Pointer>, value: &Value, 
         collect_ignore_annotation_pointers(places, item, &at.key(index));
     }
     for (key, below) in value.as_object().into_iter().flatten().filter(|(key, _)| *key != "managedFields") {
-        if (key.starts_with("plimsol") && key.ends_with("ignore")) || find_correct_spelling(key, [IGNORE]).is_some() {
+        if (key.starts_with("plimsol") && key.ends_with("ignore"))
+            || find_intended_name_if_misspelt(key, [IGNORE]).is_some()
+        {
             places.push(at.key(key));
         } else if below.is_object() || below.is_array() {
             collect_ignore_annotation_pointers(places, below, &at.key(key));

@@ -10,7 +10,7 @@ use super::document::CLUSTER_FILE_NAME;
 use crate::kubernetes::{Kind, ObjectRef, Snapshot, array_at, json, text_at};
 use crate::operators::find_owning_operator_resource;
 use crate::rules::Ruleset;
-use crate::workload::{Reading, is_operators, is_redis_enterprise_server, is_template_placeholder};
+use crate::workload::{Reading, is_operators, is_redis_enterprise_cluster_or_database, is_template_placeholder};
 use crate::yaml::{Diagnostic, Position, Span};
 
 const SERVER_NAMES: [&str; 3] = ["redis", "valkey", "keydb"];
@@ -70,7 +70,7 @@ impl UnjudgedReason {
         if is_operators(name, object) {
             return Some(Self::UnsupportedOperator(Ruleset::FIRST));
         }
-        if is_redis_enterprise_server(name) {
+        if is_redis_enterprise_cluster_or_database(name) {
             return Some(Self::UnsupportedOperator(Ruleset::V0_3));
         }
         if name.group() == "batch" {
@@ -106,7 +106,7 @@ fn is_placeholder_image_for_redis(container: &Value) -> bool {
 /// Returns true if the Pod template of an object of any kind runs Redis, or may run Redis.
 fn pod_template_may_run_redis(object: &Value) -> bool {
     match read_pod_template_as_deployment(object) {
-        Some(Reading::Workload(workload)) => !workload.is_dragonfly(),
+        Some(Reading::Workload(workload)) => !workload.runs_dragonfly_and_no_redis(),
         Some(Reading::Undecided(_)) => true,
         Some(Reading::NotRedis) | None => false,
     }
@@ -127,14 +127,16 @@ impl UnjudgedObject {
     }
 
     /// Returns true if the object is skipped and probably runs a Redis server.
-    pub(super) fn is_skipped_redis_server(&self) -> bool {
+    pub(super) fn is_skipped_and_likely_redis_server(&self) -> bool {
         self.is_skipped_entirely() && self.reason != UnjudgedReason::Kustomization
     }
 }
 
 /// Lists the resources of unsupported operators that own any of a cluster's `objects`. The audit has no RBAC permission
 /// to list those resources directly.
-pub(super) fn find_owners_of_unsupported_operators(objects: impl Iterator<Item = Arc<Value>>) -> Vec<UnjudgedObject> {
+pub(super) fn find_owning_resources_of_unsupported_operators(
+    objects: impl Iterator<Item = Arc<Value>>,
+) -> Vec<UnjudgedObject> {
     let mut owners = BTreeSet::new();
     for object in objects.filter(|object| find_owning_operator_resource(object).is_none()) {
         let namespace = text_at(&object, "/metadata/namespace");
@@ -145,7 +147,9 @@ pub(super) fn find_owners_of_unsupported_operators(objects: impl Iterator<Item =
                 namespace,
                 text_at(owner, "/name"),
             );
-            if Kind::of(&name).is_none() && (is_redis_enterprise_server(&name) || is_operators(&name, &Value::Null)) {
+            if Kind::of(&name).is_none()
+                && (is_redis_enterprise_cluster_or_database(&name) || is_operators(&name, &Value::Null))
+            {
                 owners.insert(name);
             }
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::chart_entry::ChartEntry;
+use super::chart_entry::SettingsChartEntry;
 use crate::rules::ruleset::{Ruleset, should_fail_on_unjudged_redis};
 use crate::yaml::Diagnostic;
 
@@ -18,7 +18,7 @@ pub(crate) struct UnjudgedInput {
     /// True if reports list the input. If false, the input only gets a line on standard error and fails no run.
     pub(crate) is_reported: bool,
     /// The plimsoll.toml entry that would let Plimsoll judge the input; `None` if no such entry is known.
-    pub(crate) entry: Option<ChartEntry>,
+    pub(crate) entry: Option<SettingsChartEntry>,
     /// The title of an overlay, chart or release, which distinguishes it from others in the same file; `None` for other
     /// inputs.
     pub(crate) title: Option<String>,
@@ -68,7 +68,7 @@ pub(crate) struct UnjudgedInputs {
 
 impl UnjudgedInput {
     /// Returns the record for a likely Redis server in a format that Plimsoll does not read.
-    pub(crate) fn for_unsupported_server(diagnostic: Diagnostic, since: Ruleset) -> Self {
+    pub(crate) fn for_redis_in_unsupported_format(diagnostic: Diagnostic, since: Ruleset) -> Self {
         Self {
             diagnostic,
             evidence: RedisEvidence::Server,
@@ -130,7 +130,7 @@ impl UnjudgedInputs {
     }
 
     /// Excludes the inputs that are only Redis clients from reports and exit codes.
-    pub(super) fn exclude_clients_from_reports(&mut self) {
+    pub(super) fn exclude_redis_clients_from_reports(&mut self) {
         for input in &mut self.all {
             if input.evidence == RedisEvidence::Client {
                 input.is_reported = false;
@@ -147,7 +147,7 @@ impl UnjudgedInputs {
     }
 
     /// Returns true if an input that may contain Redis could be judged after a download.
-    pub(crate) fn needs_download(&self) -> bool {
+    pub(crate) fn has_redis_input_that_needs_download(&self) -> bool {
         self.all
             .iter()
             .filter(|input| !input.is_unaffected_by_change())

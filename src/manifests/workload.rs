@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::assumption::RenderAssumption;
 use super::document::ManifestDocument;
-use super::labels::report_missing_namespace_labels;
+use super::labels::report_policies_needing_unknown_namespace_labels;
 use super::locate::{locate_places, locate_single_line_values};
 use super::nearest::NearestFileInventory;
 use super::parallel::map_in_parallel;
@@ -70,7 +70,7 @@ impl ManifestSet {
         workload: &ManifestWorkload,
         name: &ObjectRef,
     ) -> Option<DocumentId> {
-        self.id_of(workload.inventory.find_nearest_document(name)?)
+        self.id_of(workload.inventory.find_named_document_in_nearest_file(name)?)
     }
 }
 
@@ -82,7 +82,7 @@ fn link_workloads_to_their_sentinels(workloads: &mut [ManifestWorkload]) {
         |server, sentinels, host| {
             is_server_monitored_at_host(peers.get(server), workloads.get(server), workloads.get(sentinels), host)
         },
-        |viewer_index, target_index| is_workload_visible_from(workloads, viewer_index, target_index),
+        |viewer_index, target_index| name_lookup_from_viewer_finds_target(workloads, viewer_index, target_index),
     );
     for (workload, ties) in workloads.iter_mut().zip(ties) {
         workload.workload.tie(&ties);
@@ -104,11 +104,15 @@ fn is_server_monitored_at_host<'a>(
 }
 
 /// Returns true if the workload at `viewer_index` resolves the name of the workload at `target_index` to that workload.
-fn is_workload_visible_from(workloads: &[ManifestWorkload], viewer_index: usize, target_index: usize) -> bool {
+fn name_lookup_from_viewer_finds_target(
+    workloads: &[ManifestWorkload],
+    viewer_index: usize,
+    target_index: usize,
+) -> bool {
     workloads
         .get(viewer_index)
         .zip(workloads.get(target_index))
-        .is_some_and(|(viewer, target)| viewer.resolves_name_to_workload(target))
+        .is_some_and(|(viewer, target)| viewer.name_lookup_finds_workload(target))
 }
 
 /// Judges the workloads in parallel, and returns the detailed findings of each in the same order.
@@ -160,14 +164,14 @@ impl<'a> ManifestWorkload<'a> {
     /// manifest.
     fn is_monitored_by_sentinels_at_host(&self, self_as_peer: &Peer, sentinels: &Self, host: &str) -> bool {
         self_as_peer.answers_to(self.object(), host, &sentinels.document.name.namespace, sentinels.inventory())
-            && sentinels.resolves_name_to_workload(self)
+            && sentinels.name_lookup_finds_workload(self)
     }
 
     /// Returns true if looking up the name of `target` from this workload finds `target`. The same name in another
     /// folder belongs to another environment.
-    fn resolves_name_to_workload(&self, target: &Self) -> bool {
+    fn name_lookup_finds_workload(&self, target: &Self) -> bool {
         self.inventory
-            .find_nearest_document(&target.document.name)
+            .find_named_document_in_nearest_file(&target.document.name)
             .is_some_and(|nearest| std::ptr::eq(nearest, target.document))
     }
 
@@ -223,7 +227,7 @@ impl<'a> ManifestWorkload<'a> {
     pub(crate) fn model_for_display(&self) -> Cow<'_, Workload> {
         let mut workload = with_operator_settings_unknown(&self.workload, self.object());
         if let Some(component) = self.component() {
-            component.attribute_model_to_resource(workload.to_mut());
+            component.rename_model_and_map_its_places_to_resource(workload.to_mut());
         }
         workload
     }
@@ -242,11 +246,11 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Returns the text of the file that contains `place`; `None` unless the original text is kept in memory.
-    pub(crate) fn in_memory_file_text(&self, place: &Place) -> Option<&'a str> {
+    pub(crate) fn file_text_of_place_if_in_memory(&self, place: &Place) -> Option<&'a str> {
         if self.is_rendered() {
             return None;
         }
-        self.inventory.find_nearest_document(&place.object)?.source.in_memory_text()
+        self.inventory.find_named_document_in_nearest_file(&place.object)?.source.in_memory_text()
     }
 
     /// Returns the workload's file, or the file of the overlay, chart or release that renders the workload.
@@ -255,15 +259,17 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Lists the documents of the workload, of the objects that it references, and of the Services that select it.
-    pub(super) fn list_own_and_related_documents(&self) -> Vec<&ManifestDocument> {
+    pub(super) fn list_own_referenced_and_service_documents(&self) -> Vec<&ManifestDocument> {
         let mut documents = vec![self.document];
         for reference in &self.workload.references {
             if let Lookup::Object(name) = reference {
-                documents.extend(self.inventory.find_nearest_document(name));
+                documents.extend(self.inventory.find_named_document_in_nearest_file(name));
             }
         }
         let labels = self.workload.template.join("metadata/labels");
-        for service in self.inventory.manifest_set().redis_services_in_namespace(&self.document.name.namespace) {
+        for service in
+            self.inventory.manifest_set().namespace_services_that_may_select_redis(&self.document.name.namespace)
+        {
             let selector = service.load_object().pointer("/spec/selector").and_then(Value::as_object);
             let mut pairs = selector.into_iter().flatten();
             let selects = pairs.all(|(key, value)| labels.key(key).find(self.object()) == Some(value));
@@ -275,17 +281,17 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Lists the files of the workload, of the objects that it references, and of the Services that select it.
-    pub(crate) fn list_own_and_related_files(&self) -> Vec<&str> {
-        self.list_own_and_related_documents().into_iter().map(|document| &*document.file).collect()
+    pub(crate) fn list_own_referenced_and_service_files(&self) -> Vec<&str> {
+        self.list_own_referenced_and_service_documents().into_iter().map(|document| &*document.file).collect()
     }
 
-    pub(super) fn find_document(&self, name: &ObjectRef) -> Option<&'a ManifestDocument> {
-        self.inventory.find_nearest_document(name)
+    pub(super) fn find_nearest_document(&self, name: &ObjectRef) -> Option<&'a ManifestDocument> {
+        self.inventory.find_named_document_in_nearest_file(name)
     }
 
     /// Finds the manifest that provides the values of the Secret `secret_name`.
-    pub(crate) fn find_secret_source(&self, secret_name: &str) -> Option<&'a Value> {
-        Some(self.inventory.find_secret_or_its_generator(secret_name)?.load_object())
+    pub(crate) fn find_secret_or_its_generator(&self, secret_name: &str) -> Option<&'a Value> {
+        Some(self.inventory.find_secret_or_sealed_or_external_secret(secret_name)?.load_object())
     }
 
     /// Returns the labels of the workload object.
@@ -313,21 +319,21 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     pub(crate) fn judge_in_detail(&self, policies: &Policies) -> Vec<DetailedFinding> {
-        self.judge_in_detail_with(policies, |policies, component| {
+        self.judge_with_and_suppress_ignored_findings(policies, |policies, component| {
             engine::judge_component(policies, component, &self.inventory)
         })
     }
 
     /// Calls the engine function `judge` with everything that the repository declares about this workload, and marks
     /// ignored findings as suppressed.
-    pub(crate) fn judge_in_detail_with(
+    pub(crate) fn judge_with_and_suppress_ignored_findings(
         &self,
         policies: &Policies,
         judge: impl FnOnce(&Policies, ResourceComponent) -> Vec<DetailedFinding>,
     ) -> Vec<DetailedFinding> {
         let policies = &*self.policies_with_purpose_evidence(policies);
         let ignored = self.list_ignored_rules(policies);
-        let chart = self.find_rendering_chart();
+        let chart = self.describe_chart_that_rendered_it();
         let rendering = self.inventory.manifest_set().collect_rendering_facts(self.document);
         let component = ResourceComponent {
             resource: self.written_object(),
@@ -361,7 +367,7 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Returns the `assuming …` clause for findings; `None` unless the rendering may differ from what is deployed.
     pub(crate) fn format_rendering_assumptions(&self) -> Option<String> {
-        RenderAssumption::format_assuming_clause(
+        RenderAssumption::join_into_clause_for_message(
             self.manifest_set().assumptions.iter().filter(|assumption| assumption.applies_to(self.document)),
         )
     }
@@ -381,11 +387,11 @@ impl<'a> ManifestWorkload<'a> {
         stand_ins.map(|assumption| assumption.text.as_str()).collect()
     }
 
-    fn find_rendering_chart(&self) -> RenderedChart {
+    fn describe_chart_that_rendered_it(&self) -> RenderedChart {
         let Some(origin) = self.manifest_set().origin() else { return RenderedChart::default() };
-        let chart = self.document.find_rendering_chart(
+        let chart = self.document.describe_chart_that_rendered_it(
             origin.origin_for_document(self.document).merge_chart_values(),
-            self.manifest_set().list_values_keys_ignored_by_chart(),
+            self.manifest_set().list_redis_values_keys_ignored_by_chart(),
         );
         RenderedChart { assuming: self.format_rendering_assumptions(), ..chart }
     }
@@ -437,7 +443,7 @@ impl<'a> ManifestWorkload<'a> {
         let canonical_file = if has_paths { fs::canonicalize(file).unwrap_or_default() } else { PathBuf::new() };
         for ignored in policies.ignored.iter() {
             let mut names = origin.into_iter().flat_map(|origin| &origin.other_names).chain([&canonical_file]);
-            if ignored.paths.is_empty() || names.any(|name| ignored.has_path_containing(name)) {
+            if ignored.paths.is_empty() || names.any(|name| ignored.is_file_under_any_listed_path(name)) {
                 ignored_rules.push(ignored);
             }
         }
@@ -456,7 +462,7 @@ impl<'a> ManifestWorkload<'a> {
         };
         let mut candidates = policies.ignored.iter().filter(is_of_rule).peekable();
         candidates.peek()?;
-        let document = self.inventory.find_nearest_document(&place.object)?;
+        let document = self.inventory.find_named_document_in_nearest_file(&place.object)?;
         let file = match self.manifest_set().origin() {
             Some(origin) if place.at == Pointer::root() => {
                 origin.trace_place_to_source(document, &Place::new(place.object.clone(), place.at.key("kind"))).file
@@ -465,7 +471,7 @@ impl<'a> ManifestWorkload<'a> {
             None => Arc::clone(&document.file),
         };
         let file = fs::canonicalize(&*file).ok()?;
-        candidates.find(|ignored| ignored.has_path_containing(&file))
+        candidates.find(|ignored| ignored.is_file_under_any_listed_path(&file))
     }
 
     /// Lists the findings with their fixes and suggestions that have at least `minimum_trust`. The first component of a
@@ -476,7 +482,7 @@ impl<'a> ManifestWorkload<'a> {
         }
         let policies = &*self.policies_with_purpose_evidence(policies);
         let ignored = self.list_ignored_rules(policies);
-        let chart = self.find_rendering_chart();
+        let chart = self.describe_chart_that_rendered_it();
         let rendering =
             (minimum_trust > FixTrust::Unsafe).then(|| self.manifest_set().collect_rendering_facts(self.document));
         let provenance = Provenance { rendering: rendering.as_ref(), ..self.build_provenance(&ignored, &chart) };
@@ -516,7 +522,7 @@ pub(crate) fn report_namespace_labels_missing_for_workloads(
 ) -> Vec<Diagnostic> {
     let read_from =
         workloads.iter().map(|workload| (&workload.document.file, &*workload.workload, &**workload.object()));
-    report_missing_namespace_labels(policies, read_from)
+    report_policies_needing_unknown_namespace_labels(policies, read_from)
 }
 
 /// Returns the file location of each place; `None` if the place's object is not among the manifests or comes from a
@@ -527,7 +533,7 @@ pub(crate) fn locate_places_in_manifests(places: &[(&ManifestWorkload, &Place)])
         if let Some(origin) = workload.inventory.manifest_set().origin() {
             *location = workload
                 .inventory
-                .find_nearest_document(&place.object)
+                .find_named_document_in_nearest_file(&place.object)
                 .map(|document| origin.trace_place_to_source(document, place));
         }
     }
@@ -536,7 +542,9 @@ pub(crate) fn locate_places_in_manifests(places: &[(&ManifestWorkload, &Place)])
 
 /// Returns the exact location of the value at each place, so that the value can be replaced; `None` unless the value is
 /// written on a single line of a file.
-pub(crate) fn locate_values_in_manifests(places: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
+pub(crate) fn locate_single_line_values_in_plain_files(
+    places: &[(&ManifestWorkload, &Place)],
+) -> Vec<Option<Location>> {
     locate_in_plain_files_with(places, locate_single_line_values)
 }
 
@@ -547,7 +555,8 @@ fn locate_in_plain_files_with(places: &[(&ManifestWorkload, &Place)], locate: Lo
     let mut documents = Vec::with_capacity(places.len());
     for (workload, place) in places {
         let is_in_file = !workload.inventory.is_from_cluster() && workload.inventory.manifest_set().origin().is_none();
-        let document = if is_in_file { workload.inventory.find_nearest_document(&place.object) } else { None };
+        let document =
+            if is_in_file { workload.inventory.find_named_document_in_nearest_file(&place.object) } else { None };
         documents.push(document.map(|document| (document, *place)));
     }
     let known: Vec<(&ManifestDocument, &Place)> = documents.iter().flatten().copied().collect();

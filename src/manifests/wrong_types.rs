@@ -19,7 +19,7 @@ struct NonStringValue {
 
 /// Reports the non-string values in the commands, arguments and environment variables of containers, and in the
 /// ConfigMaps that the workloads use.
-pub(crate) fn report_non_string_values(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
+pub(crate) fn report_non_strings_in_string_fields(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut found: Vec<(&ManifestWorkload, Place, String)> = Vec::new();
     let mut config_maps = HashSet::new();
     for workload in workloads {
@@ -29,7 +29,7 @@ pub(crate) fn report_non_string_values(workloads: &[ManifestWorkload]) -> Vec<Di
             let place = workload.to_place_in_written_object(workload.workload.place(at));
             // Several components may share one field of their custom resource, which is reported only once.
             if workload.is_plain_or_first_component() || found.iter().all(|(_, known, _)| *known != place) {
-                found.push((workload, place, format_non_string_message(&workload.name().to_string(), type_name)));
+                found.push((workload, place, format_string_required_error(&workload.name().to_string(), type_name)));
             }
         }
         for reference in &workload.workload.references {
@@ -42,7 +42,7 @@ pub(crate) fn report_non_string_values(workloads: &[ManifestWorkload]) -> Vec<Di
                 found.push((
                     workload,
                     Place::new(name.clone(), at),
-                    format_non_string_message(&name.to_string(), type_name),
+                    format_string_required_error(&name.to_string(), type_name),
                 ));
             }
         }
@@ -61,7 +61,7 @@ pub(crate) fn report_non_string_values(workloads: &[ManifestWorkload]) -> Vec<Di
     diagnostics
 }
 
-fn format_non_string_message(object_name: &str, actual_type: &str) -> String {
+fn format_string_required_error(object_name: &str, actual_type: &str) -> String {
     format!("{object_name}: the API server refuses {actual_type} where a string belongs")
 }
 

@@ -117,21 +117,21 @@ impl Needs {
     #[must_use]
     pub fn with(self, placeholder_value: impl Into<Name>) -> Self {
         match self {
-            Self::Thing(words) => Self::Thing(words.append_name(placeholder_value.into())),
-            Self::Answer(words) => Self::Answer(words.append_name(placeholder_value.into())),
-            Self::Branch(words) => Self::Branch(words.append_name(placeholder_value.into())),
+            Self::Thing(words) => Self::Thing(words.fill_next_placeholder(placeholder_value.into())),
+            Self::Answer(words) => Self::Answer(words.fill_next_placeholder(placeholder_value.into())),
+            Self::Branch(words) => Self::Branch(words.fill_next_placeholder(placeholder_value.into())),
             other => other,
         }
     }
 
     /// Fills the next `{}` of the message template with a name that comes from Plimsoll, and so is never redacted.
-    pub(crate) fn with_unredacted_name(self, name: &dyn fmt::Display) -> Self {
+    pub(crate) fn fill_next_placeholder_with_unredacted_name(self, name: &dyn fmt::Display) -> Self {
         self.with(Name::Directive(name.to_string()))
     }
 
     /// Replaces the default explanation of a [`Needs::thing`], "depends on …", with `reason`. This is for a phrase that
     /// can't follow "depends on". Other variants are returned unchanged.
-    pub(crate) fn with_reason_clause(self, reason: &'static str) -> Self {
+    pub(crate) fn with_custom_reason_for_unknown_fact(self, reason: &'static str) -> Self {
         let Self::Thing(words) = self else { return self };
         let mut named = words.into_template_with_names();
         Arc::make_mut(&mut named).reason = Some(reason);
@@ -139,7 +139,7 @@ impl Needs {
     }
 
     /// Formats the reason why the fact is unknown as a clause, such as `ConfigMap shop/cart was not read`.
-    pub(crate) fn format_reason_clause(&self) -> String {
+    pub(crate) fn format_reason_for_unknown_fact(&self) -> String {
         let phrase = NeedsPhrase(self);
         match self {
             Self::Lookup(lookup) if matches!(**lookup, Lookup::Object(_)) => format!("{phrase} was not read"),
@@ -147,7 +147,7 @@ impl Needs {
             Self::Absent(name) => format!("{name} does not exist (yet)"),
             Self::Reported(text) => format!("requires {text}"),
             Self::Budget => "the scripts and configuration files are too large to analyse".to_owned(),
-            Self::All(all) => all.iter().map(Self::format_reason_clause).collect::<Vec<_>>().join("; "),
+            Self::All(all) => all.iter().map(Self::format_reason_for_unknown_fact).collect::<Vec<_>>().join("; "),
             Self::Thing(Words::Named(named)) => match named.reason {
                 Some(reason) => {
                     Self::Thing(Words::Named(Arc::new(Named { template: reason, ..Named::clone(named) }))).to_string()
@@ -170,9 +170,9 @@ impl Needs {
             Self::Absent(name) => Self::absent(map_object(name)),
             Self::Variable(name) => Self::variable(&map_name(name)),
             Self::Reported(_) | Self::Budget => self.clone(),
-            Self::Thing(words) => Self::Thing(words.map_names(map_name)),
-            Self::Answer(words) => Self::Answer(words.map_names(map_name)),
-            Self::Branch(words) => Self::Branch(words.map_names(map_name)),
+            Self::Thing(words) => Self::Thing(words.map_user_supplied_names(map_name)),
+            Self::Answer(words) => Self::Answer(words.map_user_supplied_names(map_name)),
+            Self::Branch(words) => Self::Branch(words.map_user_supplied_names(map_name)),
             Self::All(all) => Self::All(all.iter().map(|needs| needs.with_names(map_name)).collect()),
         }
     }
@@ -240,7 +240,7 @@ impl Words {
         }
     }
 
-    fn append_name(self, name: Name) -> Self {
+    fn fill_next_placeholder(self, name: Name) -> Self {
         let mut named = self.into_template_with_names();
         let changed = Arc::make_mut(&mut named);
         match name {
@@ -253,7 +253,7 @@ impl Words {
         Self::Named(named)
     }
 
-    fn map_names(&self, map_name: &dyn Fn(&str) -> String) -> Self {
+    fn map_user_supplied_names(&self, map_name: &dyn Fn(&str) -> String) -> Self {
         let Self::Named(named) = self else { return self.clone() };
         let mapped = named.names.iter().map(|name| match name {
             Name::Text(text) => Name::Text(map_name(text)),
@@ -336,15 +336,18 @@ mod tests {
     #[test]
     fn formats_the_reason_as_a_clause() {
         let config_map = ObjectRef::new("v1", "ConfigMap", "shop", "a");
-        assert_eq!(Needs::object(config_map.clone()).format_reason_clause(), "ConfigMap shop/a was not read");
-        assert_eq!(Needs::absent(config_map).format_reason_clause(), "ConfigMap shop/a does not exist (yet)");
-        assert_eq!(Needs::answer("what {} prints").with("sed").format_reason_clause(), "depends on what sed prints");
-        let own = Needs::thing("a valid {}").with_reason_clause("{} is broken").with("start.sh");
+        assert_eq!(Needs::object(config_map.clone()).format_reason_for_unknown_fact(), "ConfigMap shop/a was not read");
+        assert_eq!(Needs::absent(config_map).format_reason_for_unknown_fact(), "ConfigMap shop/a does not exist (yet)");
         assert_eq!(
-            (own.to_string().as_str(), own.format_reason_clause().as_str()),
+            Needs::answer("what {} prints").with("sed").format_reason_for_unknown_fact(),
+            "depends on what sed prints"
+        );
+        let own = Needs::thing("a valid {}").with_custom_reason_for_unknown_fact("{} is broken").with("start.sh");
+        assert_eq!(
+            (own.to_string().as_str(), own.format_reason_for_unknown_fact().as_str()),
             ("a valid start.sh", "start.sh is broken")
         );
-        assert_eq!(own.with_names(&|_| "…".to_owned()).format_reason_clause(), "… is broken");
+        assert_eq!(own.with_names(&|_| "…".to_owned()).format_reason_for_unknown_fact(), "… is broken");
     }
 
     #[test]

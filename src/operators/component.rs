@@ -29,7 +29,7 @@ pub(crate) struct Component {
     /// The names of the workloads that differ from this component only in name: the other nodes of a ValkeyCluster.
     pub(crate) twins: Vec<String>,
     /// True if this component is a copy of another one under a different name. Only
-    /// [`expand_with_twins`](super::expand_with_twins) returns such copies.
+    /// [`expand_including_identical_workloads`](super::expand_with_twins) returns such copies.
     pub(crate) is_twin: bool,
     /// The resource's field that accepts redis.conf directives; `None` for Sentinels.
     pub(crate) directives: Option<Pointer>,
@@ -73,8 +73,8 @@ pub(super) struct ComponentFacts {
 impl Component {
     /// Describes where to write a directive that would have no effect at the end of [`Self::directives`]; `None` if
     /// appending the directive there works.
-    pub(crate) fn describe_alternative_directive_location(&self, directive_value: &str) -> Option<String> {
-        match (self.facts.location_for_empty_value, self.first_refused_config_line()) {
+    pub(crate) fn describe_where_to_put_directive_if_appending_fails(&self, directive_value: &str) -> Option<String> {
+        match (self.facts.location_for_empty_value, self.first_line_that_config_set_refuses()) {
             (Some(place), _) if directive_value == EMPTY_WORD => Some(format!("in {place}")),
             (_, Some(line)) => Some(format!("before the refused line {}", super::format_field_path(line))),
             _ => None,
@@ -119,7 +119,7 @@ impl Component {
         let Some(config) = workload.containers.first_mut().and_then(|server| server.config.as_mut()) else { return };
         for (name, value, field) in &self.facts.directives_set_at_runtime {
             config.override_directive(name, Some(value), &Place::new(self.resource.clone(), field.clone()));
-            workload.unknown.retain(|unknown| Some(unknown.fact) != fact_name_for_directive(name));
+            workload.unknown.retain(|unknown| Some(unknown.fact) != fact_name_for_maxmemory_or_its_policy(name));
         }
         let Some(needs) = &self.facts.placeholder_needs else { return };
         if config.maxmemory.needs() == Some(&Needs::directive("maxmemory")) {
@@ -129,8 +129,10 @@ impl Component {
             config.maxmemory_policy = Fact::Unknown(needs.clone());
         }
         for name in ["maxmemory", "maxmemory-policy"] {
-            let unknowns =
-                workload.unknown.iter_mut().filter(|unknown| Some(unknown.fact) == fact_name_for_directive(name));
+            let unknowns = workload
+                .unknown
+                .iter_mut()
+                .filter(|unknown| Some(unknown.fact) == fact_name_for_maxmemory_or_its_policy(name));
             for unknown in unknowns.filter(|unknown| unknown.needs == Needs::directive(name)) {
                 unknown.needs = needs.clone();
             }
@@ -168,24 +170,24 @@ impl Component {
 
     /// Returns the first line of `dynamicConfig` or `customConfig` that `CONFIG SET` refuses; `None` if none is
     /// refused. The operator sends no later line.
-    pub(crate) fn first_refused_config_line(&self) -> Option<&Pointer> {
+    pub(crate) fn first_line_that_config_set_refuses(&self) -> Option<&Pointer> {
         self.facts.refused_line.as_ref()
     }
 
     /// Returns the name of the server or Sentinel container.
-    pub(crate) fn container_name(&self) -> &str {
+    pub(crate) fn redis_container_name(&self) -> &str {
         text_at(&self.object, &format!("{CONTAINER}/name"))
     }
 
     /// Returns true if `place` is the whole block of the resource that configures this component.
     /// [`Component::translate_place_to_resource`] falls back to that block if it finds no nearer field.
-    pub(crate) fn is_source_block_in_resource(&self, place: &Place) -> bool {
+    pub(crate) fn is_whole_resource_block_of_component(&self, place: &Place) -> bool {
         place.object == self.resource && place.at == self.source_block
     }
 
     /// Gives a component's model the custom resource's name, and translates the places of the model's values to the
     /// resource's fields, so that findings point at what the user wrote.
-    pub(crate) fn attribute_model_to_resource(&self, workload: &mut Workload) {
+    pub(crate) fn rename_model_and_map_its_places_to_resource(&self, workload: &mut Workload) {
         workload
             .attribute_to_operator_resource(self.resource.clone(), &|place| self.translate_place_to_resource(place));
     }
@@ -201,7 +203,7 @@ impl Component {
     }
 }
 
-fn fact_name_for_directive(directive: &str) -> Option<FactName> {
+fn fact_name_for_maxmemory_or_its_policy(directive: &str) -> Option<FactName> {
     match directive {
         "maxmemory" => Some(FactName::MaxmemoryBytes),
         "maxmemory-policy" => Some(FactName::MaxmemoryPolicy),

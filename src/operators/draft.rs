@@ -121,7 +121,7 @@ impl<'a> ComponentDraft<'a> {
     }
 
     /// Removes the recorded source fields of everything below `workload_pointer`, before that value is replaced.
-    pub(super) fn remove_field_mappings_below(&mut self, workload_pointer: &str) {
+    pub(super) fn forget_source_fields_of_values_below(&mut self, workload_pointer: &str) {
         self.fields.remove_mappings_below(&Pointer::new(workload_pointer));
     }
 
@@ -235,7 +235,7 @@ impl<'a> ComponentDraft<'a> {
     }
 
     /// Records that the component lacks `feature` until the resource's `enabling_field` has `enabling_value`.
-    pub(super) fn record_missing_feature(
+    pub(super) fn record_disabled_feature_and_field_to_enable_it(
         &mut self,
         feature: OperatorFeature,
         enabling_field: &str,

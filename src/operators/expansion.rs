@@ -25,7 +25,10 @@ impl Expansion {
     }
 
     /// Returns the components that run Redis, each with its model. The first component receives the resource's notes.
-    pub(crate) fn into_components_with_models(mut self, surroundings: Surroundings) -> Vec<(Component, Workload)> {
+    pub(crate) fn into_redis_components_with_models(
+        mut self,
+        surroundings: Surroundings,
+    ) -> Vec<(Component, Workload)> {
         let mut with_models = Vec::new();
         for component in self.components {
             let Some(model) = component.read_workload_model(surroundings) else { continue };

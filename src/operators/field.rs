@@ -45,7 +45,7 @@ impl FieldForm {
     const DIRECTIVES: [Self; 4] =
         [Self::Options, Self::Lines("customConfig"), Self::Lines("dynamicConfig"), Self::Config];
 
-    fn key_in_block(self) -> Option<&'static str> {
+    fn key_of_directive_list_or_map(self) -> Option<&'static str> {
         match self {
             Self::Plain => None,
             Self::Options => Some("command"),
@@ -88,39 +88,39 @@ impl ResourceField {
     pub(crate) fn from_mark_entry(block_path: &str, name: &str, directive_list_key: Option<&str>) -> Option<Self> {
         let form = match directive_list_key {
             None => FieldForm::Plain,
-            directive_list_key => {
-                FieldForm::DIRECTIVES.into_iter().find(|form| form.key_in_block() == directive_list_key)?
-            }
+            directive_list_key => FieldForm::DIRECTIVES
+                .into_iter()
+                .find(|form| form.key_of_directive_list_or_map() == directive_list_key)?,
         };
         let field = Self::new(block_path, form, name);
-        let path = field.container_path();
+        let path = field.path_in_container_or_directive_name();
         let is_written = directive_list_key.is_some()
             || is_memory_request_or_limit(&path)
             || split_probe_name_from_path(&path).is_some();
         (block_path.split('.').next() == Some("spec") && is_written).then_some(field)
     }
 
-    pub(crate) fn block_path(&self) -> &str {
+    pub(crate) fn dotted_path_of_enclosing_block(&self) -> &str {
         &self.block_path
     }
 
-    pub(crate) fn name(&self) -> &str {
+    pub(crate) fn directive_name_or_path_in_block(&self) -> &str {
         &self.name
     }
 
     /// Returns the key of the list or map that contains the directive, such as `customConfig`; `None` if the field is
     /// not a directive.
-    pub(crate) fn directive_collection_key(&self) -> Option<&'static str> {
-        self.form.key_in_block()
+    pub(crate) fn key_of_enclosing_directive_list_or_map(&self) -> Option<&'static str> {
+        self.form.key_of_directive_list_or_map()
     }
 
     /// Returns true if the operator applies a change of this field to running servers, without a rollout.
-    pub(crate) fn is_live(&self) -> bool {
+    pub(crate) fn is_applied_without_restart(&self) -> bool {
         matches!(self.form, FieldForm::Lines(_) | FieldForm::Config)
     }
 
     /// Returns the path that the field sets in a container, or the name of its directive.
-    pub(crate) fn container_path(&self) -> String {
+    pub(crate) fn path_in_container_or_directive_name(&self) -> String {
         for (probe, custom) in PROBES {
             if let Some(rest) = self.name.strip_prefix(custom) {
                 return format!("{probe}{rest}");
@@ -130,19 +130,20 @@ impl ResourceField {
     }
 
     /// Returns the field of the given name that is in the same block as this field, and is stored in the same form.
-    pub(crate) fn with_other_name(&self, name: &str) -> Self {
+    pub(crate) fn sibling_field_in_same_block(&self, name: &str) -> Self {
         Self::new(&self.block_path, self.form, name)
     }
 
     /// Returns the dotted path that is shown to users, such as `spec.redis.command`.
     pub(crate) fn display_path(&self) -> String {
-        let path = format!("{}.{}", self.block_path, self.directive_collection_key().unwrap_or(&self.name));
+        let path =
+            format!("{}.{}", self.block_path, self.key_of_enclosing_directive_list_or_map().unwrap_or(&self.name));
         path.replace(".containers.server.", ".containers[server].")
     }
 
     /// Returns the JSON pointer of the list that contains the directive; `None` if the field is not stored in a list.
     pub(crate) fn directive_list_pointer(&self) -> Option<Pointer> {
-        let member = self.directive_collection_key().filter(|_| self.form != FieldForm::Config)?;
+        let member = self.key_of_enclosing_directive_list_or_map().filter(|_| self.form != FieldForm::Config)?;
         Some(Pointer::new(&format!("/{}/{member}", self.block_path.replace('.', "/"))))
     }
 
@@ -154,7 +155,11 @@ impl ResourceField {
 
     /// Lists all values of the field, since a list may contain a directive more than once.
     pub(crate) fn read_all_values(&self, resource: &Value) -> Vec<Value> {
-        let found = self.path_segments().into_iter().try_fold(resource, get_child).filter(|value| !value.is_null());
+        let found = self
+            .path_segments()
+            .into_iter()
+            .try_fold(resource, get_child_by_key_index_or_item_name)
+            .filter(|value| !value.is_null());
         match (self.directive_list_pointer(), found) {
             (Some(_), Some(Value::Array(list))) => {
                 self.find_directive_occurrences(list).into_iter().map(|(_, value)| value).collect()
@@ -187,13 +192,13 @@ impl ResourceField {
         let replaced = self
             .find_directive_occurrences(list)
             .pop()
-            .map_or(end..end, |(index, _)| index..index + self.item_count_per_directive());
+            .map_or(end..end, |(index, _)| index..index + self.list_items_per_directive_occurrence());
         list.splice(replaced, items);
         true
     }
 
     /// Removes `value` from the field, and then removes any enclosing blocks that have become empty.
-    pub(crate) fn remove_value(&self, resource: &mut Value, value: &Value) {
+    pub(crate) fn remove_value_and_emptied_parent_blocks(&self, resource: &mut Value, value: &Value) {
         let steps = self.path_segments();
         let Some(place) = steps.iter().copied().try_fold(&mut *resource, get_or_create_child) else { return };
         match place.as_array_mut().filter(|_| self.directive_list_pointer().is_some()) {
@@ -201,7 +206,7 @@ impl ResourceField {
                 if let Some((index, _)) =
                     self.find_directive_occurrences(list).into_iter().rfind(|(_, found)| found == value)
                 {
-                    list.drain(index..index + self.item_count_per_directive());
+                    list.drain(index..index + self.list_items_per_directive_occurrence());
                 }
             }
             None => *place = Value::Null,
@@ -213,7 +218,8 @@ impl ResourceField {
 
     /// Lists the keys from the root of the resource to the value, or to the list that contains the directive.
     fn path_segments(&self) -> Vec<&str> {
-        let mut steps: Vec<&str> = self.block_path.split('.').chain(self.directive_collection_key()).collect();
+        let mut steps: Vec<&str> =
+            self.block_path.split('.').chain(self.key_of_enclosing_directive_list_or_map()).collect();
         match self.form {
             FieldForm::Plain => steps.extend(self.name.split('.')),
             FieldForm::Config => steps.push(&self.name),
@@ -223,7 +229,7 @@ impl ResourceField {
     }
 
     /// Returns the number of list items that one occurrence of the directive occupies.
-    fn item_count_per_directive(&self) -> usize {
+    fn list_items_per_directive_occurrence(&self) -> usize {
         match self.form {
             // A buffer limit has five items: the option, the client class, two sizes and the seconds.
             FieldForm::Options if is_buffer_limit_with_client_class(&self.name) => 5,
@@ -235,7 +241,7 @@ impl ResourceField {
     /// Returns the index and the value of each occurrence of the directive in `list`.
     fn find_directive_occurrences(&self, list: &[Value]) -> Vec<(usize, Value)> {
         let mut occurrences = Vec::new();
-        for (index, items) in list.windows(self.item_count_per_directive()).enumerate() {
+        for (index, items) in list.windows(self.list_items_per_directive_occurrence()).enumerate() {
             let line = items.iter().map(scalar_to_string).collect::<Vec<_>>().join(" ");
             let pair = match self.form {
                 // Plimsoll can't replace an option whose name and value share one list item, so such an option is
@@ -263,7 +269,7 @@ fn find_item_by_index_or_name(list: &[Value], segment: &str) -> Option<usize> {
     index.or_else(|| list.iter().position(|entry| text_at(entry, "/name") == segment))
 }
 
-fn get_child<'a>(value: &'a Value, segment: &str) -> Option<&'a Value> {
+fn get_child_by_key_index_or_item_name<'a>(value: &'a Value, segment: &str) -> Option<&'a Value> {
     match value {
         Value::Array(list) => list.get(find_item_by_index_or_name(list, segment)?),
         _ => value.get(segment),
@@ -328,10 +334,15 @@ mod tests {
         assert!(field.try_set_value(&mut resource, &value));
         assert_eq!((&resource["spec"], field.read_effective_value(&resource).as_ref()), (wanted, Some(&value)));
         assert_eq!(
-            ResourceField::from_mark_entry(field.block_path(), field.name(), field.directive_collection_key()).as_ref(),
+            ResourceField::from_mark_entry(
+                field.dotted_path_of_enclosing_block(),
+                field.directive_name_or_path_in_block(),
+                field.key_of_enclosing_directive_list_or_map()
+            )
+            .as_ref(),
             Some(field)
         );
-        field.remove_value(&mut resource, &value);
+        field.remove_value_and_emptied_parent_blocks(&mut resource, &value);
         assert_eq!(resource["spec"], *spec);
     }
 

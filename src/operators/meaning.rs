@@ -7,15 +7,19 @@ use crate::kubernetes::{Quantity, scalar_to_string};
 
 /// Returns true if two values are equivalent. Quantities are compared by value, and unset, empty, zero and false are
 /// equal.
-pub(crate) fn are_semantically_equal(first: &Value, second: &Value) -> bool {
+pub(crate) fn are_equal_ignoring_quantity_format_and_zero_values(first: &Value, second: &Value) -> bool {
     match (first, second) {
         (Value::Object(first), Value::Object(second)) => {
-            first.iter().all(|(key, value)| are_semantically_equal(value, second.get(key).unwrap_or(&Value::Null)))
-                && second.iter().all(|(key, value)| first.contains_key(key) || is_go_zero_value(value))
+            first.iter().all(|(key, value)| {
+                are_equal_ignoring_quantity_format_and_zero_values(value, second.get(key).unwrap_or(&Value::Null))
+            }) && second.iter().all(|(key, value)| first.contains_key(key) || is_go_zero_value(value))
         }
         (Value::Array(first), Value::Array(second)) => {
             first.len() == second.len()
-                && first.iter().zip(second).all(|(first, second)| are_semantically_equal(first, second))
+                && first
+                    .iter()
+                    .zip(second)
+                    .all(|(first, second)| are_equal_ignoring_quantity_format_and_zero_values(first, second))
         }
         _ if first == second || (is_go_zero_value(first) && is_go_zero_value(second)) => true,
         _ => parse_quantity(first).is_some_and(|first| parse_quantity(second) == Some(first)),
@@ -47,9 +51,16 @@ mod tests {
     fn values_stay_equal_after_a_round_trip_through_go_types() {
         let written = json!({"memory": "0.5Gi", "cpu": 1, "exporter": {"enabled": false}, "env": []});
         let respelled = json!({"memory": "512Mi", "cpu": "1", "exporter": {"image": ""}, "leader": {"resources": {}}});
-        assert!(are_semantically_equal(&written, &respelled) && are_semantically_equal(&respelled, &written));
+        assert!(
+            are_equal_ignoring_quantity_format_and_zero_values(&written, &respelled)
+                && are_equal_ignoring_quantity_format_and_zero_values(&respelled, &written)
+        );
         for other in [json!({"memory": "513Mi", "cpu": 1}), json!({"memory": "0.5Gi"}), json!(null)] {
-            assert!(!are_semantically_equal(&written, &other) && !are_semantically_equal(&other, &written), "{other}");
+            assert!(
+                !are_equal_ignoring_quantity_format_and_zero_values(&written, &other)
+                    && !are_equal_ignoring_quantity_format_and_zero_values(&other, &written),
+                "{other}"
+            );
         }
     }
 }

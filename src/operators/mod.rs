@@ -30,10 +30,11 @@ pub(crate) use self::expansion::Expansion;
 pub(crate) use self::field::ResourceField;
 pub(crate) use self::field_map::format_field_path;
 pub(crate) use self::made::ComponentInventory;
-pub(crate) use self::meaning::are_semantically_equal;
+pub(crate) use self::meaning::are_equal_ignoring_quantity_format_and_zero_values;
 pub(crate) use self::note::{FieldNote, NoteKind};
-pub(crate) use self::operator::{ResourceOperator, choose_effective_or_preferred_field};
+pub(crate) use self::operator::{ResourceOperator, choose_last_field_that_is_set_or_else_first};
 pub(crate) use self::switch::{FeatureSwitch, OperatorFeature};
 pub(crate) use self::table::{
-    expand_into_components, expand_with_twins, find_operator_of_resource, find_owning_operator_resource,
+    expand_including_identical_workloads, expand_into_components, find_operator_of_resource,
+    find_owning_operator_resource,
 };

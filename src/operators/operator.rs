@@ -43,7 +43,7 @@ pub(crate) trait ResourceOperator: Sync {
     /// Collects the parts of a resource that are certain to go into a component's Pod template, apart from the Redis
     /// container's image, resources and probes. Fields with a default are omitted, since writing out a default restarts
     /// no Pod.
-    fn collect_pod_template_inputs(&self, resource: &Value, component_name: &str) -> Value;
+    fn collect_fields_that_go_into_pod_template(&self, resource: &Value, component_name: &str) -> Value;
 
     /// Lists the keys in a resource's spec below which a change restarts no Pod.
     fn spec_keys_that_cause_no_rollout(&self) -> &'static [&'static str];
@@ -60,19 +60,23 @@ pub(crate) trait ResourceOperator: Sync {
 
     /// Explains why the resource has no field that sets a given path of the container; `None` if there is no specific
     /// explanation.
-    fn explain_missing_field(&self, _component_name: &str, _container_path: &str) -> Option<String> {
+    fn explain_why_no_field_sets_container_path(&self, _component_name: &str, _container_path: &str) -> Option<String> {
         None
     }
 
     /// Describes a condition that must be met for `field` to take effect, and that can't be checked from the resource;
     /// `None` if there is no such condition.
-    fn describe_when_field_takes_effect(&self, _resource: &Value, _field: &ResourceField) -> Option<&'static str> {
+    fn describe_unverifiable_precondition_of_field(
+        &self,
+        _resource: &Value,
+        _field: &ResourceField,
+    ) -> Option<&'static str> {
         None
     }
 
     /// Explains when a restarted server may run for a long time without the maxmemory of `field`, and how to prevent
     /// that; `None` if there is no such risk.
-    fn explain_missing_maxmemory_after_restart(
+    fn explain_if_restarted_server_may_lack_maxmemory(
         &self,
         _resource: &Value,
         _field: &ResourceField,
@@ -82,7 +86,7 @@ pub(crate) trait ResourceOperator: Sync {
 
     /// Names the place in the resource for a directive that should apply to only one component; `None` unless several
     /// components share the field that Plimsoll writes.
-    fn location_for_per_component_directives(&self) -> Option<&'static str> {
+    fn describe_where_to_set_directive_for_one_component(&self) -> Option<&'static str> {
         None
     }
 
@@ -93,13 +97,13 @@ pub(crate) trait ResourceOperator: Sync {
 
     /// Returns true if the operator rewrites a new resource in an equivalent form, so that its generation rises without
     /// a real change.
-    fn raises_generation_of_new_resource(&self) -> bool {
+    fn bumps_generation_by_rewriting_new_resource(&self) -> bool {
         false
     }
 
     /// Returns the JSON pointer to the list of annotations that the operator does not copy into Pod templates; `None`
     /// if the operator copies no annotations at all.
-    fn pointer_to_ignored_annotations_list(&self) -> Option<&'static str> {
+    fn pointer_to_annotations_not_copied_to_pods(&self) -> Option<&'static str> {
         None
     }
 }
@@ -112,9 +116,15 @@ impl dyn ResourceOperator {
         component_name: &str,
         field: &ResourceField,
     ) -> bool {
-        let fields = match field.directive_collection_key() {
-            Some(_) => self.list_fields_for_directive(resource, component_name, field.name()),
-            None => self.list_fields_for_container_path(resource, component_name, &field.container_path()),
+        let fields = match field.key_of_enclosing_directive_list_or_map() {
+            Some(_) => {
+                self.list_fields_for_directive(resource, component_name, field.directive_name_or_path_in_block())
+            }
+            None => self.list_fields_for_container_path(
+                resource,
+                component_name,
+                &field.path_in_container_or_directive_name(),
+            ),
         };
         fields.contains(field)
     }
@@ -122,7 +132,10 @@ impl dyn ResourceOperator {
 
 /// Returns the last of `fields` that is set in `resource`, since it overrides the others. If none is set, returns the
 /// first, which is the preferred field to write. Returns `None` only if `fields` is empty.
-pub(crate) fn choose_effective_or_preferred_field(resource: &Value, fields: &[ResourceField]) -> Option<ResourceField> {
+pub(crate) fn choose_last_field_that_is_set_or_else_first(
+    resource: &Value,
+    fields: &[ResourceField],
+) -> Option<ResourceField> {
     fields.iter().rfind(|field| field.read_effective_value(resource).is_some()).or(fields.first()).cloned()
 }
 

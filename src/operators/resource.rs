@@ -10,12 +10,12 @@ pub(crate) struct OperatorResource<'a> {
     pub(super) name: ObjectRef,
     pub(super) object: &'a Value,
     pub(super) inventory: &'a dyn Inventory,
-    pub(super) twins: TwinMode,
+    pub(super) twins: IdenticalWorkloadExpansion,
 }
 
 /// The choice of how to expand twins, which are workloads that differ from each other only in name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum TwinMode {
+pub(super) enum IdenticalWorkloadExpansion {
     /// Of the workloads that differ only in name, only the first is built as a component, which lists the others'
     /// names.
     NamesOnly,
@@ -31,8 +31,8 @@ impl<'a> OperatorResource<'a> {
 
     /// Returns true if the value at `json_pointer` is set and not empty. Empty blocks don't count, since operators
     /// write them back.
-    pub(super) fn has_content_at(&self, json_pointer: &str) -> bool {
-        self.non_null_value_at(json_pointer).is_some_and(has_nonempty_content)
+    pub(super) fn has_non_empty_value_at(&self, json_pointer: &str) -> bool {
+        self.non_null_value_at(json_pointer).is_some_and(is_neither_null_nor_empty)
     }
 
     pub(super) fn text_at(&self, json_pointer: &str) -> &'a str {
@@ -68,10 +68,10 @@ impl<'a> OperatorResource<'a> {
     }
 }
 
-pub(super) fn has_nonempty_content(value: &Value) -> bool {
+pub(super) fn is_neither_null_nor_empty(value: &Value) -> bool {
     match value {
         Value::Null => false,
-        Value::Object(map) => map.values().any(has_nonempty_content),
+        Value::Object(map) => map.values().any(is_neither_null_nor_empty),
         Value::Array(list) => !list.is_empty(),
         Value::String(text) => !text.is_empty(),
         Value::Bool(_) | Value::Number(_) => true,

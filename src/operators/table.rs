@@ -6,7 +6,7 @@ use super::dragonfly::DragonflyOperator;
 use super::expansion::Expansion;
 use super::operator::ResourceOperator;
 use super::opstree::OpsTree;
-use super::resource::{OperatorResource, TwinMode};
+use super::resource::{IdenticalWorkloadExpansion, OperatorResource};
 use super::spotahome::Spotahome;
 use super::valkey::Valkey;
 use crate::kubernetes::{Inventory, Kind, LookupRecorder, ObjectRef};
@@ -15,7 +15,7 @@ const OPERATORS: [&dyn ResourceOperator; 4] = [&OpsTree, &Spotahome, &Valkey, &D
 
 /// Returns the operator of a resource; `None` for any other object.
 pub(crate) fn find_operator_of_resource(name: &ObjectRef) -> Option<&'static dyn ResourceOperator> {
-    Kind::of(name).filter(|kind| kind.is_operator_resource())?;
+    Kind::of(name).filter(|kind| kind.is_redis_operator_custom_resource())?;
     OPERATORS.into_iter().find(|operator| operator.api_group() == name.group())
 }
 
@@ -23,22 +23,26 @@ pub(crate) fn find_operator_of_resource(name: &ObjectRef) -> Option<&'static dyn
 ///
 /// An object that is not in `inventory` counts as unknown. [`Expansion::references`] lists the look-ups that were made.
 pub(crate) fn expand_into_components(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
-    expand_with_twin_mode(object, inventory, TwinMode::NamesOnly)
+    expand_resource_and_record_lookups(object, inventory, IdenticalWorkloadExpansion::NamesOnly)
 }
 
 /// Expands a resource like [`expand_into_components`], but also builds a component for each workload that differs from
 /// the first only in name.
-pub(crate) fn expand_with_twins(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
-    expand_with_twin_mode(object, inventory, TwinMode::FullComponents)
+pub(crate) fn expand_including_identical_workloads(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
+    expand_resource_and_record_lookups(object, inventory, IdenticalWorkloadExpansion::FullComponents)
 }
 
-fn expand_with_twin_mode(object: &Value, inventory: &dyn Inventory, twins: TwinMode) -> Option<Expansion> {
+fn expand_resource_and_record_lookups(
+    object: &Value,
+    inventory: &dyn Inventory,
+    twins: IdenticalWorkloadExpansion,
+) -> Option<Expansion> {
     let name = ObjectRef::of(object);
     let operator = find_operator_of_resource(&name)?;
     let recorder = LookupRecorder::new(inventory);
     let mut expansion =
         operator.expand_into_components(&OperatorResource { name, object, inventory: &recorder, twins });
-    expansion.references = recorder.list_needed_lookups();
+    expansion.references = recorder.list_lookups_worth_fetching();
     Some(expansion)
 }
 
@@ -47,7 +51,7 @@ fn expand_with_twin_mode(object: &Value, inventory: &dyn Inventory, twins: TwinM
 /// of this result.
 pub(crate) fn find_owning_operator_resource(child: &Value) -> Option<ObjectRef> {
     let owner = OPERATORS.iter().find_map(|operator| operator.find_owning_resource(child))?;
-    let kind = Kind::of(&owner).filter(|kind| kind.is_operator_resource())?;
+    let kind = Kind::of(&owner).filter(|kind| kind.is_redis_operator_custom_resource())?;
     Some(ObjectRef { api_version: kind.api_version.to_owned(), ..owner })
 }
 
@@ -57,7 +61,7 @@ mod tests {
 
     #[test]
     fn each_kind_of_resource_has_its_operator() {
-        for kind in Kind::all().iter().filter(|kind| kind.is_operator_resource()) {
+        for kind in Kind::all().iter().filter(|kind| kind.is_redis_operator_custom_resource()) {
             assert!(
                 find_operator_of_resource(&ObjectRef::new(kind.api_version, kind.name, "shop", "a")).is_some(),
                 "{}",

@@ -24,7 +24,7 @@ pub(crate) fn build_record_after_update(stored: MarkedObject, new_mark: &FieldMa
     let FieldMark { owned, waiting } = new_mark;
     let mut record = Map::new();
     for field in owned.keys().chain(waiting.keys()) {
-        if field.name() != MAXMEMORY {
+        if field.directive_name_or_path_in_block() != MAXMEMORY {
             continue;
         }
         let highest =

@@ -79,7 +79,10 @@ fn users_original_value(entry: &Entry) -> Option<&Value> {
 }
 
 pub(crate) fn mark_key_for_field(field: &ResourceField) -> Key {
-    Key { container: field.block_path().to_owned(), path: field.name().to_owned() }
+    Key {
+        container: field.dotted_path_of_enclosing_block().to_owned(),
+        path: field.directive_name_or_path_in_block().to_owned(),
+    }
 }
 
 /// Returns the entries whose values a plain workload or an operator's resource still has.
@@ -116,7 +119,8 @@ pub(crate) fn list_user_requests_overwritten_by_patch(
 ) -> Vec<OverwrittenRequest> {
     let mut lacking = FieldMark::from_marked_object(stored).owned;
     lacking.retain(|field, entry| !has_marked_value(received.object, field, entry));
-    if lacking.keys().any(|field| field.name() != MEMORY_REQUEST_PATH) || received.all_mark_entries().entries.is_empty()
+    if lacking.keys().any(|field| field.directive_name_or_path_in_block() != MEMORY_REQUEST_PATH)
+        || received.all_mark_entries().entries.is_empty()
     {
         return Vec::new();
     }
@@ -147,7 +151,7 @@ pub(crate) fn read_annotation_if_copied_to_pods<'a>(
     resource: &'a Value,
     name: &str,
 ) -> Option<&'a str> {
-    let ignored = array_at(resource, operator.pointer_to_ignored_annotations_list()?);
+    let ignored = array_at(resource, operator.pointer_to_annotations_not_copied_to_pods()?);
     annotation(resource, "/metadata/annotations", name).filter(|_| !ignored.iter().any(|listed| listed == name))
 }
 
@@ -174,15 +178,22 @@ impl ResourceDraft {
     ) -> bool {
         let owned = self.field_mark.owned.get(field).filter(|entry| has_marked_value(&self.object, field, entry));
         let mut was = owned.map_or_else(|| field.read_effective_value(&self.object), |entry| entry.was.clone());
-        if let Some(command) = field.directive_list_pointer().filter(|_| !field.is_live() && was.is_none()) {
+        if let Some(command) =
+            field.directive_list_pointer().filter(|_| !field.is_applied_without_restart() && was.is_none())
+        {
             was = self.write_default_command_if_unset(field, &command);
         }
         if !field.try_set_value(&mut self.object, value) {
             return false;
         }
         let (limit, derive) = derived.map(|derived| (derived.limit.clone(), derived.by.clone())).unzip();
-        let entry =
-            Entry { via: field.directive_collection_key().map(str::to_owned), set: value.clone(), was, limit, derive };
+        let entry = Entry {
+            via: field.key_of_enclosing_directive_list_or_map().map(str::to_owned),
+            set: value.clone(),
+            was,
+            limit,
+            derive,
+        };
         self.field_mark.owned.insert(field.clone(), entry);
         true
     }
@@ -235,14 +246,14 @@ impl ResourceDraft {
             {
                 field.try_set_value(&mut self.object, was);
             }
-            _ => field.remove_value(&mut self.object, &entry.set),
+            _ => field.remove_value_and_emptied_parent_blocks(&mut self.object, &entry.set),
         }
         if let Some(at) = field
             .directive_list_pointer()
             .filter(|at| entry.was.is_some() && at.find(&self.object) == entry.was.as_ref())
         {
             edit::remove(&mut self.object, &at);
-            field.remove_value(&mut self.object, &entry.set); // This call removes the parent block if it is empty.
+            field.remove_value_and_emptied_parent_blocks(&mut self.object, &entry.set); // This call removes the parent block if it is empty.
         }
     }
 
@@ -291,7 +302,7 @@ pub(crate) fn restore_order_of_excluded_annotations(
     stored: &Value,
     resource: &mut Value,
 ) {
-    let Some(at) = operator.pointer_to_ignored_annotations_list() else { return };
+    let Some(at) = operator.pointer_to_annotations_not_copied_to_pods() else { return };
     let (old, new) = (array_at(stored, at), array_at(resource, at));
     if old != new && sorted_names(old) == sorted_names(new) {
         let _ = edit::set(resource, &Pointer::new(at), Value::Array(old.to_vec())); // The list exists.
@@ -307,7 +318,7 @@ fn sorted_names(names: &[Value]) -> Vec<Option<&str>> {
 /// Adds `name` to the resource's list of annotations that the operator does not copy into Pod templates.
 pub(crate) fn exclude_annotation_from_pod_templates(operator: &dyn ResourceOperator, resource: &mut Value, name: &str) {
     let is_copied = read_annotation_if_copied_to_pods(operator, resource, name).is_some();
-    let Some(at) = operator.pointer_to_ignored_annotations_list().filter(|_| is_copied) else { return };
+    let Some(at) = operator.pointer_to_annotations_not_copied_to_pods().filter(|_| is_copied) else { return };
     let mut ignored = array_at(resource, at).to_vec();
     ignored.push(json!(name));
     // This fails only for a malformed spec, which the API server refuses anyway.

@@ -6,7 +6,7 @@ use super::edit;
 use super::resource::{FieldMark, ResourceDraft};
 use crate::kubernetes::{ObjectRef, scalar_to_string};
 use crate::operators::{ResourceField, find_operator_of_resource};
-use crate::redis::contains_no_password;
+use crate::redis::contains_no_literal_password;
 
 /// Returns a partial manifest with the resource's `apiVersion`, `kind`, name and owned fields; `None` if no value is
 /// owned, or if the object is not an operator's resource. Lists in which the user may have written a password are
@@ -41,16 +41,19 @@ pub(crate) fn list_values_omitted_for_passwords(resource: &Value) -> Vec<Omitted
     let mut sensitive_fields: Vec<_> =
         owned.iter().filter(|(field, _)| may_contain_password(field, &original)).collect();
     sensitive_fields.sort_by_cached_key(|(field, _)| {
-        find_last_option_offset(field.directive_list_pointer()?.find(resource)?, field.name())
+        find_last_option_offset(
+            field.directive_list_pointer()?.find(resource)?,
+            field.directive_name_or_path_in_block(),
+        )
     });
     for (field, entry) in sensitive_fields {
-        let dashes = if field.is_live() { "" } else { "--" };
-        let words = format!("{dashes}{} {}", field.name(), scalar_to_string(&entry.set));
+        let dashes = if field.is_applied_without_restart() { "" } else { "--" };
+        let words = format!("{dashes}{} {}", field.directive_name_or_path_in_block(), scalar_to_string(&entry.set));
         let advice = format!(
             "append `{words}` to {} by hand: the list may hold a password, so it is not shown",
             field.display_path()
         );
-        omitted_values.push(OmittedValue { name: field.name().to_owned(), advice });
+        omitted_values.push(OmittedValue { name: field.directive_name_or_path_in_block().to_owned(), advice });
     }
     omitted_values
 }
@@ -73,5 +76,5 @@ fn read_resource_without_owned_values(resource: &Value) -> Option<Value> {
 fn may_contain_password(field: &ResourceField, users_resource: &Value) -> bool {
     field
         .directive_list_pointer()
-        .is_some_and(|at| at.find(users_resource).is_some_and(|list| !contains_no_password(list)))
+        .is_some_and(|at| at.find(users_resource).is_some_and(|list| !contains_no_literal_password(list)))
 }

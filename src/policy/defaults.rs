@@ -44,7 +44,7 @@ impl Default for InstallationDefaults {
 }
 
 /// A field in which a policy is less strict than the installation's defaults.
-struct LoweredField {
+struct LessStrictField {
     field: &'static str,
     /// The value that the installation's defaults have for the field, as YAML.
     installation_value: String,
@@ -93,7 +93,7 @@ impl InstallationDefaults {
     pub(crate) fn warn_if_policy_is_less_strict(&self, policy: &Value) -> Vec<Diagnostic> {
         let declared_spec = &policy["spec"];
         let mut warnings = Vec::new();
-        for LoweredField { field, installation_value: installed, policy_value: instead } in
+        for LessStrictField { field, installation_value: installed, policy_value: instead } in
             self.list_less_strict_fields(&self.fill_inherited_fields(policy)["spec"])
         {
             let effect = format!("{instead} instead of the installation's {installed}");
@@ -116,12 +116,12 @@ impl InstallationDefaults {
         warnings
     }
 
-    fn list_less_strict_fields(&self, spec: &Value) -> Vec<LoweredField> {
+    fn list_less_strict_fields(&self, spec: &Value) -> Vec<LessStrictField> {
         let mut lowered = Vec::new();
         let profile = spec["extends"].as_str().unwrap_or(BASELINE);
         if rank_profile_by_strictness(profile) < rank_profile_by_strictness(&self.profile) {
             let instead = format!("the profile {profile}");
-            lowered.push(LoweredField {
+            lowered.push(LessStrictField {
                 field: "extends",
                 installation_value: self.profile.clone(),
                 policy_value: instead,
@@ -132,7 +132,7 @@ impl InstallationDefaults {
             && ruleset < installed
         {
             let instead = format!("the rules of {ruleset}");
-            lowered.push(LoweredField {
+            lowered.push(LessStrictField {
                 field: "ruleset",
                 installation_value: format!("\"{installed}\""),
                 policy_value: instead,
@@ -141,7 +141,7 @@ impl InstallationDefaults {
         let is_implied = uses_config_map_delivery(spec) && is_unset(spec, "writeTo");
         if self.write_to == FixDestination::Pods && spec["writeTo"] != "pods" && !is_implied {
             let instead = "`workload`, which drifts from Git,".to_owned();
-            lowered.push(LoweredField {
+            lowered.push(LessStrictField {
                 field: "writeTo",
                 installation_value: "pods".to_owned(),
                 policy_value: instead,
@@ -153,7 +153,7 @@ impl InstallationDefaults {
 
 /// Returns a warning if a `RedisPolicy` matches every workload and omits `extends` or `ruleset`. Such a policy may be
 /// less strict than an installation whose defaults are unknown.
-pub(super) fn warn_if_policy_may_be_less_strict(policy: &Value) -> Option<Diagnostic> {
+pub(super) fn warn_if_match_all_policy_omits_extends_or_ruleset(policy: &Value) -> Option<Diagnostic> {
     let spec = &policy["spec"];
     let unset: Vec<&str> = ["extends", "ruleset"].into_iter().filter(|field| is_unset(spec, field)).collect();
     if unset.is_empty() || !is_deeply_empty(&spec["match"]) {

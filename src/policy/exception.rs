@@ -43,13 +43,14 @@ impl Exception {
     }
 
     /// Returns true if the exception names the finding's rule and workload. Expiry is not checked.
-    pub(crate) fn covers_finding(&self, finding: &Finding) -> bool {
-        self.rules.iter().any(|rule| *rule == *finding.rule.as_str()) && self.covers_workload(&finding.workload)
+    pub(crate) fn names_rule_and_workload_of_finding(&self, finding: &Finding) -> bool {
+        self.rules.iter().any(|rule| *rule == *finding.rule.as_str())
+            && self.names_workload_or_its_owner(&finding.workload)
     }
 
     /// Returns true if the exception names `workload`, or the workload that owns this Pod or ReplicaSet.
-    pub(crate) fn covers_workload(&self, workload: &ObjectRef) -> bool {
-        identity_without_api_version(&self.workload) == identity_without_api_version(workload)
+    pub(crate) fn names_workload_or_its_owner(&self, workload: &ObjectRef) -> bool {
+        group_kind_namespace_and_name(&self.workload) == group_kind_namespace_and_name(workload)
             || has_name_generated_by_workload(workload, &self.workload)
     }
 
@@ -92,7 +93,7 @@ pub(crate) fn to_utc_date(moment: Timestamp) -> Date {
 }
 
 /// Returns the API group, kind, namespace and name, which identify a workload regardless of its API version.
-pub(crate) fn identity_without_api_version(object: &ObjectRef) -> (&str, &str, &str, &str) {
+pub(crate) fn group_kind_namespace_and_name(object: &ObjectRef) -> (&str, &str, &str, &str) {
     (object.group(), &object.kind, &object.namespace, &object.name)
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::exception::{Exception, identity_without_api_version};
+use super::exception::{Exception, group_kind_namespace_and_name};
 use super::set::Policies;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::rules::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Finding, Identity, Severity};
@@ -17,24 +17,24 @@ const EXPIRY_NOTICE_PERIOD: SignedDuration = SignedDuration::from_hours(7 * 24);
 /// `used_exception_titles` names the exceptions that waived a finding. Any other exception counts as unused only if its
 /// workload is among `judged_workloads`.
 #[must_use]
-pub(crate) fn list_stale_exception_findings<'a>(
+pub(crate) fn report_expired_expiring_and_unused_exceptions<'a>(
     policies: &Policies,
     judged_workloads: impl IntoIterator<Item = &'a ObjectRef>,
     used_exception_titles: impl IntoIterator<Item = &'a str>,
 ) -> Vec<Finding> {
     let Some(now) = policies.now else { return Vec::new() };
-    let judged_keys: BTreeSet<_> = judged_workloads.into_iter().map(identity_without_api_version).collect();
+    let judged_keys: BTreeSet<_> = judged_workloads.into_iter().map(group_kind_namespace_and_name).collect();
     let used_exception_titles: BTreeSet<&str> = used_exception_titles.into_iter().collect();
     let mut findings = Vec::new();
     for exception in policies.exceptions.iter() {
-        let is_unused = judged_keys.contains(&identity_without_api_version(&exception.workload))
+        let is_unused = judged_keys.contains(&group_kind_namespace_and_name(&exception.workload))
             && !used_exception_titles.contains(exception.title().as_str());
-        findings.extend(report_if_expiring_or_unused(policies, exception, now, is_unused));
+        findings.extend(report_if_expired_expiring_or_unused(policies, exception, now, is_unused));
     }
     findings
 }
 
-fn report_if_expiring_or_unused(
+fn report_if_expired_expiring_or_unused(
     policies: &Policies,
     exception: &Exception,
     now: Timestamp,

@@ -3,12 +3,14 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::api::files::load_policy_files;
-use super::defaults::{InstallationDefaults, warn_if_policy_may_be_less_strict, warn_of_unknown_ruleset};
+use super::defaults::{
+    InstallationDefaults, warn_if_match_all_policy_omits_extends_or_ruleset, warn_of_unknown_ruleset,
+};
 use super::exception::{Exception, to_utc_date};
 use super::set::Policies;
-use super::shadowing::warn_of_shadowed_custom_rules;
+use super::shadowing::build_warning_if_custom_rules_are_shadowed;
 use crate::kubernetes::{Kind, ObjectRef};
-use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, format_name_suggestion};
+use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, format_did_you_mean_or_choices};
 
 impl Policies {
     /// Validates policy files, given as pairs of name and text. Returns warnings, such as for exceptions that have no
@@ -17,12 +19,12 @@ impl Policies {
     /// # Errors
     /// Returns every error with its file and line, like [`Policies::parse`].
     pub fn check(files: &[(String, String)], now: Timestamp) -> Result<Vec<Warning>, Diagnostics> {
-        Self::check_files_for_installation(Some(&InstallationDefaults::default()), files, now)
+        Self::validate_policy_files_against_install_defaults(Some(&InstallationDefaults::default()), files, now)
     }
 
     /// Validates policy files like [`Self::check`], and warns about policies that are less strict than the
     /// installation. `installed_defaults` is `None` if the installation's settings are unknown.
-    pub(crate) fn check_files_for_installation(
+    pub(crate) fn validate_policy_files_against_install_defaults(
         installed_defaults: Option<&InstallationDefaults>,
         file_names_and_texts: &[(String, String)],
         now: Timestamp,
@@ -32,35 +34,38 @@ impl Policies {
         for (policy, document) in loaded.policies.iter().zip(&loaded.policy_documents) {
             let mut warnings = match installed_defaults {
                 Some(defaults) => defaults.warn_if_policy_is_less_strict(&document.value),
-                None => Vec::from_iter(warn_if_policy_may_be_less_strict(&document.value)),
+                None => Vec::from_iter(warn_if_match_all_policy_omits_extends_or_ruleset(&document.value)),
             };
             warnings.extend(warn_of_unknown_ruleset(&document.value));
-            warnings.extend(loaded.policies.iter().filter_map(|other| warn_of_shadowed_custom_rules(policy, other)));
-            loaded.notes.extend(document.locate_diagnostics(warnings));
+            warnings.extend(
+                loaded.policies.iter().filter_map(|other| build_warning_if_custom_rules_are_shadowed(policy, other)),
+            );
+            loaded.notes.extend(document.add_spans_and_sort_diagnostics(warnings));
         }
         let has_policies = !loaded.policies.is_empty();
-        let policies = Self::from_loaded_files(&defaults, loaded.policies, loaded.exceptions)?.at(now);
+        let policies =
+            Self::from_policies_and_exceptions_in_files(&defaults, loaded.policies, loaded.exceptions)?.at(now);
         let warnings = policies.exceptions.iter().zip(&loaded.exception_documents).flat_map(|(exception, document)| {
-            let mut warnings = policies.list_policy_independent_exception_warnings(exception);
+            let mut warnings = policies.warn_of_expired_exception_or_unchecked_kind(exception);
             if has_policies {
-                warnings.extend(policies.list_policy_dependent_exception_warnings(exception));
+                warnings.extend(policies.warn_if_policies_ignore_or_shorten_exception(exception));
             }
-            document.locate_diagnostics(warnings)
+            document.add_spans_and_sort_diagnostics(warnings)
         });
         Ok(loaded.notes.into_iter().chain(warnings).map(Warning).collect())
     }
 
     /// Lists all reasons why an exception has no effect, or ends early, under these policies.
-    pub(crate) fn list_exception_warnings(&self, exception: &Exception) -> Vec<Diagnostic> {
-        self.list_policy_independent_exception_warnings(exception)
+    pub(crate) fn list_why_exception_is_ineffective_or_ends_early(&self, exception: &Exception) -> Vec<Diagnostic> {
+        self.warn_of_expired_exception_or_unchecked_kind(exception)
             .into_iter()
-            .chain(self.list_policy_dependent_exception_warnings(exception))
+            .chain(self.warn_if_policies_ignore_or_shorten_exception(exception))
             .collect()
     }
 
     /// Lists the reasons why an exception has no effect under any policy: Plimsoll doesn't check its workload's kind,
     /// or it has expired.
-    fn list_policy_independent_exception_warnings(&self, exception: &Exception) -> Vec<Diagnostic> {
+    fn warn_of_expired_exception_or_unchecked_kind(&self, exception: &Exception) -> Vec<Diagnostic> {
         let spec = Path::root("spec");
         let mut warnings = Vec::new();
         if !Kind::of(&exception.workload).is_some_and(Kind::can_have_findings) {
@@ -75,7 +80,7 @@ impl Policies {
         warnings
     }
 
-    fn list_policy_dependent_exception_warnings(&self, exception: &Exception) -> Vec<Diagnostic> {
+    fn warn_if_policies_ignore_or_shorten_exception(&self, exception: &Exception) -> Vec<Diagnostic> {
         let namespace = &exception.namespace;
         let spec = Path::root("spec");
         let mut warnings = Vec::new();
@@ -97,7 +102,8 @@ impl Policies {
         let known: Vec<&str> = self.list_custom_rule_ids().collect();
         for (index, rule) in exception.rules.iter().enumerate() {
             if rule.starts_with("custom/") && !known.contains(&rule.as_str()) {
-                let message = format!("no policy has the rule `{rule}`{}", format_name_suggestion(rule, &known));
+                let message =
+                    format!("no policy has the rule `{rule}`{}", format_did_you_mean_or_choices(rule, &known));
                 warnings.push(Diagnostic::new(spec.key("rules").index(index), message));
             }
         }

@@ -17,7 +17,7 @@ pub(crate) struct IgnoredRule {
 
 impl IgnoredRule {
     /// Returns true if `file`, a canonical path, is one of `paths` or lies below one.
-    pub(crate) fn has_path_containing(&self, file: &Path) -> bool {
+    pub(crate) fn is_file_under_any_listed_path(&self, file: &Path) -> bool {
         self.paths.iter().any(|path| file.starts_with(path))
     }
 }

@@ -36,33 +36,36 @@ impl InstalledWebhookSettings {
         let containers = array_at(deployment, "/spec/template/spec/containers");
         let container =
             containers.iter().find(|container| list_command_and_args(container).any(|word| word == "serve"))?;
-        if read_first_flag_value(container, "policy").is_some() || !array_at(container, "/envFrom").is_empty() {
+        if read_first_flag_value_or_env_value(container, "policy").is_some()
+            || !array_at(container, "/envFrom").is_empty()
+        {
             return None;
         }
         let mut installed =
             Self { defaults: InstallationDefaults::default(), mode: Mode::Enforce, enforce_label: None };
-        if let Some(profile) = read_first_flag_value(container, "profile") {
+        if let Some(profile) = read_first_flag_value_or_env_value(container, "profile") {
             ALL_PROFILE_NAMES.into_iter().find(|name| *name == profile)?.clone_into(&mut installed.defaults.profile);
         }
-        if let Some(ruleset) = read_first_flag_value(container, "ruleset") {
+        if let Some(ruleset) = read_first_flag_value_or_env_value(container, "ruleset") {
             installed.defaults.ruleset = Some(ruleset.parse().ok()?);
         }
-        if let Some(write_to) = read_first_flag_value(container, "write-to") {
+        if let Some(write_to) = read_first_flag_value_or_env_value(container, "write-to") {
             installed.defaults.write_to = parse_enum_variant(write_to)?;
         }
-        if let Some(size) = read_first_flag_value(container, "default-memory") {
+        if let Some(size) = read_first_flag_value_or_env_value(container, "default-memory") {
             installed.defaults.default_memory = Some(size.parse().ok()?);
         }
         for alias in read_flag_or_env_values(container, "image-like").into_iter().flat_map(|aliases| aliases.split(','))
         {
             installed.defaults.images.push(alias.parse().ok()?);
         }
-        installed.defaults.exceptions_namespace =
-            read_first_flag_value(container, "exceptions-in").filter(|name| is_dns_label(name)).map(str::to_owned);
-        if let Some(mode) = read_first_flag_value(container, "mode") {
+        installed.defaults.exceptions_namespace = read_first_flag_value_or_env_value(container, "exceptions-in")
+            .filter(|name| is_dns_label(name))
+            .map(str::to_owned);
+        if let Some(mode) = read_first_flag_value_or_env_value(container, "mode") {
             installed.mode = parse_enum_variant(mode)?;
         }
-        if let Some(label) = read_first_flag_value(container, "enforce-label") {
+        if let Some(label) = read_first_flag_value_or_env_value(container, "enforce-label") {
             installed.enforce_label = Some(label.parse().ok()?);
         }
         Some(installed)
@@ -81,7 +84,7 @@ fn list_command_and_args(container: &Value) -> impl Iterator<Item = &str> {
     array_at(container, "/command").iter().chain(array_at(container, "/args")).filter_map(Value::as_str)
 }
 
-fn read_first_flag_value<'a>(container: &'a Value, flag_name: &str) -> Option<&'a str> {
+fn read_first_flag_value_or_env_value<'a>(container: &'a Value, flag_name: &str) -> Option<&'a str> {
     read_flag_or_env_values(container, flag_name).first().copied()
 }
 

@@ -34,7 +34,7 @@ pub(crate) use self::custom_rules::CustomRuleInput;
 pub(crate) use self::defaults::InstallationDefaults;
 pub(crate) use self::enforce_label::{EnforceLabel, MODE_LABEL, explain_ineffective_mode_label};
 pub use self::exception::Exception;
-pub(crate) use self::exception_state::list_stale_exception_findings;
+pub(crate) use self::exception_state::report_expired_expiring_and_unused_exceptions;
 pub(crate) use self::ignored::IgnoredRule;
 pub(crate) use self::installed::InstalledWebhookSettings;
 pub(crate) use self::memory_size::MemorySize;

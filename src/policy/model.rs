@@ -70,31 +70,33 @@ pub(crate) struct FindingActions {
 
 impl RuleSetting {
     /// Returns the actions for a finding of this severity.
-    pub(crate) fn response(&self, severity: Severity) -> FindingActions {
+    pub(crate) fn actions_for_severity(&self, severity: Severity) -> FindingActions {
         self.severities.get(&severity).copied().unwrap_or(self.response)
     }
 
     /// Returns true if the actions for at least one severity satisfy `predicate`.
-    pub(crate) fn any_severity_has_actions(&self, predicate: impl Fn(FindingActions) -> bool) -> bool {
+    pub(crate) fn actions_match_for_any_severity(&self, predicate: impl Fn(FindingActions) -> bool) -> bool {
         if self.severities.is_empty() {
             return predicate(self.response);
         }
-        Severity::ALL.into_iter().any(|severity| predicate(self.response(severity)))
+        Severity::ALL.into_iter().any(|severity| predicate(self.actions_for_severity(severity)))
     }
 
     /// Returns true if the rule denies findings of some severity, at least when they can't be fixed.
     pub(crate) fn may_deny(&self) -> bool {
-        self.any_severity_has_actions(|response| response.otherwise == Action::Deny)
+        self.actions_match_for_any_severity(|response| response.otherwise == Action::Deny)
     }
 
     /// Returns true if the rule may mutate, and its fix edits the workload and not an object of another kind.
     pub(crate) fn may_mutate_workload(&self) -> bool {
-        self.any_severity_has_actions(|response| response.action == Action::Mutate) && self.info.fixes_kind.is_none()
+        self.actions_match_for_any_severity(|response| response.action == Action::Mutate)
+            && self.info.fixes_kind.is_none()
     }
 
     /// Returns true if the rule is set to `mutate` and its fix adds `directive`.
     fn mutates_by_adding_directive(&self, directive: &str) -> bool {
-        self.info.adds_directive == Some(directive) && self.response(self.info.severity).action == Action::Mutate
+        self.info.adds_directive == Some(directive)
+            && self.actions_for_severity(self.info.severity).action == Action::Mutate
     }
 
     /// Returns true if the rule's fix limits a client output buffer. `derive: resilient` enables such fixes under any
@@ -103,7 +105,7 @@ impl RuleSetting {
         self.info.adds_directive.and_then(OutputBufferClass::from_directive_name).is_some()
     }
 
-    fn is_off(&self) -> bool {
+    fn is_off_for_all_severities(&self) -> bool {
         self.response.action == Action::Off && self.severities.values().all(|response| response.action == Action::Off)
     }
 }
@@ -117,7 +119,7 @@ impl Policy {
             return (custom.action(), custom.action());
         }
         self.rules.get(rule_id).map_or((Action::Off, Action::Off), |setting| {
-            let response = setting.response(severity);
+            let response = setting.actions_for_severity(severity);
             (response.action, response.otherwise)
         })
     }
@@ -126,7 +128,7 @@ impl Policy {
     /// rule warns at most, even if the policy names the rule.
     pub(crate) fn action_and_fallback_for(&self, violation: &Violation) -> (Action, Action) {
         let (action, otherwise) = self.action(&violation.rule, violation.severity);
-        if self.find_newer_ruleset_adding_violation(violation).is_some() {
+        if self.find_unselected_ruleset_that_added_check(violation).is_some() {
             return (action.min(Action::Warn), otherwise.min(Action::Warn));
         }
         if violation.is_never_denied || violation.purpose_source.is_some_and(PurposeSource::is_inferred) {
@@ -143,19 +145,21 @@ impl Policy {
 
     /// Returns the ruleset that extended an existing rule to report this violation; `None` if there is no such ruleset,
     /// or the policy names it or a later one.
-    pub(crate) fn find_newer_ruleset_adding_violation(&self, violation: &Violation) -> Option<Ruleset> {
+    pub(crate) fn find_unselected_ruleset_that_added_check(&self, violation: &Violation) -> Option<Ruleset> {
         violation.since.filter(|since| self.ruleset < Some(*since))
     }
 
     /// Returns true if the policy adds this directive, when missing, to the mounted ConfigMap.
-    pub(crate) fn adds_directive_to_config_map(&self, directive: &str) -> bool {
+    pub(crate) fn fix_adds_directive_to_config_map(&self, directive: &str) -> bool {
         self.delivery == DeliveryMode::ConfigMap
             && self.rules.values().any(|setting| setting.mutates_by_adding_directive(directive))
     }
 
     /// Lists the rules that are not off and are checked at this door.
     pub(crate) fn list_rules_active_at(&self, door: Door) -> impl Iterator<Item = &RuleSetting> {
-        self.rules.values().filter(move |setting| setting.info.doors.include(door) && !setting.is_off())
+        self.rules
+            .values()
+            .filter(move |setting| setting.info.doors.include(door) && !setting.is_off_for_all_severities())
     }
 
     /// Lists the rules whose findings admission may fix in the workload itself.
@@ -166,9 +170,11 @@ impl Policy {
     }
 
     /// Lists the enabled rules that compare two versions of a workload, which `check --before` runs.
-    pub(crate) fn list_active_rules_on_changes(&self) -> impl Iterator<Item = &RuleSetting> {
+    pub(crate) fn list_enabled_rules_for_check_before(&self) -> impl Iterator<Item = &RuleSetting> {
         let comparing = rules::entries().filter(|entry| entry.traits.change_harm.is_some());
-        comparing.filter_map(|entry| self.rules.get(entry.info.id)).filter(|setting| !setting.is_off())
+        comparing
+            .filter_map(|entry| self.rules.get(entry.info.id))
+            .filter(|setting| !setting.is_off_for_all_severities())
     }
 
     /// Returns true if the policy exempts this user, whose requests are then neither patched nor denied.
@@ -184,8 +190,8 @@ impl Policy {
     /// `configured_rule_ids` are the rules that the policy configures explicitly.
     pub(super) fn cap_actions_of_rules_newer_than(&mut self, ruleset: Option<Ruleset>, configured_rule_ids: &[String]) {
         self.ruleset = ruleset;
-        self.disable_unrequested_pubsub_buffer_rule(configured_rule_ids);
-        self.enable_no_snapshot_fix_for_caches(configured_rule_ids);
+        self.disable_pubsub_buffer_rule_unless_configured(configured_rule_ids);
+        self.enable_fix_that_disables_rdb_on_caches(configured_rule_ids);
         let is_resilient = self.derivation.is_resilient();
         for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.fix_limits_output_buffer())) {
             let is_named = configured_rule_ids.iter().any(|id| id == setting.info.id);
@@ -208,7 +214,7 @@ impl Policy {
     /// Turns off the rule that limits Pub/Sub output buffers, if the ruleset makes it opt-in and the policy neither
     /// configures it nor derives maxmemory by `resilient` or headroom. Such a limit loses messages even on an empty
     /// server.
-    fn disable_unrequested_pubsub_buffer_rule(&mut self, configured_rule_ids: &[String]) {
+    fn disable_pubsub_buffer_rule_unless_configured(&mut self, configured_rule_ids: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
         if is_derived || !rules::ruleset::should_limit_pubsub_buffers_only_if_configured(self.ruleset) {
             return;
@@ -224,13 +230,13 @@ impl Policy {
 
     /// Enables the fix that writes `save ""` for caches, if the ruleset allows that and the policy does not configure
     /// the rule. A cache then passes a profile that requires a volume.
-    fn enable_no_snapshot_fix_for_caches(&mut self, configured_rule_ids: &[String]) {
+    fn enable_fix_that_disables_rdb_on_caches(&mut self, configured_rule_ids: &[String]) {
         if !rules::ruleset::should_exempt_caches_from_data_loss_denials(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
             let is_named = configured_rule_ids.iter().any(|id| id == setting.info.id);
-            if setting.info.adds_directive == Some(rules::SAVE) && setting.is_off() && !is_named {
+            if setting.info.adds_directive == Some(rules::SAVE) && setting.is_off_for_all_severities() && !is_named {
                 setting.response = FindingActions { action: Action::Mutate, otherwise: Action::Warn };
                 setting.is_only_for_caches = true;
             }
@@ -238,13 +244,13 @@ impl Policy {
     }
 
     /// Returns the newer ruleset under which this policy would take a stronger action on the violation, if any.
-    pub(crate) fn find_ruleset_with_stronger_action(&self, violation: &Violation) -> Option<Ruleset> {
-        if let Some(ruleset) = self.find_newer_ruleset_adding_violation(violation) {
+    pub(crate) fn find_newer_ruleset_with_stricter_action(&self, violation: &Violation) -> Option<Ruleset> {
+        if let Some(ruleset) = self.find_unselected_ruleset_that_added_check(violation) {
             return Some(ruleset);
         }
         let uncapped = self.uncapped.get(violation.rule.as_str())?;
-        let is_capped =
-            uncapped.response(violation.severity) != self.rules.get(uncapped.info.id)?.response(violation.severity);
+        let is_capped = uncapped.actions_for_severity(violation.severity)
+            != self.rules.get(uncapped.info.id)?.actions_for_severity(violation.severity);
         is_capped.then_some(Ruleset(uncapped.info.since))
     }
 
@@ -252,7 +258,7 @@ impl Policy {
     /// does.
     pub(crate) fn find_ruleset_needed_to_affect_exit_code(&self, violation: &Violation) -> Option<Ruleset> {
         let rule_since = self.uncapped.get(violation.rule.as_str()).map(|uncapped| Ruleset(uncapped.info.since));
-        self.find_newer_ruleset_adding_violation(violation)
+        self.find_unselected_ruleset_that_added_check(violation)
             .or(rule_since)
             .filter(|ruleset| *ruleset > Ruleset::NEWEST_COUNTED_BY_DEFAULT)
     }

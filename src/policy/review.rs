@@ -7,7 +7,7 @@ use super::api::load;
 use super::api::schema::{EXCEPTION, POLICY};
 use super::defaults::warn_of_unknown_ruleset;
 use super::set::Policies;
-use super::shadowing::warn_of_shadowed_custom_rules;
+use super::shadowing::build_warning_if_custom_rules_are_shadowed;
 use crate::kubernetes::ObjectRef;
 use crate::yaml::Diagnostic;
 
@@ -47,8 +47,8 @@ impl Policies {
                         let others = self.ranked.iter().filter(|other| other.name != policy.name);
                         for other in others.clone() {
                             shadowing_warnings.extend(
-                                warn_of_shadowed_custom_rules(&policy, other)
-                                    .or(warn_of_shadowed_custom_rules(other, &policy)),
+                                build_warning_if_custom_rules_are_shadowed(&policy, other)
+                                    .or(build_warning_if_custom_rules_are_shadowed(other, &policy)),
                             );
                         }
                         load::find_name_or_priority_conflict(others, &policy).into_iter().collect()
@@ -63,7 +63,7 @@ impl Policies {
             }
             EXCEPTION => match exception_api::parse_exception(object) {
                 Ok(exception) => {
-                    let warnings = self.list_exception_warnings(&exception).into_iter();
+                    let warnings = self.list_why_exception_is_ineffective_or_ends_early(&exception).into_iter();
                     Reviewed { diagnostics: Vec::new(), warnings: warnings.map(|warning| warning.message).collect() }
                 }
                 Err(diagnostics) => Reviewed { diagnostics, warnings: Vec::new() },

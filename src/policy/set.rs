@@ -21,7 +21,7 @@ use crate::kubernetes::{Inventory, ObjectRef, text_at};
 use crate::purpose::RepositoryEvidence;
 use crate::rules::{self, Finding, Ruleset};
 use crate::workload::{ImageAliases, Surroundings, Workload};
-use crate::yaml::format_name_suggestion;
+use crate::yaml::format_did_you_mean_or_choices;
 
 /// The policies in force. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -89,8 +89,9 @@ impl Policies {
     pub(crate) fn with_ignored_rules_from_config(self, entries: &[IgnoredRule]) -> Self {
         let mut entries = entries.to_vec();
         for entry in &mut entries {
-            entry.matches_finding_files =
-                rules::ruleset::should_match_ignore_paths_against_finding_file(self.newest_ruleset());
+            entry.matches_finding_files = rules::ruleset::should_match_ignore_paths_against_finding_file(
+                self.newest_ruleset_named_by_any_policy(),
+            );
         }
         self.with_ignored_rules(&entries)
     }
@@ -111,7 +112,7 @@ impl Policies {
         Self { evidence: Some(Arc::new(evidence)), ..self.clone() }
     }
 
-    pub(crate) fn with_shown_advice(&self, shown_advice: ShownAdvice) -> Self {
+    pub(crate) fn with_advice_computed_for(&self, shown_advice: ShownAdvice) -> Self {
         Self { shown_advice, ..self.clone() }
     }
 
@@ -158,7 +159,7 @@ impl Policies {
     }
 
     /// Replaces the settings for workloads that no policy matches. `defaults` must name a shipped profile.
-    pub(crate) fn with_defaults(mut self, defaults: &InstallationDefaults) -> Self {
+    pub(crate) fn with_installation_defaults(mut self, defaults: &InstallationDefaults) -> Self {
         let fallback = Arc::make_mut(&mut self.fallback);
         if (fallback.name != defaults.profile || fallback.ruleset != defaults.ruleset)
             && let Ok(profile) = load::load_profile(&defaults.profile, defaults.ruleset)
@@ -182,7 +183,7 @@ impl Policies {
     }
 
     /// Returns the newest ruleset that the fallback profile or any policy names; `None` if none names a ruleset.
-    pub(crate) fn newest_ruleset(&self) -> Option<Ruleset> {
+    pub(crate) fn newest_ruleset_named_by_any_policy(&self) -> Option<Ruleset> {
         self.list_rulesets_named_by_policies().max()
     }
 
@@ -191,7 +192,7 @@ impl Policies {
     }
 
     /// Returns the setting that selects the ruleset of `policy`, which must be a reference from [`Self::of`].
-    pub(crate) fn ruleset_source(&self, policy: &Policy) -> RulesetSource {
+    pub(crate) fn find_setting_that_selects_ruleset(&self, policy: &Policy) -> RulesetSource {
         if std::ptr::eq(policy, Arc::as_ptr(&self.fallback)) { self.fallback_source } else { RulesetSource::Policy }
     }
 
@@ -204,11 +205,11 @@ impl Policies {
 
     /// Returns the policies for one namespace's requests. The global mode cap is lifted if the namespace has the
     /// enforce label.
-    pub(crate) fn uncap_mode_if_namespace_enforces(self, namespace: &str) -> Self {
-        if self.has_enforce_label(namespace) { self.capped(Mode::Enforce) } else { self }
+    pub(crate) fn lift_global_mode_cap_if_enforce_label_set(self, namespace: &str) -> Self {
+        if self.namespace_has_enforce_label(namespace) { self.capped(Mode::Enforce) } else { self }
     }
 
-    fn has_enforce_label(&self, namespace: &str) -> bool {
+    fn namespace_has_enforce_label(&self, namespace: &str) -> bool {
         let Some(label) = &self.enforce_label else { return false };
         self.namespaces.get(namespace).is_some_and(|labels| label.is_set_in(labels))
     }
@@ -297,7 +298,7 @@ impl Policies {
         (!is_known).then(|| {
             format!(
                 "there is no rule `{rule_id}`{} (`plimsoll rules` lists the built-in ones)",
-                format_name_suggestion(rule_id, &known)
+                format_did_you_mean_or_choices(rule_id, &known)
             )
         })
     }
@@ -327,11 +328,11 @@ impl Policies {
     }
 
     /// Returns these policies with every mode raised to `enforce`; `None` if that changes nothing in this namespace.
-    pub(crate) fn to_enforce_preview(&self, namespace: &str) -> Option<Self> {
+    pub(crate) fn to_enforce_preview_unless_already_enforced(&self, namespace: &str) -> Option<Self> {
         let target = Target::namespace(namespace);
         let labels = target.namespace_labels(&self.namespaces);
         let is_lower = self.any_policy(|policy| {
-            self.mode(policy) < Mode::Enforce && policy.matches.matches_namespace(&target, &labels)
+            self.mode(policy) < Mode::Enforce && policy.matches.matches_namespace_name_and_labels(&target, &labels)
         });
         is_lower.then(|| Self { is_preview: true, ..self.clone() })
     }
@@ -346,7 +347,8 @@ impl Policies {
     pub fn mode_of(&self, policy_name: &str) -> Option<Mode> {
         let policy = self.ranked.iter().find(|policy| policy.name == policy_name)?;
         let is_uncapped = self.namespaces.iter().any(|(namespace, labels)| {
-            self.has_enforce_label(namespace) && policy.matches.matches_namespace(&Target::namespace(namespace), labels)
+            self.namespace_has_enforce_label(namespace)
+                && policy.matches.matches_namespace_name_and_labels(&Target::namespace(namespace), labels)
         });
         Some(if is_uncapped { policy.mode } else { self.mode(policy) })
     }
@@ -358,7 +360,8 @@ impl Policies {
         let mut exceptions =
             self.exceptions.iter().filter(|exception| honoured.namespaces.contains(&exception.namespace));
         exceptions.find(|exception| {
-            exception.covers_finding(finding) && now < exception.effective_expiry(honoured.max_days, now)
+            exception.names_rule_and_workload_of_finding(finding)
+                && now < exception.effective_expiry(honoured.max_days, now)
         })
     }
 
@@ -367,7 +370,7 @@ impl Policies {
     pub(crate) fn find_next_exception_expiry(&self, policy: &Policy, workload: &ObjectRef) -> Option<Timestamp> {
         let now = self.now?;
         let honoured = &policy.exceptions;
-        let for_workload = self.exceptions.iter().filter(|exception| exception.covers_workload(workload));
+        let for_workload = self.exceptions.iter().filter(|exception| exception.names_workload_or_its_owner(workload));
         let applicable = for_workload.filter(|exception| honoured.namespaces.contains(&exception.namespace));
         applicable.map(|exception| exception.effective_expiry(honoured.max_days, now)).filter(|end| now < *end).min()
     }
@@ -393,14 +396,14 @@ impl ImageAliases for Policies {
             if !policy.matches.matches_ignoring_flavour_and_topology(&target, &namespace, &labels) {
                 continue;
             }
-            let alias = policy.images.iter().find_map(|alias| alias.resolve_public_image(image));
+            let alias = policy.images.iter().find_map(|alias| alias.public_image_if_pattern_matches(image));
             if alias.is_some() {
                 return alias;
             }
-            if !policy.matches.depends_on_workload_model() {
+            if !policy.matches.has_flavour_or_topology_condition() {
                 break;
             }
         }
-        self.fallback.images.iter().find_map(|alias| alias.resolve_public_image(image))
+        self.fallback.images.iter().find_map(|alias| alias.public_image_if_pattern_matches(image))
     }
 }

@@ -7,7 +7,7 @@ use crate::yaml::{Diagnostic, Path};
 
 /// Returns a warning if `winner` takes precedence over `shadowed` for some workloads, and lacks an enabled custom rule
 /// of `shadowed`.
-pub(super) fn warn_of_shadowed_custom_rules(winner: &Policy, shadowed: &Policy) -> Option<Diagnostic> {
+pub(super) fn build_warning_if_custom_rules_are_shadowed(winner: &Policy, shadowed: &Policy) -> Option<Diagnostic> {
     if winner.priority <= shadowed.priority || winner.name == shadowed.name {
         return None;
     }
@@ -20,7 +20,7 @@ pub(super) fn warn_of_shadowed_custom_rules(winner: &Policy, shadowed: &Policy) 
     if lost.is_empty() {
         return None;
     }
-    let namespaces = winner.matches.find_overlapping_namespaces(&shadowed.matches)?;
+    let namespaces = winner.matches.find_namespaces_where_both_may_match(&shadowed.matches)?;
     let place = match namespaces.as_slice() {
         [] => "where both match".to_owned(),
         [name] => format!("in namespace {name}"),
@@ -47,8 +47,8 @@ mod tests {
         );
         let policies = Policies::parse(&[("both.yaml".to_owned(), text)]).unwrap();
         let [winner, other] = &*policies.ranked else { panic!("two policies") };
-        assert!(warn_of_shadowed_custom_rules(other, winner).is_none());
-        warn_of_shadowed_custom_rules(winner, other).map(|warning| warning.message).unwrap_or_default()
+        assert!(build_warning_if_custom_rules_are_shadowed(other, winner).is_none());
+        build_warning_if_custom_rules_are_shadowed(winner, other).map(|warning| warning.message).unwrap_or_default()
     }
 
     #[test]

@@ -52,10 +52,10 @@ impl Policies {
         files: &[(String, String)],
     ) -> Result<Self, Diagnostics> {
         let loaded = super::api::files::load_policy_files(defaults, files)?;
-        Self::from_loaded_files(defaults, loaded.policies, loaded.exceptions)
+        Self::from_policies_and_exceptions_in_files(defaults, loaded.policies, loaded.exceptions)
     }
 
-    pub(crate) fn from_loaded_files(
+    pub(crate) fn from_policies_and_exceptions_in_files(
         defaults: &InstallationDefaults,
         policies: Vec<Policy>,
         exceptions: Vec<Exception>,
@@ -69,7 +69,7 @@ impl Policies {
 
     /// Loads the installation's profile, without any policies or exceptions.
     pub(crate) fn from_installation_defaults(defaults: &InstallationDefaults) -> Result<Self, Diagnostics> {
-        Ok(Self::load_profile_with_ruleset(&defaults.profile, defaults.ruleset)?.with_defaults(defaults))
+        Ok(Self::load_profile_with_ruleset(&defaults.profile, defaults.ruleset)?.with_installation_defaults(defaults))
     }
 
     /// Returns a copy of this set with its policies and exceptions replaced by a cluster's `objects`. Invalid objects

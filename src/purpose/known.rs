@@ -115,7 +115,7 @@ impl KnownPurpose {
 
     /// Returns true for a cache that is declared, or inferred from the server's own labels. One client is not enough
     /// evidence, since the server may have other clients.
-    pub(crate) fn is_known_to_tolerate_eviction(&self) -> bool {
+    pub(crate) fn is_cache_by_declaration_or_labels(&self) -> bool {
         self.value == Purpose::Cache && self.source != PurposeSource::Client
     }
 
@@ -124,7 +124,7 @@ impl KnownPurpose {
     }
 
     /// Names the server in a message, such as `this queue`, followed by the evidence if the purpose is inferred.
-    pub(crate) fn describe_server_for_message(&self) -> String {
+    pub(crate) fn describe_as_purpose_with_evidence(&self) -> String {
         match &self.sign {
             Some(sign) => format!("this {} (inferred from {sign})", self.value),
             None => format!("this {}", self.value),

@@ -9,5 +9,5 @@ mod signs;
 mod value;
 
 pub(crate) use self::known::{KnownPurpose, PurposeSource, RepositoryEvidence};
-pub(crate) use self::signs::{ClientEvidence, PurposeEvidence, SettingUse, infer_purpose_from_server_labels};
+pub(crate) use self::signs::{ClientEvidence, PurposeEvidence, SettingNameHint, infer_purpose_from_server_labels};
 pub(crate) use self::value::{PURPOSE, Purpose};

@@ -62,7 +62,7 @@ pub(crate) struct PurposeEvidence {
 
 /// The hint that the name of a client's setting gives about the purpose of the server in its value.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) enum SettingUse {
+pub(crate) enum SettingNameHint {
     /// The name of a client's setting gives no hint of the server's purpose, so the client's images and commands
     /// decide.
     #[default]
@@ -88,7 +88,7 @@ impl PurposeEvidence {
     }
 
     /// Returns true if `name` contains one of the application's names as a hyphen-delimited word.
-    pub(crate) fn is_application_mentioned_in(&self, name: &str) -> bool {
+    pub(crate) fn is_application_name_a_word_of(&self, name: &str) -> bool {
         let application = APPLICATIONS.get(&self.application);
         application
             .is_some_and(|application| application.names.iter().any(|word| contains_hyphen_delimited_word(name, word)))
@@ -115,7 +115,7 @@ impl PurposeEvidence {
     }
 }
 
-impl SettingUse {
+impl SettingNameHint {
     pub(crate) fn has_no_purpose_hint(&self) -> bool {
         matches!(self, Self::General)
     }
@@ -133,11 +133,11 @@ impl ClientEvidence {
         let words: Vec<&str> = command_line.split([' ', '\t', '\n', '/', '"', '\'', ';']).collect();
         for (name, application) in APPLICATIONS.iter() {
             if let Some(known) = application.images.iter().find(|known| matches_image_pattern(path, known)) {
-                self.add_if_new(PurposeEvidence::new(name, application, format!("the image {known}")));
+                self.add_evidence_if_new(PurposeEvidence::new(name, application, format!("the image {known}")));
                 is_known = true;
             }
             if let Some(known) = application.commands.iter().find(|known| contains_words_in_order(&words, known)) {
-                self.add_if_new(PurposeEvidence::new(name, application, format!("the command `{known}`")));
+                self.add_evidence_if_new(PurposeEvidence::new(name, application, format!("the command `{known}`")));
                 is_known = true;
             }
         }
@@ -153,24 +153,24 @@ impl ClientEvidence {
                 .chain(&application.charts)
                 .find(|known| contains_hyphen_delimited_word(chart_name, known))
             {
-                self.add_if_new(PurposeEvidence::new(name, application, format!("the chart {known}")));
+                self.add_evidence_if_new(PurposeEvidence::new(name, application, format!("the chart {known}")));
             }
         }
     }
 
     /// Adds the evidence in a lower-case line such as `name=value` or `name: value`. Returns the hint that the
     /// setting's name gives about the servers in its value.
-    pub(crate) fn add_and_classify_setting(&mut self, line: &str) -> SettingUse {
+    pub(crate) fn add_setting_evidence_and_return_name_hint(&mut self, line: &str) -> SettingNameHint {
         const PADDING: [char; 5] = [' ', '\t', '"', '\'', ','];
-        let Some((key, value)) = line.split_once(['=', ':']) else { return SettingUse::General };
+        let Some((key, value)) = line.split_once(['=', ':']) else { return SettingNameHint::General };
         let key = key.trim_matches(PADDING).to_ascii_uppercase().replace(['-', '.'], "_");
         let value = value.trim_matches(PADDING);
-        let mut usage = if key.contains("CACH") { SettingUse::Caching } else { SettingUse::General };
+        let mut usage = if key.contains("CACH") { SettingNameHint::Caching } else { SettingNameHint::General };
         for (name, application) in APPLICATIONS.iter() {
             if value == "redis"
                 && let Some(known) = application.switches.iter().find(|known| ends_with_whole_segment(&key, known, '_'))
             {
-                self.add_if_new(PurposeEvidence::new(name, application, format!("{known}=redis")));
+                self.add_evidence_if_new(PurposeEvidence::new(name, application, format!("{known}=redis")));
             }
             let Some(known) = application.addresses.iter().find(|known| ends_with_whole_segment(&key, known, '_'))
             else {
@@ -179,25 +179,25 @@ impl ClientEvidence {
             let sign = PurposeEvidence::new(name, application, format!("the setting {known}"));
             let host = value.rsplit('@').next().unwrap_or_default();
             if host.contains('$') && value.starts_with("redis") {
-                self.add_if_new(sign.clone()); // The host comes from another setting.
+                self.add_evidence_if_new(sign.clone()); // The host comes from another setting.
             } else if !value.is_empty() && !value.starts_with('$') && !self.addressed.contains(name) {
                 self.addressed.push(name.clone());
             }
-            usage = SettingUse::Known(Box::new(sign));
+            usage = SettingNameHint::Known(Box::new(sign));
         }
         usage
     }
 
     /// Returns the evidence with the strictest purpose for a server that the client names in a setting; `None` if the
     /// setting's name suggests a cache, or if no evidence applies.
-    pub(crate) fn strictest_evidence_for_setting<'a>(
+    pub(crate) fn strictest_evidence_for_server_in_setting<'a>(
         &'a self,
-        setting_hint: &'a SettingUse,
+        setting_hint: &'a SettingNameHint,
     ) -> Option<&'a PurposeEvidence> {
         match setting_hint {
-            SettingUse::Known(sign) => Some(sign),
-            SettingUse::Caching => None,
-            SettingUse::General => {
+            SettingNameHint::Known(sign) => Some(sign),
+            SettingNameHint::Caching => None,
+            SettingNameHint::General => {
                 let candidates = self.signs.iter().filter(|sign| !self.addressed.contains(&sign.application));
                 // For equal purposes, prefer an application with its own eviction policy to the framework that it is
                 // built on.
@@ -206,7 +206,7 @@ impl ClientEvidence {
         }
     }
 
-    fn add_if_new(&mut self, evidence: PurposeEvidence) {
+    fn add_evidence_if_new(&mut self, evidence: PurposeEvidence) {
         if !self.signs.contains(&evidence) {
             self.signs.push(evidence);
         }

@@ -1,11 +1,11 @@
 //! Checks one directive against each release that a server may be. Some releases may accept it while others refuse it.
 
-use super::additions::DirectiveAddition;
+use super::additions::DirectiveOfUnlistedRelease;
 use super::line::{QuoteSyntax, split_line_with_quote_syntax};
 use super::loaded::ProblemKind;
-use super::malformed::{is_invalid_in_any_release, looks_like_keyword};
+use super::malformed::{is_invalid_even_in_future_releases, looks_like_directive_name_or_enum_value};
 use super::refused::DirectiveError;
-use super::server::{ModuleDirective, Server, VersionKnowledge};
+use super::server::{ModuleDirectiveLikelihood, Server, VersionKnowledge};
 use super::value;
 use super::versions::{DirectiveSpec, ModuleDirectiveNames, ReleaseSet, directive_name, find_directive_specs};
 
@@ -19,7 +19,7 @@ pub(crate) struct TargetServer<'a> {
 
 /// The combined result of checking one directive against all possible releases of a server.
 #[derive(Default)]
-pub(crate) struct DirectiveAnswer {
+pub(crate) struct DirectiveCheckResult {
     /// The directive as the newest accepting release parses it; `None` if no release accepts it.
     pub(crate) accepted: Option<AcceptedDirective>,
     /// The error to report because a possible release refuses the directive; `None` if there is nothing to report.
@@ -40,8 +40,8 @@ pub(crate) enum AcceptedDirective {
     Ignored,
 }
 
-impl DirectiveAnswer {
-    fn mark_refusal_uncertain(&mut self) {
+impl DirectiveCheckResult {
+    fn mark_error_as_maybe_valid_in_newer_release(&mut self) {
         let Some(refused) = self.refused.as_mut().filter(|refused| refused.certain) else { return };
         refused.certain = false;
         refused.message = match refused.kind {
@@ -53,8 +53,13 @@ impl DirectiveAnswer {
 
     /// Accepts the directive if the server's version certainly supports `addition`. Otherwise rewrites the error to
     /// name the releases that do.
-    fn accept_if_server_has_addition(&mut self, server: &Server, addition: &DirectiveAddition, words: Vec<Vec<u8>>) {
-        if server.has_directive_addition(addition) {
+    fn accept_or_name_releases_that_add_directive(
+        &mut self,
+        server: &Server,
+        addition: &DirectiveOfUnlistedRelease,
+        words: Vec<Vec<u8>>,
+    ) {
+        if server.certainly_supports_directive(addition) {
             self.accepted = Some(AcceptedDirective::Added(addition.name, words));
             self.refused = None;
         } else if let Some(refused) = &mut self.refused {
@@ -65,8 +70,12 @@ impl DirectiveAnswer {
 
 impl TargetServer<'_> {
     /// Checks the directive `name`, which must be in lower case, with the value `words` against each possible release.
-    pub(crate) fn check_directive(&self, name: &str, words: Vec<Vec<u8>>) -> DirectiveAnswer {
-        let mut answers = ReleaseAnswers::default();
+    pub(crate) fn check_directive_in_all_possible_releases(
+        &self,
+        name: &str,
+        words: Vec<Vec<u8>>,
+    ) -> DirectiveCheckResult {
+        let mut answers = PerReleaseCheckResults::default();
         let mut known = ReleaseSet::NONE;
         let mut may_be_newer = false;
         let non_splitting = ReleaseSet::matching(|release| !release.splits_single_argument);
@@ -82,20 +91,24 @@ impl TargetServer<'_> {
             ];
             for (group, split_quotes) in groups {
                 if !group.is_empty() {
-                    let parsed = parse_directive_value(directive, &words, split_quotes);
-                    may_be_newer |= parsed.is_err() && !is_invalid_in_any_release(&directive.kind, &words);
-                    answers.add_answer(group, parsed.map(|words| AcceptedDirective::BuiltIn(directive, words)));
+                    let parsed = split_and_validate_directive_value(directive, &words, split_quotes);
+                    may_be_newer |= parsed.is_err() && !is_invalid_even_in_future_releases(&directive.kind, &words);
+                    answers.add_result_of_releases(
+                        group,
+                        parsed.map(|words| AcceptedDirective::BuiltIn(directive, words)),
+                    );
                 }
             }
         }
-        may_be_newer |= known.is_empty() && !words.is_empty() && looks_like_keyword(name.as_bytes());
-        let added = DirectiveAddition::find_for_directive(directive_name(name), &words)
+        may_be_newer |=
+            known.is_empty() && !words.is_empty() && looks_like_directive_name_or_enum_value(name.as_bytes());
+        let added = DirectiveOfUnlistedRelease::find_by_name_and_value(directive_name(name), &words)
             .map(|addition| (addition, words.clone()));
         let unknown = self.releases.difference(known);
         if !unknown.is_empty() {
-            self.check_unknown_directive(name, words, unknown, &mut answers);
+            self.add_results_for_releases_lacking_directive(name, words, unknown, &mut answers);
         }
-        let mut answer = answers.combine_for_server(self.server);
+        let mut answer = answers.into_overall_result_for_server(self.server);
         if name.contains([':', '='])
             && let Some(refused) = &mut answer.refused
         {
@@ -103,20 +116,20 @@ impl TargetServer<'_> {
             refused.certain = true;
         }
         if may_be_newer && !self.server.is_covered_by_table {
-            answer.mark_refusal_uncertain();
+            answer.mark_error_as_maybe_valid_in_newer_release();
         }
         if let Some((addition, words)) = added {
-            answer.accept_if_server_has_addition(self.server, addition, words);
+            answer.accept_or_name_releases_that_add_directive(self.server, addition, words);
         }
         answer
     }
 
-    fn check_unknown_directive(
+    fn add_results_for_releases_lacking_directive(
         &self,
         name: &str,
         value_words: Vec<Vec<u8>>,
         releases_lacking_directive: ReleaseSet,
-        answers: &mut ReleaseAnswers,
+        answers: &mut PerReleaseCheckResults,
     ) {
         // A Sentinel loads no modules, and ignores a directive that may belong to a module.
         let ignoring = releases_lacking_directive.intersection(ReleaseSet::matching(|release| {
@@ -128,21 +141,27 @@ impl TargetServer<'_> {
             releases_lacking_directive.difference(ignoring)
         };
         if refusing != releases_lacking_directive {
-            answers.add_answer(ignoring, Ok(AcceptedDirective::Ignored));
+            answers.add_result_of_releases(ignoring, Ok(AcceptedDirective::Ignored));
         }
         if refusing.is_empty() {
             return;
         }
-        let module = if value_words.is_empty() { None } else { self.server.classify_module_directive(refusing, name) };
+        let module = if value_words.is_empty() {
+            None
+        } else {
+            self.server.check_if_directive_may_belong_to_module(refusing, name)
+        };
         let is_dotted = name.contains('.');
         let answer = match module {
-            Some(ModuleDirective::Bundled) => Ok(AcceptedDirective::OfModule(value_words)),
-            Some(ModuleDirective::Possible) if is_dotted => Ok(AcceptedDirective::OfModule(value_words)),
-            Some(ModuleDirective::Possible) => Err(self.unknown_directive_error("; a module may know it", false)),
+            Some(ModuleDirectiveLikelihood::Bundled) => Ok(AcceptedDirective::OfModule(value_words)),
+            Some(ModuleDirectiveLikelihood::Possible) if is_dotted => Ok(AcceptedDirective::OfModule(value_words)),
+            Some(ModuleDirectiveLikelihood::Possible) => {
+                Err(self.unknown_directive_error("; a module may know it", false))
+            }
             None if name.contains('=') => Err(equals_sign_in_name_error()),
             None => Err(self.unknown_directive_error("", true)),
         };
-        answers.add_answer(refusing, answer);
+        answers.add_result_of_releases(refusing, answer);
     }
 
     fn unknown_directive_error(&self, message_suffix: &str, certain: bool) -> DirectiveError {
@@ -159,14 +178,14 @@ fn equals_sign_in_name_error() -> DirectiveError {
 
 /// Validates `value_words` and returns them. If the directive takes several words and gets only one, that word is first
 /// split using the quote syntax `split_quotes`, unless that is `None`.
-fn parse_directive_value(
+fn split_and_validate_directive_value(
     directive: &DirectiveSpec,
     value_words: &[Vec<u8>],
     split_quotes: Option<QuoteSyntax>,
 ) -> Result<Vec<Vec<u8>>, DirectiveError> {
     let is_multi = directive.kind.takes_multiple_words();
     if !is_multi && value_words.len() != 1 {
-        return Err(DirectiveError::wrong_argument_count(explain_wrong_word_count(value_words)));
+        return Err(DirectiveError::wrong_argument_count(explain_why_value_is_not_one_word(value_words)));
     }
     let mut value_words = value_words.to_vec();
     if is_multi
@@ -184,7 +203,7 @@ fn parse_directive_value(
 
 /// Returns the message for a directive that takes one word but got none or several. The message quotes no word, because
 /// a word may be a password.
-fn explain_wrong_word_count(words: &[Vec<u8>]) -> &'static str {
+fn explain_why_value_is_not_one_word(words: &[Vec<u8>]) -> &'static str {
     let any_starts_with = |start: &[u8]| words.iter().any(|word| word.starts_with(start));
     if words.is_empty() {
         "its value is missing"
@@ -199,7 +218,7 @@ fn explain_wrong_word_count(words: &[Vec<u8>]) -> &'static str {
 
 /// An accumulator for the results of checking one directive against each possible release.
 #[derive(Default)]
-struct ReleaseAnswers {
+struct PerReleaseCheckResults {
     newest_accepting: Option<(ReleaseSet, AcceptedDirective)>,
     /// All releases that accept the directive.
     all_accepting: ReleaseSet,
@@ -208,21 +227,21 @@ struct ReleaseAnswers {
     is_uncertain: bool,
 }
 
-impl ReleaseAnswers {
-    fn add_answer(&mut self, releases: ReleaseSet, answer: Result<AcceptedDirective, DirectiveError>) {
+impl PerReleaseCheckResults {
+    fn add_result_of_releases(&mut self, releases: ReleaseSet, answer: Result<AcceptedDirective, DirectiveError>) {
         match answer {
             Ok(accepted) => {
                 self.all_accepting = self.all_accepting.union(releases);
-                keep_value_of_newer_releases(&mut self.newest_accepting, releases, accepted);
+                replace_value_if_releases_are_newer(&mut self.newest_accepting, releases, accepted);
             }
             Err(refused) => {
                 self.is_uncertain |= !refused.certain;
-                keep_value_of_newer_releases(&mut self.newest_refusing, releases, refused);
+                replace_value_if_releases_are_newer(&mut self.newest_refusing, releases, refused);
             }
         }
     }
 
-    fn combine_for_server(self, server: &Server) -> DirectiveAnswer {
+    fn into_overall_result_for_server(self, server: &Server) -> DirectiveCheckResult {
         let refused = self.newest_refusing.map(|(_, refused)| refused);
         let is_current =
             !server.last_patches.is_empty() && server.last_patches.difference(self.all_accepting).is_empty();
@@ -245,7 +264,7 @@ impl ReleaseAnswers {
             }
             (Some(_), _) => None,
         };
-        DirectiveAnswer {
+        DirectiveCheckResult {
             accepted: self.newest_accepting.map(|(_, accepted)| accepted),
             refused,
             needs_newer_release: false,
@@ -253,8 +272,12 @@ impl ReleaseAnswers {
     }
 }
 
-fn keep_value_of_newer_releases<T>(newest_so_far: &mut Option<(ReleaseSet, T)>, new_releases: ReleaseSet, value: T) {
-    if newest_so_far.as_ref().is_none_or(|(releases, _)| new_releases.is_newer_than(*releases)) {
+fn replace_value_if_releases_are_newer<T>(
+    newest_so_far: &mut Option<(ReleaseSet, T)>,
+    new_releases: ReleaseSet,
+    value: T,
+) {
+    if newest_so_far.as_ref().is_none_or(|(releases, _)| new_releases.has_newest_unshared_release(*releases)) {
         *newest_so_far = Some((new_releases, value));
     }
 }

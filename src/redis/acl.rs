@@ -16,23 +16,23 @@ pub(crate) struct AclUsers {
 
 impl AclUsers {
     /// Returns an empty set of users for a server that is one of `releases`.
-    pub(crate) fn for_releases(releases: ReleaseSet) -> Self {
+    pub(crate) fn new_empty_for_releases(releases: ReleaseSet) -> Self {
         let has_database_rules =
             releases.any(|release| release.product == Product::Valkey && release.first >= [9, 1, 0]);
         Self { names: BTreeSet::new(), has_database_rules }
     }
 
     /// Validates the arguments of a `user` line and records the user's name. The error never quotes a password.
-    pub(crate) fn declare_user(&mut self, words: &[Vec<u8>]) -> Result<(), ValueError> {
+    pub(crate) fn validate_user_line_and_record_name(&mut self, words: &[Vec<u8>]) -> Result<(), ValueError> {
         let (name, rules) = words.split_first().ok_or_else(|| ValueError::new("it takes a name"))?;
         if !self.names.insert(name.clone()) {
             return Err(ValueError::new("a user is declared once only"));
         }
         let mut all_keys = false;
         let mut all_channels = false;
-        for rule in join_selector_words(rules)? {
-            if !(self.has_database_rules && is_database_rule(&rule)) {
-                validate_acl_rule(&rule, &mut all_keys, &mut all_channels)?;
+        for rule in join_parenthesized_selectors_into_rules(rules)? {
+            if !(self.has_database_rules && is_valkey_database_access_rule(&rule)) {
+                validate_acl_rule_and_track_wildcards(&rule, &mut all_keys, &mut all_channels)?;
             }
         }
         Ok(())
@@ -41,7 +41,7 @@ impl AclUsers {
 
 /// Validates an ACL file, which may contain only `user` lines, no comments, and each user once.
 pub(crate) fn validate_acl_file(text: &[u8]) -> Result<(), ValueError> {
-    let mut users = AclUsers::for_releases(ReleaseSet::all());
+    let mut users = AclUsers::new_empty_for_releases(ReleaseSet::all());
     for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
         let line = line.trim_ascii();
         if line.is_empty() {
@@ -51,7 +51,9 @@ pub(crate) fn validate_acl_file(text: &[u8]) -> Result<(), ValueError> {
         let words = split_line(line).map_err(|_| ValueError::new(format!("line {number} has unbalanced quotes")))?;
         match words.split_first() {
             Some((keyword, rest)) if keyword == b"user" && !rest.is_empty() => {
-                users.declare_user(rest).map_err(|error| ValueError::new(format!("line {number}: {error}")))?;
+                users
+                    .validate_user_line_and_record_name(rest)
+                    .map_err(|error| ValueError::new(format!("line {number}: {error}")))?;
             }
             _ => {
                 return Err(ValueError::new(format!(
@@ -89,21 +91,21 @@ const CATEGORIES: [&str; 22] = [
 ];
 
 /// Returns true if an ACL rule allows or forbids a command category that Redis 7.0 does not have.
-pub(crate) fn has_unknown_acl_category(rule: &[u8]) -> bool {
+pub(crate) fn names_acl_category_unknown_to_redis_7_0(rule: &[u8]) -> bool {
     let name = rule.strip_prefix(b"+@").or_else(|| rule.strip_prefix(b"-@"));
     name.is_some_and(|name| !CATEGORIES.iter().any(|category| category.as_bytes().eq_ignore_ascii_case(name)))
 }
 
 /// Returns true for an ACL rule that grants or revokes access to databases: `alldbs`, `resetdbs` or a list such as
 /// `db=0,1`.
-fn is_database_rule(rule: &[u8]) -> bool {
+fn is_valkey_database_access_rule(rule: &[u8]) -> bool {
     let rule = rule.to_ascii_lowercase();
     let Some(numbers) = rule.strip_prefix(b"db=") else { return rule == b"alldbs" || rule == b"resetdbs" };
     numbers.split(|byte| *byte == b',').all(|number| !number.is_empty() && number.iter().all(u8::is_ascii_digit))
 }
 
 /// Joins the words of each ACL selector, such as `(~a +get)`, into a single rule. Fails if a selector is not closed.
-fn join_selector_words(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, ValueError> {
+fn join_parenthesized_selectors_into_rules(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, ValueError> {
     let mut merged: Vec<Vec<u8>> = Vec::new();
     let mut open_selector: Option<Vec<u8>> = None;
     for rule in rules {
@@ -126,7 +128,11 @@ fn join_selector_words(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, ValueError> {
     }
 }
 
-fn validate_acl_rule(rule: &[u8], has_all_keys: &mut bool, has_all_channels: &mut bool) -> Result<(), ValueError> {
+fn validate_acl_rule_and_track_wildcards(
+    rule: &[u8],
+    has_all_keys: &mut bool,
+    has_all_channels: &mut bool,
+) -> Result<(), ValueError> {
     const SYNTAX: &str = "an invalid ACL rule";
     let lower = rule.to_ascii_lowercase();
     match lower.as_slice() {

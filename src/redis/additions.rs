@@ -10,7 +10,7 @@ pub(crate) const BUS_PROTECTION: &str = "cluster-bus-port-protected-mode";
 
 /// A directive, or values of an existing directive, added by a release that `versions.txt` lacks.
 #[derive(Debug)]
-pub(super) struct DirectiveAddition {
+pub(super) struct DirectiveOfUnlistedRelease {
     /// The canonical name of the directive, as `directive_name` returns it.
     pub(super) name: &'static str,
     choices: &'static [&'static str],
@@ -20,23 +20,23 @@ pub(super) struct DirectiveAddition {
     first_versions: &'static [Version],
 }
 
-static ADDITIONS: [DirectiveAddition; 3] = [
+static ADDITIONS: [DirectiveOfUnlistedRelease; 3] = [
     // Source: redis/redis, pull requests 15722 and 15800 to 15804.
-    DirectiveAddition {
+    DirectiveOfUnlistedRelease {
         name: BUS_PROTECTION,
         choices: &["yes", "no"],
         product: Product::Redis,
         first_versions: &[[8, 2, 10], [8, 4, 7], [8, 6, 7], [8, 8, 3], [8, 10, 2]],
     },
     // Source: valkey-io/valkey, pull request 4425.
-    DirectiveAddition {
+    DirectiveOfUnlistedRelease {
         name: "cluster-replica-no-failover",
         choices: &["if-empty"],
         product: Product::Valkey,
         first_versions: &[[9, 2, 0]],
     },
     // Source: valkey-io/valkey, pull request 3531. `zstd` depends on the build.
-    DirectiveAddition {
+    DirectiveOfUnlistedRelease {
         name: "rdbcompression",
         choices: &["lz4"],
         product: Product::Valkey,
@@ -44,15 +44,15 @@ static ADDITIONS: [DirectiveAddition; 3] = [
     },
 ];
 
-impl DirectiveAddition {
-    pub(super) fn find_for_directive(name: &str, words: &[Vec<u8>]) -> Option<&'static Self> {
+impl DirectiveOfUnlistedRelease {
+    pub(super) fn find_by_name_and_value(name: &str, words: &[Vec<u8>]) -> Option<&'static Self> {
         let [word] = words else { return None };
         let is_choice = |choice: &&str| choice.as_bytes().eq_ignore_ascii_case(word);
         ADDITIONS.iter().find(|addition| addition.name == name && addition.choices.iter().any(is_choice))
     }
 
     /// Returns true if every release of `product` from `first` to `last` has this addition.
-    pub(super) fn is_in_all_versions(&self, product: Product, [first, last]: [Version; 2]) -> bool {
+    pub(super) fn is_supported_throughout_version_range(&self, product: Product, [first, last]: [Version; 2]) -> bool {
         let is_in_patches = |since: &Version| *since <= first && since.get(..2) == last.get(..2);
         product == self.product
             && (self.first_versions.last().is_some_and(|newest| *newest <= first)
@@ -61,7 +61,7 @@ impl DirectiveAddition {
 }
 
 /// Formats the releases that have the addition, such as `Valkey 9.2.0 and later`.
-impl fmt::Display for DirectiveAddition {
+impl fmt::Display for DirectiveOfUnlistedRelease {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let since: Vec<String> =
             self.first_versions.iter().map(|[major, minor, patch]| format!("{major}.{minor}.{patch}")).collect();

@@ -48,7 +48,7 @@ pub(crate) fn parse_command_line_per_release(args: &[Vec<u8>], releases: Release
 
 /// Returns true if all of `releases` parse an option appended to `args` as a new directive. Some releases would parse
 /// it as the value of the preceding option.
-pub(crate) fn can_append_option(args: &[Vec<u8>], releases: ReleaseSet) -> bool {
+pub(crate) fn all_releases_parse_appended_option_as_new(args: &[Vec<u8>], releases: ReleaseSet) -> bool {
     let option = [b"--maxmemory".to_vec(), b"1".to_vec()];
     let longer = [args, &option].concat();
     let line = parse_command_line(&option, OptionSyntax::AlwaysStartsOption).options;
@@ -93,8 +93,9 @@ fn parse_command_line(args: &[Vec<u8>], syntax: OptionSyntax) -> ParsedCommandLi
         if argument == b"-" && (index == 0 || is_last) {
             parsed.reads_stdin = true;
         } else if is_option_complete && argument.starts_with(b"--") {
-            parsed.start_option_line(index, argument);
-            is_option_complete = parsed.complete_option_if_no_value_follows(argument, args.get(index + 1), syntax);
+            parsed.start_config_line_for_option(index, argument);
+            is_option_complete =
+                parsed.fill_bare_save_and_check_if_option_is_complete(argument, args.get(index + 1), syntax);
         } else {
             if parsed.line_start_indexes.is_empty() {
                 parsed.line_start_indexes.push(index);
@@ -109,7 +110,7 @@ fn parse_command_line(args: &[Vec<u8>], syntax: OptionSyntax) -> ParsedCommandLi
 
 impl ParsedCommandLine {
     /// Starts a new line in `options` for the option `argument`, which is at `index` on the command line.
-    fn start_option_line(&mut self, index: usize, argument: &[u8]) {
+    fn start_config_line_for_option(&mut self, index: usize, argument: &[u8]) {
         if !self.options.is_empty() {
             self.options.push(b'\n');
         }
@@ -120,7 +121,7 @@ impl ParsedCommandLine {
 
     /// Returns true if the option `argument` is complete, so that a following `--…` starts a new line and is not its
     /// value. Appends `""` to a `--save` that has no value.
-    fn complete_option_if_no_value_follows(
+    fn fill_bare_save_and_check_if_option_is_complete(
         &mut self,
         argument: &[u8],
         next_argument: Option<&Vec<u8>>,
@@ -164,7 +165,11 @@ mod tests {
             ("redis:7.4", &["--port", "1", "-"], false),
         ] {
             let args: Vec<Vec<u8>> = args.iter().map(|word| word.as_bytes().to_vec()).collect();
-            assert_eq!(can_append_option(&args, Server::of_image(image).releases), expected, "{image} {args:?}");
+            assert_eq!(
+                all_releases_parse_appended_option_as_new(&args, Server::of_image(image).releases),
+                expected,
+                "{image} {args:?}"
+            );
         }
     }
 }

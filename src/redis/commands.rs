@@ -22,13 +22,13 @@ impl CommandNames {
     /// Other errors are uncertain, because the set of commands depends on the version.
     pub(crate) fn rename_command(&mut self, command: &[u8], new_name: &[u8]) -> Result<(), DirectiveError> {
         let (command, new_name) = (command.to_ascii_lowercase(), new_name.to_ascii_lowercase());
-        if !self.has_command(&command) {
+        if !self.has_command_after_renames(&command) {
             if self.removed_names.contains(&command) {
                 return Err(DirectiveError::invalid_value("the command was renamed before".to_owned()));
             }
             return Err(DirectiveError::uncertain_invalid_value("there is no such command".to_owned()));
         }
-        if !new_name.is_empty() && new_name != command && self.has_command(&new_name) {
+        if !new_name.is_empty() && new_name != command && self.has_command_after_renames(&new_name) {
             let message = "a command of the new name exists".to_owned();
             let was_given = self.added_names.contains(&new_name);
             return Err(if was_given {
@@ -43,7 +43,7 @@ impl CommandNames {
         Ok(())
     }
 
-    fn has_command(&self, name: &[u8]) -> bool {
+    fn has_command_after_renames(&self, name: &[u8]) -> bool {
         let is_name = |known: &Vec<u8>| known == name;
         self.added_names.iter().any(is_name)
             || (COMMANDS.binary_search(&name).is_ok() && !self.removed_names.iter().any(is_name))
@@ -56,8 +56,10 @@ mod tests {
 
     #[test]
     fn the_commands_are_sorted() {
-        assert!(COMMANDS.is_sorted() && COMMANDS.iter().all(|name| CommandNames::default().has_command(name)));
-        assert!(!CommandNames::default().has_command(b"no-command"));
+        assert!(
+            COMMANDS.is_sorted() && COMMANDS.iter().all(|name| CommandNames::default().has_command_after_renames(name))
+        );
+        assert!(!CommandNames::default().has_command_after_renames(b"no-command"));
     }
 
     #[test]

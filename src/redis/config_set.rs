@@ -76,7 +76,7 @@ pub(crate) fn is_settable_only_at_start(name: &str) -> bool {
 pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> ConfigSetReply {
     let name = name.to_ascii_lowercase();
     let usual_name = directive_name(&name);
-    if may_accept_only_through_config_set(server, usual_name, value) {
+    if may_accept_config_set_despite_general_checks(server, usual_name, value) {
         return ConfigSetReply::Unsure;
     }
     if is_settable_only_at_start(usual_name) || NOT_SETTINGS.contains(&usual_name) {
@@ -95,7 +95,8 @@ pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> Co
         return ConfigSetReply::Refused("CONFIG SET takes quotes as part of the value");
     }
     let target = TargetServer { server, releases: server.releases, is_sentinel: false };
-    let answer = target.check_directive(&name, words.iter().map(|word| word.clone().into_bytes()).collect());
+    let answer = target
+        .check_directive_in_all_possible_releases(&name, words.iter().map(|word| word.clone().into_bytes()).collect());
     match answer.refused {
         None => ConfigSetReply::Accepted(words),
         Some(_) if find_value_kind_of_directive(&name).is_some() && has_placeholder(value.as_bytes()) => {
@@ -111,7 +112,7 @@ pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> Co
 
 /// Returns true if a release that the server may be accepts this directive in `CONFIG SET`, although the checks for
 /// redis.conf or the list `IMMUTABLE` would refuse it.
-fn may_accept_only_through_config_set(server: &Server, name: &str, value: &str) -> bool {
+fn may_accept_config_set_despite_general_checks(server: &Server, name: &str, value: &str) -> bool {
     match name {
         "io-threads" => server.releases.any(|release| release.product == Product::Valkey),
         "disable-thp" | "watchdog-period" => server.releases.any(is_before_version_7),

@@ -27,13 +27,13 @@ impl DirectiveConflict<'_> {
 
 /// Returns the first conflict among the directives that were read.
 pub(crate) fn find_directive_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
-    find_port_conflict(loaded)
-        .or_else(|| find_tls_conflict(loaded))
-        .or_else(|| find_acl_conflict(loaded))
-        .or_else(|| find_cluster_conflict(loaded))
+    find_duplicate_port_or_missing_listener(loaded)
+        .or_else(|| find_missing_tls_certificate_key_or_ca(loaded))
+        .or_else(|| find_aclfile_combined_with_user_lines(loaded))
+        .or_else(|| find_replicaof_or_bus_port_conflict_in_cluster(loaded))
 }
 
-fn conflict_at_directive<'a>(
+fn build_conflict_at_last_line_of_directive<'a>(
     loaded: &'a Loaded,
     directive: &str,
     reason: &'static str,
@@ -43,41 +43,43 @@ fn conflict_at_directive<'a>(
 }
 
 /// Returns the first argument of the last line that sets `directive`; empty if no line sets it.
-pub(super) fn first_word_of_directive<'a>(loaded: &'a Loaded, directive: &str) -> &'a [u8] {
+pub(super) fn effective_first_argument_or_empty<'a>(loaded: &'a Loaded, directive: &str) -> &'a [u8] {
     loaded.last(directive).and_then(|applied| applied.words.first()).map_or(&[], Word::bytes)
 }
 
-fn is_directive_enabled(loaded: &Loaded, directive: &str) -> bool {
-    first_word_of_directive(loaded, directive).eq_ignore_ascii_case(b"yes")
+fn is_directive_set_to_yes(loaded: &Loaded, directive: &str) -> bool {
+    effective_first_argument_or_empty(loaded, directive).eq_ignore_ascii_case(b"yes")
 }
 
 /// Returns the port that `directive` sets, or its default; `None` if the value is not a number, such as a placeholder.
-fn read_port_directive(loaded: &Loaded, directive: &str) -> Option<u16> {
-    match first_word_of_directive(loaded, directive) {
+fn read_port_directive_or_default(loaded: &Loaded, directive: &str) -> Option<u16> {
+    match effective_first_argument_or_empty(loaded, directive) {
         b"" if directive != "port" => Some(0),
         b"" => Some(if loaded.mode == Mode::Sentinel { 26379 } else { 6379 }),
         written => std::str::from_utf8(written).ok()?.parse().ok(),
     }
 }
 
-fn find_port_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
-    let (plain, tls) = (read_port_directive(loaded, "port")?, read_port_directive(loaded, "tls-port")?);
+fn find_duplicate_port_or_missing_listener(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    let (plain, tls) =
+        (read_port_directive_or_default(loaded, "port")?, read_port_directive_or_default(loaded, "tls-port")?);
     if plain != tls {
         return None;
     }
     if plain != 0 {
-        return conflict_at_directive(
+        return build_conflict_at_last_line_of_directive(
             loaded,
             "tls-port",
             "is the plain port too",
             "add `port 0`, or give each a number of its own",
         );
     }
-    if !first_word_of_directive(loaded, "unixsocket").is_empty() || read_port_directive(loaded, "rdma-port") != Some(0)
+    if !effective_first_argument_or_empty(loaded, "unixsocket").is_empty()
+        || read_port_directive_or_default(loaded, "rdma-port") != Some(0)
     {
         return None;
     }
-    conflict_at_directive(
+    build_conflict_at_last_line_of_directive(
         loaded,
         "port",
         "is 0, and nothing else is set to listen on",
@@ -85,34 +87,39 @@ fn find_port_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
     )
 }
 
-fn find_tls_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
-    let for_peers = ["tls-replication", "tls-cluster"].into_iter().find(|name| is_directive_enabled(loaded, name));
-    let has_port = read_port_directive(loaded, "tls-port").is_some_and(|port| port != 0);
+fn find_missing_tls_certificate_key_or_ca(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    let for_peers = ["tls-replication", "tls-cluster"].into_iter().find(|name| is_directive_set_to_yes(loaded, name));
+    let has_port = read_port_directive_or_default(loaded, "tls-port").is_some_and(|port| port != 0);
     let enabling_directive = for_peers.or(has_port.then_some("tls-port"))?;
-    if first_word_of_directive(loaded, "tls-cert-file").is_empty()
-        || first_word_of_directive(loaded, "tls-key-file").is_empty()
+    if effective_first_argument_or_empty(loaded, "tls-cert-file").is_empty()
+        || effective_first_argument_or_empty(loaded, "tls-key-file").is_empty()
     {
-        return conflict_at_directive(
+        return build_conflict_at_last_line_of_directive(
             loaded,
             enabling_directive,
             "needs both tls-cert-file and tls-key-file",
             "set tls-cert-file and tls-key-file",
         );
     }
-    if !first_word_of_directive(loaded, "tls-ca-cert-file").is_empty()
-        || !first_word_of_directive(loaded, "tls-ca-cert-dir").is_empty()
+    if !effective_first_argument_or_empty(loaded, "tls-ca-cert-file").is_empty()
+        || !effective_first_argument_or_empty(loaded, "tls-ca-cert-dir").is_empty()
     {
         return None;
     }
     if for_peers.is_some() {
-        return conflict_at_directive(loaded, enabling_directive, "needs a CA to verify peers", "set tls-ca-cert-file")
-            .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release);
+        return build_conflict_at_last_line_of_directive(
+            loaded,
+            enabling_directive,
+            "needs a CA to verify peers",
+            "set tls-ca-cert-file",
+        )
+        .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release);
     }
-    let clients = first_word_of_directive(loaded, "tls-auth-clients");
+    let clients = effective_first_argument_or_empty(loaded, "tls-auth-clients");
     if clients.eq_ignore_ascii_case(b"no") || has_placeholder(clients) {
         return None;
     }
-    conflict_at_directive(
+    build_conflict_at_last_line_of_directive(
         loaded,
         enabling_directive,
         "needs a CA to verify clients",
@@ -121,23 +128,28 @@ fn find_tls_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
     .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release)
 }
 
-fn find_acl_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
-    let file = first_word_of_directive(loaded, "aclfile");
+fn find_aclfile_combined_with_user_lines(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    let file = effective_first_argument_or_empty(loaded, "aclfile");
     let mut names = loaded.all("user").filter_map(|user| user.words.first());
     if file.is_empty() || has_placeholder(file) || names.all(|name| has_placeholder(name.bytes())) {
         return None;
     }
-    conflict_at_directive(loaded, "aclfile", "excludes `user` lines", "move the `user` lines into the ACL file")
-        .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release)
+    build_conflict_at_last_line_of_directive(
+        loaded,
+        "aclfile",
+        "excludes `user` lines",
+        "move the `user` lines into the ACL file",
+    )
+    .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release)
 }
 
-fn find_cluster_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
-    if loaded.mode == Mode::Sentinel || !is_directive_enabled(loaded, "cluster-enabled") {
+fn find_replicaof_or_bus_port_conflict_in_cluster(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    if loaded.mode == Mode::Sentinel || !is_directive_set_to_yes(loaded, "cluster-enabled") {
         return None;
     }
-    let master = first_word_of_directive(loaded, "replicaof");
+    let master = effective_first_argument_or_empty(loaded, "replicaof");
     if !master.is_empty() && !master.eq_ignore_ascii_case(b"no") && !has_placeholder(master) {
-        return conflict_at_directive(
+        return build_conflict_at_last_line_of_directive(
             loaded,
             "replicaof",
             "is not allowed in a Cluster",
@@ -145,13 +157,21 @@ fn find_cluster_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
         )
         .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release);
     }
-    let name = if is_directive_enabled(loaded, "tls-cluster") { "tls-port" } else { "port" };
-    match (read_port_directive(loaded, name)?, read_port_directive(loaded, "cluster-port")?) {
-        (client_port, 0) if client_port > LAST_CLUSTER_PORT => {
-            conflict_at_directive(loaded, name, "leaves no room for the Cluster bus", "choose a port up to 55535")
-        }
+    let name = if is_directive_set_to_yes(loaded, "tls-cluster") { "tls-port" } else { "port" };
+    match (read_port_directive_or_default(loaded, name)?, read_port_directive_or_default(loaded, "cluster-port")?) {
+        (client_port, 0) if client_port > LAST_CLUSTER_PORT => build_conflict_at_last_line_of_directive(
+            loaded,
+            name,
+            "leaves no room for the Cluster bus",
+            "choose a port up to 55535",
+        ),
         (client_port, bus_port) if client_port == bus_port && bus_port != 0 => {
-            conflict_at_directive(loaded, "cluster-port", "is the clients' port too", "give the bus a port of its own")
+            build_conflict_at_last_line_of_directive(
+                loaded,
+                "cluster-port",
+                "is the clients' port too",
+                "give the bus a port of its own",
+            )
         }
         _ => None,
     }

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-use super::image::{is_official_image, parse_image_version};
+use super::image::{is_official_image, parse_image_version_if_publisher_is_known};
 use super::server::TagVersion;
 use super::versions::{Product, Version};
 
@@ -18,19 +18,19 @@ pub(crate) static DATED_FACTS: LazyLock<DatedFacts> = LazyLock::new(|| toml::fro
 pub(crate) struct DatedFacts {
     /// The known vulnerabilities, oldest first.
     #[serde(rename = "flaw")]
-    pub(crate) flaws: Vec<Flaw>,
+    pub(crate) flaws: Vec<RedisVulnerability>,
     advised: Vec<VersionsByProduct>,
     withdrawn: Vec<VersionsByProduct>,
     pub(crate) gone: Vec<GoneFolder>,
     #[serde(rename = "archive")]
-    archives: Vec<Archive>,
+    archives: Vec<ArchivedRegistryNamespace>,
     #[serde(rename = "operator")]
     operators: Vec<OperatorImages>,
 }
 
 /// A vulnerability that lets a client run code on the server.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Flaw {
+pub(crate) struct RedisVulnerability {
     pub(crate) name: String,
     /// The first fixed release of each minor version, oldest first.
     #[serde(flatten)]
@@ -66,7 +66,7 @@ pub(crate) struct GoneFolder {
 
 /// A registry namespace, such as `bitnamilegacy`, whose images get no updates.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Archive {
+pub(crate) struct ArchivedRegistryNamespace {
     pub(crate) folder: String,
     pub(crate) when: String,
 }
@@ -89,10 +89,14 @@ impl VersionsByProduct {
     }
 }
 
-impl Flaw {
+impl RedisVulnerability {
     /// Returns the nearest release that fixes this vulnerability; `None` if `tag_version` may refer to a release that
     /// is not vulnerable, or if no fix is listed.
-    pub(crate) fn find_fixed_release(&self, product: Product, tag_version: TagVersion) -> Option<Version> {
+    pub(crate) fn find_fixed_release_if_tag_is_vulnerable(
+        &self,
+        product: Product,
+        tag_version: TagVersion,
+    ) -> Option<Version> {
         let line = [tag_version.major, tag_version.minor.unwrap_or(0), 0];
         let newest = [tag_version.major, tag_version.minor.unwrap_or(u16::MAX), tag_version.patch.unwrap_or(u16::MAX)];
         if self.first.is_some_and(|first| newest < first) {
@@ -116,24 +120,24 @@ impl DatedFacts {
     }
 
     /// Returns the archived registry namespace that `image` comes from, also if it is pulled through a mirror.
-    pub(crate) fn find_archive_of_image(&self, image: &str) -> Option<&Archive> {
+    pub(crate) fn find_archived_namespace_of_image(&self, image: &str) -> Option<&ArchivedRegistryNamespace> {
         self.archives.iter().find(|archive| image.rsplit('/').skip(1).any(|folder| folder == archive.folder))
     }
 
     /// Returns true if `image` gets no more updates: it is archived, or its minor version gets no security fixes.
     pub(crate) fn is_image_unmaintained(&self, image: &str) -> bool {
         let Some((product, numbers)) = parse_official_image_version(image) else {
-            return self.find_archive_of_image(image).is_some();
+            return self.find_archived_namespace_of_image(image).is_some();
         };
         let line = TagVersion { patch: None, ..numbers };
-        self.flaws.iter().any(|flaw| flaw.find_fixed_release(product, line).is_some())
+        self.flaws.iter().any(|flaw| flaw.find_fixed_release_if_tag_is_vulnerable(product, line).is_some())
     }
 
-    pub(crate) fn default_server_image(&self, operator: &str) -> &str {
+    pub(crate) fn default_server_image_of_operator(&self, operator: &str) -> &str {
         self.operators.iter().find(|images| images.name == operator).map_or("", |images| &images.server)
     }
 
-    pub(crate) fn default_exporter_image(&self, operator: &str) -> &str {
+    pub(crate) fn default_exporter_image_of_operator(&self, operator: &str) -> &str {
         self.operators.iter().find(|images| images.name == operator).map_or("", |images| &images.exporter)
     }
 }
@@ -145,9 +149,9 @@ pub(crate) fn parse_official_image_version(image: &str) -> Option<(Product, TagV
         return None;
     }
     let Some((release, _)) = image.rsplit_once("-rc").filter(|(_, rest)| !rest.contains(['/', ':'])) else {
-        return parse_image_version(image);
+        return parse_image_version_if_publisher_is_known(image);
     };
-    let (product, numbers) = parse_image_version(release)?;
+    let (product, numbers) = parse_image_version_if_publisher_is_known(release)?;
     Some((product, TagVersion { patch: numbers.minor.and(numbers.patch.or(Some(0))), ..numbers }))
 }
 

@@ -13,7 +13,7 @@ impl Loaded {
     pub fn persistence(&self) -> Persistence {
         let aof = self.last("appendonly").and_then(|applied| applied.words.first());
         let aof = aof.is_some_and(|word| word.bytes().eq_ignore_ascii_case(b"yes"));
-        Persistence { aof, rdb: !settings::format_save_points(self).is_empty() }
+        Persistence { aof, rdb: !settings::format_effective_save_points(self).is_empty() }
     }
 
     /// Returns the hard limit of a replica's output buffer, or the server's default. 0 means unlimited.

@@ -11,7 +11,7 @@ pub(crate) fn matches_glob(pattern: &[u8], name: &[u8]) -> bool {
             pattern = pattern_rest;
         } else if let ([], []) = (pattern, name) {
             return true;
-        } else if let Some((pattern_rest, name_rest)) = match_one_byte(pattern, name) {
+        } else if let Some((pattern_rest, name_rest)) = match_first_byte_and_return_remainders(pattern, name) {
             (pattern, name) = (pattern_rest, name_rest);
         } else {
             let Some((pattern_rest, [_, name_rest @ ..])) = star else { return false };
@@ -23,17 +23,17 @@ pub(crate) fn matches_glob(pattern: &[u8], name: &[u8]) -> bool {
 
 /// Returns true if the file `name` matches one path segment of a pattern. A hidden file matches only if the segment
 /// starts with a dot.
-pub(super) fn matches_path_segment(segment: &str, name: &str) -> bool {
+pub(super) fn matches_glob_unless_hidden_file(segment: &str, name: &str) -> bool {
     matches_glob(segment.as_bytes(), name.as_bytes()) && (!name.starts_with('.') || segment.starts_with('.'))
 }
 
 /// Matches the first byte of `name`, and returns the rest of `pattern` and of `name`; `None` if the byte does not
 /// match.
-fn match_one_byte<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
+fn match_first_byte_and_return_remainders<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
     let (byte, name_rest) = name.split_first()?;
     let pattern_rest = match pattern {
         [b'?', pattern_rest @ ..] => pattern_rest,
-        [b'[', pattern_rest @ ..] => match_bracket_expression(pattern_rest, *byte)?,
+        [b'[', pattern_rest @ ..] => match_bracket_and_return_remaining_pattern(pattern_rest, *byte)?,
         [b'\\', literal, pattern_rest @ ..] | [literal, pattern_rest @ ..] if literal == byte => pattern_rest,
         _ => return None,
     };
@@ -42,7 +42,7 @@ fn match_one_byte<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'
 
 /// Matches `byte` against the bracket expression whose `[` precedes `pattern`. Returns the pattern after the `]`;
 /// `None` if the byte does not match.
-fn match_bracket_expression(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+fn match_bracket_and_return_remaining_pattern(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (negated, set) = match pattern {
         [b'!' | b'^', rest @ ..] => (true, rest),
         _ => (false, pattern),

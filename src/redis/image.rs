@@ -129,7 +129,7 @@ pub fn is_official_image(image: &str) -> bool {
 
 /// Returns the product and the version in the tag of `image`; `None` unless the publisher's tags are known to be the
 /// server's versions.
-pub(crate) fn parse_image_version(image: &str) -> Option<(Product, TagVersion)> {
+pub(crate) fn parse_image_version_if_publisher_is_known(image: &str) -> Option<(Product, TagVersion)> {
     let image = parse_image_reference(image);
     let (product, maker) = identify_product_and_publisher(&image)?;
     let numbers = parse_tag_version(image.tag?)?;

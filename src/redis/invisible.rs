@@ -3,7 +3,7 @@
 
 /// Returns the start of a refused directive's name, which is safe to show in a message. The rest is cut off, because a
 /// password may follow a `=` or a character that only looks like a space.
-pub(super) fn truncate_directive_name_for_message(name: &str) -> String {
+pub(super) fn truncate_directive_name_before_possible_password(name: &str) -> String {
     let letters = name.trim_start_matches(is_confusable_character).chars();
     let shown: String =
         letters.take_while(|letter| !is_confusable_character(*letter) && *letter != '=').take(64).collect();

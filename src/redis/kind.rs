@@ -70,7 +70,7 @@ pub(crate) enum ValueKind {
 
 impl ValueKind {
     /// Parses the type column of `versions.txt`; `None` if `text` is not a known type.
-    pub(crate) fn parse(text: &'static str) -> Option<Self> {
+    pub(crate) fn parse_type_column_of_version_table(text: &'static str) -> Option<Self> {
         let mut words = text.split_ascii_whitespace();
         let word = words.next()?;
         let rest: Vec<&'static str> = words.collect();
@@ -85,12 +85,12 @@ impl ValueKind {
             ("memory-or-percent", [_, _]) => Self::MemoryOrPercent,
             ("signed-memory", [min, _]) => Self::SignedMemory(min.parse().ok()?),
             ("events", [letters]) => Self::Events(letters),
-            (plain, []) => Self::parse_without_arguments(plain)?,
+            (plain, []) => Self::parse_type_name_without_parameters(plain)?,
             _ => return None,
         })
     }
 
-    fn parse_without_arguments(type_name: &str) -> Option<Self> {
+    fn parse_type_name_without_parameters(type_name: &str) -> Option<Self> {
         Some(match type_name {
             "text" => Self::Text,
             "set-text" => Self::NonEmptyText,

@@ -32,19 +32,19 @@ pub(crate) fn split_line_with_quote_syntax(line: &[u8], quotes: QuoteSyntax) -> 
     let mut words = Vec::with_capacity(4);
     let mut rest = line;
     loop {
-        let blanks = rest.iter().take_while(|byte| is_space(**byte)).count();
+        let blanks = rest.iter().take_while(|byte| is_c_whitespace(**byte)).count();
         rest = rest.get(blanks..).unwrap_or_default();
         if rest.is_empty() {
             return Ok(words);
         }
-        let (word, after) = read_word(rest, quotes)?;
+        let (word, after) = split_off_first_word_and_unquote(rest, quotes)?;
         words.push(word);
         rest = after;
     }
 }
 
 /// Returns true for the bytes of C's `isspace`, which include vertical tab and form feed.
-fn is_space(byte: u8) -> bool {
+fn is_c_whitespace(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c)
 }
 
@@ -53,20 +53,20 @@ fn ends_unquoted_word(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r')
 }
 
-fn read_word(text: &[u8], quotes: QuoteSyntax) -> Result<(Vec<u8>, &[u8]), Unbalanced> {
+fn split_off_first_word_and_unquote(text: &[u8], quotes: QuoteSyntax) -> Result<(Vec<u8>, &[u8]), Unbalanced> {
     let mut word = Vec::new();
     let mut rest = text;
     loop {
         match rest {
             [] => return Ok((word, rest)),
             [b'"', after @ ..] => {
-                rest = read_double_quoted_into(&mut word, after)?;
+                rest = append_double_quoted_and_return_rest(&mut word, after)?;
                 if word_ends_after_quote(rest, quotes)? {
                     return Ok((word, rest));
                 }
             }
             [b'\'', after @ ..] => {
-                rest = read_single_quoted_into(&mut word, after)?;
+                rest = append_single_quoted_and_return_rest(&mut word, after)?;
                 if word_ends_after_quote(rest, quotes)? {
                     return Ok((word, rest));
                 }
@@ -82,7 +82,10 @@ fn read_word(text: &[u8], quotes: QuoteSyntax) -> Result<(Vec<u8>, &[u8]), Unbal
     }
 }
 
-fn read_double_quoted_into<'a>(word: &mut Vec<u8>, text_after_opening_quote: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
+fn append_double_quoted_and_return_rest<'a>(
+    word: &mut Vec<u8>,
+    text_after_opening_quote: &'a [u8],
+) -> Result<&'a [u8], Unbalanced> {
     let mut rest = text_after_opening_quote;
     loop {
         rest = match rest {
@@ -111,7 +114,10 @@ fn read_double_quoted_into<'a>(word: &mut Vec<u8>, text_after_opening_quote: &'a
     }
 }
 
-fn read_single_quoted_into<'a>(word: &mut Vec<u8>, text_after_opening_quote: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
+fn append_single_quoted_and_return_rest<'a>(
+    word: &mut Vec<u8>,
+    text_after_opening_quote: &'a [u8],
+) -> Result<&'a [u8], Unbalanced> {
     let mut rest = text_after_opening_quote;
     loop {
         rest = match rest {
@@ -134,7 +140,7 @@ fn read_single_quoted_into<'a>(word: &mut Vec<u8>, text_after_opening_quote: &'a
 fn word_ends_after_quote(text_after_quote: &[u8], quotes: QuoteSyntax) -> Result<bool, Unbalanced> {
     match (text_after_quote.first(), quotes) {
         (None, _) => Ok(true),
-        (Some(byte), QuoteSyntax::Closed) if is_space(*byte) => Ok(true),
+        (Some(byte), QuoteSyntax::Closed) if is_c_whitespace(*byte) => Ok(true),
         (Some(_), QuoteSyntax::Closed) => Err(Unbalanced),
         (Some(_), QuoteSyntax::Open) => Ok(false),
     }

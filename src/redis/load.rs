@@ -6,19 +6,22 @@ use std::borrow::Cow;
 
 use super::accept::{AcceptedDirective, TargetServer};
 use super::acl::AclUsers;
-use super::args::{CommandLineForReleases, ParsedCommandLine, can_append_option, parse_command_line_per_release};
+use super::args::{
+    CommandLineForReleases, ParsedCommandLine, all_releases_parse_appended_option_as_new,
+    parse_command_line_per_release,
+};
 use super::budget::{BudgetExceeded, ConfigReadBudget, MAX_INCLUDE_DEPTH, push_problem_unless_full};
 use super::commands::CommandNames;
-use super::glob::matches_path_segment;
+use super::glob::matches_glob_unless_hidden_file;
 use super::invisible::{
-    describe_first_confusable_character, is_confusable_character, truncate_directive_name_for_message,
+    describe_first_confusable_character, is_confusable_character, truncate_directive_name_before_possible_password,
 };
 use super::kind::ValueKind;
 use super::line::{QuoteSyntax, split_line, split_line_with_quote_syntax};
 use super::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
-use super::malformed::is_invalid_in_any_release;
+use super::malformed::is_invalid_even_in_future_releases;
 use super::redacted::is_secret_directive;
 use super::refused::{DirectiveError, RedisConfLine};
 use super::sentinel;
@@ -34,7 +37,7 @@ const BYTES_PER_DIRECTIVE: usize = 256;
 /// in [`Loaded::problems`].
 #[must_use]
 pub fn load(start: &Start) -> Loaded {
-    load_config_with_details(start).loaded
+    load_config_for_all_possible_releases(start).loaded
 }
 
 /// A loaded Redis configuration, with two results for which the public type `Loaded` has no fields.
@@ -48,17 +51,17 @@ pub(crate) struct LoadOutcome {
     pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
-pub(crate) fn load_config_with_details(start: &Start) -> LoadOutcome {
+pub(crate) fn load_config_for_all_possible_releases(start: &Start) -> LoadOutcome {
     let mut outcomes = parse_command_line_per_release(start.args, start.server.releases)
         .into_iter()
-        .map(|reading| load_config_for_command_line(start, &reading));
+        .map(|reading| load_config_for_one_group_of_releases(start, &reading));
     let mut newest = outcomes.next().unwrap_or_default();
     let mut older = Vec::new();
     for outcome in outcomes {
         newest.needs_newer_release &= outcome.needs_newer_release || has_certain_problem(&outcome.loaded);
         older.push(outcome.loaded);
     }
-    let takes_options = can_append_option(start.args, start.server.releases);
+    let takes_options = all_releases_parse_appended_option_as_new(start.args, start.server.releases);
     LoadOutcome {
         loaded: Loaded {
             takes_options,
@@ -86,7 +89,7 @@ fn mark_problems_uncertain_unless_all_releases_fail(
     newest
 }
 
-fn load_config_for_command_line(start: &Start, parsed: &CommandLineForReleases) -> LoadOutcome {
+fn load_config_for_one_group_of_releases(start: &Start, parsed: &CommandLineForReleases) -> LoadOutcome {
     let command_line = &parsed.arguments;
     let is_sentinel = start.argv0.contains("redis-sentinel")
         || start.argv0.contains("valkey-sentinel")
@@ -101,7 +104,7 @@ fn load_config_for_command_line(start: &Start, parsed: &CommandLineForReleases) 
             exits: command_line.exits,
             ..Loaded::default()
         },
-        users: AclUsers::for_releases(parsed.releases),
+        users: AclUsers::new_empty_for_releases(parsed.releases),
         commands: CommandNames::default(),
         unresolved_host_problems: Vec::new(),
         budget: ConfigReadBudget::default(),
@@ -111,7 +114,7 @@ fn load_config_for_command_line(start: &Start, parsed: &CommandLineForReleases) 
         missing_directory: None,
     };
     if !command_line.exits {
-        loader.load_all_sources(command_line, start.stdin);
+        loader.load_file_stdin_and_options_and_check_startup(command_line, start.stdin);
     }
     LoadOutcome {
         loaded: loader.loaded,
@@ -140,7 +143,11 @@ struct ConfigLoader<'a> {
 }
 
 impl ConfigLoader<'_> {
-    fn load_all_sources(&mut self, command_line: &ParsedCommandLine, stdin: Option<&[u8]>) {
+    fn load_file_stdin_and_options_and_check_startup(
+        &mut self,
+        command_line: &ParsedCommandLine,
+        stdin: Option<&[u8]>,
+    ) {
         let mut text = JoinedConfigText::default();
         if let Some(file) = &command_line.file {
             self.append_file_or_glob(&mut text, &String::from_utf8_lossy(file), None);
@@ -148,11 +155,11 @@ impl ConfigLoader<'_> {
         if command_line.reads_stdin {
             match stdin {
                 Some(stdin) => text.append_source(ConfigTextSource::Stdin, stdin),
-                None => self.record_unreadable("-", UnseenPart::Input, None),
+                None => self.record_unreadable_config_part("-", UnseenPart::Input, None),
             }
         }
         text.append_options(&command_line.options, command_line.line_start_indexes.clone());
-        self.load_text(&text);
+        self.load_lines_and_check_cluster_replica_conflict(&text);
         if self.loaded.mode == Mode::Sentinel && command_line.file.is_none() {
             self.record_problem(
                 Stage::Start,
@@ -161,14 +168,14 @@ impl ConfigLoader<'_> {
                 "a Sentinel needs a configuration file that it can write",
             );
         }
-        self.report_unresolved_monitor_hosts();
+        self.report_master_host_names_unless_resolving_is_on();
         self.mark_unknown_names_uncertain_if_module_loaded();
         super::start::add_startup_problems(&mut self.loaded, self.files);
     }
 
     /// Appends the content of the file `name` to `text`. If `name` is a glob pattern, appends all matching files.
     fn append_file_or_glob(&mut self, text: &mut JoinedConfigText, name: &str, include_origin: Option<&Origin>) {
-        let path = self.to_absolute_path(name);
+        let path = self.resolve_path_against_working_directory(name);
         if name.is_empty() && include_origin.is_some() {
             self.record_problem(Stage::Open, ProblemKind::File, include_origin.cloned(), "an include names no file");
         } else if name.contains(['*', '?', '[']) && self.target.releases.any(|release| release.supports_include_globs) {
@@ -186,7 +193,7 @@ impl ConfigLoader<'_> {
         match self.budget.charge_file(bytes) {
             Ok(()) => self.loaded.files.push(path.to_owned()),
             Err(BudgetExceeded::FirstTime) => {
-                return self.record_unreadable(path, UnseenPart::MoreFiles, include_origin);
+                return self.record_unreadable_config_part(path, UnseenPart::MoreFiles, include_origin);
             }
             Err(BudgetExceeded::Again) => return,
         }
@@ -197,11 +204,11 @@ impl ConfigLoader<'_> {
                 let message = format!("can't open {path}: there is no such file");
                 self.record_problem(Stage::Open, ProblemKind::File, include_origin.cloned(), &message);
             }
-            FileSeen::Unknown => self.record_unreadable(path, UnseenPart::File, include_origin),
+            FileSeen::Unknown => self.record_unreadable_config_part(path, UnseenPart::File, include_origin),
         }
     }
 
-    fn record_unreadable(&mut self, path: &str, part: UnseenPart, include_origin: Option<&Origin>) {
+    fn record_unreadable_config_part(&mut self, path: &str, part: UnseenPart, include_origin: Option<&Origin>) {
         let applied = self.loaded.applied.len();
         let include_origin = include_origin.cloned();
         self.loaded.unseen.push(Unseen { path: path.to_owned(), what: part, origin: include_origin, applied });
@@ -226,10 +233,10 @@ impl ConfigLoader<'_> {
                     names.iter().flatten().map(|name| folder.len() + pattern.len() + name.len() * segment.len());
                 match names.as_ref().filter(|_| self.files.take_room(costs.sum())) {
                     Some(names) => {
-                        let matching_names = names.iter().filter(|name| matches_path_segment(segment, name));
+                        let matching_names = names.iter().filter(|name| matches_glob_unless_hidden_file(segment, name));
                         next_paths.extend(matching_names.map(|name| format!("{folder}/{name}")));
                     }
-                    None => self.record_unreadable(&folder, UnseenPart::Names, include_origin),
+                    None => self.record_unreadable_config_part(&folder, UnseenPart::Names, include_origin),
                 }
             }
             paths = next_paths;
@@ -239,31 +246,33 @@ impl ConfigLoader<'_> {
         paths
     }
 
-    fn to_absolute_path(&self, path: &str) -> String {
+    fn resolve_path_against_working_directory(&self, path: &str) -> String {
         if path.starts_with('/') { path.to_owned() } else { format!("{}/{path}", self.directory.trim_end_matches('/')) }
     }
 
-    fn load_text(&mut self, text: &JoinedConfigText) {
+    fn load_lines_and_check_cluster_replica_conflict(&mut self, text: &JoinedConfigText) {
         for (number, line, origin) in text.numbered_lines_with_origins() {
             if line.is_empty() || line.first() == Some(&b'#') {
                 continue;
             }
             // The cost includes the number of earlier directives, because some lines are compared with all of them.
             if !self.files.take_room(BYTES_PER_DIRECTIVE + 2 * line.len() + self.loaded.applied.len()) {
-                return self.record_unreadable("", UnseenPart::MoreLines, Some(&origin));
+                return self.record_unreadable_config_part("", UnseenPart::MoreLines, Some(&origin));
             }
             self.load_line(&RedisConfLine::new(number, line, &origin));
         }
-        let is_replica = self.first_word_of_directive("replicaof").is_some_and(|host| host != b"no");
-        if self.first_word_of_directive("cluster-enabled").is_some_and(|value| value == b"yes") && is_replica {
+        let is_replica = self.effective_first_argument_in_lowercase("replicaof").is_some_and(|host| host != b"no");
+        if self.effective_first_argument_in_lowercase("cluster-enabled").is_some_and(|value| value == b"yes")
+            && is_replica
+        {
             let message = "replicaof is not allowed where cluster-enabled is yes";
-            self.record_problem_uncertain_for_newer_releases(Stage::Config, ProblemKind::Conflict, None, message);
+            self.record_problem_uncertain_if_server_may_be_newer(Stage::Config, ProblemKind::Conflict, None, message);
         }
     }
 
     /// Returns the first argument of the last line that sets the directive `name`, in lower case; `None` if no line
     /// does.
-    fn first_word_of_directive(&self, name: &str) -> Option<Vec<u8>> {
+    fn effective_first_argument_in_lowercase(&self, name: &str) -> Option<Vec<u8>> {
         Some(self.loaded.last(name)?.words.first()?.bytes().to_ascii_lowercase())
     }
 
@@ -274,10 +283,10 @@ impl ConfigLoader<'_> {
         }
         let name = String::from_utf8_lossy(&words.remove(0)).to_ascii_lowercase();
         if line.starts_with_placeholder() {
-            self.record_unreadable("", UnseenPart::Include, Some(line.origin));
+            self.record_unreadable_config_part("", UnseenPart::Include, Some(line.origin));
         }
         if let Err(refused) = self.load_directive(line, &name, words) {
-            let shown = truncate_directive_name_for_message(&name);
+            let shown = truncate_directive_name_before_possible_password(&name);
             let message = match describe_first_confusable_character(line.text) {
                 Some(character) if name.contains(is_confusable_character) => {
                     format!("{shown}: the line has {character}; type it again")
@@ -341,7 +350,7 @@ impl ConfigLoader<'_> {
             ("rename-command", [_, _]) => self.apply_rename_command(words, origin),
             ("user", [_, ..]) => {
                 self.users
-                    .declare_user(&words)
+                    .validate_user_line_and_record_name(&words)
                     .map_err(|error| DirectiveError::uncertain_invalid_value(error.to_string()))?;
                 self.record_applied_directive(Cow::Owned(name.to_owned()), words, origin);
                 Ok(())
@@ -352,12 +361,13 @@ impl ConfigLoader<'_> {
             }
             ("sentinel", _) => self.apply_sentinel_directive(words, line),
             ("include", [_, _, ..]) | ("rename-command", [_, _, _, ..])
-                if !self.target.server.is_covered_by_table && !is_invalid_in_any_release(&ValueKind::Text, &words) =>
+                if !self.target.server.is_covered_by_table
+                    && !is_invalid_even_in_future_releases(&ValueKind::Text, &words) =>
             {
                 self.has_newer_value |=
                     self.target.server.knowledge != VersionKnowledge::OutOfRange && !line.has_placeholder;
                 if name == "include" {
-                    self.record_unreadable("", UnseenPart::Include, Some(origin));
+                    self.record_unreadable_config_part("", UnseenPart::Include, Some(origin));
                 }
                 let refused =
                     DirectiveError::wrong_argument_count("too many arguments, unless a newer release takes more");
@@ -366,20 +376,20 @@ impl ConfigLoader<'_> {
             ("include" | "rename-command" | "user" | "loadmodule", _) => {
                 Err(DirectiveError::wrong_argument_count("wrong number of arguments"))
             }
-            _ => self.check_and_apply_setting(name, words, line),
+            _ => self.apply_setting_if_any_release_accepts(name, words, line),
         }
     }
 
     /// Checks a directive against each possible release, and applies it if any release accepts it. The result can still
     /// be an error, if another release refuses the directive.
-    fn check_and_apply_setting(
+    fn apply_setting_if_any_release_accepts(
         &mut self,
         name: &str,
         words: Vec<Vec<u8>>,
         line: &RedisConfLine,
     ) -> Result<(), DirectiveError> {
         let origin = line.origin;
-        let answer = self.target.check_directive(name, words);
+        let answer = self.target.check_directive_in_all_possible_releases(name, words);
         if answer.needs_newer_release && !line.has_placeholder {
             match &answer.refused {
                 Some(refused) if refused.kind == ProblemKind::UnknownDirective => self.has_newer_name = true,
@@ -415,7 +425,9 @@ impl ConfigLoader<'_> {
             _ => words,
         };
         if directive.name == "dir" {
-            let folder = self.to_absolute_path(&String::from_utf8_lossy(words.first().map_or(&[], Vec::as_slice)));
+            let folder = self.resolve_path_against_working_directory(&String::from_utf8_lossy(
+                words.first().map_or(&[], Vec::as_slice),
+            ));
             if matches!(self.files.read(&folder), FileSeen::Missing | FileSeen::Text(_)) {
                 self.missing_directory.get_or_insert((folder, origin.clone()));
                 return Err(DirectiveError {
@@ -447,7 +459,7 @@ impl ConfigLoader<'_> {
     fn load_included_file(&mut self, file: &str, line: &RedisConfLine) {
         let origin = line.origin;
         if line.has_placeholder {
-            self.record_unreadable(file, UnseenPart::Include, Some(origin));
+            self.record_unreadable_config_part(file, UnseenPart::Include, Some(origin));
             return;
         }
         if self.include_depth >= MAX_INCLUDE_DEPTH {
@@ -460,7 +472,7 @@ impl ConfigLoader<'_> {
         let mut text = JoinedConfigText::default();
         self.append_file_or_glob(&mut text, file, Some(origin));
         self.include_depth += 1;
-        self.load_text(&text);
+        self.load_lines_and_check_cluster_replica_conflict(&text);
         self.include_depth -= 1;
     }
 
@@ -470,7 +482,7 @@ impl ConfigLoader<'_> {
         };
         if command.contains(&b'|') {
             let message = "rename-command of a subcommand crashes redis-server 7.0";
-            self.record_problem_uncertain_for_newer_releases(
+            self.record_problem_uncertain_if_server_may_be_newer(
                 Stage::Crash,
                 ProblemKind::Value,
                 Some(origin.clone()),
@@ -484,7 +496,7 @@ impl ConfigLoader<'_> {
     }
 
     /// Reports each `sentinel monitor` with a host name, unless `sentinel resolve-hostnames yes` is set.
-    fn report_unresolved_monitor_hosts(&mut self) {
+    fn report_master_host_names_unless_resolving_is_on(&mut self) {
         let pending = std::mem::take(&mut self.unresolved_host_problems);
         if sentinel::is_resolve_hostnames_enabled(&self.loaded) {
             return;
@@ -504,7 +516,7 @@ impl ConfigLoader<'_> {
         sentinel::validate_sentinel_directive(&words, &self.loaded)?;
         // Redis before 6.2 always resolves host names, and refuses `resolve-hostnames`.
         let server = self.target.server;
-        if sentinel::monitors_master_by_host_name(&words) && !server.is_redis_before([6, 2, 0]) {
+        if sentinel::monitors_master_by_host_name(&words) && !server.is_certainly_redis_older_than([6, 2, 0]) {
             let is_known = server.knowledge == VersionKnowledge::Known && !server.may_be_newer_than_known_releases();
             let message = "sentinel monitor: a host name needs the line `sentinel resolve-hostnames yes`".to_owned();
             let refused = DirectiveError { certain: is_known, ..DirectiveError::invalid_value(message) };
@@ -527,7 +539,7 @@ impl ConfigLoader<'_> {
     }
 
     /// Records a problem, as uncertain if the server may be newer than all releases in `versions.txt`.
-    fn record_problem_uncertain_for_newer_releases(
+    fn record_problem_uncertain_if_server_may_be_newer(
         &mut self,
         stage: Stage,
         kind: ProblemKind,

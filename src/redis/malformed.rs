@@ -6,7 +6,7 @@
 
 use super::kind::ValueKind;
 use super::memory::Bytes;
-use super::value::parse_strict_integer;
+use super::value::parse_integer_without_plus_or_leading_zero;
 use super::versions::is_directive;
 
 const LAST_PORT: i128 = 65535;
@@ -14,7 +14,7 @@ const LAST_PORT: i128 = 65535;
 const UNITS: [&str; 11] = ["b", "k", "kb", "m", "mb", "g", "gb", "ki", "mi", "gi", "ti"];
 
 /// Returns true if the refused value `words` is a mistake in any release, including future releases.
-pub(super) fn is_invalid_in_any_release(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
+pub(super) fn is_invalid_even_in_future_releases(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
     if !kind.takes_multiple_words()
         && !accepts_free_text(kind)
         && words.iter().any(|word| word.trim_ascii() != word.as_slice())
@@ -34,7 +34,7 @@ pub(super) fn is_invalid_in_any_release(kind: &ValueKind, words: &[Vec<u8>]) -> 
             return true;
         }
         let is_host = *kind == ValueKind::Replicaof && index == 0;
-        if !accepts_free_text(kind) && !is_host && is_known_mistake_for_kind(kind, word) {
+        if !accepts_free_text(kind) && !is_host && is_known_syntax_mistake_for_value_kind(kind, word) {
             return true;
         }
     }
@@ -61,7 +61,9 @@ fn accepts_free_text(kind: &ValueKind) -> bool {
 
 fn has_too_few_arguments(kind: &ValueKind, words: &[&[u8]]) -> bool {
     match kind {
-        ValueKind::Save => words.len() % 2 == 1 && words.iter().all(|word| parse_strict_integer(word).is_some()),
+        ValueKind::Save => {
+            words.len() % 2 == 1 && words.iter().all(|word| parse_integer_without_plus_or_leading_zero(word).is_some())
+        }
         ValueKind::Replicaof => words.len() < 2,
         ValueKind::OomScores => words.len() < 3,
         ValueKind::OutputBuffer | ValueKind::LaxOutputBuffer => words.len() < 4,
@@ -84,7 +86,7 @@ fn is_stray_size_unit_or_conf_path_or_directive(kind: &ValueKind, word: &[u8]) -
     is_name || word.ends_with(b".conf") || (accepts_memory_size(kind) && equals_any_ignoring_case(word, &UNITS))
 }
 
-fn is_known_mistake_for_kind(kind: &ValueKind, word: &[u8]) -> bool {
+fn is_known_syntax_mistake_for_value_kind(kind: &ValueKind, word: &[u8]) -> bool {
     let has_odd_byte = word.iter().any(|byte| !byte.is_ascii_graphic() || b"\"'`".contains(byte));
     if has_odd_byte || matches!(word.last(), Some(b';' | b',')) || equals_any_ignoring_case(word, &["true", "false"]) {
         return true;
@@ -94,12 +96,12 @@ fn is_known_mistake_for_kind(kind: &ValueKind, word: &[u8]) -> bool {
     match kind {
         ValueKind::Bool => equals_any_ignoring_case(word, &["on", "off", "1", "0"]),
         ValueKind::Int(_, LAST_PORT) => !is_integer_up_to_max_port(word),
-        ValueKind::Replicaof => !is_integer_up_to_max_port(word) && !looks_like_keyword(word),
+        ValueKind::Replicaof => !is_integer_up_to_max_port(word) && !looks_like_directive_name_or_enum_value(word),
         // Helm writes a large number as `1e+06`.
         ValueKind::Int(..) => is_numeric && (word.contains(&b'+') || word.ends_with(b"i")),
         _ if accepts_memory_size(kind) && is_numeric => {
             let amount = word.strip_suffix(b"%").unwrap_or(word);
-            parse_strict_integer(amount).is_none() && Bytes::parse(word).is_err()
+            parse_integer_without_plus_or_leading_zero(amount).is_none() && Bytes::parse(word).is_err()
         }
         _ => false,
     }
@@ -108,7 +110,7 @@ fn is_known_mistake_for_kind(kind: &ValueKind, word: &[u8]) -> bool {
 /// Returns true for an integer up to 65535. A negative port passes, because a release may give it a meaning such as
 /// "none".
 fn is_integer_up_to_max_port(word: &[u8]) -> bool {
-    parse_strict_integer(word).is_some_and(|port| i128::from(port) <= LAST_PORT)
+    parse_integer_without_plus_or_leading_zero(word).is_some_and(|port| i128::from(port) <= LAST_PORT)
 }
 
 fn accepts_memory_size(kind: &ValueKind) -> bool {
@@ -127,7 +129,7 @@ fn equals_any_ignoring_case(word: &[u8], texts: &[&str]) -> bool {
 }
 
 /// Returns true if `word` has the form of a directive's name or of a keyword value, such as `allkeys-lru`.
-pub(super) fn looks_like_keyword(word: &[u8]) -> bool {
+pub(super) fn looks_like_directive_name_or_enum_value(word: &[u8]) -> bool {
     word.first().is_some_and(u8::is_ascii_alphabetic)
         && word.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(byte))
 }
@@ -144,7 +146,7 @@ mod tests {
         let name = String::from_utf8(words.remove(0)).unwrap();
         let mut rows =
             find_directive_specs(&name).iter().filter(|row| row.releases.any(|release| release.splits_single_argument));
-        is_invalid_in_any_release(&rows.next_back().unwrap().kind, &words)
+        is_invalid_even_in_future_releases(&rows.next_back().unwrap().kind, &words)
     }
 
     #[test]

@@ -46,21 +46,23 @@ pub(crate) use self::config_set::{ConfigSetReply, is_settable_only_at_start, pre
 pub(crate) use self::conflict::{DirectiveConflict, find_directive_conflict};
 pub(crate) use self::dated_facts::{DATED_FACTS, GoneFolder, parse_official_image_version};
 pub use self::image::is_official_image;
-pub(crate) use self::image::{MeetsMinimumVersion, compare_image_with_minimum_redis, parse_image_version};
+pub(crate) use self::image::{
+    MeetsMinimumVersion, compare_image_with_minimum_redis, parse_image_version_if_publisher_is_known,
+};
 pub use self::line::{Unbalanced, split_line};
 pub use self::load::load;
-pub(crate) use self::load::{LoadOutcome, load_config_with_details};
+pub(crate) use self::load::{LoadOutcome, load_config_for_all_possible_releases};
 pub use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
 pub use self::memory::{BadSize, Bytes};
 pub(crate) use self::near_miss::correct_misspelled_directive;
 pub(crate) use self::passwords::{
-    AnonymousAccess, PasswordForm, evaluate_anonymous_access, is_password_placeholder, parse_acl_file,
+    AnonymousAccess, PasswordForm, evaluate_anonymous_access, is_password_placeholder, parse_user_lines_of_acl_file,
 };
 pub(crate) use self::redacted::{
-    ELLIPSIS, HIDDEN, contains_no_password, find_showable_prefix, find_trailing_key_offset, is_secret_directive,
-    line_only_refers_to_secret, restore_secret_references,
+    ELLIPSIS, HIDDEN, contains_no_literal_password, find_offset_of_trailing_yaml_key, find_password_free_prefix,
+    is_secret_directive, is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables,
 };
 pub use self::redacted::{Redacted, may_hold_secret};
 pub use self::refused::has_placeholder;
@@ -74,6 +76,6 @@ pub use self::versions::{directive_name, is_directive};
 pub use self::word::Word;
 pub(crate) use self::written::{
     EMPTY_WORD, REPLICA_BUFFER, SUBSCRIBER_BUFFER, arguments_may_set_directive, directive_to_arguments,
-    is_buffer_limit_with_client_class, split_buffer_limits_by_client_class, split_directive_name_and_value,
-    strip_client_class,
+    is_buffer_limit_with_client_class, list_replica_and_pubsub_buffer_limits, split_directive_name_and_value,
+    strip_client_class_from_buffer_limit_name,
 };

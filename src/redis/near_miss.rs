@@ -32,19 +32,19 @@ fn correct_misspelling<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a st
         }
     }
     let (_, directive) = nearest?;
-    let is_typo = strip_hyphens_and_word_endings(name) == strip_hyphens_and_word_endings(directive)
-        || !may_be_new_directive(name, directive, known_names);
+    let is_typo = strip_hyphens_and_s_or_ed_endings(name) == strip_hyphens_and_s_or_ed_endings(directive)
+        || !may_be_new_directive_rather_than_typo(name, directive, known_names);
     is_typo.then_some(directive)
 }
 
 /// Removes the hyphens, and the endings `s` and `ed` of each word.
-fn strip_hyphens_and_word_endings(name: &str) -> String {
+fn strip_hyphens_and_s_or_ed_endings(name: &str) -> String {
     name.split('-').map(|word| word.trim_end_matches("ed").trim_end_matches('s')).collect()
 }
 
 /// Returns true if `name` may be a new directive and not a typo of `similar_directive`. That is so if all its words
 /// occur in known names, as in `set-max-listpack-value`, or if a short word differs, such as `bus` for `tls`.
-fn may_be_new_directive(name: &str, similar_directive: &str, known_names: &[&str]) -> bool {
+fn may_be_new_directive_rather_than_typo(name: &str, similar_directive: &str, known_names: &[&str]) -> bool {
     let is_known = |word: &str| known_names.iter().any(|other| other.split('-').any(|known| known == word));
     if name.split('-').all(is_known) {
         return true;

@@ -34,7 +34,7 @@ pub(crate) enum AnonymousAccess {
 
 impl Applied {
     /// Returns the form of the password in this directive; `None` if the directive has no password, or only a hash.
-    pub(crate) fn password_form(&self) -> Option<PasswordForm> {
+    pub(crate) fn classify_password(&self) -> Option<PasswordForm> {
         Some(match self.password_bytes()? {
             b"" => PasswordForm::Empty,
             bytes if bytes.starts_with(b"${") && bytes.ends_with(b"}") => PasswordForm::Variable,
@@ -44,12 +44,12 @@ impl Applied {
     }
 
     /// Returns true if the password in this directive equals `password`.
-    pub(crate) fn has_password(&self, password: &str) -> bool {
+    pub(crate) fn password_equals(&self, password: &str) -> bool {
         self.password_bytes() == Some(password.as_bytes())
     }
 
     /// Returns true if both directives have a literal password, and the passwords differ.
-    pub(crate) fn has_other_password_than(&self, other: &Self) -> bool {
+    pub(crate) fn has_different_literal_password_than(&self, other: &Self) -> bool {
         let (Some(own), Some(other)) = (self.password_bytes(), other.password_bytes()) else { return false };
         own != other && [own, other].iter().all(|password| !password.is_empty() && !has_placeholder(password))
     }
@@ -80,7 +80,7 @@ pub(crate) fn is_password_placeholder(word: &[u8]) -> bool {
 }
 
 /// Parses the `user` lines of the ACL file at `path`, whose content is `text`.
-pub(crate) fn parse_acl_file(path: &str, text: &str) -> Vec<Applied> {
+pub(crate) fn parse_user_lines_of_acl_file(path: &str, text: &str) -> Vec<Applied> {
     let path: Arc<str> = path.into();
     let mut users = Vec::new();
     for (line, text) in (1..).zip(text.lines()) {

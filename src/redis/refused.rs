@@ -112,16 +112,16 @@ fn is_secret_manager_reference(word: &str) -> bool {
 /// Returns true if `text`, which follows a `$`, starts with the upper-case name of a shell variable.
 fn starts_with_uppercase_variable_name(text: &str) -> bool {
     let name = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').next().unwrap_or_default();
-    name.starts_with(|letter: char| letter.is_ascii_uppercase()) && is_uppercase_name(name)
+    name.starts_with(|letter: char| letter.is_ascii_uppercase()) && has_only_uppercase_digits_and_underscores(name)
 }
 
 /// Returns true if `text` has an upper-case name between two occurrences of `delimiter`, as in `%NAME%`.
 fn has_uppercase_name_between(text: &str, delimiter: &str) -> bool {
     let parts = text.split(delimiter).count();
-    text.split(delimiter).take(parts - 1).skip(1).any(is_uppercase_name)
+    text.split(delimiter).take(parts - 1).skip(1).any(has_only_uppercase_digits_and_underscores)
 }
 
-fn is_uppercase_name(text: &str) -> bool {
+fn has_only_uppercase_digits_and_underscores(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_' || byte.is_ascii_digit())
 }
 

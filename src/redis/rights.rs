@@ -70,7 +70,7 @@ pub(crate) fn find_acl_denial(
             return None;
         }
         if declared_name.bytes() == user_name {
-            declared = Some(parse_acl_rules_without_passwords(rules)?);
+            declared = Some(parse_acl_rules_unless_selector_or_placeholder(rules)?);
         }
     }
     let Some(rules) = declared else {
@@ -91,7 +91,7 @@ pub(crate) fn find_acl_denial(
 
 /// Returns the ACL rules in lower case, omitting the password rules; `None` if a rule is a selector or has a
 /// placeholder.
-fn parse_acl_rules_without_passwords(words: &[Word]) -> Option<Vec<String>> {
+fn parse_acl_rules_unless_selector_or_placeholder(words: &[Word]) -> Option<Vec<String>> {
     let mut rules = Vec::new();
     for word in words.iter().map(Word::bytes) {
         match word.first() {

@@ -33,8 +33,8 @@ fn parse_monitor_directive(applied: &Applied) -> Option<Monitor> {
         [directive, name, host, port, quorum] if directive.eq_ignore_ascii_case("monitor") => Some(Monitor {
             name: name.clone(),
             host: host.clone(),
-            port: u16::try_from(atoi(port)).unwrap_or(0),
-            quorum: u32::try_from(atoi(quorum)).unwrap_or(0),
+            port: u16::try_from(parse_integer_like_c_atoi(port)).unwrap_or(0),
+            quorum: u32::try_from(parse_integer_like_c_atoi(quorum)).unwrap_or(0),
             origin: applied.origin.clone(),
         }),
         _ => None,
@@ -89,10 +89,10 @@ fn validate_monitor_directive(
     quorum: &str,
     loaded: &Loaded,
 ) -> Result<(), DirectiveError> {
-    if atoi(quorum) <= 0 {
+    if parse_integer_like_c_atoi(quorum) <= 0 {
         return Err(DirectiveError::invalid_value("sentinel monitor: the quorum is 1 or more".to_owned()));
     }
-    if !(0..=65535).contains(&atoi(port)) {
+    if !(0..=65535).contains(&parse_integer_like_c_atoi(port)) {
         return Err(DirectiveError::invalid_value("sentinel monitor: the port is from 0 to 65535".to_owned()));
     }
     if list_monitored_masters(loaded).iter().any(|monitor| monitor.name == master_name) {
@@ -107,7 +107,7 @@ fn validate_monitor_directive(
 fn validate_non_monitor_directive(directive: &str, values: &[String]) -> Result<(), ValueError> {
     match (directive, values) {
         ("down-after-milliseconds" | "failover-timeout", [_, number]) => {
-            if atoi(number) > 0 {
+            if parse_integer_like_c_atoi(number) > 0 {
                 Ok(())
             } else {
                 Err(ValueError::new("it takes milliseconds above 0"))
@@ -143,7 +143,7 @@ fn validate_non_monitor_directive(directive: &str, values: &[String]) -> Result<
 }
 
 /// Parses a number as C's `atoi` does: leading whitespace, a sign and digits. Any text after the digits is ignored.
-fn atoi(text: &str) -> i64 {
+fn parse_integer_like_c_atoi(text: &str) -> i64 {
     let text = text.trim_start();
     let (negative, digits) = match text.strip_prefix('-') {
         Some(rest) => (true, rest),

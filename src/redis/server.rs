@@ -1,7 +1,7 @@
 //! Describes the product and version of a server, as the set of releases that its image may contain.
 
-use super::additions::DirectiveAddition;
-use super::args::can_append_option;
+use super::additions::DirectiveOfUnlistedRelease;
+use super::args::all_releases_parse_appended_option_as_new;
 use super::versions::{KnownRelease, ModuleDirectiveNames, OptionSyntax, Product, ReleaseSet, Version};
 
 /// The product and version of a server, as far as they can be inferred from its image.
@@ -137,11 +137,11 @@ impl Server {
 
     /// Returns true if the server may have the newest command-line syntax, and that syntax parses an option appended to
     /// `args` as a new directive.
-    pub(crate) fn can_append_option_in_newest_releases(&self, args: &[Vec<u8>]) -> bool {
+    pub(crate) fn newest_releases_parse_appended_option_as_new(&self, args: &[Vec<u8>]) -> bool {
         let newest = self
             .releases
             .intersection(ReleaseSet::matching(|release| release.option_syntax == OptionSyntax::BareSaveAndSentinel));
-        !newest.is_empty() && can_append_option(args, newest)
+        !newest.is_empty() && all_releases_parse_appended_option_as_new(args, newest)
     }
 
     /// Returns true if the server may be newer than the newest release in `versions.txt`.
@@ -152,16 +152,16 @@ impl Server {
     }
 
     /// Returns true if the image tag can only refer to a release of Redis older than `version`.
-    pub(super) fn is_redis_before(&self, version: Version) -> bool {
+    pub(super) fn is_certainly_redis_older_than(&self, version: Version) -> bool {
         self.tagged_version.is_some_and(|(product, tag_version)| {
             product == Product::Redis && tag_version.lowest_and_highest_version()[1] < version
         })
     }
 
     /// Returns true if every release that the image tag can refer to has `addition`.
-    pub(super) fn has_directive_addition(&self, addition: &DirectiveAddition) -> bool {
+    pub(super) fn certainly_supports_directive(&self, addition: &DirectiveOfUnlistedRelease) -> bool {
         self.tagged_version.is_some_and(|(product, tag_version)| {
-            addition.is_in_all_versions(product, tag_version.lowest_and_highest_version())
+            addition.is_supported_throughout_version_range(product, tag_version.lowest_and_highest_version())
         })
     }
 
@@ -172,11 +172,11 @@ impl Server {
 
     /// Returns how likely the directive `name`, which `releases_lacking_it` do not know, is to belong to a module;
     /// `None` if it cannot.
-    pub(crate) fn classify_module_directive(
+    pub(crate) fn check_if_directive_may_belong_to_module(
         &self,
         releases_lacking_it: ReleaseSet,
         name: &str,
-    ) -> Option<ModuleDirective> {
+    ) -> Option<ModuleDirectiveLikelihood> {
         if name.contains([':', '=']) {
             return None; // No module may register such a name.
         }
@@ -186,24 +186,24 @@ impl Server {
         if name.contains('.') {
             return (some_release_allows(ModuleDirectiveNames::Any)
                 || some_release_allows(ModuleDirectiveNames::Dotted))
-            .then_some(ModuleDirective::Possible);
+            .then_some(ModuleDirectiveLikelihood::Possible);
         }
         if !some_release_allows(ModuleDirectiveNames::Any) {
-            return (self.knowledge != VersionKnowledge::Known).then_some(ModuleDirective::Possible);
+            return (self.knowledge != VersionKnowledge::Known).then_some(ModuleDirectiveLikelihood::Possible);
         }
         let is_bundled = BUNDLED_MODULE_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
         match (self.knowledge, self.modules) {
-            (_, PreloadedModules::Bundled) if is_bundled => Some(ModuleDirective::Bundled),
+            (_, PreloadedModules::Bundled) if is_bundled => Some(ModuleDirectiveLikelihood::Bundled),
             (VersionKnowledge::Known, PreloadedModules::Bundled) => None,
             (VersionKnowledge::Known, PreloadedModules::Unknown) if !is_bundled => None,
-            _ => Some(ModuleDirective::Possible),
+            _ => Some(ModuleDirectiveLikelihood::Possible),
         }
     }
 }
 
 /// The likelihood that a directive that the server itself does not know belongs to a module.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ModuleDirective {
+pub(crate) enum ModuleDirectiveLikelihood {
     /// The directive belongs to a bundled module that is loaded.
     Bundled,
     /// The directive may belong to a loaded module.

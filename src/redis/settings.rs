@@ -15,7 +15,7 @@ const CLIENT_CLASSES: [&str; 3] = ["normal", "slave", "pubsub"];
 const DEFAULT_BUFFERS: [[u64; 3]; 3] = [[0, 0, 0], [268_435_456, 67_108_864, 60], [33_554_432, 8_388_608, 60]];
 
 /// Returns the effective save points in the format of `CONFIG GET save`; empty if snapshots are off.
-pub(crate) fn format_save_points(loaded: &Loaded) -> String {
+pub(crate) fn format_effective_save_points(loaded: &Loaded) -> String {
     let mut points = DEFAULT_SAVE.to_owned();
     let mut is_first_line = true;
     for applied in loaded.all("save") {
@@ -65,12 +65,12 @@ impl Loaded {
     pub fn settings(&self) -> BTreeMap<String, String> {
         let mut settings = BTreeMap::new();
         for applied in &self.applied {
-            if let Some(value) = format_as_config_get(applied) {
+            if let Some(value) = format_value_as_config_get_unless_hidden(applied) {
                 settings.insert(applied.name.to_string(), value);
             }
         }
         if settings.contains_key("save") {
-            settings.insert("save".to_owned(), format_save_points(self));
+            settings.insert("save".to_owned(), format_effective_save_points(self));
         }
         if let Some(directory) = &self.directory {
             settings.insert("dir".to_owned(), directory.clone());
@@ -93,7 +93,7 @@ impl Loaded {
         let applied = self.last(directive_name(name))?;
         let kind = find_value_kind_of_directive(&applied.name);
         let value = match (&*applied.name, kind) {
-            ("save", _) => format_save_points(self),
+            ("save", _) => format_effective_save_points(self),
             ("client-output-buffer-limit", _) => format_output_buffer_limits(self),
             ("dir", _) => self.directory.clone()?,
             (_, Some(ValueKind::Bool | ValueKind::OneOf(_))) => format_redacted_arguments(applied).to_ascii_lowercase(),
@@ -111,7 +111,7 @@ fn format_redacted_arguments(applied: &Applied) -> String {
     words.join(" ")
 }
 
-fn format_as_config_get(applied: &Applied) -> Option<String> {
+fn format_value_as_config_get_unless_hidden(applied: &Applied) -> Option<String> {
     let kind = find_value_kind_of_directive(&applied.name)?;
     let words: Vec<String> =
         applied.words.iter().map(|word| String::from_utf8_lossy(word.bytes()).into_owned()).collect();
@@ -140,21 +140,21 @@ fn format_as_config_get(applied: &Applied) -> Option<String> {
 }
 
 pub(crate) fn replica_output_buffer_hard_limit(loaded: &Loaded) -> Bytes {
-    let [_, [hard, ..], _] = output_buffer_limits_per_class(loaded);
+    let [_, [hard, ..], _] = hard_soft_and_seconds_per_client_class(loaded);
     Bytes(hard)
 }
 
 fn format_output_buffer_limits(loaded: &Loaded) -> String {
     let written = CLIENT_CLASSES
         .iter()
-        .zip(output_buffer_limits_per_class(loaded))
+        .zip(hard_soft_and_seconds_per_client_class(loaded))
         .map(|(class, [hard, soft, seconds])| format!("{class} {hard} {soft} {seconds}"));
     written.collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the hard limit, soft limit and seconds of `client-output-buffer-limit` for the client classes normal,
 /// replica and pubsub.
-fn output_buffer_limits_per_class(loaded: &Loaded) -> [[u64; 3]; 3] {
+fn hard_soft_and_seconds_per_client_class(loaded: &Loaded) -> [[u64; 3]; 3] {
     let mut limits = DEFAULT_BUFFERS;
     for applied in loaded.all("client-output-buffer-limit") {
         for limit in applied.words.chunks(4) {

@@ -21,8 +21,8 @@ pub(crate) fn validate_directive_value(kind: &ValueKind, words: &[Vec<u8>]) -> R
         ValueKind::MemoryOrPercent => validate_memory_size_or_percent(first),
         ValueKind::SignedMemory(min) => validate_memory_size_or_negative(first, *min),
         ValueKind::NonEmptyText => validate_non_empty(first),
-        ValueKind::FileName => validate_file_name(first),
-        ValueKind::NonEmptyFileName => validate_non_empty(first).and_then(|()| validate_file_name(first)),
+        ValueKind::FileName => validate_file_name_without_slash(first),
+        ValueKind::NonEmptyFileName => validate_non_empty(first).and_then(|()| validate_file_name_without_slash(first)),
         ValueKind::SomeWords if words.is_empty() => Err(ValueError::new("it takes at least one value")),
         ValueKind::Save => validate_save_points(words),
         ValueKind::LaxSave => validate_save_before_redis_7(words),
@@ -34,7 +34,7 @@ pub(crate) fn validate_directive_value(kind: &ValueKind, words: &[Vec<u8>]) -> R
         ValueKind::Percentiles => validate_percentiles(words),
         ValueKind::Template => validate_process_title_template(first),
         ValueKind::HostName => validate_host_name(first),
-        ValueKind::Address => validate_ip_address(first),
+        ValueKind::Address => validate_ip_address_or_empty(first),
         ValueKind::Text
         | ValueKind::Words
         | ValueKind::SomeWords
@@ -53,7 +53,7 @@ fn validate_one_of(word: &[u8], choices: &[&str]) -> Result<(), ValueError> {
 }
 
 /// Parses an integer as redis-server's `string2ll` does, which refuses whitespace, `+`, a leading zero and `-0`.
-pub(crate) fn parse_strict_integer(word: &[u8]) -> Option<i64> {
+pub(crate) fn parse_integer_without_plus_or_leading_zero(word: &[u8]) -> Option<i64> {
     let text = std::str::from_utf8(word).ok()?;
     let digits = text.strip_prefix('-').unwrap_or(text);
     let has_only_digits = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -62,7 +62,7 @@ pub(crate) fn parse_strict_integer(word: &[u8]) -> Option<i64> {
 }
 
 fn validate_integer(word: &[u8], min: i128, max: i128) -> Result<(), ValueError> {
-    match parse_strict_integer(word).map(i128::from) {
+    match parse_integer_without_plus_or_leading_zero(word).map(i128::from) {
         Some(number) if (min..=max).contains(&number) => Ok(()),
         Some(_) => Err(ValueError::new(format!("it takes a number from {min} to {max}"))),
         None => Err(ValueError::new(format!(
@@ -94,7 +94,7 @@ fn strip_minus_from_zero(word: &[u8]) -> &[u8] {
 }
 
 fn validate_memory_size_or_negative(word: &[u8], min: i128) -> Result<(), ValueError> {
-    match parse_strict_integer(word).map(i128::from) {
+    match parse_integer_without_plus_or_leading_zero(word).map(i128::from) {
         Some(number) if number < 0 && number >= min => Ok(()),
         _ => validate_memory_size(word, 0, i64::MAX.unsigned_abs()),
     }
@@ -102,7 +102,7 @@ fn validate_memory_size_or_negative(word: &[u8], min: i128) -> Result<(), ValueE
 
 fn validate_memory_size_or_percent(word: &[u8]) -> Result<(), ValueError> {
     match word.strip_suffix(b"%") {
-        Some(percent) => match parse_strict_integer(percent) {
+        Some(percent) => match parse_integer_without_plus_or_leading_zero(percent) {
             Some(0..=100) => Ok(()),
             _ => Err(ValueError::new("it takes a memory size, or a percentage from 0% to 100%")),
         },
@@ -114,7 +114,7 @@ fn validate_non_empty(word: &[u8]) -> Result<(), ValueError> {
     if word.is_empty() { Err(ValueError::new("it takes a value that is not empty")) } else { Ok(()) }
 }
 
-fn validate_file_name(word: &[u8]) -> Result<(), ValueError> {
+fn validate_file_name_without_slash(word: &[u8]) -> Result<(), ValueError> {
     if word.contains(&b'/') { Err(ValueError::new("it takes a file's name, not a path")) } else { Ok(()) }
 }
 
@@ -276,7 +276,7 @@ fn validate_host_name(word: &[u8]) -> Result<(), ValueError> {
     }
 }
 
-fn validate_ip_address(word: &[u8]) -> Result<(), ValueError> {
+fn validate_ip_address_or_empty(word: &[u8]) -> Result<(), ValueError> {
     let is_address = std::str::from_utf8(word).is_ok_and(|text| text.parse::<IpAddr>().is_ok());
     if word.is_empty() || is_address { Ok(()) } else { Err(ValueError::new("it takes an IP address")) }
 }

@@ -114,7 +114,7 @@ impl ReleaseSet {
 
     /// Returns true if the newest release that is in only one of the two sets is in `self`. Products are ordered as in
     /// `versions.txt`.
-    pub(crate) fn is_newer_than(self, other: Self) -> bool {
+    pub(crate) fn has_newest_unshared_release(self, other: Self) -> bool {
         self.0 > other.0
     }
 
@@ -197,14 +197,14 @@ fn parse_version_table(text: &'static str) -> VersionTable {
     let mut table = VersionTable::default();
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         match line.strip_prefix("release ") {
-            Some(release) => table.releases.extend(parse_release_line(release)),
-            None => table.directives.extend(parse_directive_line(line)),
+            Some(release) => table.releases.extend(parse_release_row_of_version_table(release)),
+            None => table.directives.extend(parse_directive_row_of_version_table(line)),
         }
     }
     table
 }
 
-fn parse_release_line(line: &str) -> Option<KnownRelease> {
+fn parse_release_row_of_version_table(line: &str) -> Option<KnownRelease> {
     let words: Vec<&str> = line.split(' ').collect();
     let [_, product, first, last, options, modules, splits, globs, quotes] = words.as_slice() else { return None };
     Some(KnownRelease {
@@ -240,10 +240,10 @@ fn parse_version(text: &str) -> Option<Version> {
     numbers.try_into().ok()
 }
 
-fn parse_directive_line(line: &'static str) -> Option<DirectiveSpec> {
+fn parse_directive_row_of_version_table(line: &'static str) -> Option<DirectiveSpec> {
     let fields: Vec<&'static str> = line.split(" | ").collect();
     let [names, kind, _, releases] = *fields.as_slice() else { return None };
-    let kind = ValueKind::parse(kind)?;
+    let kind = ValueKind::parse_type_column_of_version_table(kind)?;
     let (spelling, name) = names.split_once('=').unwrap_or((names, names));
     let mut known = ReleaseSet::NONE;
     for run in releases.split(',') {

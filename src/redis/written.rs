@@ -20,17 +20,17 @@ pub(crate) const EMPTY_WORD: &str = "\"\"";
 
 /// Returns the index of the client class in a name such as `client-output-buffer-limit replica`; `None` for any other
 /// directive.
-fn parse_client_class_in_directive_name(name: &str) -> Option<usize> {
+fn parse_client_class_index_in_buffer_limit_name(name: &str) -> Option<usize> {
     parse_client_class_index(name.strip_prefix(BUFFER_LIMIT)?.strip_prefix(' ')?.as_bytes())
 }
 
 /// Returns true if `name` is `client-output-buffer-limit` followed by a client class.
 pub(crate) fn is_buffer_limit_with_client_class(name: &str) -> bool {
-    parse_client_class_in_directive_name(name).is_some()
+    parse_client_class_index_in_buffer_limit_name(name).is_some()
 }
 
 /// Removes the client class from a name such as `client-output-buffer-limit replica`. Returns other names unchanged.
-pub(crate) fn strip_client_class(name: &str) -> &str {
+pub(crate) fn strip_client_class_from_buffer_limit_name(name: &str) -> &str {
     if is_buffer_limit_with_client_class(name) { BUFFER_LIMIT } else { name }
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn split_directive_name_and_value(line: &str) -> Option<(&str, &str)>
 
 /// Returns the name and value of each limit for replicas or subscribers in a `client-output-buffer-limit` line. The
 /// result is empty if `name` is another directive.
-pub(crate) fn split_buffer_limits_by_client_class(name: &str, words: &[String]) -> Vec<(&'static str, String)> {
+pub(crate) fn list_replica_and_pubsub_buffer_limits(name: &str, words: &[String]) -> Vec<(&'static str, String)> {
     if name != BUFFER_LIMIT {
         return Vec::new();
     }
@@ -55,7 +55,7 @@ pub(crate) fn split_buffer_limits_by_client_class(name: &str, words: &[String]) 
         let class = parse_client_class_index(class.as_bytes());
         let name = [REPLICA_BUFFER, SUBSCRIBER_BUFFER]
             .into_iter()
-            .find(|name| parse_client_class_in_directive_name(name) == class);
+            .find(|name| parse_client_class_index_in_buffer_limit_name(name) == class);
         limits.extend(name.map(|name| (name, values.join(" "))));
     }
     limits
@@ -69,11 +69,11 @@ pub(crate) fn directive_to_arguments(name: &str, value: &str) -> Vec<String> {
 
 /// Returns true if the command-line arguments `words` may set the directive `name`.
 pub(crate) fn arguments_may_set_directive<'w>(words: impl Iterator<Item = &'w str>, name: &str) -> bool {
-    let class = parse_client_class_in_directive_name(name);
+    let class = parse_client_class_index_in_buffer_limit_name(name);
     let mut is_within = false;
     for word in words {
         if let Some(option) = word.strip_prefix("--") {
-            is_within = option.eq_ignore_ascii_case(strip_client_class(name));
+            is_within = option.eq_ignore_ascii_case(strip_client_class_from_buffer_limit_name(name));
         }
         // A variable may expand to any client class.
         if is_within && (class.is_none() || word.contains('$') || parse_client_class_index(word.as_bytes()) == class) {
@@ -86,7 +86,7 @@ pub(crate) fn arguments_may_set_directive<'w>(words: impl Iterator<Item = &'w st
 impl Server {
     /// Returns true if every possible release parses the argument `""` as an empty value. A variable that the shell
     /// splits at whitespace can't pass a really empty argument.
-    pub(crate) fn parses_quotes_inside_argument(&self) -> bool {
+    pub(crate) fn always_parses_quotes_inside_argument(&self) -> bool {
         !self.releases.any(|release| !release.splits_single_argument)
     }
 }
@@ -95,7 +95,7 @@ impl Loaded {
     /// Returns the output buffer limits for the client class in `name`, and the origin of the last line that sets them.
     /// A line with a placeholder may be for any class, and is returned whole.
     pub(super) fn find_buffer_limit_of_client_class(&self, name: &str) -> Option<(String, &Origin)> {
-        let class = parse_client_class_in_directive_name(name)?;
+        let class = parse_client_class_index_in_buffer_limit_name(name)?;
         let mut setting = None;
         for applied in self.all(BUFFER_LIMIT) {
             let words: Vec<String> = applied.words.iter().map(ToString::to_string).collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use crate::kubernetes::to_printable_line;
-use crate::redis::{ELLIPSIS, find_showable_prefix, find_trailing_key_offset};
+use crate::redis::{ELLIPSIS, find_offset_of_trailing_yaml_key, find_password_free_prefix};
 use crate::yaml::{Location, Span};
 
 /// The maximum number of bytes of a line that an excerpt shows on each side of the start of a finding's location.
@@ -67,7 +67,7 @@ impl Excerpt {
         let mut from = line_bytes.start;
         let is_near = place.start - line_bytes.start <= MAX_CONTEXT_BYTES;
         let mut harmless = is_near.then(|| {
-            find_showable_prefix(context_before_offset(file_text, from), &file_text[from..end], quoted_config_word)
+            find_password_free_prefix(context_before_offset(file_text, from), &file_text[from..end], quoted_config_word)
         });
         // The text that is safe to print may end before the finding's value. The excerpt then skips ahead to that value
         // and its key.
@@ -77,9 +77,9 @@ impl Excerpt {
             let head = harmless.map_or("", |harmless| &file_text[from..from + harmless.length]);
             shown = format!("{} ", append_marker_after_space(head, ELLIPSIS));
             let before = context_before_offset(file_text, place.start);
-            let key = find_trailing_key_offset(before).map(|key| place.start - before.len() + key);
+            let key = find_offset_of_trailing_yaml_key(before).map(|key| place.start - before.len() + key);
             from = key.filter(|key| *key >= from + head.len()).unwrap_or(place.start);
-            harmless = Some(find_showable_prefix(
+            harmless = Some(find_password_free_prefix(
                 context_before_offset(file_text, from),
                 &file_text[from..end],
                 quoted_config_word,

@@ -147,7 +147,7 @@ fn describe_effective_directive(workload: &Workload, key: &Key) -> String {
             format!("{name} {} at {} {}", setting.value, setting.origin.object, setting.origin.at)
         }
         Some(Fact::Unset) => format!("no {name}"),
-        Some(Fact::Unknown(needs)) => format!("unknown: {}", needs.format_reason_clause()),
+        Some(Fact::Unknown(needs)) => format!("unknown: {}", needs.format_reason_for_unknown_fact()),
         None => "no such container".to_owned(),
     }
 }

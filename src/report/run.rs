@@ -12,7 +12,7 @@ use super::repair::Repair;
 use super::rollout::NextRollout;
 use super::settings::{RunSettings, SavedGate};
 use super::triage::Triage;
-use crate::impact::{CreationOutcome, NamespaceMemory, NamespaceMode, SideEffects};
+use crate::impact::{CreationOutcome, NamespaceMemoryImpact, NamespaceMode, OwnedValueSideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::UnjudgedInput;
@@ -58,14 +58,14 @@ pub(crate) struct RunReport {
     /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
     pub(crate) repairs: Vec<Repair>,
     /// The memory that fixes add to each namespace's requests, at the next rollouts or when the manifests are applied.
-    pub(crate) namespaces: Vec<NamespaceMemory>,
+    pub(crate) namespaces: Vec<NamespaceMemoryImpact>,
     /// For a cluster, the rules whose findings a workload's next rollout would fix if the workload had the annotation
     /// `plimsoll.dev/adopt`.
     pub(crate) adoptable: BTreeMap<ObjectRef, Vec<String>>,
     /// For a cluster, the workloads whose next rollout restores the user's memory request, which Plimsoll had raised.
     pub(crate) lowered: BTreeSet<ObjectRef>,
     /// For a cluster, the workloads whose next rollout drifts or loses values.
-    pub(crate) side_effects: BTreeMap<ObjectRef, SideEffects>,
+    pub(crate) side_effects: BTreeMap<ObjectRef, OwnedValueSideEffects>,
     /// For a cluster, each namespace's policy mode, and the denials that the mode `enforce` would cause there.
     pub(crate) namespace_modes: Vec<NamespaceMode>,
     /// The namespaces of workloads for which the webhook is never called, each with the reason.

@@ -65,7 +65,7 @@ mod tests {
             ("0.5", "0.5", true, true),
         ] {
             let mut report = RunReport { ruleset: named.parse().ok(), ..RunReport::default() };
-            report.add_unjudged_inputs(vec![UnjudgedInput::for_unsupported_server(
+            report.add_unjudged_inputs(vec![UnjudgedInput::for_redis_in_unsupported_format(
                 Diagnostic::default(),
                 since.parse().unwrap(),
             )]);

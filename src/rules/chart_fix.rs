@@ -11,7 +11,7 @@ use super::remedy::{AdviceOption, Decision, choose_separator_between_options};
 use super::step::AdviceStep;
 use super::violation::Violation;
 use crate::workload::{
-    ChartRelease, Container, ParentChart, Role, Topology, ValueEdit, ValueSetting, Workload,
+    ChartRelease, Container, HelmValueEdit, ParentChart, RequiredHelmValue, Role, Topology, Workload,
     find_matching_resources_preset,
 };
 
@@ -78,19 +78,21 @@ impl<'a> ChartFix<'a> {
     }
 
     /// Formats Helm keys with their values, such as `a to 1 and b to 2`, to follow the verb "set" in a message.
-    pub(super) fn format_helm_settings(&self, settings: &[ValueSetting]) -> String {
+    pub(super) fn format_helm_settings(&self, settings: &[RequiredHelmValue]) -> String {
         let mut text = String::new();
         for (index, setting) in settings.iter().enumerate() {
             let separator = if index + 1 == settings.len() { " and " } else { ", " };
             let setting = match setting {
-                ValueSetting::To(key, value) | ValueSetting::Chosen(key, value) => {
+                RequiredHelmValue::To(key, value) | RequiredHelmValue::Chosen(key, value) => {
                     format!(
                         "{}{} to {value}",
                         if index == 0 { "" } else { separator },
                         self.keys.with_subchart_prefix(key)
                     )
                 }
-                ValueSetting::With(separator, key) => format!("{separator}{}", self.keys.with_subchart_prefix(key)),
+                RequiredHelmValue::With(separator, key) => {
+                    format!("{separator}{}", self.keys.with_subchart_prefix(key))
+                }
             };
             text.push_str(&setting);
         }
@@ -129,7 +131,7 @@ impl<'a> ChartFix<'a> {
                     && self.build_password_value_edits().is_some() =>
             {
                 let edits = self.build_password_value_edits()?;
-                let keys: Vec<&str> = edits.iter().map(ValueEdit::key).collect();
+                let keys: Vec<&str> = edits.iter().map(HelmValueEdit::key).collect();
                 Some(
                     self.helm_advice_without_edits(&format!(
                         "set {} to pass a password from a Secret",
@@ -166,7 +168,7 @@ impl<'a> ChartFix<'a> {
     /// Returns the finding's snippets, with Helm values instead of manifest fields. The finding's suggestions must
     /// already be translated into Helm values.
     pub(crate) fn build_helm_values_snippets(&self) -> Vec<AdviceSnippet> {
-        let edits: Option<Vec<ValueEdit>> = match self.finding.steps.as_slice() {
+        let edits: Option<Vec<HelmValueEdit>> = match self.finding.steps.as_slice() {
             [AdviceStep::Password(None)] => self.build_password_value_edits(),
             [step] => self.keys.translate_step_to_value_edits(step),
             _ => {
@@ -187,7 +189,7 @@ impl<'a> ChartFix<'a> {
         }
     }
 
-    fn build_password_value_edits(&self) -> Option<Vec<ValueEdit>> {
+    fn build_password_value_edits(&self) -> Option<Vec<HelmValueEdit>> {
         self.keys.translate_step_to_value_edits(&AdviceStep::Password(Some(choose_password_secret_name(self.workload))))
     }
 

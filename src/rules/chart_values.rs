@@ -9,7 +9,7 @@ use super::step_edits::READINESS_TIMEOUT_SECONDS;
 use crate::kubernetes::Pointer;
 use crate::purpose::PURPOSE;
 use crate::workload::{
-    ChartRelease, ChartSection, Container, KnownChart, Role, Topology, ValueEdit, ValueSetting, Workload,
+    ChartRelease, ChartSection, Container, HelmValueEdit, KnownChart, RequiredHelmValue, Role, Topology, Workload,
 };
 
 /// The keys in a Helm chart's values that configure one container of a release.
@@ -31,7 +31,7 @@ impl<'a> ChartKeys<'a> {
         container: &'a Container,
         subchart_prefix: &'a str,
     ) -> Option<Self> {
-        let section = release.section_for_container(container.role == Role::Sentinel)?;
+        let section = release.values_section_of_server_or_sentinel(container.role == Role::Sentinel)?;
         Some(Self {
             chart: release.chart,
             section,
@@ -42,7 +42,7 @@ impl<'a> ChartKeys<'a> {
     }
 
     /// Returns the edits of Helm values that carry out a step of a fix; `None` if the chart has no value for the step.
-    pub(crate) fn translate_step_to_value_edits(&self, step: &AdviceStep) -> Option<Vec<ValueEdit>> {
+    pub(crate) fn translate_step_to_value_edits(&self, step: &AdviceStep) -> Option<Vec<HelmValueEdit>> {
         let Self { chart, section, .. } = *self;
         let resource =
             |field: &str, amount: Value| self.build_set_value_edit(&format!("{}.{field}", section.resources), amount);
@@ -50,9 +50,10 @@ impl<'a> ChartKeys<'a> {
             |field: &str, value: Value| Some(self.build_set_value_edit(&format!("{}{field}", section.probes?), value));
         Some(match step {
             AdviceStep::Directive { name, value } => {
-                let keys = section.find_keys_for_new_directive(name)?.avoid_key_that_enables_eviction();
-                let default_lines = section.list_default_lines_replaced_by_key(&keys.values_key_for_directive(name));
-                vec![ValueEdit::Directive(keys.build_directive_edit(self.prefix, name, value, default_lines))]
+                let keys = section.find_keys_for_new_directive(name)?.replace_maxmemory_key_with_line_list();
+                let default_lines =
+                    section.list_default_config_lines_lost_by_setting_key(&keys.values_key_for_directive(name));
+                vec![HelmValueEdit::Directive(keys.build_directive_edit(self.prefix, name, value, default_lines))]
             }
             AdviceStep::RaiseLimit(amount) | AdviceStep::Memory(amount) => {
                 vec![resource("requests.memory", json!(amount)), resource("limits.memory", json!(amount))]
@@ -95,8 +96,11 @@ impl<'a> ChartKeys<'a> {
             }
             AdviceStep::Password(secret) => self.build_edits_enabling_password(secret.as_ref()?)?,
             AdviceStep::ExporterPassword(source) => {
-                let mut settings =
-                    chart.password_keys.extras.iter().filter_map(|setting| setting.to_key_and_json_value(source));
+                let mut settings = chart
+                    .password_keys
+                    .extras
+                    .iter()
+                    .filter_map(|setting| setting.to_key_and_json_unless_user_supplied(source));
                 let (key, value) = settings.find(|(key, _)| key.starts_with("metrics."))?;
                 vec![self.build_set_value_edit(key, value)]
             }
@@ -131,22 +135,28 @@ impl<'a> ChartKeys<'a> {
         if key.starts_with("global.") { key.to_owned() } else { format!("{}{key}", self.prefix) }
     }
 
-    pub(super) fn build_set_value_edit(&self, key: &str, value: impl Into<Value>) -> ValueEdit {
-        ValueEdit::Set { key: self.with_subchart_prefix(key), value: value.into() }
+    pub(super) fn build_set_value_edit(&self, key: &str, value: impl Into<Value>) -> HelmValueEdit {
+        HelmValueEdit::Set { key: self.with_subchart_prefix(key), value: value.into() }
     }
 
     /// Returns one edit for each setting; `None` if the user has to supply one of the values.
-    fn build_edits_for_settings(&self, settings: &[ValueSetting], password_source: &Value) -> Option<Vec<ValueEdit>> {
+    fn build_edits_for_settings(
+        &self,
+        settings: &[RequiredHelmValue],
+        password_source: &Value,
+    ) -> Option<Vec<HelmValueEdit>> {
         settings
             .iter()
             .map(|setting| {
-                setting.to_key_and_json_value(password_source).map(|(key, value)| self.build_set_value_edit(key, value))
+                setting
+                    .to_key_and_json_unless_user_supplied(password_source)
+                    .map(|(key, value)| self.build_set_value_edit(key, value))
             })
             .collect()
     }
 
-    fn build_claim_size_edit(&self, size: &str) -> Option<ValueEdit> {
-        Some(ValueEdit::AtLeast { key: self.with_subchart_prefix(self.section.claim_size?), size: size.to_owned() })
+    fn build_claim_size_edit(&self, size: &str) -> Option<HelmValueEdit> {
+        Some(HelmValueEdit::AtLeast { key: self.with_subchart_prefix(self.section.claim_size?), size: size.to_owned() })
     }
 
     fn build_edits_enabling_exporter(
@@ -154,7 +164,7 @@ impl<'a> ChartKeys<'a> {
         is_image_gone: bool,
         has_service_monitors: bool,
         container_fields: &Value,
-    ) -> Option<Vec<ValueEdit>> {
+    ) -> Option<Vec<HelmValueEdit>> {
         let mut edits = vec![self.build_set_value_edit(self.chart.exporter?, true)];
         if !has_service_monitors && let Some(key) = self.chart.service_monitor {
             edits.push(self.build_set_value_edit(key, false));
@@ -169,7 +179,7 @@ impl<'a> ChartKeys<'a> {
         Some(edits)
     }
 
-    fn build_edits_enabling_password(&self, secret: &str) -> Option<Vec<ValueEdit>> {
+    fn build_edits_enabling_password(&self, secret: &str) -> Option<Vec<HelmValueEdit>> {
         let keys = &self.chart.password_keys;
         let secret_name = keys.secret?;
         let mut edits = Vec::from_iter(keys.switch.map(|switch| self.build_set_value_edit(switch, true)));
@@ -195,7 +205,7 @@ mod tests {
     use crate::kubernetes::Pointer;
     use crate::rules::AdviceStep;
     use crate::workload::Topology::{self, Cluster, Sentinel, Standalone};
-    use crate::workload::{KnownChart, ValueEdit};
+    use crate::workload::{HelmValueEdit, KnownChart};
 
     /// Translates a step for the first server of a subchart `db`, into a map from its keys to their values.
     #[expect(clippy::unwrap_in_result, reason = "a missing chart must fail the test")]
@@ -204,9 +214,9 @@ mod tests {
         let section = chart.list_server_sections_for_topology(topology).next().unwrap();
         let keys = ChartKeys { chart, section, topology, container: &Pointer::new("/containers/1"), prefix: "db." };
         let pairs = keys.translate_step_to_value_edits(step)?.into_iter().map(|edit| match edit {
-            ValueEdit::Set { key, value } => (key, value),
-            ValueEdit::AtLeast { key, size } => (key, json!(format!("{size} or more"))),
-            ValueEdit::Directive(edit) => (edit.key, json!(format!("{} {}", edit.name, edit.value))),
+            HelmValueEdit::Set { key, value } => (key, value),
+            HelmValueEdit::AtLeast { key, size } => (key, json!(format!("{size} or more"))),
+            HelmValueEdit::Directive(edit) => (edit.key, json!(format!("{} {}", edit.name, edit.value))),
         });
         Some(pairs.collect())
     }

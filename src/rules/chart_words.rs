@@ -8,7 +8,7 @@ use super::info::Door;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::step::{AdviceClause, AdviceStep, format_value_as_yaml};
 use crate::kubernetes::{Place, Pointer};
-use crate::workload::{Directives, Probe, ValueEdit};
+use crate::workload::{HelmDirectiveKeys, HelmValueEdit, Probe};
 
 impl ChartFix<'_> {
     /// Translates steps on a manifest into steps on Helm values; `None` if the chart has no value for one of them.
@@ -56,17 +56,19 @@ impl ChartFix<'_> {
                     ),
                 )
             }
-            (AdviceStep::Purpose(_), [ValueEdit::Set { key, value }]) => {
+            (AdviceStep::Purpose(_), [HelmValueEdit::Set { key, value }]) => {
                 ("set", format!("{} in {key}", format_value_as_yaml(value)))
             }
             // The whole `podAntiAffinity` term is too long for a message, so the message only describes it.
-            (AdviceStep::Spread { .. }, [ValueEdit::Set { key, .. }]) => {
+            (AdviceStep::Spread { .. }, [HelmValueEdit::Set { key, .. }]) => {
                 ("set", format!("a preferred `podAntiAffinity` by `kubernetes.io/hostname` in {key}"))
             }
             (AdviceStep::Exporter { .. }, _) => {
                 return Some(edits.into_iter().map(exporter_value_edit_to_step).collect());
             }
-            (_, [ValueEdit::Set { key, value }, ValueEdit::Set { key: other, value: same }]) if value == same => {
+            (_, [HelmValueEdit::Set { key, value }, HelmValueEdit::Set { key: other, value: same }])
+                if value == same =>
+            {
                 ("set", format!("{key} and {other} to {}", format_value_as_yaml(value)))
             }
             _ => return Some(edits.into_iter().map(value_edit_to_step).collect()),
@@ -115,7 +117,7 @@ impl ChartFix<'_> {
             Door::Admission => "the preset's memory".to_owned(),
             Door::Files | Door::Cluster => format!("the preset's {} in {key}", format_value_as_yaml(&kept)),
         };
-        Some(build_helm_values_step("keep", text, vec![ValueEdit::Set { key, value: kept }]))
+        Some(build_helm_values_step("keep", text, vec![HelmValueEdit::Set { key, value: kept }]))
     }
 
     /// Returns a step that sets a directive in Helm values. A directive that is already set is changed in the key that
@@ -133,10 +135,11 @@ impl ChartFix<'_> {
             None => section.directives.filter(|_| self.reads_only_config_maps_of_chart())?,
         };
         let is_default = section.default_lines.iter().any(|line| line.split(' ').next() == Some(directive));
-        let default_lines = section.list_default_lines_replaced_by_key(&keys.values_key_for_directive(directive));
+        let default_lines =
+            section.list_default_config_lines_lost_by_setting_key(&keys.values_key_for_directive(directive));
         let edit = keys.build_directive_edit(self.keys.prefix, directive, value, default_lines);
         let plain = keys.format_assignment_for_advice(self.keys.prefix, directive, value);
-        let text = match (keys.find_alternative_list_key(directive), section.later_lines) {
+        let text = match (keys.find_line_list_key_beside_dedicated_key(directive), section.later_lines) {
             _ if current.is_none() || is_default => {
                 plain + &self.format_reminder_to_keep_default_lines(default_lines, directive)
             }
@@ -146,7 +149,7 @@ impl ChartFix<'_> {
             (_, Some(later)) => format!("{plain} (or its line in {})", self.keys.with_subchart_prefix(later)),
             _ => plain,
         };
-        Some(build_helm_values_step("set", text, vec![ValueEdit::Directive(edit)]))
+        Some(build_helm_values_step("set", text, vec![HelmValueEdit::Directive(edit)]))
     }
 
     /// Returns a clause that asks the user to keep the chart's default redis.conf lines that are in effect, because
@@ -167,7 +170,7 @@ impl ChartFix<'_> {
     }
 
     /// Returns the Helm key that renders the redis.conf line or the command-line option at `origin`.
-    pub(super) fn find_helm_key_of_directive_at(&self, origin: &Place) -> Option<Directives> {
+    pub(super) fn find_helm_key_of_directive_at(&self, origin: &Place) -> Option<HelmDirectiveKeys> {
         let file = origin.at.segments().last().unwrap_or_default();
         let is_in_config_map = origin.object.kind == "ConfigMap";
         let is_in_container = !is_in_config_map && origin.at.is_within(&self.container.at);
@@ -193,24 +196,26 @@ impl ChartFix<'_> {
     }
 }
 
-fn build_helm_values_step(verb: &'static str, clause_text: String, edits: Vec<ValueEdit>) -> AdviceStep {
+fn build_helm_values_step(verb: &'static str, clause_text: String, edits: Vec<HelmValueEdit>) -> AdviceStep {
     AdviceStep::Values { clause: AdviceClause { verb, rest: clause_text }, edits }
 }
 
-fn value_edit_to_step(edit: ValueEdit) -> AdviceStep {
+fn value_edit_to_step(edit: HelmValueEdit) -> AdviceStep {
     let text = match &edit {
-        ValueEdit::Set { key, value } => format!("{key} to {}", format_value_as_yaml(value)),
-        ValueEdit::AtLeast { key, size } => format!("{key} to {size} or more"),
-        ValueEdit::Directive(edit) => format!("`{} {}` in {}", edit.name, edit.value, edit.key),
+        HelmValueEdit::Set { key, value } => format!("{key} to {}", format_value_as_yaml(value)),
+        HelmValueEdit::AtLeast { key, size } => format!("{key} to {size} or more"),
+        HelmValueEdit::Directive(edit) => format!("`{} {}` in {}", edit.name, edit.value, edit.key),
     };
     build_helm_values_step("set", text, vec![edit])
 }
 
 /// Converts an edit of the exporter's values to a step. A map is too long for a message, so only its key is named; the
 /// finding's snippet shows the map.
-fn exporter_value_edit_to_step(edit: ValueEdit) -> AdviceStep {
+fn exporter_value_edit_to_step(edit: HelmValueEdit) -> AdviceStep {
     match &edit {
-        ValueEdit::Set { key, value: Value::Object(_) } => build_helm_values_step("fill in", key.clone(), vec![edit]),
+        HelmValueEdit::Set { key, value: Value::Object(_) } => {
+            build_helm_values_step("fill in", key.clone(), vec![edit])
+        }
         _ => value_edit_to_step(edit),
     }
 }

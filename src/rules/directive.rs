@@ -96,7 +96,7 @@ impl ProposedFix {
             Delivery::Unknown(needs) => {
                 remarks.push(ViolationRemark::Caveat(format!(
                     "where it takes effect is unknown: {}",
-                    needs.format_reason_clause()
+                    needs.format_reason_for_unknown_fact()
                 )));
                 let fix = Fix { needs: Some(needs.clone()), ..Fix::display(&format!("set `{line}`")) };
                 return Self { remarks, ..fix.into() };

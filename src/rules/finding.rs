@@ -261,7 +261,7 @@ impl Fix {
     pub fn waiting_for(description: &str, needs: &Needs) -> Self {
         Self {
             needs: Some(needs.clone()),
-            ..Self::display(&format!("{description} is unknown: {}", needs.format_reason_clause()))
+            ..Self::display(&format!("{description} is unknown: {}", needs.format_reason_for_unknown_fact()))
         }
     }
 

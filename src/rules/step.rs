@@ -7,7 +7,7 @@ use super::maxmemory::size;
 use crate::kubernetes::{ObjectRef, Place, Pointer, scalar_to_string};
 use crate::operators::{CONTAINER, Component, FeatureSwitch, OperatorFeature, format_field_path};
 use crate::purpose::{PURPOSE, Purpose};
-use crate::workload::ValueEdit;
+use crate::workload::HelmValueEdit;
 
 pub(super) const ANTI_AFFINITY: &str = "a preferred podAntiAffinity with topologyKey kubernetes.io/hostname";
 
@@ -105,7 +105,7 @@ pub(crate) enum AdviceStep {
     /// Sets Helm values. Only the module `chart_words` creates this variant, by translating one of the other variants.
     Values {
         clause: AdviceClause,
-        edits: Vec<ValueEdit>,
+        edits: Vec<HelmValueEdit>,
     },
 }
 
@@ -147,7 +147,7 @@ impl AdviceStep {
     }
 
     /// Returns the step's edits of Helm values. The slice is empty unless the step is `Values`.
-    pub(crate) fn helm_value_edits(&self) -> &[ValueEdit] {
+    pub(crate) fn helm_value_edits(&self) -> &[HelmValueEdit] {
         if let Self::Values { edits, .. } = self { edits } else { &[] }
     }
 
@@ -166,7 +166,7 @@ impl AdviceStep {
     fn describe_directive_location_in_resource(&self, component: Option<&Component>) -> Option<String> {
         let (Self::Directive { value, .. }, Some(component)) = (self, component) else { return None };
         component
-            .describe_alternative_directive_location(value)
+            .describe_where_to_put_directive_if_appending_fails(value)
             .or(component.directives.as_ref().map(|field| format!("in {}", format_field_path(field))))
     }
 

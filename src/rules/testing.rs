@@ -43,10 +43,13 @@ impl Fixture {
         let objects: Vec<Arc<Value>> =
             documents.into_iter().map(|document| Arc::new(expand_example_to_statefulset(document))).collect();
         let mut inventory = Snapshot::complete(&objects);
-        let running = objects.iter().filter(|object| Kind::of(&ObjectRef::of(object)).is_some_and(Kind::runs_pods));
-        for (key, clients) in
-            index_clients_by_service(running.map(|object| NamedClient::from_workload_or_summary(object)), &inventory)
-        {
+        let running = objects
+            .iter()
+            .filter(|object| Kind::of(&ObjectRef::of(object)).is_some_and(Kind::has_pod_template_or_is_cron_job));
+        for (key, clients) in index_clients_by_service(
+            running.map(|object| NamedClient::from_workload_or_stub_object(object)),
+            &inventory,
+        ) {
             inventory.insert(Lookup::All(&Kind::CLIENTS, key), Seen::Found(clients));
         }
         Self { objects, live_servers: live, inventory }
@@ -98,8 +101,9 @@ impl Fixture {
         for expansion in
             self.objects.iter().filter_map(|object| operators::expand_into_components(object, &self.inventory))
         {
-            let (component, workload) =
-                expansion.into_components_with_models(Surroundings::from(&self.inventory as &dyn Inventory)).remove(0);
+            let (component, workload) = expansion
+                .into_redis_components_with_models(Surroundings::from(&self.inventory as &dyn Inventory))
+                .remove(0);
             let context = Context::new(door, lifecycle, Derivation::default());
             let inventory = component.inventory_with_generated_objects(inventory);
             let scene = Scene::new(&context, &workload, &component.object, &inventory);

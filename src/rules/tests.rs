@@ -133,7 +133,7 @@ fn a_rule_lists_only_the_kinds_that_it_declares() {
         let fixture = Fixture::from_failing_example(entry.info.page);
         let recorder = LookupRecorder::new(&fixture.inventory);
         fixture.findings_with_inventory(&*entry.build_configured_rule(None).unwrap(), &recorder);
-        for lookup in recorder.list_needed_lookups() {
+        for lookup in recorder.list_lookups_worth_fetching() {
             let kind = lookup.kind().filter(|kind| kind.role == KindRole::Neighbour && kind.listed);
             assert!(kind.is_none_or(|kind| entry.info.needs.contains(&kind.name)), "{}: {lookup:?}", entry.info.id);
         }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::kubernetes::ObjectRef;
 
 /// The result of applying one object: the webhook's patch, warnings and denial.
-pub(crate) struct AppliedObject {
+pub(crate) struct ApplyOutcome {
     pub(crate) object: ObjectRef,
     /// The object as the simulated cluster stored it before this apply; `None` if the apply creates it.
     pub(crate) old: Option<Arc<Value>>,

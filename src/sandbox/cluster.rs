@@ -9,7 +9,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::applied::{AppliedObject, WebhookDenial};
+use super::applied::{ApplyOutcome, WebhookDenial};
 use super::client::WebhookClient;
 use super::error::SandboxError;
 use super::merge::merge_manifest_into_stored;
@@ -75,7 +75,7 @@ impl SimulatedCluster {
     }
 
     /// Stores an object without calling a webhook. Secrets are never stored.
-    pub(crate) fn store_without_admission(&self, object: Value) {
+    pub(crate) fn store_without_admission_unless_secret(&self, object: Value) {
         if object.get("kind").and_then(Value::as_str) != Some("Secret") {
             self.stored.put(Arc::new(object));
         }
@@ -88,14 +88,14 @@ impl SimulatedCluster {
 
     /// Applies a manifest as `kubectl apply` does: merges it over the stored object, calls the webhooks, and stores the
     /// result if it is admitted.
-    pub(crate) async fn apply_through_webhooks(&mut self, manifest: &Value) -> Result<AppliedObject, SandboxError> {
+    pub(crate) async fn apply_through_webhooks(&mut self, manifest: &Value) -> Result<ApplyOutcome, SandboxError> {
         let object = ObjectRef::of(manifest);
         let found = self.stored.look(Lookup::Object(object.clone())).await.found();
         let old = found.and_then(|objects| objects.into_iter().next());
         let last = self.manifests.get(&object).unwrap_or(&Value::Null);
         let received =
             old.as_ref().map_or_else(|| manifest.clone(), |old| merge_manifest_into_stored(old, manifest, last));
-        let mut applied = AppliedObject {
+        let mut applied = ApplyOutcome {
             patched: received.clone(),
             object,
             old,
@@ -107,14 +107,15 @@ impl SimulatedCluster {
             notes: Vec::new(),
         };
         let before = self.review_count;
-        if let Some(mutation) = self.call_webhook_if_matching(WebhookPhase::Mutate, &mut applied).await?
+        if let Some(mutation) =
+            self.call_matching_webhook_and_record_response(WebhookPhase::Mutate, &mut applied).await?
             && let Some(operations) = mutation.get("patch").and_then(Value::as_str)
         {
             let operations = STANDARD.decode(operations).ok().and_then(|json| serde_json::from_slice(&json).ok());
             let operations: json_patch::Patch = operations.ok_or(SandboxError::Answer("JSON patch"))?;
             json_patch::patch(&mut applied.patched, &operations)?;
         }
-        self.call_webhook_if_matching(WebhookPhase::Validate, &mut applied).await?;
+        self.call_matching_webhook_and_record_response(WebhookPhase::Validate, &mut applied).await?;
         if self.review_count > before {
             applied.skip_reason = None;
         }
@@ -127,10 +128,10 @@ impl SimulatedCluster {
 
     /// Calls the webhook of `phase` if its registration matches the object, and records the warnings and any denial in
     /// `applied`. Returns the webhook's response; `None` if no webhook was called.
-    async fn call_webhook_if_matching(
+    async fn call_matching_webhook_and_record_response(
         &mut self,
         phase: WebhookPhase,
-        applied: &mut AppliedObject,
+        applied: &mut ApplyOutcome,
     ) -> Result<Option<Value>, SandboxError> {
         let (object, old) = (applied.object.clone(), applied.old.clone());
         let request = WebhookRequest { object: &object, new: &applied.patched, old: old.as_deref() };
@@ -217,7 +218,8 @@ mod tests {
         let cluster = SimulatedCluster::start(Policies::profile("baseline").unwrap(), BTreeMap::new()).await.unwrap();
         for kind in ["Secret", "PersistentVolumeClaim"] {
             let metadata = json!({"name": "cart", "namespace": "shop"});
-            cluster.store_without_admission(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata}));
+            cluster
+                .store_without_admission_unless_secret(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata}));
             let found = cluster.stored.look(Lookup::Object(ObjectRef::new("v1", kind, "shop", "cart"))).await;
             assert_eq!(found.found().is_some(), kind != "Secret");
         }

@@ -41,19 +41,19 @@ impl CompiledCondition {
         match self.program.execute(&context) {
             Ok(cel::Value::Bool(holds)) => Ok(holds),
             Ok(_) => Err(EvalError::NotBool),
-            Err(error) => Err(to_redacted_eval_error(&error)),
+            Err(error) => Err(to_eval_error_without_object_values(&error)),
         }
     }
 }
 
 impl MatchVariables {
     pub(crate) fn new(object: &Value, old: Option<&Value>, request: &Value) -> Self {
-        let old = old.map_or(cel::Value::Null, json_to_cel_value);
+        let old = old.map_or(cel::Value::Null, json_to_cel_value_without_null_fields);
         Self {
             variables: [
-                ("object", json_to_cel_value(object)),
+                ("object", json_to_cel_value_without_null_fields(object)),
                 ("oldObject", old),
-                ("request", json_to_cel_value(request)),
+                ("request", json_to_cel_value_without_null_fields(request)),
             ],
         }
     }
@@ -71,7 +71,7 @@ fn sum_integer_list(This(list): This<cel::Value>) -> Result<cel::Value, Executio
 }
 
 /// Converts JSON to a CEL value. Null fields are dropped, as the API server drops them when it reads an object.
-fn json_to_cel_value(json: &Value) -> cel::Value {
+fn json_to_cel_value_without_null_fields(json: &Value) -> cel::Value {
     match json {
         Value::Null => cel::Value::Null,
         Value::Bool(bool) => cel::Value::Bool(*bool),
@@ -81,10 +81,13 @@ fn json_to_cel_value(json: &Value) -> cel::Value {
             (None, Some(number)) => cel::Value::UInt(number),
             (None, None) => cel::Value::Float(number.as_f64().unwrap_or(f64::NAN)),
         },
-        Value::Array(list) => cel::Value::List(Arc::new(list.iter().map(json_to_cel_value).collect())),
+        Value::Array(list) => {
+            cel::Value::List(Arc::new(list.iter().map(json_to_cel_value_without_null_fields).collect()))
+        }
         Value::Object(map) => {
             let fields = map.iter().filter(|(_, value)| !value.is_null());
-            let fields = fields.map(|(key, value)| (Key::from(key.clone()), json_to_cel_value(value)));
+            let fields =
+                fields.map(|(key, value)| (Key::from(key.clone()), json_to_cel_value_without_null_fields(value)));
             cel::Value::Map(Map { map: Arc::new(fields.collect::<HashMap<_, _>>()) })
         }
     }
@@ -92,7 +95,7 @@ fn json_to_cel_value(json: &Value) -> cel::Value {
 
 /// Converts an interpreter error to Plimsoll's own error, because the interpreter's message may quote values of the
 /// object.
-fn to_redacted_eval_error(error: &ExecutionError) -> EvalError {
+fn to_eval_error_without_object_values(error: &ExecutionError) -> EvalError {
     match error {
         ExecutionError::NoSuchKey(field) => EvalError::MissingField(field.to_string()),
         ExecutionError::UndeclaredReference(name) => EvalError::Undeclared(name.to_string()),

@@ -71,7 +71,7 @@ pub(crate) fn format_kubectl_object_name(object: &ObjectRef) -> String {
 }
 
 /// Sets the namespace `default` on a namespaced object that has no namespace, as kubectl does.
-pub(crate) fn set_default_namespace(object: &mut Value) {
+pub(crate) fn set_default_namespace_if_missing(object: &mut Value) {
     let name = ObjectRef::of(object);
     if !name.namespace.is_empty() || CLUSTER_SCOPED.contains(&name.kind.as_str()) {
         return;
@@ -97,11 +97,11 @@ mod tests {
     #[test]
     fn a_namespaced_object_gets_the_default_namespace() {
         let mut set = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cart"}});
-        set_default_namespace(&mut set);
+        set_default_namespace_if_missing(&mut set);
         assert_eq!(set["metadata"]["namespace"], "default");
         let mut class =
             json!({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "fast"}});
-        set_default_namespace(&mut class);
+        set_default_namespace_if_missing(&mut class);
         assert!(class["metadata"].get("namespace").is_none());
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn merge_manifest_into_stored(stored: &Value, manifest: &Value, last_
             }
             Value::Object(merged)
         }
-        (Value::Array(stored), Value::Array(manifest)) if all_items_have_merge_key(manifest) => {
+        (Value::Array(stored), Value::Array(manifest)) if is_non_empty_and_all_items_have_merge_key(manifest) => {
             let last_applied: &[Value] = last_applied.as_array().map_or(&[], Vec::as_slice);
             let mut merged = Vec::new();
             for item in manifest {
@@ -41,15 +41,15 @@ pub(crate) fn merge_manifest_into_stored(stored: &Value, manifest: &Value, last_
 
 /// Returns the item of `list` that has the same merge key as `wanted`.
 fn find_item_with_same_merge_key<'a>(list: &'a [Value], wanted: &Value) -> Option<&'a Value> {
-    list.iter().find(|item| read_merge_key(item) == read_merge_key(wanted))
+    list.iter().find(|item| read_mount_path_or_name(item) == read_mount_path_or_name(wanted))
 }
 
-fn all_items_have_merge_key(list: &[Value]) -> bool {
-    !list.is_empty() && list.iter().all(|item| read_merge_key(item).is_some())
+fn is_non_empty_and_all_items_have_merge_key(list: &[Value]) -> bool {
+    !list.is_empty() && list.iter().all(|item| read_mount_path_or_name(item).is_some())
 }
 
 /// Returns the key by which a list item is merged: `mountPath` for a volume mount, and otherwise `name`.
-fn read_merge_key(item: &Value) -> Option<&str> {
+fn read_mount_path_or_name(item: &Value) -> Option<&str> {
     item.get("mountPath").or_else(|| item.get("name")).and_then(Value::as_str)
 }
 

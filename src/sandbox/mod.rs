@@ -11,6 +11,6 @@ pub(crate) mod helm_order;
 mod merge;
 mod registrations;
 
-pub(crate) use self::applied::AppliedObject;
+pub(crate) use self::applied::ApplyOutcome;
 pub(crate) use self::cluster::SimulatedCluster;
 pub(crate) use self::error::SandboxError;

@@ -140,7 +140,7 @@ impl RegisteredWebhooks {
             if rules.any(|rule| {
                 rule.matches_kind_of(request.object) && contains_value_or_wildcard(&rule.operations, operation)
             }) {
-                match hook.match_request(request, operation, &self.namespaces) {
+                match hook.match_namespace_selector_and_conditions(request, operation, &self.namespaces) {
                     called @ WebhookMatch::Matched { .. } => return called,
                     other => first_skipped = first_skipped.or(Some(other)),
                 }
@@ -168,7 +168,7 @@ impl RegisteredWebhook {
         Some(Self { conditions: conditions.collect::<Option<_>>()?, registration })
     }
 
-    fn match_request(
+    fn match_namespace_selector_and_conditions(
         &self,
         webhook_request: &WebhookRequest,
         operation: &str,
@@ -295,7 +295,7 @@ mod tests {
 
     #[test]
     fn each_operators_resource_has_both_webhooks() {
-        for kind in Kind::all().iter().filter(|kind| kind.is_operator_resource()) {
+        for kind in Kind::all().iter().filter(|kind| kind.is_redis_operator_custom_resource()) {
             let mut resource = object(kind.name, "a");
             resource["apiVersion"] = kind.api_version.into();
             if kind.name == "Dragonfly" {

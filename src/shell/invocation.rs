@@ -2,7 +2,7 @@
 
 use super::run::call::ExpandedCommand;
 use super::run::files::ContainerFiles;
-use super::run::interpreter::{Interpreter, TouchedFiles};
+use super::run::interpreter::{FilesReadAndWritten, Interpreter};
 use super::run::shared::CopyOnWrite;
 use super::run::start::ScriptOutcome;
 use super::run::state::ShellState;
@@ -41,7 +41,7 @@ pub(crate) enum RunMode {
 pub(crate) struct CommandEffects {
     pub(crate) outcome: ScriptOutcome,
     /// The files that a `postStart` hook or a sidecar reads or writes; empty for an entrypoint.
-    pub(crate) touched: TouchedFiles,
+    pub(crate) touched: FilesReadAndWritten,
 }
 
 impl ContainerCommand {
@@ -63,17 +63,17 @@ impl ContainerCommand {
         } else {
             Interpreter::new(container)
         };
-        let call = ExpandedCommand::from_manifest_words(self.words.clone());
+        let call = ExpandedCommand::from_container_command_and_args(self.words.clone());
         let mut state = ShellState::new(self.directory.clone(), self.files.clone());
         if self.has_stdin {
             state.mark_stdin_unknown();
         }
         let (end, touched) = match self.mode {
             RunMode::Entrypoint | RunMode::EntrypointWithSeparatePaths => {
-                (interpreter.run_container_command(call, state), TouchedFiles::default())
+                (interpreter.run_container_command(call, state), FilesReadAndWritten::default())
             }
             RunMode::PostStartHook => (None, interpreter.run_post_start_hook(call, state)),
-            RunMode::Sidecar => (None, interpreter.run_alongside_server(call, state)),
+            RunMode::Sidecar => (None, interpreter.run_concurrently_with_server(call, state)),
         };
         CommandEffects { outcome: interpreter.into_outcome(end), touched }
     }

@@ -6,7 +6,7 @@ use crate::needs::Needs;
 impl TextShape {
     /// Classifies a known string by its characters: a plain word, a field without white space, a line, or any text.
     pub(crate) fn from_known_text(known: &str) -> Self {
-        if !known.is_empty() && !known.starts_with('-') && known.bytes().all(is_plain_word_byte) {
+        if !known.is_empty() && !known.starts_with('-') && known.bytes().all(is_alphanumeric_or_path_punctuation) {
             Self::Word
         } else if known.contains(['\n', '\\']) {
             Self::Any
@@ -18,7 +18,7 @@ impl TextShape {
     }
 }
 
-fn is_plain_word_byte(byte: u8) -> bool {
+fn is_alphanumeric_or_path_punctuation(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"._:/-".contains(&byte)
 }
 
@@ -51,7 +51,7 @@ impl PartialText {
 
     /// Applies the knowledge that the whole text has `shape`: a partly unknown text with a wider shape is replaced by
     /// one unknown piece of `shape`.
-    pub(crate) fn narrow_to_shape(self, shape: TextShape) -> Self {
+    pub(crate) fn replace_with_unknown_if_wider_than_shape(self, shape: TextShape) -> Self {
         match self.first_unknown_piece() {
             Some(unknown) if self.overall_shape() > shape => UnknownPiece::new(shape, unknown.needs.clone()).into(),
             _ => self,
@@ -79,19 +79,20 @@ impl PartialText {
     /// Merges two lines that differ only from their first unknown piece to their last, such as `monitor m $HOST.svc
     /// 6379` and `monitor m $MASTER 6379`. Returns `None` if they differ elsewhere, or do not begin with a whole known
     /// word.
-    pub(crate) fn merge_lines_differing_in_unknown_value(&self, other: &Self) -> Option<Self> {
-        let (first, second) = (self.split_around_unknown_value()?, other.split_around_unknown_value()?);
+    pub(crate) fn merge_if_only_unknown_middle_differs(&self, other: &Self) -> Option<Self> {
+        let (first, second) =
+            (self.split_into_known_words_and_unknown_middle()?, other.split_into_known_words_and_unknown_middle()?);
         let shape = first.value.overall_shape().max(second.value.overall_shape());
         if first.start != second.start || first.end != second.end || shape.may_contain_line_break() {
             return None;
         }
         let mut joined = Self::from(first.start);
-        joined.push_text(&UnknownPiece::new(shape, first.value.missing_input()).into());
+        joined.push_text(&UnknownPiece::new(shape, first.value.missing_input_of_first_unknown_piece()).into());
         joined.push_str(first.end);
         Some(joined)
     }
 
-    fn split_around_unknown_value(&self) -> Option<LineAroundUnknown<'_>> {
+    fn split_into_known_words_and_unknown_middle(&self) -> Option<LineAroundUnknown<'_>> {
         let [TextPiece::Known(start), between @ .., TextPiece::Known(last)] = self.pieces() else { return None };
         if !start.ends_with(' ') || start.trim().is_empty() {
             return None;
@@ -106,14 +107,14 @@ impl PartialText {
     }
 
     /// Merges two possible values of a text. Their common prefix and suffix stay known, and the middle becomes unknown.
-    pub(crate) fn merge_alternatives(&self, other: &Self, needs: &Needs) -> Self {
+    pub(crate) fn merge_keeping_common_prefix_and_suffix(&self, other: &Self, needs: &Needs) -> Self {
         if self == other {
             return self.clone();
         }
         let (Some(first), Some(second)) = (self.as_known_str(), other.as_known_str()) else {
-            return self.merge_partly_unknown_alternatives(other, needs);
+            return self.merge_keeping_common_leading_words(other, needs);
         };
-        let (start, end) = common_prefix_and_suffix_lengths(first, second);
+        let (start, end) = common_whole_word_prefix_and_suffix_lengths(first, second);
         let middle = |text: &str| text.get(start..text.len() - end).unwrap_or_default().to_owned();
         let shape = Self::from(middle(first)).overall_shape().max(Self::from(middle(second)).overall_shape());
         let mut joined = Self::from(first.get(..start).unwrap_or_default());
@@ -124,8 +125,8 @@ impl PartialText {
 
     /// Merges two possible values of which at least one is partly unknown. Only their common first words and a common
     /// final line break stay known.
-    fn merge_partly_unknown_alternatives(&self, other: &Self, needs: &Needs) -> Self {
-        let (start, _) = common_prefix_and_suffix_lengths(self.known_prefix(), other.known_prefix());
+    fn merge_keeping_common_leading_words(&self, other: &Self, needs: &Needs) -> Self {
+        let (start, _) = common_whole_word_prefix_and_suffix_lengths(self.known_prefix(), other.known_prefix());
         let start = self.known_prefix().get(..start).unwrap_or_default().to_owned();
         let (first, second) =
             (self.clone().strip_known_prefix(start.len()), other.clone().strip_known_prefix(start.len()));
@@ -164,7 +165,7 @@ impl PartialText {
 
 /// Returns the byte lengths of the common prefix and the common suffix of two texts. Both are shortened to whole words,
 /// because an unknown piece that is only part of a word could be empty.
-fn common_prefix_and_suffix_lengths(first: &str, second: &str) -> (usize, usize) {
+fn common_whole_word_prefix_and_suffix_lengths(first: &str, second: &str) -> (usize, usize) {
     let mut start = first.bytes().zip(second.bytes()).take_while(|(first, second)| first == second).count();
     while start > 0 && !(is_word_boundary(first, start) && is_word_boundary(second, start)) {
         start -= 1;
@@ -225,7 +226,7 @@ mod tests {
     #[test]
     fn merge_keeps_the_common_prefix_and_suffix() {
         let joined = |first: &str, second: &str| {
-            PartialText::from(first).merge_alternatives(&PartialText::from(second), &Needs::Budget)
+            PartialText::from(first).merge_keeping_common_prefix_and_suffix(&PartialText::from(second), &Needs::Budget)
         };
         assert_eq!(joined("a", "a").as_known_str(), Some("a"));
         let ports = joined("port 6379\n", "port 6380\n");
@@ -238,7 +239,8 @@ mod tests {
         let mut open = PartialText::from("requirepass ");
         open.push_text(&UnknownPiece::new(TextShape::Token, Needs::Budget).into());
         open.push_str("\n");
-        let line = open.merge_alternatives(&PartialText::from("requirepass PASSWORD\n"), &Needs::Budget);
+        let line =
+            open.merge_keeping_common_prefix_and_suffix(&PartialText::from("requirepass PASSWORD\n"), &Needs::Budget);
         assert_eq!((line.known_prefix(), line.pieces().len()), ("requirepass ", 3));
     }
 }

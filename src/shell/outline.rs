@@ -133,9 +133,11 @@ impl CommandCollector {
         for assignment in assignments {
             let mut words = vec!["=".to_owned(), assignment.name.clone()];
             match &assignment.value {
-                AssignedValue::Word(word) => words.push(self.render_word_and_add_substitutions(&word.parts)),
+                AssignedValue::Word(word) => words.push(self.render_word_and_collect_substituted_commands(&word.parts)),
                 AssignedValue::Array(items) => {
-                    words.extend(items.iter().map(|(_, word)| self.render_word_and_add_substitutions(&word.parts)));
+                    words.extend(
+                        items.iter().map(|(_, word)| self.render_word_and_collect_substituted_commands(&word.parts)),
+                    );
                 }
             }
             self.push_command(words, preceding_operator);
@@ -150,7 +152,7 @@ impl CommandCollector {
     ) {
         let mut rendered: Vec<String> = program.map(str::to_owned).into_iter().collect();
         for word in words {
-            rendered.push(self.render_word_and_add_substitutions(&word.parts));
+            rendered.push(self.render_word_and_collect_substituted_commands(&word.parts));
         }
         self.push_command(rendered, preceding_operator);
     }
@@ -160,12 +162,14 @@ impl CommandCollector {
     }
 
     /// Returns the text of a word, and adds the commands inside its substitutions to the list.
-    fn render_word_and_add_substitutions(&mut self, parts: &[WordPart]) -> String {
+    fn render_word_and_collect_substituted_commands(&mut self, parts: &[WordPart]) -> String {
         let mut text = String::new();
         for part in parts {
             match part {
                 WordPart::Bare(piece) | WordPart::Quoted(piece) | WordPart::AnsiQuoted(piece) => text.push_str(piece),
-                WordPart::DoubleQuoted(parts) => text.push_str(&self.render_word_and_add_substitutions(parts)),
+                WordPart::DoubleQuoted(parts) => {
+                    text.push_str(&self.render_word_and_collect_substituted_commands(parts))
+                }
                 WordPart::Parameter(parameter) => text.extend(["$", &parameter.name]),
                 WordPart::Arithmetic(_) => text.push_str("$(())"),
                 WordPart::Substitution(list) | WordPart::Process(list) => {

@@ -49,7 +49,7 @@ pub(crate) struct Pipeline {
 
 impl Pipeline {
     /// Returns true if the pipeline is a single compound command that runs in the current shell, not in a subshell.
-    pub(crate) fn is_single_compound_command(&self) -> bool {
+    pub(crate) fn is_one_group_if_case_or_loop(&self) -> bool {
         let [command] = self.commands.as_slice() else { return false };
         matches!(
             command.kind,
@@ -217,7 +217,7 @@ pub(crate) enum WordPart {
     /// The parts inside `"…"`. The list may be empty, and never contains an unquoted literal.
     DoubleQuoted(Vec<WordPart>),
     /// A parameter expansion: `$NAME` or `${…}`.
-    Parameter(Box<Parameter>),
+    Parameter(Box<ParameterExpansion>),
     /// A command substitution: `$(…)` or `` `…` ``.
     Substitution(Arc<CommandList>),
     /// An arithmetic expansion, `$((…))`. The expression is first expanded as if it were in double quotes.
@@ -228,7 +228,7 @@ pub(crate) enum WordPart {
 
 /// A parameter expansion: `$NAME`, or `${NAME}` with an optional array index and operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Parameter {
+pub(crate) struct ParameterExpansion {
     /// A variable name, the number of a positional parameter, or one of `@*#?-$!`.
     pub(crate) name: String,
     /// The array index in `${NAME[…]}`; `None` if the expansion has no index.
@@ -236,7 +236,7 @@ pub(crate) struct Parameter {
     pub(crate) operation: ParameterOperation,
 }
 
-impl Parameter {
+impl ParameterExpansion {
     /// Returns true if the expansion uses a bash extension, which other shells may reject.
     pub(crate) fn uses_bash_extension(&self) -> bool {
         let is_posix = matches!(

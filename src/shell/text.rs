@@ -135,7 +135,7 @@ impl PartialText {
     }
 
     /// Returns the missing input of the first unknown piece, or a generic description if the whole text is known.
-    pub(crate) fn missing_input(&self) -> Needs {
+    pub(crate) fn missing_input_of_first_unknown_piece(&self) -> Needs {
         self.first_unknown_piece().map_or_else(|| Needs::thing("its value"), |unknown| unknown.needs.clone())
     }
 
@@ -174,7 +174,7 @@ impl PartialText {
 
     /// Returns the bytes that must be copied before the text can change: its size if a clone shares it, and otherwise
     /// 0.
-    pub(crate) fn copy_on_write_bytes(&self) -> usize {
+    pub(crate) fn bytes_to_copy_before_modifying(&self) -> usize {
         let is_shared = self.pieces.as_ref().is_some_and(|pieces| Arc::strong_count(pieces) > 1);
         if is_shared { self.size_in_bytes() } else { 0 }
     }
@@ -271,7 +271,7 @@ impl PartialText {
         }
         self.try_trim_known_trailing_newlines();
         let optional_tail: Vec<TextPiece> =
-            self.pieces().iter().rev().take_while(|piece| may_be_empty(piece)).cloned().collect();
+            self.pieces().iter().rev().take_while(|piece| is_unknown_piece_that_may_be_empty(piece)).cloned().collect();
         let Some(TextPiece::Unknown(last)) = optional_tail.first() else { return self };
         let kept_count = self.pieces().len() - optional_tail.len();
         self.pieces_mut().truncate(kept_count);
@@ -301,6 +301,6 @@ impl PartialText {
     }
 }
 
-fn may_be_empty(piece: &TextPiece) -> bool {
+fn is_unknown_piece_that_may_be_empty(piece: &TextPiece) -> bool {
     matches!(piece, TextPiece::Unknown(unknown) if unknown.shape > TextShape::Token)
 }

@@ -3,13 +3,13 @@
 
 use serde_json::{Value, json};
 
-use super::load::{PersistenceKind, command_line_name};
+use super::load::{PersistenceKind, command_line_spelling_of};
 use super::manifest::{CommentedDocument, format_secret_creation_instructions};
 use super::sizes::{RecommendedSizes, format_byte_quantity, sentinel_resources};
 use crate::kubernetes::Pointer;
 use crate::rules::maxmemory::disk::DEFAULT_GRACE_SECONDS;
 use crate::rules::{AdviceStep, ChartKeys};
-use crate::workload::{ChartMode, ChartSection, KnownChart, Topology, ValueEdit, ValueSetting};
+use crate::workload::{ChartMode, ChartSection, HelmValueEdit, KnownChart, RequiredHelmValue, Topology};
 
 const PROBE_TIMEOUT_SECONDS: i64 = 5;
 
@@ -31,7 +31,8 @@ pub(crate) fn build_chart_values(
         let ids = KnownChart::list_newest_versions().iter().map(|chart| chart.id).collect();
         return Err(ChartError::Unknown { name: chart_id.to_owned(), ids });
     };
-    let Some(mode) = chart.modes.iter().find(|mode| mode.topology.name() == command_line_name(&sizes.load.topology))
+    let Some(mode) =
+        chart.modes.iter().find(|mode| mode.topology.name() == command_line_spelling_of(&sizes.load.topology))
     else {
         let makes = chart.modes.iter().map(|mode| mode.topology.name()).collect();
         return Err(ChartError::Topology { chart: chart_id.to_owned(), makes });
@@ -60,42 +61,42 @@ impl ReleaseValuesBuilder<'_> {
             self.set_resources_and_storage(server);
         }
         if let Some(sentinel) = sentinel {
-            self.set_sentinel_values(sentinel);
+            self.set_sentinel_resources_replicas_and_quorum(sentinel);
         }
         for section in servers.iter().chain(&sentinel) {
-            self.set_probe_values(section);
+            self.set_probe_values_unless_chart_defaults_suffice(section);
         }
         for server in &servers {
             self.set_grace_period_and_disruption_budget(server);
         }
         self.set_values(mode.extras);
-        self.add_remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
+        self.add_header_comment("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
         // The exporter, spreading, NetworkPolicy, images and password are shared by all servers of a chart, so they are
         // set once.
         if let Some(server) = servers.first() {
-            self.try_set_values_for_step(
+            self.try_set_helm_values_for_advice_step(
                 server,
                 &AdviceStep::Exporter { is_image_gone: false, has_monitors: false, fields: Value::Null },
             );
             self.spread_pods_over_nodes(server);
             self.enable_network_policy(&servers);
-            self.use_bitnami_legacy_images();
+            self.use_legacy_images_if_bitnami_chart();
             self.set_password_secret(server, format!("{release_name}-password"));
         }
         if let Some(better_chart) = mode.better_chart {
-            self.add_remark(format!(
+            self.add_header_comment(format!(
                 "WARNING: `check` fails for this chart in this topology; it passes with --chart {better_chart}."
             ));
         }
         let saves_at_stop = matches!(sizes.load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         if saves_at_stop && servers.iter().any(|server| server.grace_period.is_none()) {
-            self.add_remark(format!(
+            self.add_header_comment(format!(
                 "Give the Pods a terminationGracePeriodSeconds of at least {}.",
                 sizes.grace_seconds
             ));
         }
         self.remarks.dedup();
-        CommentedDocument::new(sizes, self.remarks, self.values)
+        CommentedDocument::with_sizing_comments(sizes, self.remarks, self.values)
     }
 
     fn set_topology_and_persistence(&mut self) {
@@ -106,7 +107,7 @@ impl ReleaseValuesBuilder<'_> {
         self.set_value(mode.replicas, load.replicas);
         self.set_value(mode.append_only, if has_aof { "yes" } else { "no" });
         if has_aof {
-            self.add_remark(
+            self.add_header_comment(
                 "On a server that has only snapshots, first run `CONFIG SET appendonly yes`, or it starts empty.",
             );
         }
@@ -119,16 +120,16 @@ impl ReleaseValuesBuilder<'_> {
             .into_iter()
             .partition(|(name, _)| server.find_keys_for_new_directive(name).is_some());
         if let Some(keys) = server.directives {
-            for (key, value) in keys.list_values_for_new_release(
+            for (key, value) in keys.list_helm_values_that_set_directives(
                 &supported,
-                server.list_default_lines_replaced_by_key(&keys.values_key_for_directive("")),
+                server.list_default_config_lines_lost_by_setting_key(&keys.values_key_for_directive("")),
             ) {
                 self.set_value(key, value);
             }
         }
         if !unsupported.is_empty() {
             let quoted: Vec<String> = unsupported.iter().map(|(name, value)| format!("`{name} {value}`")).collect();
-            self.add_remark(format!("The chart has no value for {}.", quoted.join(", ")));
+            self.add_header_comment(format!("The chart has no value for {}.", quoted.join(", ")));
         }
     }
 
@@ -136,35 +137,35 @@ impl ReleaseValuesBuilder<'_> {
         self.set_value(server.resources, self.sizes.container_resources());
         match self.sizes.claim.map(format_byte_quantity) {
             // The `Recreate` strategy keeps two Pods of a Deployment from using one claim at the same time.
-            Some(size) if self.try_set_values_for_step(server, &AdviceStep::Claim(size.clone())) => {
-                _ = self.try_set_values_for_step(server, &AdviceStep::Recreate);
+            Some(size) if self.try_set_helm_values_for_advice_step(server, &AdviceStep::Claim(size.clone())) => {
+                _ = self.try_set_helm_values_for_advice_step(server, &AdviceStep::Recreate);
             }
-            Some(size) => self.add_remark(format!("The chart has no value for a claim of {size}.")),
+            Some(size) => self.add_header_comment(format!("The chart has no value for a claim of {size}.")),
             // In an application's chart, the persistence switch may also control other volumes, so it is not turned
             // off.
             None if server.directives.is_none() => {}
             None => server.persistence.into_iter().flatten().for_each(|switch| self.set_value(*switch, false)),
         }
         if let Some(purpose) = self.sizes.load.purpose {
-            self.try_set_values_for_step(server, &AdviceStep::Purpose(purpose));
+            self.try_set_helm_values_for_advice_step(server, &AdviceStep::Purpose(purpose));
         }
     }
 
-    fn set_sentinel_values(&mut self, sentinel: &'static ChartSection) {
+    fn set_sentinel_resources_replicas_and_quorum(&mut self, sentinel: &'static ChartSection) {
         let pods = self.sizes.load.pod_count();
         self.set_value(sentinel.resources, sentinel_resources());
-        self.try_set_values_for_step(sentinel, &AdviceStep::set_replicas(pods));
+        self.try_set_helm_values_for_advice_step(sentinel, &AdviceStep::set_replicas(pods));
         self.set_value(self.chart.quorum, pods / 2 + 1);
     }
 
-    fn set_probe_values(&mut self, section: &'static ChartSection) {
+    fn set_probe_values_unless_chart_defaults_suffice(&mut self, section: &'static ChartSection) {
         if !self.chart.has_patient_probes {
             let at = Pointer::new("/livenessProbe/timeoutSeconds");
-            self.try_set_values_for_step(
+            self.try_set_helm_values_for_advice_step(
                 section,
                 &AdviceStep::ProbeTiming { at, seconds: PROBE_TIMEOUT_SECONDS, command: None },
             );
-            self.try_set_values_for_step(
+            self.try_set_helm_values_for_advice_step(
                 section,
                 &AdviceStep::ReadinessProbe { at: Pointer::new("/readinessProbe"), port: None, ping_port: None },
             );
@@ -177,14 +178,14 @@ impl ReleaseValuesBuilder<'_> {
             self.set_value(server.grace_period, self.sizes.grace_seconds);
         }
         if self.sizes.load.pod_count() > 1 {
-            self.try_set_values_for_step(server, &AdviceStep::DisruptionBudget);
+            self.try_set_helm_values_for_advice_step(server, &AdviceStep::DisruptionBudget);
         }
     }
 
     fn spread_pods_over_nodes(&mut self, server: &'static ChartSection) {
         if self.sizes.load.pod_count() > 1 && !self.chart.spreads_pods {
             let selector = json!({"matchLabels": {"app.kubernetes.io/name": self.chart.name}});
-            self.try_set_values_for_step(server, &AdviceStep::Spread { at: Pointer::root(), selector });
+            self.try_set_helm_values_for_advice_step(server, &AdviceStep::Spread { at: Pointer::root(), selector });
         }
     }
 
@@ -192,17 +193,17 @@ impl ReleaseValuesBuilder<'_> {
     fn enable_network_policy(&mut self, servers: &[&ChartSection]) {
         if !self.chart.namespace_policy.is_empty() {
             self.set_values(self.chart.namespace_policy);
-            return self.add_remark("Only Pods of its namespace may connect.");
+            return self.add_header_comment("Only Pods of its namespace may connect.");
         }
         for key in servers.iter().filter_map(|server| server.network_policy) {
             self.set_value(key, json!({"enabled": true, "allowExternal": false}));
-            self.add_remark(
+            self.add_header_comment(
                 "Only Pods with the label `FULLNAME-client: \"true\"` may connect; Helm's notes spell it out.",
             );
         }
     }
 
-    fn use_bitnami_legacy_images(&mut self) {
+    fn use_legacy_images_if_bitnami_chart(&mut self) {
         if self.chart.images.is_empty() {
             return;
         }
@@ -212,22 +213,24 @@ impl ReleaseValuesBuilder<'_> {
         if self.mode.topology == Topology::Sentinel {
             self.set_value("sentinel.image.repository", format!("bitnamilegacy/{}-sentinel", self.chart.name));
         }
-        self.add_remark("Bitnami's free images are in bitnamilegacy, and get no updates: name your own if you can.");
+        self.add_header_comment(
+            "Bitnami's free images are in bitnamilegacy, and get no updates: name your own if you can.",
+        );
     }
 
     fn set_password_secret(&mut self, server: &'static ChartSection, secret_name: String) {
         let instructions = format_secret_creation_instructions(&secret_name);
-        if self.try_set_values_for_step(server, &AdviceStep::Password(Some(secret_name))) {
+        if self.try_set_helm_values_for_advice_step(server, &AdviceStep::Password(Some(secret_name))) {
             self.remarks.extend(instructions);
         } else if let Some(key) = self.chart.password_keys.secret {
             let keys =
                 self.chart.sentinel_secret.map_or(key.to_owned(), |sentinel_key| format!("{key} and {sentinel_key}"));
-            self.add_remark(format!("Give it a password with {keys}, as the chart's README describes."));
+            self.add_header_comment(format!("Give it a password with {keys}, as the chart's README describes."));
         }
     }
 
     /// Sets the Helm values that implement `step`. Returns false if the chart has no values for the step.
-    fn try_set_values_for_step(&mut self, section: &'static ChartSection, step: &AdviceStep) -> bool {
+    fn try_set_helm_values_for_advice_step(&mut self, section: &'static ChartSection, step: &AdviceStep) -> bool {
         let keys = ChartKeys {
             chart: self.chart,
             section,
@@ -238,9 +241,9 @@ impl ReleaseValuesBuilder<'_> {
         let Some(edits) = keys.translate_step_to_value_edits(step) else { return false };
         for edit in &edits {
             match edit {
-                ValueEdit::Set { value, .. } => self.set_value(edit.key(), value.clone()),
-                ValueEdit::AtLeast { size, .. } => self.set_value(edit.key(), size.as_str()),
-                ValueEdit::Directive(_) => return false, // `set_redis_directives` writes all directives at once.
+                HelmValueEdit::Set { value, .. } => self.set_value(edit.key(), value.clone()),
+                HelmValueEdit::AtLeast { size, .. } => self.set_value(edit.key(), size.as_str()),
+                HelmValueEdit::Directive(_) => return false, // `set_redis_directives` writes all directives at once.
             }
         }
         true
@@ -252,13 +255,15 @@ impl ReleaseValuesBuilder<'_> {
         json_patch::merge(&mut self.values, &key.rsplit('.').fold(value.into(), |inner, name| json!({name: inner})));
     }
 
-    fn set_values(&mut self, settings: &[ValueSetting]) {
-        for (key, value) in settings.iter().filter_map(|setting| setting.to_key_and_json_value(&Value::Null)) {
+    fn set_values(&mut self, settings: &[RequiredHelmValue]) {
+        for (key, value) in
+            settings.iter().filter_map(|setting| setting.to_key_and_json_unless_user_supplied(&Value::Null))
+        {
             self.set_value(key, value);
         }
     }
 
-    fn add_remark(&mut self, remark: impl Into<String>) {
+    fn add_header_comment(&mut self, remark: impl Into<String>) {
         self.remarks.push(remark.into());
     }
 }

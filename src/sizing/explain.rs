@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::load::{Load, PersistenceKind, TopologyKind, command_line_name};
+use super::load::{Load, PersistenceKind, TopologyKind, command_line_spelling_of};
 use super::sizes::{
-    RecommendedSizes, SENTINEL_CPU_REQUEST, count_data_copies_on_disk, format_byte_quantity, round_up_memory_limit,
-    sentinel_resources,
+    RecommendedSizes, SENTINEL_CPU_REQUEST, format_byte_quantity, round_up_memory_limit, sentinel_resources,
+    worst_case_data_copies_on_disk,
 };
 use crate::purpose::{PURPOSE, Purpose};
 use crate::rules::Ratio;
@@ -21,11 +21,11 @@ const HIGH_COMMANDS_PER_SECOND: u32 = 50_000;
 
 pub(crate) fn format_sizes_as_text(sizes: &RecommendedSizes) -> String {
     let mut lines = vec![describe_load(&sizes.load), String::new(), "Memory of each server".to_owned()];
-    for (name, bytes, reason) in list_peak_memory_terms(sizes) {
+    for (name, bytes, reason) in list_peak_memory_summands_with_reasons(sizes) {
         lines.push(format!("  {name:<18}{:>9}   {reason}", format_mi_rounded_up(bytes)).trim_end().to_owned());
     }
     lines.extend([String::new(), "Set for each Pod".to_owned()]);
-    for (name, value, reason) in list_recommended_settings(sizes) {
+    for (name, value, reason) in list_setting_names_values_and_reasons(sizes) {
         lines.push(format!("  {name:<18}{value:<14}{reason}").trim_end().to_owned());
     }
     lines.push(String::new());
@@ -67,7 +67,7 @@ pub(crate) fn format_sizes_as_json(sizes: &RecommendedSizes) -> Value {
         "snapshotWritesPerSecond": sizes.max_snapshot_write_rate.map(SafeWriteRate::capped_for_reporting),
         "loadSeconds": sizes.load_seconds,
         "terminationGracePeriodSeconds": sizes.grace_seconds,
-        "profile": load.effective_profile(),
+        "profile": load.given_or_inferred_profile(),
         "purpose": load.purpose,
         "directives": sizes.list_redis_directives().into_iter().collect::<Value>(),
         "notes": list_sizing_notes(sizes),
@@ -81,13 +81,14 @@ pub(super) fn describe_load(load: &Load) -> String {
         TopologyKind::Cluster => format!("{} shards in {} Pods", load.shards, load.pod_count()),
         TopologyKind::Replication | TopologyKind::Sentinel => format!("{} Pods", load.pod_count()),
     };
-    let (topology, persistence) = (command_line_name(&load.topology), command_line_name(&load.persistence));
+    let (topology, persistence) =
+        (command_line_spelling_of(&load.topology), command_line_spelling_of(&load.persistence));
     format!("{} of data; {topology}, {servers}; persistence {persistence}", format_mi_rounded_up(load.data_bytes))
 }
 
 /// Formats the terms that add up to the peak memory, in one line.
 pub(super) fn describe_memory_calculation(sizes: &RecommendedSizes) -> String {
-    let terms: Vec<String> = list_peak_memory_terms(sizes)
+    let terms: Vec<String> = list_peak_memory_summands_with_reasons(sizes)
         .iter()
         .map(|(name, bytes, _)| format!("{name} {}", format_mi_rounded_up(*bytes)))
         .collect();
@@ -95,14 +96,14 @@ pub(super) fn describe_memory_calculation(sizes: &RecommendedSizes) -> String {
 }
 
 /// Lists the terms that add up to the peak memory, each as a label, bytes and an explanation.
-fn list_peak_memory_terms(sizes: &RecommendedSizes) -> Vec<(&'static str, u64, String)> {
+fn list_peak_memory_summands_with_reasons(sizes: &RecommendedSizes) -> Vec<(&'static str, u64, String)> {
     let (load, beside) = (&sizes.load, sizes.extra_memory);
     let share = if load.shards > 1 { "a shard's data" } else { "the data" };
     let mut terms = vec![
         ("maxmemory", sizes.maxmemory, format!("{share} + {}% to grow; at least 64Mi", load.growth_percent)),
         ("+ overhead", beside.overhead, "10% for the allocator, 12Mi for the server".to_owned()),
     ];
-    if load.effective_profile().uses_resilient_sizes() {
+    if load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers() {
         let reason = if beside.fork > 0 { "a fork that copies every page" } else { "fragmentation and buffers" };
         terms.push(("+ reserve", beside.fork + beside.replica_buffer, format!("resilient's room for {reason}")));
         terms.push(("= peak", sizes.peak, String::new()));
@@ -124,7 +125,7 @@ fn list_peak_memory_terms(sizes: &RecommendedSizes) -> Vec<(&'static str, u64, S
 }
 
 /// Lists the recommended settings of a Pod, each as a name, a value and an explanation.
-fn list_recommended_settings(sizes: &RecommendedSizes) -> Vec<(&'static str, String, String)> {
+fn list_setting_names_values_and_reasons(sizes: &RecommendedSizes) -> Vec<(&'static str, String, String)> {
     let load = &sizes.load;
     let basis = if Ratio::GUIDE.of(sizes.peak) < sizes.maxmemory {
         "maxmemory / 0.75, which holds the peak"
@@ -143,7 +144,7 @@ fn list_recommended_settings(sizes: &RecommendedSizes) -> Vec<(&'static str, Str
     ];
     if let Some(claim) = sizes.claim {
         let reason =
-            format!("on SSD: {} x maxmemory, at least 2 x memory", count_data_copies_on_disk(load.persistence));
+            format!("on SSD: {} x maxmemory, at least 2 x memory", worst_case_data_copies_on_disk(load.persistence));
         settings.push(("claim", format_byte_quantity(claim), reason));
     }
     if matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both) {
@@ -165,7 +166,7 @@ fn list_recommended_settings(sizes: &RecommendedSizes) -> Vec<(&'static str, Str
 
 /// Returns a note with the memory limit and buffer limits that `derive: resilient` needs for the same maxmemory; `None`
 /// unless that limit is smaller than the recommended limit.
-fn suggest_smaller_resilient_limit(sizes: &RecommendedSizes) -> Option<String> {
+fn suggest_resilient_profile_if_limit_is_smaller(sizes: &RecommendedSizes) -> Option<String> {
     let forks = if sizes.extra_memory.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
     let limit = round_up_memory_limit(
         u64::try_from(forks.smallest_limit_for_maxmemory(sizes.maxmemory)).ok().filter(|limit| *limit < sizes.limit)?,
@@ -190,14 +191,17 @@ pub(super) fn list_sizing_notes(sizes: &RecommendedSizes) -> Vec<String> {
     let mut notes = load.notes.clone();
     notes
         .extend(sizes.max_snapshot_write_rate.map(|write_rate| format!("At these sizes {write_rate} on each server.")));
-    if load.effective_profile().uses_resilient_sizes() {
-        notes.push(format!("These sizes need `client-output-buffer-limit {}`.", sizes.format_output_buffer_limits()));
+    if load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers() {
+        notes.push(format!(
+            "These sizes need `client-output-buffer-limit {}`.",
+            sizes.format_output_buffer_limits_if_resilient()
+        ));
     } else {
         notes.push(
             "Fragmentation is not counted: where the sizes of values change, keep maxmemory below 60% of the limit."
                 .to_owned(),
         );
-        notes.extend(suggest_smaller_resilient_limit(sizes));
+        notes.extend(suggest_resilient_profile_if_limit_is_smaller(sizes));
     }
     if sizes.maxmemory > LARGE_SHARD_BYTES {
         notes.push(format!(
@@ -217,7 +221,7 @@ pub(super) fn list_sizing_notes(sizes: &RecommendedSizes) -> Vec<String> {
     if load.purpose == Some(Purpose::Queue) {
         notes.push("Give --data the longest backlog: a full queue stops its workers too.".to_owned());
     }
-    let check = format!("plimsoll check --profile {}", command_line_name(&load.effective_profile()));
+    let check = format!("plimsoll check --profile {}", command_line_spelling_of(&load.given_or_inferred_profile()));
     notes.push(match load.purpose {
         Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check} --ruleset latest`."),
         None => format!("These sizes pass `{check}`."),

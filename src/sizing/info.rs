@@ -20,7 +20,7 @@ pub(crate) enum InfoError {
 }
 
 /// Returns an error if `output` has the `INFO` replies of several servers, because parsing would keep only the last.
-pub(crate) fn ensure_single_server_output(output: &str) -> Result<(), InfoError> {
+pub(crate) fn reject_info_output_of_several_servers(output: &str) -> Result<(), InfoError> {
     let servers = output.lines().filter(|line| line.trim().starts_with("used_memory:")).count();
     if servers > 1 { Err(InfoError::SeveralServers) } else { Ok(()) }
 }

@@ -55,13 +55,13 @@ pub(crate) enum SizingProfile {
 }
 
 impl SizingProfile {
-    pub(super) fn uses_resilient_sizes(self) -> bool {
+    pub(super) fn reserves_for_full_fork_and_limits_buffers(self) -> bool {
         matches!(self, Self::Resilient | Self::Bounded)
     }
 }
 
 /// Returns the name of an enum value as it is written on the command line.
-pub(super) fn command_line_name(choice: &impl ValueEnum) -> String {
+pub(super) fn command_line_spelling_of(choice: &impl ValueEnum) -> String {
     choice.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
 }
 
@@ -89,8 +89,8 @@ pub(crate) struct LoadInput {
 impl LoadInput {
     /// Fills the unset fields from the load measured on a server. The measured shards and replicas are used only if the
     /// topology stays the same.
-    pub(crate) fn fill_from_measured(self, mut measured: Self) -> Self {
-        if let Some(purpose) = self.purpose_or_default() {
+    pub(crate) fn fill_unset_fields_from_measured(self, mut measured: Self) -> Self {
+        if let Some(purpose) = self.given_purpose_or_cache_from_profile() {
             measured.eviction_policy.take_if(|policy| !is_eviction_policy_suitable(purpose, policy));
             measured.persistence.take_if(|persistence| !is_persistence_suitable(purpose, *persistence));
         }
@@ -112,7 +112,7 @@ impl LoadInput {
         }
     }
 
-    fn purpose_or_default(&self) -> Option<Purpose> {
+    fn given_purpose_or_cache_from_profile(&self) -> Option<Purpose> {
         match (self.purpose, self.profile) {
             (None, Some(SizingProfile::Cache)) => Some(Purpose::Cache),
             (purpose, _) => purpose,
@@ -178,13 +178,13 @@ pub(crate) enum LoadError {
 }
 
 impl Load {
-    pub(crate) fn new(input: LoadInput) -> Result<Self, LoadError> {
+    pub(crate) fn validate_and_fill_defaults(input: LoadInput) -> Result<Self, LoadError> {
         let data_bytes = input.data_bytes.ok_or(LoadError::NoData)?;
         if data_bytes > MAX_DATA_SET_BYTES {
             return Err(LoadError::TooLarge);
         }
         let topology = input.topology.unwrap_or(TopologyKind::Standalone);
-        let (shards, replicas) = count_shards_and_replicas(&input, topology)?;
+        let (shards, replicas) = resolve_shard_and_replica_counts(&input, topology)?;
         let persistence = choose_persistence(&input, topology)?;
         let per_second =
             input.writes_per_second.map_or(Writes::ASSUMED.per_second, |total| total.div_ceil(shards.into()));
@@ -213,7 +213,7 @@ impl Load {
 
     /// Returns the profile that the user gave, or else a profile that the load can pass: `production` requires
     /// persistence, and `cache` requires eviction.
-    pub(super) fn effective_profile(&self) -> SizingProfile {
+    pub(super) fn given_or_inferred_profile(&self) -> SizingProfile {
         self.profile.unwrap_or(match self.persistence {
             PersistenceKind::None if self.policy == "noeviction" => SizingProfile::Baseline,
             PersistenceKind::None => SizingProfile::Cache,
@@ -223,7 +223,7 @@ impl Load {
 }
 
 fn choose_persistence(input: &LoadInput, topology: TopologyKind) -> Result<PersistenceKind, LoadError> {
-    let purpose = input.purpose_or_default();
+    let purpose = input.given_purpose_or_cache_from_profile();
     let must_persist =
         matches!(input.profile, Some(SizingProfile::Production | SizingProfile::Resilient | SizingProfile::Bounded))
             && matches!(topology, TopologyKind::Replication | TopologyKind::Sentinel);
@@ -240,7 +240,7 @@ fn choose_persistence(input: &LoadInput, topology: TopologyKind) -> Result<Persi
 }
 
 fn choose_eviction_policy(input: &LoadInput, persistence: PersistenceKind) -> Result<String, LoadError> {
-    let policy = match (&input.eviction_policy, input.purpose_or_default()) {
+    let policy = match (&input.eviction_policy, input.given_purpose_or_cache_from_profile()) {
         (Some(policy), Some(purpose)) if !is_eviction_policy_suitable(purpose, policy) => {
             return Err(LoadError::UnsuitableEvictionPolicy(purpose));
         }
@@ -253,7 +253,7 @@ fn choose_eviction_policy(input: &LoadInput, persistence: PersistenceKind) -> Re
 }
 
 /// Returns the number of masters, and the replicas of each.
-fn count_shards_and_replicas(input: &LoadInput, topology: TopologyKind) -> Result<(u16, u16), LoadError> {
+fn resolve_shard_and_replica_counts(input: &LoadInput, topology: TopologyKind) -> Result<(u16, u16), LoadError> {
     let (shards, fewest_replicas) = match (topology, input.shards) {
         (TopologyKind::Cluster, Some(..3)) => return Err(LoadError::TooFewShards),
         (TopologyKind::Cluster, shards) => (shards.unwrap_or(3), 1),

@@ -16,7 +16,7 @@ pub(crate) struct CommentedDocument {
 
 impl CommentedDocument {
     /// Creates a document whose comments describe the load and the memory calculation, followed by notes and `remarks`.
-    pub(super) fn new(sizes: &RecommendedSizes, remarks: Vec<String>, body: Value) -> Self {
+    pub(super) fn with_sizing_comments(sizes: &RecommendedSizes, remarks: Vec<String>, body: Value) -> Self {
         let mut comments = vec![describe_load(&sizes.load), describe_memory_calculation(sizes)];
         comments.extend(list_sizing_notes(sizes).into_iter().chain(remarks));
         Self { comments, body }
@@ -51,7 +51,7 @@ pub(crate) fn build_stateful_set_fragment(sizes: &RecommendedSizes, name: &str) 
     let body = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": spec});
     let remark = "A fragment: merge it into your StatefulSet, and add these args to yours instead of replacing them.";
     let whole = "`-o deploy` prints a whole manifest.";
-    CommentedDocument::new(sizes, vec![remark.to_owned(), whole.to_owned()], body)
+    CommentedDocument::with_sizing_comments(sizes, vec![remark.to_owned(), whole.to_owned()], body)
 }
 
 pub(super) fn format_secret_creation_instructions(secret_name: &str) -> [String; 2] {

@@ -55,7 +55,7 @@ impl RecommendedSizes {
         let mut beside = demand.parts(maxmemory);
         let mut peak = demand.peak(maxmemory);
         let mut limit = round_up_memory_limit(demand.smallest_limit_for_maxmemory(maxmemory, Ratio::GUIDE));
-        if load.effective_profile().uses_resilient_sizes() {
+        if load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers() {
             let forks = if beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
             peak = u64::try_from(forks.smallest_limit_for_maxmemory(maxmemory)).unwrap_or(peak);
             limit = round_up_memory_limit(peak);
@@ -73,7 +73,7 @@ impl RecommendedSizes {
             max_snapshot_write_rate: demand.max_safe_write_rate(maxmemory, limit),
             limit,
             claim: persists.then(|| {
-                (count_data_copies_on_disk(load.persistence) * maxmemory).max(2 * limit).next_multiple_of(GIB)
+                (worst_case_data_copies_on_disk(load.persistence) * maxmemory).max(2 * limit).next_multiple_of(GIB)
             }),
             cpu_request: match load.commands_per_second {
                 ..10_000 => "250m",
@@ -108,7 +108,7 @@ impl RecommendedSizes {
             ("appendonly", if persistence.has_append_only_file() { "yes" } else { "no" }.to_owned()),
             ("save", if has_snapshots { DEFAULT_SAVE_POINTS } else { "\"\"" }.to_owned()),
         ];
-        let limits = self.format_output_buffer_limits();
+        let limits = self.format_output_buffer_limits_if_resilient();
         if !limits.is_empty() {
             directives.push(("client-output-buffer-limit", limits));
         }
@@ -123,10 +123,12 @@ impl RecommendedSizes {
 
     /// Returns the value of `client-output-buffer-limit` for the profiles `resilient` and `bounded`. The string is
     /// empty for the other profiles, and if no buffer needs a limit.
-    pub(super) fn format_output_buffer_limits(&self) -> String {
+    pub(super) fn format_output_buffer_limits_if_resilient(&self) -> String {
         let mut limits = Vec::new();
         for (class, buffer) in [("replica", OutputBufferClass::Replica), ("pubsub", OutputBufferClass::Subscriber)] {
-            if self.load.effective_profile().uses_resilient_sizes() && buffer.needs_directive_under_limit(self.limit) {
+            if self.load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers()
+                && buffer.needs_directive_under_limit(self.limit)
+            {
                 limits.push(format!("{class} {}", buffer.format_directive_value(self.limit)));
             }
         }
@@ -152,7 +154,7 @@ pub(super) fn format_byte_quantity(bytes: u64) -> String {
 }
 
 /// Returns how many copies of the data set are on the disk in the worst case.
-pub(super) fn count_data_copies_on_disk(persistence: PersistenceKind) -> u64 {
+pub(super) fn worst_case_data_copies_on_disk(persistence: PersistenceKind) -> u64 {
     disk::max_data_copies_on_disk(match persistence {
         PersistenceKind::None => Persistence::None,
         PersistenceKind::Rdb => Persistence::Rdb,

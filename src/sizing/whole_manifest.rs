@@ -14,7 +14,10 @@ const REDIS_USER_ID: u32 = 999;
 
 /// Returns the objects of a standalone Redis; only the first has comments. Returns `None` for any other topology,
 /// because several servers need a chart's scripts to join each other.
-pub(crate) fn build_standalone_manifests(sizes: &RecommendedSizes, name: &str) -> Option<Vec<CommentedDocument>> {
+pub(crate) fn build_all_manifests_if_standalone(
+    sizes: &RecommendedSizes,
+    name: &str,
+) -> Option<Vec<CommentedDocument>> {
     if sizes.load.topology != TopologyKind::Standalone {
         return None;
     }
@@ -24,8 +27,10 @@ pub(crate) fn build_standalone_manifests(sizes: &RecommendedSizes, name: &str) -
     let password = build_password_secret_key_ref(&secret);
 
     let mut stateful_set = build_stateful_set_fragment(sizes, name).body;
-    let server =
-        add_image_password_and_probes(stateful_set.pointer("/spec/template/spec/containers/0")?.clone(), &password)?;
+    let server = add_image_port_password_and_probes(
+        stateful_set.pointer("/spec/template/spec/containers/0")?.clone(),
+        &password,
+    )?;
     let user = json!({"runAsNonRoot": true, "runAsUser": REDIS_USER_ID, "runAsGroup": REDIS_USER_ID, "fsGroup": REDIS_USER_ID});
     let pod = json!({"securityContext": user, "containers": [server, build_exporter_container(&password)]});
     let scraping = json!({"prometheus.io/scrape": "true", "prometheus.io/port": "9121"});
@@ -37,7 +42,7 @@ pub(crate) fn build_standalone_manifests(sizes: &RecommendedSizes, name: &str) -
 
     let mut remarks = vec![format!("Pods of its namespace connect to {name}:6379.")];
     remarks.extend(format_secret_creation_instructions(&secret));
-    let mut documents = vec![CommentedDocument::new(sizes, remarks, stateful_set)];
+    let mut documents = vec![CommentedDocument::with_sizing_comments(sizes, remarks, stateful_set)];
     let ports = json!([{"name": "redis", "port": 6379}]);
     let ingress = build_ingress_rules(&[]);
     for (version, kind, spec) in [
@@ -51,7 +56,7 @@ pub(crate) fn build_standalone_manifests(sizes: &RecommendedSizes, name: &str) -
     Some(documents)
 }
 
-fn add_image_password_and_probes(mut container: Value, password_source: &Value) -> Option<Value> {
+fn add_image_port_password_and_probes(mut container: Value, password_source: &Value) -> Option<Value> {
     container.get_mut("args")?.as_array_mut()?.extend(["--requirepass", "$(REDISCLI_AUTH)"].map(Value::from));
     // While a server loads its data, the liveness probe must pass and the readiness probe must fail.
     let rest = json!({

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::assumption::{AssumedFact, ModelAssumption};
-use super::config::{Config, SecretHiddenReading};
+use super::config::{Config, ConfigWithSecretVolumesUnknown};
 use super::fact::Fact;
 use super::model::{Container, Workload};
 use super::reading::Reading;
@@ -18,7 +18,7 @@ const DELIVERY: &str = "delivery";
 
 /// The assumptions that affect a whole redis.conf: if one of them is false, any line of the file may differ.
 const WHOLE_FILE_ASSUMPTIONS: [ModelAssumption; 3] =
-    [ModelAssumption::FirstStart, ModelAssumption::Link, ModelAssumption::LongPattern];
+    [ModelAssumption::FirstStart, ModelAssumption::SymlinkIsCopy, ModelAssumption::LongGrepPatternOnlyFilters];
 
 impl Workload {
     /// Lists the facts of all containers that depend on assumptions.
@@ -27,8 +27,8 @@ impl Workload {
     }
 
     /// Returns true if a fact assumes that a symbolic link reads like a copy of its target.
-    pub(crate) fn has_fact_read_through_symlink(&self) -> bool {
-        self.list_assumed_facts().any(|assumed| assumed.assumptions.contains(&ModelAssumption::Link))
+    pub(crate) fn has_fact_assuming_symlink_is_copy(&self) -> bool {
+        self.list_assumed_facts().any(|assumed| assumed.assumptions.contains(&ModelAssumption::SymlinkIsCopy))
     }
 
     /// Lists each distinct pair of a model field's name and an assumption that the field depends on.
@@ -49,14 +49,14 @@ impl Workload {
     }
 
     /// Returns a copy of the model in which every assumed fact is unknown; `None` if no fact is assumed.
-    pub(crate) fn without_assumptions(&self) -> Option<Self> {
+    pub(crate) fn to_model_with_assumed_facts_unknown(&self) -> Option<Self> {
         self.list_assumed_facts().next()?;
         let mut proven = self.clone();
         for container in &mut proven.containers {
             let assumed = container.config.as_mut().map(|config| std::mem::take(&mut config.assumed));
             for AssumedFact { unknown, assumptions } in assumed.unwrap_or_default() {
                 if assumptions.iter().any(|assumption| WHOLE_FILE_ASSUMPTIONS.contains(assumption)) {
-                    make_config_file_unknown(container, &unknown);
+                    make_directives_unknown_and_drop_errors(container, &unknown);
                 }
                 match (unknown.fact, &mut proven.sentinels) {
                     (FactName::Topology, _) => proven.topology = Topology::Unknown,
@@ -77,7 +77,7 @@ impl Workload {
 
     /// Stores in each container its configuration from `reading`, a model in which a Secret makes all files of its
     /// projected volume unknown. Rulesets before 0.7 judge that model.
-    pub(super) fn store_secret_hidden_reading(&mut self, reading: Reading) {
+    pub(super) fn store_variant_with_secret_volumes_unknown(&mut self, reading: Reading) {
         self.is_cut_short |= reading.is_cut_short();
         let hidden = reading.workload();
         let unknown =
@@ -85,19 +85,19 @@ impl Workload {
         for (index, container) in self.containers.iter_mut().enumerate() {
             let Some(config) = &mut container.config else { continue };
             let before = hidden.as_ref().and_then(|hidden| hidden.containers.get(index)?.config.clone());
-            config.secret_hidden_reading =
-                Some(Arc::new(SecretHiddenReading { config: before, unknown: unknown.clone() }));
+            config.with_secret_volumes_unknown =
+                Some(Arc::new(ConfigWithSecretVolumesUnknown { config: before, unknown: unknown.clone() }));
         }
     }
 
     /// Returns the model as read if a Secret made all files of its projected volume unknown; `None` if the Pod projects
     /// no Secret.
     pub(crate) fn to_model_with_secret_volumes_unknown(&self) -> Option<Self> {
-        self.containers.iter().find_map(|container| container.config.as_ref()?.secret_hidden_reading.as_ref())?;
+        self.containers.iter().find_map(|container| container.config.as_ref()?.with_secret_volumes_unknown.as_ref())?;
         let mut model = self.clone();
         for container in &mut model.containers {
             let Some(config) = &mut container.config else { continue };
-            let Some(hidden) = config.secret_hidden_reading.take() else { continue };
+            let Some(hidden) = config.with_secret_volumes_unknown.take() else { continue };
             match &hidden.config {
                 // Both models loaded the same files, so keep the current configuration, which a caller may have
                 // amended.
@@ -126,7 +126,7 @@ impl Workload {
     /// Marks the facts of each Redis configuration as assumed. This is for a start script that fits the work budget
     /// only because of the shell interpreter's optimisations: these must not prove more facts, or a released ruleset
     /// would deny more workloads.
-    pub(super) fn mark_config_assumed_for_budget_shortcuts(&mut self) {
+    pub(super) fn mark_all_config_facts_as_assumed(&mut self) {
         use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Storage};
         let assumed: Vec<FactName> = self.list_assumed_facts().map(|assumed| assumed.unknown.fact).collect();
         for container in &mut self.containers {
@@ -147,14 +147,16 @@ impl Workload {
             config.fits_budget_only_with_shortcuts = true;
             for fact in facts {
                 let unknown = UnknownFact { fact, needs: Needs::Budget, at: container.at.clone() };
-                config.assumed.push(AssumedFact { unknown, assumptions: vec![ModelAssumption::LongPattern] });
+                config
+                    .assumed
+                    .push(AssumedFact { unknown, assumptions: vec![ModelAssumption::LongGrepPatternOnlyFilters] });
             }
         }
     }
 
     /// Returns `self`, a model built with `assumptions`, with its additional facts marked as assumed; `None` if it
     /// contradicts the `proven` model, loses one of its facts, or adds none.
-    pub(super) fn accept_if_it_extends_proven_model(
+    pub(super) fn keep_if_assumptions_only_add_facts(
         mut self,
         proven: &Self,
         assumptions: &[ModelAssumption],
@@ -166,7 +168,7 @@ impl Workload {
         }
         // Under the assumption that the volume has no older configuration, a new fatal line in a copied file is a real
         // error, not evidence that the assumption is wrong.
-        let may_refuse = is_first_start && !assumptions.contains(&ModelAssumption::UndeclaredVariable);
+        let may_refuse = is_first_start && !assumptions.contains(&ModelAssumption::UndeclaredVariableIsUnset);
         for (container, before) in self.containers.iter_mut().zip(&proven.containers) {
             if before.role == Role::Unknown && !container.role.is_redis() {
                 container.clone_from(before);
@@ -183,12 +185,12 @@ impl Workload {
             {
                 return None;
             }
-            let mut assumed = subtract_unknown_facts(&add_facts_hidden_by_unknown_role(unknown_before), &unknown);
+            let mut assumed = subtract_unknown_facts(&add_server_facts_if_role_is_unknown(unknown_before), &unknown);
             if is_first_start && assumed.is_empty() {
-                assumed.extend(find_fact_for_newly_read_file(container, before));
+                assumed.extend(find_fact_if_only_assumptions_reveal_config(container, before));
             }
             container.record_assumed_facts(assumed, assumptions);
-            let gains_delivery = container.has_writable_delivery() && before.is_unbounded_server_without_delivery();
+            let gains_delivery = container.has_writable_delivery() && before.is_server_lacking_maxmemory_and_delivery();
             if gains_delivery && let Some(config) = &mut container.config {
                 config.delivery_assumptions.extend(assumptions);
                 adds_facts = true;
@@ -209,7 +211,7 @@ impl Workload {
 impl Container {
     /// Returns true if the container is a server whose configuration is known and sets no maxmemory above 0, and
     /// Plimsoll has no delivery through which to set one.
-    pub(super) fn is_unbounded_server_without_delivery(&self) -> bool {
+    pub(super) fn is_server_lacking_maxmemory_and_delivery(&self) -> bool {
         let is_bound = |config: &Config| config.maxmemory.value().is_some_and(|setting| setting.value > 0);
         let config = self.config.as_ref().filter(|config| config.unseen.is_none() && !is_bound(config));
         self.role == Role::Server && config.is_some() && !self.has_writable_delivery()
@@ -224,7 +226,7 @@ impl Container {
 }
 
 /// Adds maxmemory, its policy, persistence and storage to a container's unknown facts if its role is among them.
-fn add_facts_hidden_by_unknown_role(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
+fn add_server_facts_if_role_is_unknown(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
     use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage};
     if let Some(role) = unknown.iter().find(|unknown| unknown.fact == FactName::Role).cloned() {
         unknown.extend(
@@ -243,13 +245,16 @@ fn make_fact_unknown(container: &mut Container, unknown: &UnknownFact) {
         container.config = None;
     }
     if let Some(config) = &mut container.config {
-        config.make_assumed_fact_unknown(unknown);
+        config.make_fact_and_other_directives_unknown(unknown);
     }
 }
 
 /// Returns the fact to mark as assumed (a Sentinel's quorum, or else persistence) if a container's configuration file
 /// is readable only with assumptions; `None` if it is readable without them, or not even with them.
-fn find_fact_for_newly_read_file(with_assumptions: &Container, without_assumptions: &Container) -> Option<UnknownFact> {
+fn find_fact_if_only_assumptions_reveal_config(
+    with_assumptions: &Container,
+    without_assumptions: &Container,
+) -> Option<UnknownFact> {
     let needs = without_assumptions.config.as_ref()?.unseen.clone()?;
     let fact = if with_assumptions.role == Role::Sentinel { FactName::Quorum } else { FactName::Persistence };
     with_assumptions.config.as_ref()?.unseen.is_none().then(|| UnknownFact {
@@ -261,7 +266,7 @@ fn find_fact_for_newly_read_file(with_assumptions: &Container, without_assumptio
 
 /// Makes a configuration file's directives unknown and drops its errors, since a persistent volume may contain another
 /// version of the file.
-fn make_config_file_unknown(container: &mut Container, unknown: &UnknownFact) {
+fn make_directives_unknown_and_drop_errors(container: &mut Container, unknown: &UnknownFact) {
     // Topology and quorum are recorded on the workload's first Redis container, but may not come from that container's
     // file.
     let is_own = match unknown.fact {
@@ -270,7 +275,7 @@ fn make_config_file_unknown(container: &mut Container, unknown: &UnknownFact) {
         _ => true,
     };
     if is_own && let Some(config) = &mut container.config {
-        config.make_assumed_fact_unknown(unknown);
+        config.make_fact_and_other_directives_unknown(unknown);
         config.problems.clear();
     }
 }

@@ -9,30 +9,30 @@ use super::unknown_fact::UnknownFact;
 /// A statement that is true for nearly every Redis workload, but that no manifest proves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ModelAssumption {
-    Password,
-    Address,
-    UndeclaredVariable,
+    PasswordIsOneWord,
+    AddressIsOneWord,
+    UndeclaredVariableIsUnset,
     NewestVersion,
-    NamedNowhere,
+    UnnamedDirectiveIsUnset,
     FirstStart,
-    Restore,
-    Link,
-    LongPattern,
+    RestoreKeepsConfig,
+    SymlinkIsCopy,
+    LongGrepPatternOnlyFilters,
 }
 
 impl ModelAssumption {
     /// Returns the clause that follows "assuming that" in a message.
     pub(crate) fn description(self) -> &'static str {
         match self {
-            Self::Password => "a password is one word",
-            Self::Address => "an address is one word",
-            Self::UndeclaredVariable => "undeclared variables are unset",
+            Self::PasswordIsOneWord => "a password is one word",
+            Self::AddressIsOneWord => "an address is one word",
+            Self::UndeclaredVariableIsUnset => "undeclared variables are unset",
             Self::NewestVersion => "options are read as in the newest version",
-            Self::NamedNowhere => "no script sets a directive without naming it",
+            Self::UnnamedDirectiveIsUnset => "no script sets a directive without naming it",
             Self::FirstStart => "the volume holds no older configuration",
-            Self::Restore => "a restore changes no configuration",
-            Self::Link => "a link reads like a copy of its file",
-            Self::LongPattern => "a long pattern of grep only picks lines",
+            Self::RestoreKeepsConfig => "a restore changes no configuration",
+            Self::SymlinkIsCopy => "a link reads like a copy of its file",
+            Self::LongGrepPatternOnlyFilters => "a long pattern of grep only picks lines",
         }
     }
 }
@@ -65,12 +65,12 @@ struct TrackerState {
 
 impl AssumptionTracker {
     /// Returns a tracker that allows every assumption except that about symbolic links.
-    pub(crate) fn allowing_assumptions() -> Self {
+    pub(crate) fn allowing_all_but_symlink_assumption() -> Self {
         Self(Some(Rc::default()))
     }
 
     /// Returns a tracker that allows every assumption, including that a symbolic link reads like a copy of its target.
-    pub(crate) fn allowing_assumptions_and_symlinks() -> Self {
+    pub(crate) fn allowing_all_assumptions() -> Self {
         Self(Some(Rc::new(TrackerState { allows_link: true, ..TrackerState::default() })))
     }
 
@@ -78,7 +78,7 @@ impl AssumptionTracker {
     pub(crate) fn try_assume_symlink_is_copy(&self) -> bool {
         let Some(record) = &self.0 else { return false };
         record.has_met_link.set(true);
-        record.allows_link && self.try_assume(ModelAssumption::Link)
+        record.allows_link && self.record_assumption_if_allowed(ModelAssumption::SymlinkIsCopy)
     }
 
     pub(crate) fn has_encountered_symlink(&self) -> bool {
@@ -86,7 +86,7 @@ impl AssumptionTracker {
     }
 
     /// Records the use of an assumption. Returns false, and records nothing, if assumptions are not allowed.
-    pub(crate) fn try_assume(&self, assumption: ModelAssumption) -> bool {
+    pub(crate) fn record_assumption_if_allowed(&self, assumption: ModelAssumption) -> bool {
         let Some(record) = &self.0 else { return false };
         record.used.borrow_mut().insert(assumption);
         true
@@ -103,22 +103,22 @@ impl AssumptionTracker {
 
 /// Returns true if the name of a variable or of its Secret key suggests a credential, and neither suggests
 /// configuration.
-pub(crate) fn is_credential_variable(variable_name: &str, secret_key: &str) -> bool {
-    (is_credential_name(variable_name) || is_credential_name(secret_key))
-        && !is_configuration_name(variable_name)
-        && !is_configuration_name(secret_key)
+pub(crate) fn looks_like_credential_variable(variable_name: &str, secret_key: &str) -> bool {
+    (name_suggests_credential(variable_name) || name_suggests_credential(secret_key))
+        && !name_suggests_config_or_flags(variable_name)
+        && !name_suggests_config_or_flags(secret_key)
 }
 
 /// Returns true if the name of a variable, key or file suggests a password or another credential.
-pub(crate) fn is_credential_name(name: &str) -> bool {
+pub(crate) fn name_suggests_credential(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let last =
         name.rsplit(|letter: char| !letter.is_ascii_alphabetic()).find(|word| !word.is_empty()).unwrap_or_default();
     let ends = ["pass", "pw", "pwd", "auth", "secret", "token", "key", "user", "username"];
-    !is_configuration_name(&name) && (name.contains("passw") || ends.iter().any(|end| last.ends_with(end)))
+    !name_suggests_config_or_flags(&name) && (name.contains("passw") || ends.iter().any(|end| last.ends_with(end)))
 }
 
-fn is_configuration_name(name: &str) -> bool {
+fn name_suggests_config_or_flags(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let mut words = name.split(|letter: char| !letter.is_ascii_alphabetic());
     words.any(|word| word.starts_with("conf") || matches!(word, "args" | "flags" | "opts" | "options" | "extra"))
@@ -132,10 +132,10 @@ mod tests {
     fn distinguishes_credential_names_from_configuration_names() {
         for name in ["REDIS_PASSWORD", "default-password", "REQUIREPASS", "AUTH", "redis-key", "SECRET_2", "REDIS_PWD"]
         {
-            assert!(is_credential_name(name), "{name}");
+            assert!(name_suggests_credential(name), "{name}");
         }
         for name in ["EXTRA", "AUTH_ARGS", "PASSWORD_FLAGS", "password.conf", "k", "KEYS_LIMIT", ""] {
-            assert!(!is_credential_name(name), "{name}");
+            assert!(!name_suggests_credential(name), "{name}");
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::model_diff::{ModelDifference, compare_object_versions};
-use super::read::{build_model_with_fallbacks, simulate_container_startups};
+use super::read::{build_model_with_assumptions_and_text_search, simulate_container_startups};
 use super::reading::Reading;
 use super::start::pod::PodContext;
 use super::start::script_cache::ScriptCache;
@@ -42,7 +42,7 @@ impl CachedModel {
         };
         let startups = simulate_container_startups(&pod);
         let free_bytes = pod.meter.room();
-        let reading = build_model_with_fallbacks(&pod, startups);
+        let reading = build_model_with_assumptions_and_text_search(&pod, startups);
         // Includes and scripts can expand a small object into a large configuration, so measure the memory that
         // building the model used.
         let config_bytes = free_bytes.saturating_sub(pod.meter.room());
@@ -66,9 +66,9 @@ impl CachedModel {
 
     /// Returns the cached model, updated for `object`; `None` if more than the resources, the probes or the governing
     /// Service changed.
-    pub(super) fn reuse_if_still_valid(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
+    pub(super) fn refresh_for_object_if_reusable(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
         let mut is_service_changed = false;
-        for lookup in self.recording.find_changed_lookups(inventory) {
+        for lookup in self.recording.find_lookups_whose_result_changed(inventory) {
             if !matches!(lookup, Lookup::Object(name) if name.kind == "Service") {
                 return None;
             }

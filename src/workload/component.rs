@@ -33,6 +33,6 @@ impl Workload {
 
     /// Returns true if the model is named after an operator's custom resource.
     pub(crate) fn is_attributed_to_operator_resource(&self) -> bool {
-        Kind::of(&self.object).is_some_and(Kind::is_operator_resource)
+        Kind::of(&self.object).is_some_and(Kind::is_redis_operator_custom_resource)
     }
 }

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use super::assumption::ModelAssumption;
-use super::config::FinalOptionPlace;
-use super::config::read::ConfigReading;
+use super::config::OptionAppendTarget;
+use super::config::read::ServerConfigWithPaths;
 use super::flags::{find_flags_variable_for_delivery, takes_directives_through_script};
 use super::flavours;
 use super::flavours::variable::FlagsVariable;
@@ -47,27 +47,32 @@ impl Container {
 
 /// Finds the place where an option can be appended to the end of a server's command line, even if its files are
 /// unknown.
-pub(crate) fn find_final_option_place(start: &Startup, reading: &ConfigReading) -> Option<FinalOptionPlace> {
-    if reading.fails_to_start() || !reading.path_configs.iter().all(|path_config| path_config.accepts_appended_options)
+pub(crate) fn find_where_to_append_server_option(
+    start: &Startup,
+    reading: &ServerConfigWithPaths,
+) -> Option<OptionAppendTarget> {
+    if reading.has_rejected_or_missing_config()
+        || !reading.path_configs.iter().all(|path_config| path_config.accepts_appended_options)
     {
         return None;
     }
     if !takes_directives_through_script(start)
         && reading.path_configs.iter().all(|path_config| path_config.missing_input.is_none())
     {
-        match choose_delivery_ignoring_unread_config(start, reading, 1) {
-            Delivery::Args => return Some(FinalOptionPlace::Args),
-            Delivery::Env(name) => return Some(FinalOptionPlace::Env(name)),
+        match choose_delivery_even_if_config_unreadable(start, reading, 1) {
+            Delivery::Args => return Some(OptionAppendTarget::Args),
+            Delivery::Env(name) => return Some(OptionAppendTarget::Env(name)),
             _ => {}
         }
     }
-    let script = start.process.is_scripted.then(|| InlineScript::find_in_container(start.container))??;
-    (!may_run_several_servers(start, reading, &script)).then_some(FinalOptionPlace::Script)
+    let script =
+        start.process.is_scripted.then(|| InlineScript::find_server_script_in_container(start.container))??;
+    (!may_run_several_servers_at_once(start, reading, &script)).then_some(OptionAppendTarget::Script)
 }
 
 /// Returns true if the script may run several servers at once. Each would get a maxmemory derived from the whole memory
 /// limit.
-fn may_run_several_servers(start: &Startup, reading: &ConfigReading, script: &InlineScript) -> bool {
+fn may_run_several_servers_at_once(start: &Startup, reading: &ServerConfigWithPaths, script: &InlineScript) -> bool {
     let has_single_known_path = reading.path_configs.len() == 1 && reading.config.unseen.is_none();
     let runs_in_background =
         reading.path_configs.iter().any(|path_config| path_config.after == AfterServerStart::RunsConcurrently)
@@ -77,14 +82,18 @@ fn may_run_several_servers(start: &Startup, reading: &ConfigReading, script: &In
 
 /// Chooses the delivery of directives for one server container. The delivery is unknown if the configuration is
 /// unreadable.
-pub(crate) fn choose_delivery(start: &Startup, reading: &ConfigReading, server_count: usize) -> Delivery {
+pub(crate) fn choose_delivery(start: &Startup, reading: &ServerConfigWithPaths, server_count: usize) -> Delivery {
     match &reading.config.unseen {
         Some(needs) => Delivery::Unknown(needs.clone()),
-        None => choose_delivery_ignoring_unread_config(start, reading, server_count),
+        None => choose_delivery_even_if_config_unreadable(start, reading, server_count),
     }
 }
 
-fn choose_delivery_ignoring_unread_config(start: &Startup, reading: &ConfigReading, server_count: usize) -> Delivery {
+fn choose_delivery_even_if_config_unreadable(
+    start: &Startup,
+    reading: &ServerConfigWithPaths,
+    server_count: usize,
+) -> Delivery {
     let Startup { mounts, process, .. } = start;
     let takes_options = reading.path_configs.iter().all(|path_config| path_config.accepts_appended_options);
     if !takes_options && !process.is_scripted {
@@ -94,9 +103,9 @@ fn choose_delivery_ignoring_unread_config(start: &Startup, reading: &ConfigReadi
         );
     }
     if let Some(variable) = find_flags_variable_for_delivery(start) {
-        return choose_env_delivery_if_safe(start, variable);
+        return choose_env_delivery_or_manual_advice(start, variable);
     }
-    if let Some(name) = flavours::find_possibly_ignored_flags_variable(start) {
+    if let Some(name) = flavours::find_flags_variable_the_image_may_ignore(start) {
         return Delivery::Display(format!(
             "this version of the image may not read {name}: write the line into the configuration of the chart"
         ));
@@ -110,7 +119,7 @@ fn choose_delivery_ignoring_unread_config(start: &Startup, reading: &ConfigReadi
     if reading.config.image_command.is_some() {
         return Delivery::Args;
     }
-    choose_args_delivery_if_safe(mounts.container, process)
+    choose_args_delivery_or_manual_advice(mounts.container, process)
 }
 
 /// Returns true if the container's `args` reach the server, directly or through the image's entrypoint.
@@ -122,7 +131,7 @@ pub(crate) fn passes_args_to_server(container: &Value, process: &ContainerProces
         || !strings_at(container, "/args").is_empty()
 }
 
-fn choose_args_delivery_if_safe(container: &Value, process: &ContainerProcess) -> Delivery {
+fn choose_args_delivery_or_manual_advice(container: &Value, process: &ContainerProcess) -> Delivery {
     // A final `-` makes the server read its configuration from standard input, but only while it is the last argument.
     if process.argv.last().is_some_and(|word| word == "-") {
         return Delivery::Display("it reads its configuration from standard input: write the line there".to_owned());
@@ -142,7 +151,7 @@ fn choose_args_delivery_if_safe(container: &Value, process: &ContainerProcess) -
 }
 
 /// Returns the delivery through the entrypoint's flags variable, or advice if a value written to `env` would not work.
-fn choose_env_delivery_if_safe(start: &Startup, variable: FlagsVariable) -> Delivery {
+fn choose_env_delivery_or_manual_advice(start: &Startup, variable: FlagsVariable) -> Delivery {
     let FlagsVariable { name, file_variable: file, reads_first_line_only: is_one_line, .. } = variable;
     if let Some(file) = file
         .filter(|file| start.environment.get_known_value(file) != Some("") && start.environment.declares_variable(file))

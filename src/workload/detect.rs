@@ -9,7 +9,7 @@ use super::role::Role;
 use super::start::entrypoint::ContainerProcess;
 use crate::kubernetes::{array_at, iter_strings_at, text_at};
 use crate::needs::Needs;
-use crate::shell::{base_name, is_server_program_name, mentions_server_program};
+use crate::shell::{base_name, is_server_or_sentinel_program_name, mentions_server_program};
 
 /// Images that are related to Redis but are not Redis servers.
 const NON_SERVER_IMAGES: [&str; 8] =
@@ -86,7 +86,7 @@ pub(crate) fn detect_role(container: &Value, process: &ContainerProcess) -> Role
     match find_role_from_image_and_program(container, process) {
         role @ (Role::Exporter | Role::Proxy) => role,
         _ if process.is_unfinished => guess_role_of_over_budget_script(container),
-        Role::Client if process.missing_script.is_some() && declares_redis_port(container) => Role::Unknown,
+        Role::Client if process.missing_script.is_some() && declares_redis_or_sentinel_port(container) => Role::Unknown,
         role => role,
     }
 }
@@ -110,12 +110,12 @@ pub(crate) fn missing_input_for_unknown_role(container: &Value, process: &Contai
     let is_run = process.has_command || flavours::entrypoint_passes_options_to_server(text_at(container, "/image"));
     let program = process.argv.first().filter(|_| is_run && !process.is_scripted);
     match program.and_then(|program| program.split_once(' ')) {
-        Some((name, _)) if is_server_program_name(base_name(name)) => {
+        Some((name, _)) if is_server_or_sentinel_program_name(base_name(name)) => {
             let needs =
                 "its command as a list, one word an entry: no program is called `{} …`, so the container can't start";
             let reason =
                 "no program is called `{} …`, so the container can't start; write the command as a list of words";
-            Needs::thing(needs).with_reason_clause(reason).with(name)
+            Needs::thing(needs).with_custom_reason_for_unknown_fact(reason).with(name)
         }
         _ => process.unseen.clone().unwrap_or_else(|| Needs::answer("whether this container runs a Redis server")),
     }
@@ -154,7 +154,7 @@ fn find_role_from_image_and_program(container: &Value, process: &ContainerProces
         Some("redis-sentinel" | "valkey-sentinel" | "keydb-sentinel") => Role::Sentinel,
         Some(_) if !process.is_scripted => find_role_of_non_server_command(image, container, process),
         Some(_) => Role::Other,
-        None if process.is_scripted => find_role_of_script_without_seen_server(image, container, process),
+        None if process.is_scripted => guess_role_if_script_shows_no_server_start(image, container, process),
         None => flavours::default_role_of_image(image).unwrap_or_else(|| guess_role_of_unknown_image(container)),
     }
 }
@@ -193,7 +193,8 @@ fn find_role_of_non_server_command(image: &str, container: &Value, process: &Con
         return guess_role_of_unknown_image(container);
     }
     // A program such as supervisord may start a server, if the container's name suggests one.
-    let may_start_server = process.unfollowed.is_some() && looks_like_server_name(text_at(container, "/name"));
+    let may_start_server =
+        process.unfollowed.is_some() && name_suggests_only_a_redis_server(text_at(container, "/name"));
     if may_start_server { Role::Unknown } else { Role::Other }
 }
 
@@ -203,7 +204,7 @@ fn has_server_program_in_arguments(argv: &[String]) -> bool {
     let mut before = "-";
     for word in argv {
         let is_code = word.contains([' ', '(']) && mentions_server_program(word);
-        if is_code || (is_server_program_name(base_name(word)) && !before.starts_with('-')) {
+        if is_code || (is_server_or_sentinel_program_name(base_name(word)) && !before.starts_with('-')) {
             return true;
         }
         before = word;
@@ -212,7 +213,7 @@ fn has_server_program_in_arguments(argv: &[String]) -> bool {
 }
 
 /// Returns the role of a container in whose script the interpreter found no start of a server.
-fn find_role_of_script_without_seen_server(image: &str, container: &Value, process: &ContainerProcess) -> Role {
+fn guess_role_if_script_shows_no_server_start(image: &str, container: &Value, process: &ContainerProcess) -> Role {
     if let Some(role) =
         process.unknown_programs.iter().rev().find_map(|path| flavours::role_started_by_image_script(path))
     {
@@ -220,7 +221,9 @@ fn find_role_of_script_without_seen_server(image: &str, container: &Value, proce
     }
     match (&process.unseen, flavours::default_role_of_image(image)) {
         // The script is unreadable, and a Redis image without a Redis port or probe may just as well run a backup.
-        (Some(_), Some(_)) if !declares_redis_port(container) && !has_redis_cli_probe(container) => Role::Unknown,
+        (Some(_), Some(_)) if !declares_redis_or_sentinel_port(container) && !has_redis_cli_probe(container) => {
+            Role::Unknown
+        }
         (Some(_), Some(role)) => {
             let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
             if words.any(|word| word.contains("sentinel")) { Role::Sentinel } else { role }
@@ -228,7 +231,7 @@ fn find_role_of_script_without_seen_server(image: &str, container: &Value, proce
         (Some(_), None) => guess_role_of_unknown_image(container),
         // The script names a server, but the interpreter stopped before it: a command fails, or a wait never ends.
         (None, Some(_))
-            if has_redis_server_option(container)
+            if has_redis_only_option_in_args_or_env(container)
                 || iter_strings_at(container, "/command")
                     .chain(iter_strings_at(container, "/args"))
                     .any(|script| script_runs_server(&script)) =>
@@ -243,7 +246,7 @@ fn find_role_of_script_without_seen_server(image: &str, container: &Value, proce
 /// Returns true if a command of the script runs a server program. A mere mention, as in a client's arguments, does not
 /// count.
 fn script_runs_server(script: &str) -> bool {
-    script_runs_program(script, is_server_program_name)
+    script_runs_program(script, is_server_or_sentinel_program_name)
 }
 
 fn script_runs_program(script: &str, is_wanted_program: impl Fn(&str) -> bool) -> bool {
@@ -259,11 +262,13 @@ fn script_runs_program(script: &str, is_wanted_program: impl Fn(&str) -> bool) -
 fn guess_role_of_unknown_image(container: &Value) -> Role {
     let [name, image] = [text_at(container, "/name"), image_name(text_at(container, "/image"))];
     let looks_like_server = MODULE_IMAGES.contains(&image)
-        || looks_like_server_name(image)
-        || (contains_redis_product_name(image) && looks_like_server_name(name))
+        || name_suggests_only_a_redis_server(image)
+        || (contains_redis_product_name(image) && name_suggests_only_a_redis_server(name))
         || has_redis_cli_probe(container);
     let is_named = contains_redis_product_name(name) || contains_redis_product_name(image);
-    if looks_like_server || (is_named && (declares_redis_port(container) || has_redis_server_option(container))) {
+    if looks_like_server
+        || (is_named && (declares_redis_or_sentinel_port(container) || has_redis_only_option_in_args_or_env(container)))
+    {
         Role::Unknown
     } else {
         Role::Other
@@ -271,14 +276,14 @@ fn guess_role_of_unknown_image(container: &Value) -> Role {
 }
 
 /// Returns true if the container declares the port of Redis (6379) or of Sentinel (26379).
-fn declares_redis_port(container: &Value) -> bool {
+fn declares_redis_or_sentinel_port(container: &Value) -> bool {
     let mut ports = array_at(container, "/ports").iter().map(|port| port.get("containerPort").and_then(Value::as_i64));
     ports.any(|port| matches!(port, Some(6379 | 26379)))
 }
 
 /// Returns true if a name denotes a Redis server and nothing else, such as `redis-7`, `mirrored-library-redis` or
 /// `valkey-bundle`.
-pub(super) fn looks_like_server_name(name: &str) -> bool {
+pub(super) fn name_suggests_only_a_redis_server(name: &str) -> bool {
     let mut is_server = false;
     for word in name.split(['-', '_', '.']) {
         match word.trim_end_matches(|letter: char| letter.is_ascii_digit()) {
@@ -293,13 +298,14 @@ pub(super) fn looks_like_server_name(name: &str) -> bool {
 }
 
 /// Returns true if an argument or an environment variable contains an option that only Redis servers have.
-fn has_redis_server_option(container: &Value) -> bool {
+fn has_redis_only_option_in_args_or_env(container: &Value) -> bool {
     let variables = array_at(container, "/env").iter().map(|entry| text_at(entry, "/value"));
     let mut options = variables.flat_map(str::split_whitespace);
-    iter_strings_at(container, "/args").any(|word| is_redis_server_option(&word)) || options.any(is_redis_server_option)
+    iter_strings_at(container, "/args").any(|word| is_maxmemory_append_or_replicaof_option(&word))
+        || options.any(is_maxmemory_append_or_replicaof_option)
 }
 
-fn is_redis_server_option(word: &str) -> bool {
+fn is_maxmemory_append_or_replicaof_option(word: &str) -> bool {
     let name = word.strip_prefix("--");
     name.is_some_and(|name| name.contains("maxmemory") || name.starts_with("append") || name == "replicaof")
 }

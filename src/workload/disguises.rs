@@ -1,7 +1,7 @@
 //! Encodes two facts as [`Delivery::Display`], since the public model has no variant for them: that a container runs
 //! Dragonfly, and that a directive is delivered in an inline script. No other file depends on this encoding.
 
-use super::config::FinalOptionPlace;
+use super::config::OptionAppendTarget;
 use super::model::{Container, Delivery, Workload};
 use super::role::Role;
 
@@ -23,8 +23,8 @@ impl Delivery {
 
 impl Workload {
     /// Lists the containers that run Dragonfly. The list is empty if the Pod also runs Redis.
-    pub(crate) fn list_dragonfly_containers(&self) -> impl Iterator<Item = &Container> {
-        self.containers.iter().filter(|container| self.is_dragonfly() && container.is_dragonfly())
+    pub(crate) fn list_dragonfly_containers_if_no_redis(&self) -> impl Iterator<Item = &Container> {
+        self.containers.iter().filter(|container| self.runs_dragonfly_and_no_redis() && container.is_dragonfly())
     }
 }
 
@@ -36,14 +36,14 @@ impl Container {
     }
 
     /// Returns the role to show to users, in which Dragonfly counts as a server.
-    pub(crate) fn role_for_display(&self) -> Role {
+    pub(crate) fn role_with_dragonfly_as_server(&self) -> Role {
         if self.is_dragonfly() { Role::Server } else { self.role }
     }
 
     /// Returns true if this directive is appended to the server's command in an inline script.
     pub(crate) fn delivers_directive_in_inline_script(&self, directive: &str) -> bool {
         let has_script =
-            self.config.as_ref().is_some_and(|config| config.final_option_place == Some(FinalOptionPlace::Script));
+            self.config.as_ref().is_some_and(|config| config.option_append_target == Some(OptionAppendTarget::Script));
         has_script && matches!(*self.delivery_of(directive), Delivery::Display(_))
     }
 }

@@ -14,7 +14,10 @@ const REMOVED_API_VERSION: &str = "policy/v1beta1";
 
 /// Returns the PodDisruptionBudgets that select the workload's Pods; unset if there are none. No look-up is made for a
 /// workload with a single Pod, since a node drain evicts that Pod in any case.
-pub(crate) fn read_disruption_budgets(pod: &PodContext, replica_count: Option<u64>) -> Fact<Vec<ObjectRef>> {
+pub(crate) fn find_covering_pdbs_if_several_replicas(
+    pod: &PodContext,
+    replica_count: Option<u64>,
+) -> Fact<Vec<ObjectRef>> {
     if replica_count.is_none_or(|replica_count| replica_count < 2) {
         return Fact::Unset;
     }
@@ -31,9 +34,9 @@ pub(crate) fn read_disruption_budgets(pod: &PodContext, replica_count: Option<u6
     match outdated.first() {
         Some(outdated) if covering.is_empty() => Fact::Unknown(
             Needs::thing("{} as policy/v1, since no API server serves {} any more")
-                .with_reason_clause("{} uses {}, which Kubernetes no longer serves; use policy/v1")
+                .with_custom_reason_for_unknown_fact("{} uses {}, which Kubernetes no longer serves; use policy/v1")
                 .with(Needs::object(outdated.clone()))
-                .with_unredacted_name(&REMOVED_API_VERSION),
+                .fill_next_placeholder_with_unredacted_name(&REMOVED_API_VERSION),
         ),
         _ if covering.is_empty() => Fact::Unset,
         _ => Fact::Set(covering),

@@ -9,7 +9,7 @@ use super::fact::{Fact, Setting};
 use super::flavours::dragonfly::find_first_flag_index;
 use super::placeholder::is_template_placeholder;
 use super::start::environment::ContainerEnvironment;
-use super::start::filesystem::{ContainerMounts, MountLookup};
+use super::start::filesystem::{ContainerMounts, MountedPathContent};
 use super::start::pod::PodContext;
 use super::topology::Topology;
 use crate::kubernetes::{Inventory, LookupRecorder, ObjectRef, Place, Pointer, array_at, text_at};
@@ -92,7 +92,7 @@ impl DragonflyFlags {
             Some(first) => flags.add_flags_from_command_line(&mounts, first),
             None => flags.mark_earlier_flags_unknown(
                 Needs::thing("Dragonfly's flags in args")
-                    .with_reason_clause("a script starts Dragonfly, and is not followed"),
+                    .with_custom_reason_for_unknown_fact("a script starts Dragonfly, and is not followed"),
             ),
         }
         flags
@@ -138,7 +138,7 @@ impl DragonflyFlags {
     }
 
     /// Lists the flags from the command line and from flag files, each as its name, its value if known, and its place.
-    pub(crate) fn list_explicit_flags(&self) -> impl Iterator<Item = (&str, Option<&str>, &Place)> {
+    pub(crate) fn list_command_line_and_flagfile_flags(&self) -> impl Iterator<Item = (&str, Option<&str>, &Place)> {
         self.flags.iter().map(|flag| (flag.name.as_str(), flag.value.as_known_str(), &flag.at))
     }
 
@@ -159,17 +159,17 @@ impl DragonflyFlags {
         }
         let mut words = words.into_iter().skip(first_flag_index);
         while let Some((field, index, word)) = words.next() {
-            let word = self.environment.expand_manifest_value(word);
+            let word = self.environment.expand_env_references_in_manifest_value(word);
             if self.flags.len() >= MAX_FLAGS || !mounts.pod.meter.keep(word.size_in_bytes()) {
                 return self.mark_earlier_flags_unknown(Needs::Budget);
             }
             if word.as_known_str() == Some("--") {
                 return;
             }
-            let Some((name, value)) = self.parse_flag_name_and_value(&word) else { continue };
+            let Some((name, value)) = self.parse_flag_or_mark_earlier_flags_unknown(&word) else { continue };
             let value = match value {
                 None if FLAGS_WITH_VALUE.contains(&name.as_str()) => {
-                    words.next().map(|(.., next)| self.environment.expand_manifest_value(next))
+                    words.next().map(|(.., next)| self.environment.expand_env_references_in_manifest_value(next))
                 }
                 value => value,
             };
@@ -185,12 +185,14 @@ impl DragonflyFlags {
     }
 
     fn add_flags_from_files(&mut self, mounts: &ContainerMounts, paths: &PartialText) {
-        let Some(paths) = paths.as_known_str() else { return self.mark_earlier_flags_unknown(paths.missing_input()) };
+        let Some(paths) = paths.as_known_str() else {
+            return self.mark_earlier_flags_unknown(paths.missing_input_of_first_unknown_piece());
+        };
         for path in paths.split(',').filter(|path| !path.is_empty()) {
             let file = match mounts.look_up_path(path) {
-                MountLookup::File(file) => file,
-                MountLookup::Unknown(needs) => return self.mark_earlier_flags_unknown(needs),
-                MountLookup::Missing | MountLookup::Folder => {
+                MountedPathContent::File(file) => file,
+                MountedPathContent::Unknown(needs) => return self.mark_earlier_flags_unknown(needs),
+                MountedPathContent::Missing | MountedPathContent::Folder => {
                     return self.mark_earlier_flags_unknown(Needs::thing("the text of its flag file"));
                 }
             };
@@ -201,7 +203,9 @@ impl DragonflyFlags {
                 if self.flags.len() >= MAX_FLAGS {
                     return self.mark_earlier_flags_unknown(Needs::Budget);
                 }
-                if let Some((name, value)) = self.parse_flag_name_and_value(&PartialText::from(line.trim())) {
+                if let Some((name, value)) =
+                    self.parse_flag_or_mark_earlier_flags_unknown(&PartialText::from(line.trim()))
+                {
                     self.add_flag(name, value, Place { line: Some(number), ..file.place.clone() });
                 }
             }
@@ -210,20 +214,23 @@ impl DragonflyFlags {
 
     /// Splits `--name=value`. Returns `None` if the argument is no flag, or if its name is unknown, which also makes
     /// earlier flags unknown.
-    fn parse_flag_name_and_value(&mut self, word: &PartialText) -> Option<(String, Option<PartialText>)> {
+    fn parse_flag_or_mark_earlier_flags_unknown(
+        &mut self,
+        word: &PartialText,
+    ) -> Option<(String, Option<PartialText>)> {
         let start = word.known_prefix();
         let (head, value) = start.split_once('=').map_or((start, None), |(head, value)| (head, Some(value)));
         if head.starts_with('#') {
             return None;
         }
         if value.is_none() && word.as_known_str().is_none() {
-            self.mark_earlier_flags_unknown(word.missing_input());
+            self.mark_earlier_flags_unknown(word.missing_input_of_first_unknown_piece());
             return None;
         }
         if is_template_placeholder(head) {
             self.mark_earlier_flags_unknown(
                 Needs::thing("the flag that is filled in before it is applied")
-                    .with_reason_clause("a flag is a placeholder"),
+                    .with_custom_reason_for_unknown_fact("a flag is a placeholder"),
             );
             return None;
         }
@@ -232,7 +239,7 @@ impl DragonflyFlags {
             if word.as_known_str().is_some() {
                 PartialText::from(value)
             } else {
-                PartialText::fully_unknown(word.missing_input())
+                PartialText::fully_unknown(word.missing_input_of_first_unknown_piece())
             }
         });
         Some((name.to_owned(), value))
@@ -256,7 +263,7 @@ impl DragonflyFlags {
 
 fn flag_value_to_fact(name: &str, value: &PartialText, origin: Place) -> Fact<Setting<String>> {
     match value.as_known_str() {
-        None => Fact::Unknown(value.missing_input()),
+        None => Fact::Unknown(value.missing_input_of_first_unknown_piece()),
         Some(known) if is_template_placeholder(known) => Fact::Unknown(Needs::directive(name)),
         Some(known) => Fact::Set(Setting { value: known.to_owned(), origin }),
     }

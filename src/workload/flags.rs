@@ -2,7 +2,7 @@
 //! line.
 
 use super::flavours::variable::FlagsVariable;
-use super::flavours::{find_flags_variable, role_started_by_image_script};
+use super::flavours::{find_extra_flags_env_variable, role_started_by_image_script};
 use super::start::Startup;
 
 /// Returns true if a script starts the server, and no environment variable such as `REDIS_EXTRA_FLAGS` can pass
@@ -15,7 +15,7 @@ pub(crate) fn takes_directives_through_script(start: &Startup) -> bool {
 /// image has none. If the container has arguments, the variable is used only if it overrides them and may already be
 /// set.
 pub(crate) fn find_flags_variable_for_delivery(start: &Startup) -> Option<FlagsVariable> {
-    let variable = find_flags_variable(start.container, &start.process)?;
+    let variable = find_extra_flags_env_variable(start.container, &start.process)?;
     let last = start.process.argv.last();
     let has_args = last.is_some_and(|last| last != "/run.sh" && role_started_by_image_script(last).is_none());
     let wins = variable.follows_manifest_args && start.environment.may_declare_variable(variable.name);

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::detect::{is_exporter_proxy_or_tool_image, looks_like_server_name};
-use super::flavours::is_known_image;
+use super::detect::{is_exporter_proxy_or_tool_image, name_suggests_only_a_redis_server};
+use super::flavours::is_known_server_or_sentinel_image;
 use super::image::{image_name, parse_tag_version_numbers, split_repository_and_tag};
 use super::model::{Container, Workload};
 use super::reading::Reading;
@@ -25,10 +25,10 @@ const PUBLISHERS_WITH_OWN_ENTRYPOINTS: [&str; 4] = ["opstree", "chainguard", "dh
 
 /// Guesses the public image of which a server's or Sentinel's private image is a copy. The user has to confirm the
 /// guess.
-pub(crate) fn guess_public_original_of_image(container: &Container, object: &Value) -> Option<String> {
+pub(crate) fn guess_public_image_behind_private_copy(container: &Container, object: &Value) -> Option<String> {
     let may_serve = match container.role {
         Role::Server | Role::Sentinel => true,
-        Role::Unknown => looks_like_server_name(image_name(&container.image)),
+        Role::Unknown => name_suggests_only_a_redis_server(image_name(&container.image)),
         _ => false,
     };
     if !may_serve {
@@ -39,7 +39,7 @@ pub(crate) fn guess_public_original_of_image(container: &Container, object: &Val
 
 fn guess_public_image_from_container_spec(container: &Value) -> Option<String> {
     let image = text_at(container, "/image");
-    if is_known_image(image)
+    if is_known_server_or_sentinel_image(image)
         || is_exporter_proxy_or_tool_image(image)
         || image.split('/').any(|part| PUBLISHERS_WITH_OWN_ENTRYPOINTS.contains(&part))
     {
@@ -67,7 +67,8 @@ fn guess_public_image_from_container_spec(container: &Value) -> Option<String> {
     // A company's own version number must not be mistaken for an old Redis version with known flaws.
     let has_own_number = parse_tag_version_numbers(image).next().is_some_and(|major| !(5..100).contains(&major));
     let original = if has_own_number { format!("{original}:latest") } else { original };
-    (is_known_image(&original) && split_repository_and_tag(image).0 != split_repository_and_tag(&original).0)
+    (is_known_server_or_sentinel_image(&original)
+        && split_repository_and_tag(image).0 != split_repository_and_tag(&original).0)
         .then_some(original)
 }
 
@@ -75,7 +76,7 @@ fn looks_like_bitnami_container(container: &Value) -> bool {
     // Bitnami's image tags end in a suffix such as `-debian-12-r0`.
     let tag = split_repository_and_tag(text_at(container, "/image")).1.unwrap_or_default();
     let has_bitnami_tag = tag.split_once("-debian-").is_some_and(|(_, end)| end.contains("-r"));
-    has_bitnami_tag || json::contains_any_substring(container, &["bitnami", "BITNAMI_", "ALLOW_EMPTY_PASSWORD"])
+    has_bitnami_tag || json::any_string_value_contains_any(container, &["bitnami", "BITNAMI_", "ALLOW_EMPTY_PASSWORD"])
 }
 
 /// Reads the model of an object with `read_model`, after replacing each image by its alias.
@@ -115,7 +116,7 @@ fn copy_with_aliased_images(object: &Value, aliases: &dyn ImageAliases) -> Optio
             let image = text_at(container, "/image");
             // An alias pattern such as `team/redis*` matches the exporter too, which Plimsoll's server options would
             // break.
-            if is_known_image(image) || is_exporter_proxy_or_tool_image(image) {
+            if is_known_server_or_sentinel_image(image) || is_exporter_proxy_or_tool_image(image) {
                 continue;
             }
             let Some(alias) = aliases.find_public_alias_for_image(object, image) else { continue };

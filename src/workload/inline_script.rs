@@ -7,7 +7,10 @@ use serde_json::Value;
 use super::flavours::role_started_by_image_script;
 use super::role::Role;
 use crate::kubernetes::array_at;
-use crate::shell::{Dialect, ShellWord, base_name, find_command_ranges, is_server_program_name, is_wrapper_program};
+use crate::shell::{
+    Dialect, ShellWord, base_name, find_byte_ranges_of_matching_commands, is_program_that_wraps_another_command,
+    is_server_or_sentinel_program_name,
+};
 
 /// The size of the longest script to which Plimsoll adds options. An update parses the script several times, outside
 /// the work budget.
@@ -30,13 +33,13 @@ pub(crate) struct InlineScript<'a> {
 
 impl<'a> InlineScript<'a> {
     /// Finds the inline script of a container; `None` if there is none, or if none of its commands starts a server.
-    pub(crate) fn find_in_container(container: &'a Value) -> Option<Self> {
+    pub(crate) fn find_server_script_in_container(container: &'a Value) -> Option<Self> {
         let (command, args) = (array_at(container, "/command"), array_at(container, "/args"));
         let words: Vec<&str> = command.iter().chain(args).take(MAX_WORDS).map_while(Value::as_str).collect();
-        let (position, dialect) = find_script_index_and_dialect(&words)?;
+        let (position, dialect) = find_shell_c_script_index_and_dialect(&words)?;
         let text = *words.get(position).filter(|text| text.len() <= MAX_BYTES)?;
-        let commands =
-            find_command_ranges(text, dialect, is_server_start_command).filter(|commands| !commands.is_empty())?;
+        let commands = find_byte_ranges_of_matching_commands(text, dialect, is_server_start_command)
+            .filter(|commands| !commands.is_empty())?;
         let (field, index) = position.checked_sub(command.len()).map_or(("command", position), |index| ("args", index));
         Some(Self { field, index, text, commands })
     }
@@ -48,7 +51,7 @@ impl<'a> InlineScript<'a> {
 }
 
 /// Returns the index of the argument that a shell runs as its `-c` script, and the shell's dialect.
-fn find_script_index_and_dialect(words: &[&str]) -> Option<(usize, Dialect)> {
+fn find_shell_c_script_index_and_dialect(words: &[&str]) -> Option<(usize, Dialect)> {
     let shell = words.iter().position(|word| is_shell(word))?;
     let dialect = if base_name(words.get(shell)?) == "bash" { Dialect::Bash } else { Dialect::Posix };
     let mut is_inline = false;
@@ -85,12 +88,12 @@ fn is_server_start_command(words: &[ShellWord]) -> bool {
 
 fn is_server_program(word: &str) -> bool {
     let name = base_name(word);
-    (is_server_program_name(name) && name.ends_with("-server"))
+    (is_server_or_sentinel_program_name(name) && name.ends_with("-server"))
         || role_started_by_image_script(word) == Some(Role::Server)
 }
 
 fn is_wrapper_that_runs_its_arguments(program: &str) -> bool {
-    program == "exec" || program.ends_with("entrypoint.sh") || is_wrapper_program(base_name(program))
+    program == "exec" || program.ends_with("entrypoint.sh") || is_program_that_wraps_another_command(base_name(program))
 }
 
 #[cfg(test)]
@@ -101,7 +104,7 @@ mod tests {
 
     fn commands(script: &str) -> Vec<String> {
         let container = json!({"command": ["tini", "--", "/bin/bash", "-eo", "pipefail", "-c"], "args": [script]});
-        let Some(inline_script) = InlineScript::find_in_container(&container) else { return Vec::new() };
+        let Some(inline_script) = InlineScript::find_server_script_in_container(&container) else { return Vec::new() };
         assert_eq!((inline_script.field, inline_script.index), ("args", 0));
         inline_script.list_server_command_texts().map(str::to_owned).collect()
     }
@@ -132,6 +135,6 @@ mod tests {
         ] {
             assert!(commands(script).is_empty(), "{script}");
         }
-        assert!(InlineScript::find_in_container(&json!({"command": ["sh", "redis-server"]})).is_none());
+        assert!(InlineScript::find_server_script_in_container(&json!({"command": ["sh", "redis-server"]})).is_none());
     }
 }

@@ -67,12 +67,12 @@ impl Answers {
         Self { info: Fields::from_iter([(OUT_OF_CONNECTIONS.to_owned(), String::new())]), ..Self::default() }
     }
 
-    pub(crate) fn is_out_of_connections(&self) -> bool {
+    pub(crate) fn was_refused_for_maxclients(&self) -> bool {
         self.info.text(OUT_OF_CONNECTIONS).is_some()
     }
 
     /// Returns true if the server started so recently that it may still be looking for its master or its peers.
-    pub(crate) fn has_just_started(&self) -> bool {
+    pub(crate) fn has_uptime_under_ten_seconds(&self) -> bool {
         self.info.number("uptime_in_seconds").is_some_and(|seconds| seconds < JUST_STARTED_SECONDS)
     }
 
@@ -85,7 +85,7 @@ impl Answers {
 
     /// Returns true for a replica whose link to its master is down while it is neither syncing nor loading its data
     /// from disk.
-    pub(crate) fn is_master_link_down(&self) -> bool {
+    pub(crate) fn is_master_link_down_and_not_syncing(&self) -> bool {
         self.info.text("master_link_status") == Some("down")
             && self.info.number("master_sync_in_progress") == Some(0)
             && self.info.number("loading").unwrap_or(0) == 0
@@ -94,7 +94,7 @@ impl Answers {
     /// Returns true for a replica whose link to its master has never been up. Redis then reports
     /// `master_link_down_since_seconds` as -1.
     pub(crate) fn has_never_synced(&self) -> bool {
-        self.is_master_link_down() && self.info.number("master_link_down_since_seconds").is_none()
+        self.is_master_link_down_and_not_syncing() && self.info.number("master_link_down_since_seconds").is_none()
     }
 
     /// Returns true for the `INFO` fields that describe a master's replicas: `slave0`, `slave1` and so on.

@@ -22,7 +22,7 @@ const KUMA_TIMEOUT: &str = "x-kuma-probes-timeout";
 
 impl Probe {
     /// Returns the name of the service mesh that has rewritten this probe, if any.
-    pub(crate) fn find_rewriting_mesh(&self) -> Option<&'static str> {
+    pub(crate) fn find_service_mesh_that_rewrote_probe(&self) -> Option<&'static str> {
         let get = json::at(&self.declared, "/httpGet")?;
         let first = text_at(get, "/path").split('/').nth(1).unwrap_or_default();
         match (first, get.get("port").and_then(Value::as_u64)) {
@@ -41,14 +41,14 @@ pub(super) fn add_mesh_timeouts_to_probes(containers: &mut [Container], object: 
     if !containers
         .iter()
         .flat_map(|container| container.probes.declared())
-        .any(|(_, probe)| probe.find_rewriting_mesh().is_some())
+        .any(|(_, probe)| probe.find_service_mesh_that_rewrote_probe().is_some())
     {
         return;
     }
     let istio = read_original_probes_from_istio(containers, object);
     for Container { probes, .. } in containers {
         for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
-            let mesh_timeout = match probe.find_rewriting_mesh() {
+            let mesh_timeout = match probe.find_service_mesh_that_rewrote_probe() {
                 Some(ISTIO) => istio.as_ref().and_then(|(originals, at)| read_istio_timeout(probe, originals, at)),
                 Some(KUMA) => read_kuma_timeout(probe),
                 _ => continue,

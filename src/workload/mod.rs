@@ -57,10 +57,11 @@ mod view;
 
 pub(crate) use self::assumption::describe_assumptions;
 pub(crate) use self::charts::{
-    ChartMode, ChartRelease, ChartSection, DirectiveEdit, DirectiveForm, Directives, IntendedEffect, KnownChart,
-    MisplacedValue, ParentChart, UserReleaseValues, ValueEdit, ValueSetting, find_matching_resources_preset,
+    ChartMode, ChartRelease, ChartSection, DirectiveEdit, DirectiveForm, HelmDirectiveKeys, HelmValueEdit,
+    IntendedEffect, KnownChart, MisplacedValue, ParentChart, RequiredHelmValue, UserReleaseValues,
+    find_matching_resources_preset,
 };
-pub(crate) use self::config::FinalOptionPlace;
+pub(crate) use self::config::OptionAppendTarget;
 pub(crate) use self::config::load::ExecutionPathConfig;
 pub use self::config::{Config, ConfigProblem, Persistence};
 pub(crate) use self::dragonfly_flags::DragonflyFlags;
@@ -69,20 +70,22 @@ pub use self::fact::{Fact, Setting};
 pub use self::fields::WorkloadView;
 pub use self::flavours::Flavour;
 pub(crate) use self::flavours::{
-    entrypoint_switches_user_unchecked, image_starts_as_root, is_default_path_of_known_image, is_known_image,
-    keeps_default_capability,
+    entrypoint_drops_root_without_capability_check, image_starts_as_root,
+    is_default_data_or_config_path_of_known_image, is_known_server_or_sentinel_image, keeps_default_capability,
 };
 pub(crate) use self::image::{parse_tag_version_numbers, split_repository_and_tag};
-pub(crate) use self::image_alias::{ImageAliases, guess_public_original_of_image};
+pub(crate) use self::image_alias::{ImageAliases, guess_public_image_behind_private_copy};
 pub(crate) use self::inline_script::InlineScript;
 pub use self::live::{Answers, Fields, LiveServer, SLOTS};
 pub(crate) use self::live_workload::ADDRESS_ONLY_KIND;
-pub(crate) use self::missing::{AbsenceReason, MissingFile, NeededBy, find_missing_files, is_busybox_or_alpine_image};
+pub(crate) use self::missing::{
+    AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container, is_busybox_or_alpine_image,
+};
 pub use self::model::*;
 pub use self::model_cache::ModelCache;
 pub use self::network::{GoverningService, Service};
 pub use self::operators::is_operators;
-pub(crate) use self::operators::{CustomOwner, is_redis_enterprise_server};
+pub(crate) use self::operators::{CustomResourceOwner, is_redis_enterprise_cluster_or_database};
 pub use self::overlay::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, is_overlay_volume, overlay_volume_name};
 pub(crate) use self::placeholder::is_template_placeholder;
 pub use self::pod_memory::declared_limit;

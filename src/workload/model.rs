@@ -83,7 +83,7 @@ impl Workload {
 
     /// Returns true if the workload runs Dragonfly and no Redis. Only the Dragonfly rules judge such a workload, and it
     /// is never patched.
-    pub(crate) fn is_dragonfly(&self) -> bool {
+    pub(crate) fn runs_dragonfly_and_no_redis(&self) -> bool {
         self.flavour.name() == dragonfly::NAME
     }
 

@@ -45,7 +45,7 @@ impl ModelCache {
     /// Returns the cached result of reading `object`; `None` if no cached model is still valid for it.
     pub(super) fn find_cached_reading(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
         let models = self.lock().get_models_and_mark_used(&ObjectRef::of(object));
-        models.iter().find_map(|model| model.reuse_if_still_valid(object, inventory))
+        models.iter().find_map(|model| model.refresh_for_object_if_reusable(object, inventory))
     }
 
     /// Reads an object, and caches its model.

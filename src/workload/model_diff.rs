@@ -57,7 +57,7 @@ enum ObjectSection {
 
 impl ObjectSection {
     /// Returns true if the field `key` of this section has no effect on the model.
-    fn ignores_field(self, key: &str) -> bool {
+    fn is_field_irrelevant_to_model(self, key: &str) -> bool {
         match self {
             Self::Object | Self::Pod => key == "status",
             Self::Metadata | Self::PodMetadata => SERVER_SET_METADATA.contains(&key),
@@ -83,7 +83,7 @@ impl ObjectSection {
     }
 
     /// Returns the effect on the model of a value in this part of the object that only one of its two versions has.
-    fn classify_changed_value(self, value: &Value) -> ModelDifference {
+    fn classify_added_or_removed_value(self, value: &Value) -> ModelDifference {
         if let (Self::Annotations, Value::Object(annotations)) = (self, value) {
             return compare_maps(self, annotations, &Map::new());
         }
@@ -108,7 +108,7 @@ fn compare_values(section: ObjectSection, before: &Value, after: &Value) -> Mode
         {
             ModelDifference::ResourcesOrProbes
         }
-        _ => section.classify_changed_value(before).max(section.classify_changed_value(after)),
+        _ => section.classify_added_or_removed_value(before).max(section.classify_added_or_removed_value(after)),
     }
 }
 
@@ -121,31 +121,36 @@ fn differ_only_in_numbers(before: &str, after: &str) -> bool {
 }
 
 fn compare_maps(section: ObjectSection, before: &Map<String, Value>, after: &Map<String, Value>) -> ModelDifference {
-    let difference =
-        max_difference(json::pairs(before, after).map(|(key, value, other)| compare_field(section, key, value, other)));
+    let difference = max_difference(
+        json::pairs(before, after)
+            .map(|(key, value, other)| compare_field_between_versions(section, key, value, other)),
+    );
     // If every field of `before` is in `after` and both have as many fields, no field was added.
     let has_same_fields = section == ObjectSection::Other && before.len() == after.len();
     if difference == ModelDifference::Other || has_same_fields {
         return difference;
     }
     let added = json::pairs(after, before).filter(|(_, _, other)| other.is_none());
-    difference.max(max_difference(added.map(|(key, value, _)| compare_field(section, key, value, None))))
+    difference
+        .max(max_difference(added.map(|(key, value, _)| compare_field_between_versions(section, key, value, None))))
 }
 
 /// Compares the `value` of the field `key` in one version of an object with `other_version_value`, which is `None` if
 /// the other version lacks the field.
-fn compare_field(
+fn compare_field_between_versions(
     section: ObjectSection,
     key: &str,
     value: &Value,
     other_version_value: Option<&Value>,
 ) -> ModelDifference {
-    if section.ignores_field(key) || (!value.is_object() && !value.is_array() && other_version_value == Some(value)) {
+    if section.is_field_irrelevant_to_model(key)
+        || (!value.is_object() && !value.is_array() && other_version_value == Some(value))
+    {
         return ModelDifference::Same;
     }
     let child_section = section.section_of_child_field(key, value);
     other_version_value.map_or_else(
-        || child_section.classify_changed_value(value),
+        || child_section.classify_added_or_removed_value(value),
         |other_version_value| compare_values(child_section, value, other_version_value),
     )
 }

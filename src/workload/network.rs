@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::fact::Fact;
-use super::long_names::truncate_long_name;
+use super::long_names::truncate_name_to_byte_limit;
 use crate::kubernetes::{Inventory, ObjectRef, Seen, array_at, json, json_member, text_at};
 use crate::needs::Needs;
 
@@ -84,7 +84,7 @@ fn read_service(reference: ObjectRef, manifest: &Value, workload: &Value) -> Ser
             Some(Value::String(name)) if !name.is_empty() => match named.get(name.as_str()).copied() {
                 Some(target) if target == number => {}
                 Some(target) => service.mapped_ports.push(format!("{number} -> {target}")),
-                None => service.unresolved_ports.push(truncate_long_name(name)),
+                None => service.unresolved_ports.push(truncate_name_to_byte_limit(name)),
             },
             Some(Value::Number(target)) if target.as_i64().is_some_and(|target| target != number && target != 0) => {
                 service.mapped_ports.push(format!("{number} -> {target}"));
@@ -100,7 +100,7 @@ fn describe_external_exposure(service: &Value) -> Option<String> {
     match text_at(service, "/spec/type") {
         "" | "ClusterIP" if array_at(service, "/spec/externalIPs").is_empty() => None,
         "" | "ClusterIP" => Some("has externalIPs".to_owned()),
-        name => Some(format!("is of type {}", truncate_long_name(name))),
+        name => Some(format!("is of type {}", truncate_name_to_byte_limit(name))),
     }
 }
 

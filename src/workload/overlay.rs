@@ -5,10 +5,10 @@
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use super::config::read::ConfigReading;
+use super::config::read::ServerConfigWithPaths;
 use super::model::Overlay;
 use super::start::Startup;
-use super::start::concurrent_writers::find_probe_or_hook_that_may_read;
+use super::start::concurrent_writers::find_probe_or_hook_that_may_read_file;
 use super::start::filesystem::ContainerMounts;
 use crate::kubernetes::{Seen, array_at, string_in_map, text_at};
 use crate::shell::{ANY_FILE, Dialect, ExpandedWordPart, PartialText, Pattern};
@@ -71,30 +71,36 @@ pub fn is_overlay_volume(volume: &Value) -> bool {
 /// that is read last must be in a ConfigMap that is mounted as a whole folder. That folder may already be an overlay.
 pub(crate) fn plan_overlay(
     startup: &Startup,
-    reading: &ConfigReading,
+    reading: &ServerConfigWithPaths,
     server_count: usize,
 ) -> Result<Overlay, OverlayError> {
     let Startup { mounts, at, .. } = startup;
     if server_count > 1 {
         return Err(OverlayError::SeveralServers);
     }
-    let path = find_last_loaded_config_file(startup, reading)?;
-    if startup.process.files_read_by_scripts.iter().any(|searched| would_script_read_overlay(searched, &path)) {
+    let path = find_mounted_path_of_last_loaded_config(startup, reading)?;
+    if startup
+        .process
+        .files_read_by_scripts
+        .iter()
+        .any(|searched| would_overlay_change_what_script_reads(searched, &path))
+    {
         return Err(OverlayError::ReadByScript { path });
     }
     // The file that the server loads may be a copy of the mounted file, so both paths are checked.
     let loaded_files = reading.path_configs.iter().filter_map(|path_config| path_config.loaded.files.last());
     for path in loaded_files.chain([&path]) {
-        if let Some(who) = find_probe_or_hook_that_may_read(&startup.to_container_context(), path) {
+        if let Some(who) = find_probe_or_hook_that_may_read_file(&startup.to_container_context(), path) {
             return Err(OverlayError::ReadByOther { who, path: path.clone() });
         }
     }
-    let (index, mount, rest) = mounts.find_mount_containing(&path).ok_or(OverlayError::NotInConfigMapFolder)?;
+    let (index, mount, rest) =
+        mounts.find_mount_index_entry_and_path_below(&path).ok_or(OverlayError::NotInConfigMapFolder)?;
     if !text_at(mount, "/subPath").is_empty() || !text_at(mount, "/subPathExpr").is_empty() {
         return Err(OverlayError::NotInConfigMapFolder);
     }
-    let (volume, key) =
-        find_user_volume_and_key(mounts, text_at(mount, "/name"), rest).ok_or(OverlayError::NotInConfigMapFolder)?;
+    let (volume, key) = find_original_volume_and_config_map_key(mounts, text_at(mount, "/name"), rest)
+        .ok_or(OverlayError::NotInConfigMapFolder)?;
     let name = text_at(volume, "/configMap/name");
     if name.is_empty() {
         return Err(OverlayError::NotInConfigMapFolder);
@@ -130,7 +136,7 @@ pub(super) fn has_include_with_folder_glob(config_map: &Value) -> bool {
 
 /// Returns true if a script that reads the path or glob `read_by_script` would get a different result once an overlay
 /// replaces `config_file`. The overlay changes the file's text and adds a folder beside it.
-fn would_script_read_overlay(read_by_script: &str, config_file: &str) -> bool {
+fn would_overlay_change_what_script_reads(read_by_script: &str, config_file: &str) -> bool {
     let folder = config_file.rsplit_once('/').map_or("/", |(folder, _)| folder);
     // The kubelet also exposes each mounted file under `..data`.
     let direct = read_by_script.replace("/..data", "");
@@ -146,12 +152,16 @@ fn may_glob_match_overlay_folder(glob: &str, config_folder: &str) -> bool {
 }
 
 /// Returns the path of the mounted file that the server loads last. It must be the same for all start commands.
-fn find_last_loaded_config_file(startup: &Startup, reading: &ConfigReading) -> Result<String, OverlayError> {
+fn find_mounted_path_of_last_loaded_config(
+    startup: &Startup,
+    reading: &ServerConfigWithPaths,
+) -> Result<String, OverlayError> {
     let mut last: Option<String> = None;
     for (start_command, loaded) in startup.process.start_commands.iter().zip(&reading.path_configs) {
         let path = loaded.loaded.files.last().ok_or(OverlayError::NoFile)?;
-        let origin =
-            startup.find_original_path_of_file(start_command, path).ok_or(OverlayError::NotInConfigMapFolder)?;
+        let origin = startup
+            .find_mounted_source_path_of_possibly_copied_file(start_command, path)
+            .ok_or(OverlayError::NotInConfigMapFolder)?;
         if last.as_ref().is_some_and(|last| *last != origin) {
             return Err(OverlayError::SeveralFiles);
         }
@@ -162,7 +172,7 @@ fn find_last_loaded_config_file(startup: &Startup, reading: &ConfigReading) -> R
 
 /// Returns the user's volume and the ConfigMap key of a mounted file. If the mounted volume is an overlay, returns the
 /// volume that the overlay replaced.
-fn find_user_volume_and_key<'r>(
+fn find_original_volume_and_config_map_key<'r>(
     mounts: &'r ContainerMounts,
     volume_name: &str,
     path_in_volume: &'r str,

@@ -7,7 +7,7 @@ use super::probe_timeout::{
     tokenize_command,
 };
 use super::probes::Probes;
-use super::start::filesystem::{ContainerMounts, MountLookup};
+use super::start::filesystem::{ContainerMounts, MountedPathContent};
 use crate::kubernetes::{Pointer, json, json_member, strings_at};
 use crate::shell::base_name;
 
@@ -29,9 +29,9 @@ enum ScriptTimeout {
 pub(super) fn add_script_timeouts_to_probes(probes: &mut Probes, mounts: &ContainerMounts) {
     for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
         let command = strings_at(&probe.declared, "/exec/command");
-        let tokens = tokenize_unless_too_long(&command);
+        let tokens = tokenize_command_unless_over_byte_limit(&command);
         let mut reader = ProbeScriptReader { mounts, remaining_scripts: MAX_SCRIPTS };
-        for (index, path) in find_called_scripts(&tokens) {
+        for (index, path) in find_absolute_paths_of_called_scripts(&tokens) {
             for limit in reader.read_timeouts_in_script(path) {
                 let timeout = match limit {
                     ScriptTimeout::Argument(number) => nth_argument_of_program(&tokens, index, number)
@@ -55,26 +55,33 @@ pub(super) fn has_changed_probe_that_runs_script(previous: &Probes, container: &
         else {
             return false;
         };
-        find_called_scripts(&tokenize_unless_too_long(&strings_at(current, "/exec/command"))).next().is_some()
+        find_absolute_paths_of_called_scripts(&tokenize_command_unless_over_byte_limit(&strings_at(
+            current,
+            "/exec/command",
+        )))
+        .next()
+        .is_some()
     })
 }
 
-fn tokenize_unless_too_long(command: &[String]) -> Vec<CommandToken<'_>> {
+fn tokenize_command_unless_over_byte_limit(command: &[String]) -> Vec<CommandToken<'_>> {
     let bytes: usize = command.iter().map(|word| 1 + word.len()).sum();
     if bytes > MAX_BYTES { Vec::new() } else { tokenize_command(command) }
 }
 
 /// Returns the token index and path of each script that a command runs by an absolute path. Bitnami's ping scripts are
 /// skipped, since they are recognised by name without a look-up.
-fn find_called_scripts<'t, 'a>(tokens: &'t [CommandToken<'a>]) -> impl Iterator<Item = (usize, &'a str)> + 't {
-    let programs = (0..tokens.len()).filter_map(|index| Some((index, program_at_index(tokens, index)?)));
+fn find_absolute_paths_of_called_scripts<'t, 'a>(
+    tokens: &'t [CommandToken<'a>],
+) -> impl Iterator<Item = (usize, &'a str)> + 't {
+    let programs = (0..tokens.len()).filter_map(|index| Some((index, token_text_if_run_as_program(tokens, index)?)));
     programs.filter(|(_, path)| {
         path.starts_with('/') && !is_shell_program(path) && !is_bitnami_ping_script(base_name(path))
     })
 }
 
 /// Returns the token at `index` if it is executed, either as a command or as a shell's script file.
-fn program_at_index<'a>(tokens: &[CommandToken<'a>], index: usize) -> Option<&'a str> {
+fn token_text_if_run_as_program<'a>(tokens: &[CommandToken<'a>], index: usize) -> Option<&'a str> {
     let token = tokens.get(index)?;
     let before = index.checked_sub(1).and_then(|before| tokens.get(before));
     (token.is_command || before.is_some_and(|before| is_shell_program(before.text))).then_some(token.text)
@@ -115,7 +122,7 @@ impl ProbeScriptReader<'_, '_> {
         let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
         let mut limits = Vec::new();
         for (index, token) in tokens.iter().enumerate() {
-            let Some(program) = program_at_index(&tokens, index) else { continue };
+            let Some(program) = token_text_if_run_as_program(&tokens, index) else { continue };
             let following = tokens.get(index + 1..).unwrap_or_default();
             if base_name(token.text) == "timeout" {
                 let limit =
@@ -143,7 +150,7 @@ impl ProbeScriptReader<'_, '_> {
     /// size, count or budget limit.
     fn read_mounted_script(&mut self, path: &str) -> Option<String> {
         self.remaining_scripts = self.remaining_scripts.checked_sub(1)?;
-        let MountLookup::File(source) = self.mounts.look_up_path(path) else { return None };
+        let MountedPathContent::File(source) = self.mounts.look_up_path(path) else { return None };
         let fits = source.text.len() <= MAX_BYTES && self.mounts.pod.meter.work(WORK_PER_BYTE * source.text.len());
         fits.then(|| source.text.replace("\\\n", " "))
     }

@@ -54,7 +54,7 @@ pub(super) enum CommandTimeout {
 }
 
 /// Finds the shortest timeout in a probe's command. `command_at` is the command's path in the object.
-pub(super) fn find_timeout_in_command(command: &[String], command_at: &Pointer) -> CommandTimeout {
+pub(super) fn find_shortest_timeout_in_probe_command(command: &[String], command_at: &Pointer) -> CommandTimeout {
     if command.iter().map(|word| 1 + word.len()).sum::<usize>() > MAX_BYTES {
         return CommandTimeout::Unreadable;
     }
@@ -160,7 +160,7 @@ impl CommandToken<'_> {
 pub(super) fn tokenize_command(command: &[String]) -> Vec<CommandToken<'_>> {
     let mut tokens: Vec<CommandToken> = Vec::new();
     for (word, text) in command.iter().enumerate() {
-        let expects_command = tokens.last().is_none_or(|last| is_followed_by_command(last.text));
+        let expects_command = tokens.last().is_none_or(|last| is_next_word_a_program_name(last.text));
         if expects_command && text.contains(char::is_whitespace) {
             append_script_tokens(&mut tokens, word, text);
         } else {
@@ -178,7 +178,7 @@ fn append_script_tokens<'a>(tokens: &mut Vec<CommandToken<'a>>, argument_index: 
     {
         if let Some(text) = script.get(start..at).filter(|text| !text.is_empty()) {
             tokens.push(CommandToken { text, argument_index, start, is_command });
-            is_command = is_followed_by_command(text);
+            is_command = is_next_word_a_program_name(text);
         }
         is_command |= OPERATORS.contains(letter);
         start = at + letter.len_utf8();
@@ -190,7 +190,7 @@ fn is_shell_word_delimiter(letter: char) -> bool {
 }
 
 /// Returns true if the next word after `word` is a program name, as after `exec`, `then`, `-c` or `A=1`.
-fn is_followed_by_command(word: &str) -> bool {
+fn is_next_word_a_program_name(word: &str) -> bool {
     const WORDS: [&str; 15] = [
         "exec", "env", "nice", "nohup", "command", "sudo", "eval", "if", "then", "else", "elif", "while", "until",
         "do", "!",
@@ -205,7 +205,7 @@ mod tests {
 
     fn read(command: &[&str]) -> CommandTimeout {
         let command: Vec<String> = command.iter().map(|word| (*word).to_owned()).collect();
-        find_timeout_in_command(&command, &Pointer::new("/command"))
+        find_shortest_timeout_in_probe_command(&command, &Pointer::new("/command"))
     }
 
     /// Returns the timeout in seconds, the path of its argument, and that argument with the timeout raised to 5 s.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::probe_timeout::{CommandTimeout, InnerTimeout, find_timeout_in_command};
+use super::probe_timeout::{CommandTimeout, InnerTimeout, find_shortest_timeout_in_probe_command};
 use crate::kubernetes::{Pointer, json, json_member, strings_at};
 use crate::shell::base_name;
 
@@ -55,7 +55,7 @@ pub struct Probe {
 
 /// Reads the probes of a container. A probe in `previous` is reused if its declaration is unchanged.
 pub(crate) fn read_probes(container: &Value, container_at: &Pointer, previous: Probes) -> Probes {
-    let read = |field: &str, previous| read_probe_unless_unchanged(container, field, container_at, previous);
+    let read = |field: &str, previous| read_probe_or_reuse_if_unchanged(container, field, container_at, previous);
     Probes {
         liveness: read("livenessProbe", previous.liveness),
         readiness: read("readinessProbe", previous.readiness),
@@ -63,7 +63,7 @@ pub(crate) fn read_probes(container: &Value, container_at: &Pointer, previous: P
     }
 }
 
-fn read_probe_unless_unchanged(
+fn read_probe_or_reuse_if_unchanged(
     container: &Value,
     field: &str,
     container_at: &Pointer,
@@ -78,7 +78,7 @@ fn read_probe_unless_unchanged(
 
 fn read_probe(declared: &Value, probe_at: &Pointer) -> Probe {
     let command = strings_at(declared, "/exec/command");
-    let inner = find_timeout_in_command(&command, &probe_at.join("exec/command"));
+    let inner = find_shortest_timeout_in_probe_command(&command, &probe_at.join("exec/command"));
     Probe {
         at: probe_at.clone(),
         initial_delay_seconds: read_number_or_default(declared, "initialDelaySeconds", 0),
@@ -87,7 +87,7 @@ fn read_probe(declared: &Value, probe_at: &Pointer) -> Probe {
         failure_threshold: read_number_or_default(declared, "failureThreshold", 3),
         is_open: NUMERIC_FIELDS.iter().any(|field| json_member(declared, field).is_some_and(Value::is_string)),
         script_unknown: match inner {
-            CommandTimeout::Unlimited => runs_unknown_script(&command),
+            CommandTimeout::Unlimited => is_command_without_redis_cli(&command),
             CommandTimeout::Limited(_) => false,
             CommandTimeout::Unreadable => true,
         },
@@ -103,7 +103,7 @@ fn read_number_or_default(declared: &Value, field: &str, default: i64) -> i64 {
 
 /// Returns true if a probe has a command that does not call `redis-cli` or `valkey-cli`, and so may run a script with a
 /// timeout of its own.
-fn runs_unknown_script(command: &[String]) -> bool {
+fn is_command_without_redis_cli(command: &[String]) -> bool {
     let mut words = command.iter().flat_map(|word| word.split_whitespace());
     !command.is_empty() && !words.any(|word| matches!(base_name(word), "redis-cli" | "valkey-cli"))
 }

@@ -6,25 +6,25 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::assumption::AssumptionTracker;
-use super::config::read::{ConfigReading, read_server_config};
-use super::delivery::{choose_delivery, find_final_option_place, passes_args_to_server};
+use super::config::read::{ServerConfigWithPaths, read_server_config};
+use super::delivery::{choose_delivery, find_where_to_append_server_option, passes_args_to_server};
 use super::detect::{detect_role, missing_input_for_unknown_role};
-use super::disruption::read_disruption_budgets;
+use super::disruption::find_covering_pdbs_if_several_replicas;
 use super::dragonfly_flags::DragonflyFlags;
 use super::fact::Fact;
 use super::fallback::infer_maxmemory_settings_by_text_search;
 use super::flavours::dragonfly::runs_dragonfly;
 use super::flavours::{AllFlavours, Flavour};
-use super::long_names::has_overlong_name;
+use super::long_names::has_name_or_path_over_byte_limit;
 use super::mesh::add_mesh_timeouts_to_probes;
 use super::model::{Container, Delivery, Workload};
 use super::network::read_governing_service;
-use super::operators::CustomOwner;
+use super::operators::CustomResourceOwner;
 use super::placeholder::is_template_placeholder;
 use super::pod_memory::record_pod_limit_in_containers;
 use super::probe_script::add_script_timeouts_to_probes;
 use super::probes::{Probes, read_probes};
-use super::read_requests::find_containers_with_exposed_memory_request;
+use super::read_requests::find_containers_with_request_in_downward_api;
 use super::reading::Reading;
 use super::resources::{read_declared_memory, read_pod_level_memory};
 use super::role::Role;
@@ -38,7 +38,8 @@ use super::unknown::list_unknown_facts;
 use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::capacity::count_surge_pods;
 use crate::kubernetes::{
-    Inventory, Kind, Lookup, LookupRecorder, ObjectRef, Seen, find_argo_rollout_of_deployment, json, text_at,
+    Inventory, Kind, Lookup, LookupRecorder, ObjectRef, Seen, find_argo_rollout_of_scaled_down_deployment, json,
+    text_at,
 };
 use crate::needs::Needs;
 
@@ -66,7 +67,7 @@ impl Reading {
     pub fn of_object(object: &Value, inventory: &dyn Inventory) -> Self {
         let recorder = LookupRecorder::new(inventory);
         let Some(pod) = PodContext::from_workload_object(object, &recorder, None) else { return Self::NotRedis };
-        build_model_with_fallbacks(&pod, simulate_container_startups(&pod))
+        build_model_with_assumptions_and_text_search(&pod, simulate_container_startups(&pod))
     }
 }
 
@@ -75,61 +76,65 @@ struct AnalysedContainer<'a> {
     startup: Startup<'a>,
     role: Role,
     /// The configuration that a server or Sentinel loads at startup; `None` for other roles.
-    read: Option<ConfigReading>,
+    read: Option<ServerConfigWithPaths>,
 }
 
 /// Simulates the startup of each container and native sidecar.
 pub(super) fn simulate_container_startups<'a>(pod: &'a PodContext<'a>) -> Vec<Startup<'a>> {
-    if has_overlong_name(pod.template) {
+    if has_name_or_path_over_byte_limit(pod.template) {
         pod.meter.give_up();
     }
     let prepared = PodAfterInit::simulate_init_containers(pod, &AllFlavours);
-    let containers = pod.list_containers().into_iter().take(MAX_CONTAINERS);
+    let containers = pod.list_containers_and_native_sidecars().into_iter().take(MAX_CONTAINERS);
     containers.map(|(at, container)| Startup::simulate_container(pod, at, container, &prepared)).collect()
 }
 
 /// Builds the model of a workload from its containers' startups. Facts that can't be proved are filled in by
 /// assumptions, then by a text search.
-pub(super) fn build_model_with_fallbacks(pod: &PodContext, startups: Vec<Startup>) -> Reading {
+pub(super) fn build_model_with_assumptions_and_text_search(pod: &PodContext, startups: Vec<Startup>) -> Reading {
     let mut reading = build_model_from_startups(pod, startups);
     if let Reading::Workload(workload) = &mut reading
-        && !workload.is_dragonfly()
-        && has_unknown_startup_facts(workload)
+        && !workload.runs_dragonfly_and_no_redis()
+        && has_unknown_startup_facts_or_no_delivery(workload)
         && !has_pending_config_map_lookup(pod, workload)
     {
         let workload = Arc::make_mut(workload);
         let mut has_link = false;
         if !pod.meter.is_spent() {
-            has_link = resolve_unknowns_with_assumptions(pod, workload, AssumptionTracker::allowing_assumptions)
-                .has_encountered_symlink();
+            has_link = resolve_unknowns_with_assumptions(
+                pod,
+                workload,
+                AssumptionTracker::allowing_all_but_symlink_assumption,
+            )
+            .has_encountered_symlink();
         }
         infer_maxmemory_settings_by_text_search(pod, workload);
         if has_link {
-            resolve_maxmemory_through_symlinks(pod, workload);
+            resolve_maxmemory_assuming_symlinks_are_copies(pod, workload);
         }
-        workload.references = pod.inventory.list_needed_lookups();
+        workload.references = pod.inventory.list_lookups_worth_fetching();
     }
     if let Reading::Workload(workload) = &mut reading
-        && pod.meter.fits_budget_only_with_shortcuts()
+        && pod.meter.would_be_spent_without_interpreter_shortcuts()
     {
-        Arc::make_mut(workload).mark_config_assumed_for_budget_shortcuts();
+        Arc::make_mut(workload).mark_all_config_facts_as_assumed();
     }
     if let Reading::Workload(workload) = &mut reading
-        && let Some(hidden) = pod.with_secrets_hiding_projected_files()
+        && let Some(hidden) = pod.clone_with_legacy_secret_projection_if_used()
     {
-        let hidden = build_model_with_fallbacks(&hidden, simulate_container_startups(&hidden));
-        Arc::make_mut(workload).store_secret_hidden_reading(hidden);
+        let hidden = build_model_with_assumptions_and_text_search(&hidden, simulate_container_startups(&hidden));
+        Arc::make_mut(workload).store_variant_with_secret_volumes_unknown(hidden);
     }
     reading
 }
 
 /// Returns true if the model lacks a fact that depends on a container's startup, or if a server has neither a maxmemory
 /// nor a delivery to set one.
-fn has_unknown_startup_facts(workload: &Workload) -> bool {
+fn has_unknown_startup_facts_or_no_delivery(workload: &Workload) -> bool {
     use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Role, Topology};
     let startup_facts = [Role, MaxmemoryBytes, MaxmemoryPolicy, Persistence, Topology, Quorum];
     workload.unknown.iter().any(|unknown| startup_facts.contains(&unknown.fact))
-        || workload.containers.iter().any(Container::is_unbounded_server_without_delivery)
+        || workload.containers.iter().any(Container::is_server_lacking_maxmemory_and_delivery)
 }
 
 /// Returns true if a ConfigMap has not been looked up yet. No assumption can replace its content.
@@ -146,16 +151,16 @@ fn resolve_unknowns_with_assumptions(
     workload: &mut Workload,
     create_tracker: fn() -> AssumptionTracker,
 ) -> AssumptionTracker {
-    let mut assuming = pod.with_assumptions(create_tracker());
+    let mut assuming = pod.clone_with_assumptions_and_fresh_budget(create_tracker());
     let mut reading = build_model_from_startups(&assuming, simulate_container_startups(&assuming));
     if assuming.meter.ran_out_with_cache() {
-        assuming = pod.with_assumptions(create_tracker()).without_script_cache();
+        assuming = pod.clone_with_assumptions_and_fresh_budget(create_tracker()).without_script_cache();
         reading = build_model_from_startups(&assuming, simulate_container_startups(&assuming));
     }
     workload.is_cut_short |= assuming.meter.is_cut_short();
     let assumed = reading.workload().map(Arc::unwrap_or_clone);
     if let Some(assumed) = assumed.and_then(|assumed| {
-        assumed.accept_if_it_extends_proven_model(workload, &assuming.assumptions.list_used_assumptions())
+        assumed.keep_if_assumptions_only_add_facts(workload, &assuming.assumptions.list_used_assumptions())
     }) {
         *workload = assumed;
     }
@@ -164,13 +169,13 @@ fn resolve_unknowns_with_assumptions(
 
 /// Reads the Pod again, following symbolic links, if maxmemory is still unknown. This runs last, so that it changes no
 /// patch that an older ruleset produces.
-fn resolve_maxmemory_through_symlinks(pod: &PodContext, workload: &mut Workload) {
+fn resolve_maxmemory_assuming_symlinks_are_copies(pod: &PodContext, workload: &mut Workload) {
     let lacks = |model: &Workload, fact: FactName| model.unknown.iter().any(|unknown| unknown.fact == fact);
-    let mut linked = workload.without_assumptions().unwrap_or_else(|| workload.clone());
+    let mut linked = workload.to_model_with_assumed_facts_unknown().unwrap_or_else(|| workload.clone());
     if !lacks(workload, FactName::MaxmemoryBytes) || lacks(&linked, FactName::Role) {
         return;
     }
-    resolve_unknowns_with_assumptions(pod, &mut linked, AssumptionTracker::allowing_assumptions_and_symlinks);
+    resolve_unknowns_with_assumptions(pod, &mut linked, AssumptionTracker::allowing_all_assumptions);
     workload.is_cut_short |= linked.is_cut_short;
     if !lacks(&linked, FactName::MaxmemoryBytes) {
         *workload = linked;
@@ -178,7 +183,7 @@ fn resolve_maxmemory_through_symlinks(pod: &PodContext, workload: &mut Workload)
 }
 
 fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Reading {
-    let is_too_large = pod.list_containers().len() > startups.len();
+    let is_too_large = pod.list_containers_and_native_sidecars().len() > startups.len();
     let mut redis_count = 0;
     let mut containers: Vec<_> =
         startups.into_iter().map(|start| AnalysedContainer::from_startup(start, &mut redis_count)).collect();
@@ -190,10 +195,14 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
     let dragonfly = containers.iter().find(|container| !may_run_redis && container.is_dragonfly());
     if !may_run_redis && dragonfly.is_none() {
         let is_hidden = containers.iter().any(|container| container.startup.process.unread.is_some());
-        return if is_hidden { Reading::Undecided(pod.inventory.list_needed_lookups()) } else { Reading::NotRedis };
+        return if is_hidden {
+            Reading::Undecided(pod.inventory.list_lookups_worth_fetching())
+        } else {
+            Reading::NotRedis
+        };
     }
     let name = ObjectRef::of(pod.object);
-    let scaled = find_argo_rollout_of_deployment(pod.object, pod.inventory).unwrap_or(pod.object);
+    let scaled = find_argo_rollout_of_scaled_down_deployment(pod.object, pod.inventory).unwrap_or(pod.object);
     let replicas = read_replicas(&name.kind, scaled);
     let pod_count = replicas.value().copied();
     let redis = containers.iter().find(|container| container.role.is_redis());
@@ -201,7 +210,7 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
     let servers = containers.iter().filter(|container| container.role == Role::Server).count();
     let mut workload = Workload {
         flavour: Flavour::detect_from_server_startup(redis.or(dragonfly).map(|server| &server.startup)),
-        topology: Topology::pick_highest_precedence(topologies).unwrap_or(Topology::Unknown),
+        topology: Topology::pick_cluster_else_sentinel_else_simpler(topologies).unwrap_or(Topology::Unknown),
         replicas,
         pod_memory: read_pod_level_memory(pod.object, &pod.template_at),
         template: pod.template_at.clone(),
@@ -213,9 +222,9 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
             pod_count.filter(|_| redis_count <= MAX_REDIS_CONTAINERS),
         ),
         watched_by: None,
-        disruption_budgets: read_disruption_budgets(pod, pod_count),
+        disruption_budgets: find_covering_pdbs_if_several_replicas(pod, pod_count),
         gitops: detect_gitops_tool(pod.object),
-        operator: CustomOwner::find_in_owner_references(pod.object)
+        operator: CustomResourceOwner::find_in_owner_references(pod.object)
             .filter(|owner| owner.is_redis_operator)
             .map(|owner| owner.kind.to_owned()),
         containers: containers.into_iter().map(|container| container.into_model(servers)).collect(),
@@ -226,23 +235,23 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
         object: name,
     };
     workload.containers.shrink_to_fit(); // `collect` reused the allocation of the startups, which is larger.
-    let read_requests = find_containers_with_exposed_memory_request(pod.template);
+    let read_requests = find_containers_with_request_in_downward_api(pod.template);
     for container in &mut workload.containers {
         container.memory.is_request_read = read_requests.contains(&*container.name);
     }
     add_mesh_timeouts_to_probes(&mut workload.containers, pod.object);
     apply_limit_range_defaults(&mut workload, pod.inventory);
     record_pod_limit_in_containers(&mut workload.containers, &workload.pod_memory);
-    add_dragonfly_facts(&mut workload, pod);
+    add_dragonfly_topology_and_unknown_facts(&mut workload, pod);
     workload.unknown = list_unknown_facts(&workload);
-    workload.references = pod.inventory.list_needed_lookups();
+    workload.references = pod.inventory.list_lookups_worth_fetching();
     Reading::Workload(Arc::new(workload))
 }
 
 /// Sets a Dragonfly workload's topology from its flags, and records if its maxmemory is unknown. Reading the flags also
 /// registers the look-ups that the Dragonfly rules need.
-fn add_dragonfly_facts(workload: &mut Workload, pod: &PodContext) {
-    let places: Vec<_> = workload.list_dragonfly_containers().map(|server| server.at.clone()).collect();
+fn add_dragonfly_topology_and_unknown_facts(workload: &mut Workload, pod: &PodContext) {
+    let places: Vec<_> = workload.list_dragonfly_containers_if_no_redis().map(|server| server.at.clone()).collect();
     for at in places {
         let Some(container) = at.find(pod.object) else { continue };
         let flags = DragonflyFlags::read_from_container(pod, container, &at);
@@ -265,14 +274,14 @@ impl<'a> AnalysedContainer<'a> {
         if role.is_redis() && *redis_count > MAX_REDIS_CONTAINERS {
             role = Role::Unknown;
             let needs = Needs::thing("a Pod with at most {} servers and Sentinels")
-                .with_reason_clause("the Pod has more than {} servers and Sentinels");
-            startup.process.unseen = Some(needs.with_unredacted_name(&MAX_REDIS_CONTAINERS));
+                .with_custom_reason_for_unknown_fact("the Pod has more than {} servers and Sentinels");
+            startup.process.unseen = Some(needs.fill_next_placeholder_with_unredacted_name(&MAX_REDIS_CONTAINERS));
         }
         let mut read = role.is_redis().then(|| read_server_config(&startup, role == Role::Sentinel));
         if role == Role::Server
             && let Some(read) = read.as_mut()
         {
-            read.config.final_option_place = find_final_option_place(&startup, read);
+            read.config.option_append_target = find_where_to_append_server_option(&startup, read);
         }
         Self { startup, role, read }
     }
@@ -336,7 +345,7 @@ fn read_workload_sentinels(
 /// Applies the defaults of the namespace's LimitRanges to servers and Sentinels that have no memory limit.
 fn apply_limit_range_defaults(workload: &mut Workload, inventory: &dyn Inventory) {
     for container in &mut workload.containers {
-        if !container.role_for_display().is_redis() || container.memory.has_limit_field() {
+        if !container.role_with_dragonfly_as_server().is_redis() || container.memory.has_valid_or_malformed_limit() {
             continue;
         }
         let reference = Lookup::All(&Kind::LIMIT_RANGE, workload.object.namespace.clone());
@@ -358,10 +367,10 @@ fn read_replicas(kind: &str, object: &Value) -> Fact<u64> {
     };
     let needs = if replicas.as_str().is_some_and(is_template_placeholder) {
         Needs::thing("the number that is filled in before it is applied")
-            .with_reason_clause("spec.replicas is a placeholder")
+            .with_custom_reason_for_unknown_fact("spec.replicas is a placeholder")
     } else {
         Needs::thing("a whole number in spec.replicas: Kubernetes refuses the current value")
-            .with_reason_clause("spec.replicas is not an integer, so Kubernetes rejects it")
+            .with_custom_reason_for_unknown_fact("spec.replicas is not an integer, so Kubernetes rejects it")
     };
     replicas.as_u64().map_or(Fact::Unknown(needs), Fact::Set)
 }

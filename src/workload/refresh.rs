@@ -52,10 +52,10 @@ impl Workload {
                 return false;
             }
             let mut memory = resources::read_declared_memory(value, &container.at);
-            if !memory.has_limit_field() && container.memory.has_limit_field() {
+            if !memory.has_valid_or_malformed_limit() && container.memory.has_valid_or_malformed_limit() {
                 return false; // The limit was removed, so a LimitRange may now supply one.
             }
-            memory.copy_limit_range_defaults_from(std::mem::take(&mut container.memory));
+            memory.copy_limit_range_defaults_if_no_limit(std::mem::take(&mut container.memory));
             container.memory = memory;
             if let Some(config) = &mut container.config {
                 config.cpu_limit = resources::read_cpu_limit_millicores(value);

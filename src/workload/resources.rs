@@ -65,7 +65,7 @@ impl Memory {
     /// has no limit.
     #[must_use]
     pub fn limit_bytes(&self) -> Option<u64> {
-        match (self.container_limit_bytes(), &self.pod_limit) {
+        match (self.own_or_default_limit_bytes(), &self.pod_limit) {
             (Some(own), Some(pod)) => Some(own.min(pod.amount.bytes)),
             (None, Some(pod)) => Some(pod.amount.bytes.saturating_sub(pod.others?)),
             (own, None) => own,
@@ -109,7 +109,7 @@ impl Memory {
     }
 
     /// Returns true if the limit is set, even to a malformed value. No LimitRange default applies then.
-    pub(crate) fn has_limit_field(&self) -> bool {
+    pub(crate) fn has_valid_or_malformed_limit(&self) -> bool {
         self.limit.is_some() || self.malformed_limit().is_some()
     }
 
@@ -120,7 +120,7 @@ impl Memory {
     }
 
     /// Returns the container's own limit in bytes, ignoring the Pod's: the declared limit, else a LimitRange's default.
-    pub(crate) fn container_limit_bytes(&self) -> Option<u64> {
+    pub(crate) fn own_or_default_limit_bytes(&self) -> Option<u64> {
         self.limit.as_ref().map(|limit| limit.bytes).or(self.default_limit)
     }
 }
@@ -283,7 +283,7 @@ impl Memory {
     }
 
     /// Copies the LimitRange defaults from `previous`, if the container still has no limit.
-    pub(crate) fn copy_limit_range_defaults_from(&mut self, previous: Self) {
+    pub(crate) fn copy_limit_range_defaults_if_no_limit(&mut self, previous: Self) {
         if self.limit.is_none() {
             self.default_limit = previous.default_limit;
             self.default_request = previous.default_request.filter(|_| self.request.is_none());

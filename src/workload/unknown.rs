@@ -14,7 +14,7 @@ use crate::needs::{Name, Needs};
 /// Lists the unknown facts of a workload, each once.
 pub(crate) fn list_unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     let mut facts = UnknownFactList(Vec::new());
-    if workload.is_dragonfly() {
+    if workload.runs_dragonfly_and_no_redis() {
         // Dragonfly's maxmemory comes from flags that the model does not store and so can't be checked again: an
         // existing entry for it is kept. No rule reads Dragonfly's other facts.
         facts.0.extend(workload.unknown.iter().filter(|unknown| unknown.fact == FactName::MaxmemoryBytes).cloned());
@@ -26,13 +26,17 @@ pub(crate) fn list_unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     }
     let root = Pointer::root();
     add_unknown_memory_facts(&mut facts, workload);
-    facts.add_if_unknown(FactName::Replicas, workload.replicas.needs(), &Pointer::new("/spec/replicas"));
+    facts.add_once_if_input_is_missing(FactName::Replicas, workload.replicas.needs(), &Pointer::new("/spec/replicas"));
     if let Some(sentinels) = &workload.sentinels {
-        facts.add_if_unknown(FactName::Quorum, sentinels.quorum.needs(), &root);
+        facts.add_once_if_input_is_missing(FactName::Quorum, sentinels.quorum.needs(), &root);
         if sentinels.count.is_none() && workload.replicas.value().is_none() {
-            facts.add_if_unknown(FactName::Sentinels, Some(&Needs::answer("how many Pods like this there are")), &root);
+            facts.add_once_if_input_is_missing(
+                FactName::Sentinels,
+                Some(&Needs::answer("how many Pods like this there are")),
+                &root,
+            );
         } else if sentinels.known().is_none() {
-            facts.add_if_unknown(
+            facts.add_once_if_input_is_missing(
                 FactName::Sentinels,
                 Some(&Needs::answer("which other Sentinels watch its master")),
                 &root,
@@ -40,15 +44,19 @@ pub(crate) fn list_unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
         }
     }
     if let Some(governing) = &workload.governing {
-        facts.add_if_unknown(
+        facts.add_once_if_input_is_missing(
             FactName::GoverningServiceHeadless,
             governing.service.needs(),
             &Pointer::new("/spec/serviceName"),
         );
     }
-    facts.add_if_unknown(FactName::DisruptionBudgets, workload.disruption_budgets.needs(), &root);
+    facts.add_once_if_input_is_missing(FactName::DisruptionBudgets, workload.disruption_budgets.needs(), &root);
     if workload.topology == Topology::Unknown {
-        facts.add_if_unknown(FactName::Topology, Some(&Needs::thing("the configuration of its servers")), &root);
+        facts.add_once_if_input_is_missing(
+            FactName::Topology,
+            Some(&Needs::thing("the configuration of its servers")),
+            &root,
+        );
     }
     facts.0
 }
@@ -63,55 +71,63 @@ pub(super) fn list_unknown_container_facts(container: &Container) -> Vec<Unknown
 fn add_unknown_container_facts(facts: &mut UnknownFactList, container: &Container) {
     if container.role == Role::Unknown {
         let needs = if let Delivery::Unknown(needs) = &container.delivery { Some(needs) } else { None };
-        facts.add_if_unknown(FactName::Role, needs, &container.at);
+        facts.add_once_if_input_is_missing(FactName::Role, needs, &container.at);
     }
     if let Some((_, probe)) = container.probes.declared().find(|(_, probe)| probe.is_open && container.role.is_redis())
     {
-        facts.add_if_unknown(FactName::Probes, describe_number_written_as_string(probe).as_ref(), &probe.at);
+        facts.add_once_if_input_is_missing(
+            FactName::Probes,
+            describe_probe_number_written_as_string(probe).as_ref(),
+            &probe.at,
+        );
     }
     if container.role != Role::Server {
         return;
     }
     let Some(config) = &container.config else { return };
-    facts.add_if_unknown(FactName::MaxmemoryBytes, config.maxmemory.needs(), &container.at);
-    facts.add_if_unknown(FactName::MaxmemoryPolicy, config.maxmemory_policy.needs(), &container.at);
-    facts.add_if_unknown(FactName::Persistence, config.persistence.needs(), &container.at);
-    facts.add_if_unknown(FactName::Storage, container.storage.as_ref().and_then(Storage::needs), &container.at);
+    facts.add_once_if_input_is_missing(FactName::MaxmemoryBytes, config.maxmemory.needs(), &container.at);
+    facts.add_once_if_input_is_missing(FactName::MaxmemoryPolicy, config.maxmemory_policy.needs(), &container.at);
+    facts.add_once_if_input_is_missing(FactName::Persistence, config.persistence.needs(), &container.at);
+    facts.add_once_if_input_is_missing(
+        FactName::Storage,
+        container.storage.as_ref().and_then(Storage::needs),
+        &container.at,
+    );
 }
 
 /// Marks the memory as unknown if a quantity is invalid, the namespace's default limit can't be read, or a Pod-level
 /// limit is shared between containers in unknown parts.
 fn add_unknown_memory_facts(facts: &mut UnknownFactList, workload: &Workload) {
-    let servers = workload.containers.iter().filter(|container| container.role_for_display().is_redis());
+    let servers = workload.containers.iter().filter(|container| container.role_with_dragonfly_as_server().is_redis());
     let containers = servers.clone().flat_map(|redis| &redis.memory.malformed);
     if let Some(malformed) = containers.chain(&workload.pod_memory.malformed).next() {
         let needs = match malformed.wrong {
             Wrong::Open => Needs::thing("the amount that is filled in before it is applied")
-                .with_reason_clause("the request or limit is a placeholder"),
+                .with_custom_reason_for_unknown_fact("the request or limit is a placeholder"),
             _ => Needs::thing("an amount of memory that Kubernetes takes")
-                .with_reason_clause("the request or limit is not a valid quantity"),
+                .with_custom_reason_for_unknown_fact("the request or limit is not a valid quantity"),
         };
-        facts.add_if_unknown(FactName::Memory, Some(&needs), &malformed.at);
+        facts.add_once_if_input_is_missing(FactName::Memory, Some(&needs), &malformed.at);
     }
     for redis in servers.filter(|redis| redis.memory.limit_bytes().is_none()) {
-        facts.add_if_unknown(FactName::Memory, redis.memory.default_unseen.as_ref(), &redis.at);
+        facts.add_once_if_input_is_missing(FactName::Memory, redis.memory.default_unseen.as_ref(), &redis.at);
         if redis.memory.pod_limit.is_some() {
             let needs = Needs::thing("the memory limits of the containers that share the Pod's");
-            facts.add_if_unknown(FactName::Memory, Some(&needs), &redis.at);
+            facts.add_once_if_input_is_missing(FactName::Memory, Some(&needs), &redis.at);
         }
     }
 }
 
 /// Describes the first numeric field of a probe that is written as a string, as a missing input; `None` if there is
 /// none.
-fn describe_number_written_as_string(probe: &Probe) -> Option<Needs> {
+fn describe_probe_number_written_as_string(probe: &Probe) -> Option<Needs> {
     let (field, text) =
         NUMERIC_FIELDS.into_iter().find_map(|field| Some((field, probe.declared.get(field)?.as_str()?)))?;
     let needs = Needs::thing("an integer in {}").with(Name::Directive(field.to_owned()));
     Some(match text.parse::<u32>() {
-        Ok(_) => needs.with_reason_clause("{} is the string \"{}\"; remove the quotes").with(text),
-        Err(_) if is_template_placeholder(text) => needs.with_reason_clause("{} is a placeholder"),
-        Err(_) => needs.with_reason_clause("{} is not an integer, so Kubernetes rejects it"),
+        Ok(_) => needs.with_custom_reason_for_unknown_fact("{} is the string \"{}\"; remove the quotes").with(text),
+        Err(_) if is_template_placeholder(text) => needs.with_custom_reason_for_unknown_fact("{} is a placeholder"),
+        Err(_) => needs.with_custom_reason_for_unknown_fact("{} is not an integer, so Kubernetes rejects it"),
     })
 }
 
@@ -120,7 +136,7 @@ struct UnknownFactList(Vec<UnknownFact>);
 impl UnknownFactList {
     /// Records that `fact` is unknown for lack of the input `needs`. Does nothing if `needs` is `None` or the fact is
     /// already listed.
-    fn add_if_unknown(&mut self, fact: FactName, needs: Option<&Needs>, at: &Pointer) {
+    fn add_once_if_input_is_missing(&mut self, fact: FactName, needs: Option<&Needs>, at: &Pointer) {
         let Some(needs) = needs else { return };
         if !self.0.iter().any(|listed| listed.fact == fact) {
             self.0.push(UnknownFact { fact, needs: needs.clone(), at: at.clone() });

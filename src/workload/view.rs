@@ -21,7 +21,8 @@ impl Workload {
     /// Returns this workload as an element of the `workloads` array that `inspect -o json` prints.
     #[must_use]
     pub fn view(&self) -> WorkloadView<'_> {
-        let first_of = |role| self.containers.iter().find(move |container| container.role_for_display() == role);
+        let first_of =
+            |role| self.containers.iter().find(move |container| container.role_with_dragonfly_as_server() == role);
         let main = first_of(Role::Server).or_else(|| first_of(Role::Sentinel));
         let config = main.and_then(|main| main.config.as_ref());
         let maxmemory = config.and_then(|config| config.maxmemory.value()).filter(|setting| setting.value > 0);
@@ -76,7 +77,7 @@ impl<'a> ContainerView<'a> {
         Self {
             name: &container.name,
             image: &container.image,
-            role: container.role_for_display().name(),
+            role: container.role_with_dragonfly_as_server().name(),
             memory: MemoryView::new(&container.memory),
             probes: ProbesView::new(&container.probes),
         }

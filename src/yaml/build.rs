@@ -67,7 +67,7 @@ struct ValueBuilder<'a> {
     /// A stack of the entries of all mappings that are still being parsed, so that each map is allocated once, at its
     /// final size.
     fields: Vec<(String, Value)>,
-    anchors: HashMap<usize, (Value, CopyCost)>,
+    anchors: HashMap<usize, (Value, ValueSizeAndDepth)>,
     copied: usize,
     max_copied: usize,
     built: ParsedValues,
@@ -76,7 +76,7 @@ struct ValueBuilder<'a> {
 /// The estimated memory and the nesting depth of a value. Both count against limits each time an alias copies the
 /// value.
 #[derive(Clone, Copy)]
-struct CopyCost {
+struct ValueSizeAndDepth {
     bytes: usize,
     depth: usize,
 }
@@ -106,8 +106,8 @@ impl<'a> ValueBuilder<'a> {
             _ => return Err(YamlParseError::new(at, "a value is missing")),
         };
         if anchor != NO_ANCHOR {
-            let size = measure_copy_cost(&value);
-            self.count_copy_against_limit(size, at)?;
+            let size = measure_size_and_depth(&value);
+            self.charge_copy_to_alias_expansion_limit(size, at)?;
             self.anchors.insert(anchor, (value.clone(), size));
         }
         Ok(value)
@@ -120,11 +120,15 @@ impl<'a> ValueBuilder<'a> {
         if depth + size.depth > MAX_DEPTH {
             return Err(nesting_too_deep_error(at));
         }
-        self.count_copy_against_limit(size, at)?;
+        self.charge_copy_to_alias_expansion_limit(size, at)?;
         Ok(value)
     }
 
-    fn count_copy_against_limit(&mut self, size: CopyCost, at: Marker) -> Result<(), YamlParseError> {
+    fn charge_copy_to_alias_expansion_limit(
+        &mut self,
+        size: ValueSizeAndDepth,
+        at: Marker,
+    ) -> Result<(), YamlParseError> {
         self.copied += size.bytes;
         if self.copied > self.max_copied {
             return Err(YamlParseError::new(
@@ -234,12 +238,12 @@ fn nesting_too_deep_error(at: Marker) -> YamlParseError {
     YamlParseError::new(at, &format!("it is nested more than {MAX_DEPTH} levels deep"))
 }
 
-fn measure_copy_cost(value: &Value) -> CopyCost {
-    let mut size = CopyCost { bytes: size_of::<Value>() + value.as_str().map_or(0, str::len), depth: 0 };
+fn measure_size_and_depth(value: &Value) -> ValueSizeAndDepth {
+    let mut size = ValueSizeAndDepth { bytes: size_of::<Value>() + value.as_str().map_or(0, str::len), depth: 0 };
     let items = value.as_array().into_iter().flatten().map(|item| (0, item));
     let fields = value.as_object().into_iter().flatten().map(|(key, value)| (size_of::<String>() + key.len(), value));
     for (key_bytes, child) in items.chain(fields) {
-        let child = measure_copy_cost(child);
+        let child = measure_size_and_depth(child);
         size.bytes += key_bytes + child.bytes;
         size.depth = size.depth.max(child.depth + 1);
     }

@@ -52,7 +52,8 @@ pub(crate) fn parse_objects(file: &str, text: &str) -> ParsedObjects {
         let misread: Vec<Diagnostic> = tags.into_iter().map(|tag| tag.into_diagnostic(&file, part)).collect();
         for item in parsed.items {
             let (file, text, above) = (Arc::clone(&file), Arc::clone(&text), item.path);
-            let misread = misread.iter().filter_map(|diagnostic| diagnostic.relative_to_object(&above)).collect();
+            let misread =
+                misread.iter().filter_map(|diagnostic| diagnostic.with_path_relative_to_object(&above)).collect();
             let mut document = ObjectWithSource {
                 value: item.value,
                 tag_diagnostics: misread,
@@ -61,7 +62,7 @@ pub(crate) fn parse_objects(file: &str, text: &str) -> ParsedObjects {
                 document_range: part,
                 path_in_document: above,
             };
-            document.restore_text_parsed_as_tags(&intended_texts);
+            document.restore_strings_misread_as_yaml_tags(&intended_texts);
             documents.objects.push(document);
         }
     }
@@ -70,7 +71,7 @@ pub(crate) fn parse_objects(file: &str, text: &str) -> ParsedObjects {
 
 impl ObjectWithSource {
     /// Replaces each value that YAML parsed as a tag with the text that the author intended, such as `!has(x)`.
-    fn restore_text_parsed_as_tags(&mut self, intended_texts: &[(Path, String)]) {
+    fn restore_strings_misread_as_yaml_tags(&mut self, intended_texts: &[(Path, String)]) {
         for (path, text) in intended_texts {
             let Some(path) = path.strip_prefix(&self.path_in_document) else { continue };
             if let Some(value) = path.find_value_mut(&mut self.value) {
@@ -80,7 +81,7 @@ impl ObjectWithSource {
     }
 
     /// Adds the file and the span to each diagnostic that has no span, and sorts the diagnostics by line.
-    pub(crate) fn locate_diagnostics(&self, mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
+    pub(crate) fn add_spans_and_sort_diagnostics(&self, mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
         let queries: Vec<SpanQuery> =
             diagnostics.iter().map(|diagnostic| SpanQuery::new(&self.path_in_document, &diagnostic.path)).collect();
         let spans = find_spans(self.text.as_bytes(), self.document_range, &queries);
@@ -96,7 +97,7 @@ impl ObjectWithSource {
 
 impl Diagnostic {
     /// Returns the diagnostic with its path relative to `object_path`; `None` if the path is outside that object.
-    fn relative_to_object(&self, object_path: &Path) -> Option<Self> {
+    fn with_path_relative_to_object(&self, object_path: &Path) -> Option<Self> {
         let path = self.path.strip_prefix(object_path)?;
         Some(Self { path, ..self.clone() })
     }
@@ -116,7 +117,7 @@ mod tests {
 
     /// Returns the span of the field at `path`, as `line:column-line:column`.
     fn format_span(document: &ObjectWithSource, path: &Path) -> String {
-        let placed = document.locate_diagnostics(vec![Diagnostic::new(path.clone(), "")]);
+        let placed = document.add_spans_and_sort_diagnostics(vec![Diagnostic::new(path.clone(), "")]);
         let span = placed[0].span.unwrap();
         format!("{}:{}-{}:{}", span.start.line, span.start.column, span.end.line, span.end.column)
     }
@@ -135,7 +136,7 @@ mod tests {
         assert_eq!(format_span(first, &b.key("d").key("f")), "5:19-5:23");
         assert_eq!(format_span(first, &b.key("d").key("absent")), "5:3-5:24", "the nearest place above");
         assert_eq!(format_span(&documents[1], &Path::root("g")), "8:4-8:7");
-        let placed = documents[1].locate_diagnostics(vec![Diagnostic::new(Path::root("g"), "")]);
+        let placed = documents[1].add_spans_and_sort_diagnostics(vec![Diagnostic::new(Path::root("g"), "")]);
         let span = placed[0].span.unwrap();
         assert_eq!(text.get(span.start.byte..span.end.byte), Some("0.5"));
     }
@@ -201,7 +202,7 @@ mod tests {
         let document = parse_single_object(text);
         let value = document.value["b"]["a"].as_str().unwrap();
         let before = value.split("mark").next().unwrap().chars().count();
-        let found = format_span(&document, &Path::root("b").key("a").at_character(before));
+        let found = format_span(&document, &Path::root("b").key("a").with_character_offset(before));
         assert_eq!(found.split('-').next(), Some(expected), "{text}");
     }
 

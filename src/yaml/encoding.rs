@@ -61,7 +61,7 @@ pub(crate) fn decode_file(mut bytes: Vec<u8>) -> Result<(String, Encoding), Deco
         }
         _ => match String::from_utf8(bytes) {
             Ok(text) => Ok((text, Encoding::Utf8)),
-            Err(error) => decode_invalid_utf8(error.as_bytes()),
+            Err(error) => decode_as_windows_1252_or_lossy_utf8(error.as_bytes()),
         },
     }
 }
@@ -74,14 +74,18 @@ pub(crate) fn encode_file(text: &str, encoding: Encoding) -> Option<Vec<u8>> {
         Encoding::Utf8Bom => Some(["\u{FEFF}", text].concat().into_bytes()),
         Encoding::Utf16Le => Some(units.flat_map(u16::to_le_bytes).collect()),
         Encoding::Utf16Be => Some(units.flat_map(u16::to_be_bytes).collect()),
-        Encoding::Latin1 => text.chars().map(encode_latin1_character).collect(),
+        Encoding::Latin1 => text.chars().map(encode_windows_1252_character).collect(),
         Encoding::Mixed => None,
     }
 }
 
 /// Returns a warning for the first byte outside a comment that is not UTF-8, because kubectl silently replaces it;
 /// `None` if there is no such byte.
-pub(crate) fn warn_about_invalid_utf8(file: &str, text: &str, encoding: Encoding) -> Option<Diagnostic> {
+pub(crate) fn warn_about_invalid_utf8_outside_comments(
+    file: &str,
+    text: &str,
+    encoding: Encoding,
+) -> Option<Diagnostic> {
     if !matches!(encoding, Encoding::Latin1 | Encoding::Mixed) {
         return None;
     }
@@ -112,26 +116,26 @@ fn decode_utf16(bytes: &[u8], to_code_unit: fn([u8; 2]) -> u16) -> Result<String
     if rest.is_empty() { Ok(text) } else { Err(DecodeError::BrokenUtf16(text.split('\n').count())) }
 }
 
-fn decode_invalid_utf8(bytes: &[u8]) -> Result<(String, Encoding), DecodeError> {
+fn decode_as_windows_1252_or_lossy_utf8(bytes: &[u8]) -> Result<(String, Encoding), DecodeError> {
     if bytes.contains(&0) {
         return Err(DecodeError::Binary);
     }
     if bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii()) {
-        return Ok((bytes.iter().copied().map(decode_latin1_byte).collect(), Encoding::Latin1));
+        return Ok((bytes.iter().copied().map(decode_windows_1252_byte).collect(), Encoding::Latin1));
     }
     Ok((String::from_utf8_lossy(bytes).into_owned(), Encoding::Mixed))
 }
 
-fn decode_latin1_byte(byte: u8) -> char {
+fn decode_windows_1252_byte(byte: u8) -> char {
     let special = byte.checked_sub(0x80).and_then(|index| WINDOWS_1252_CHARACTERS.get(usize::from(index)));
     special.copied().unwrap_or(char::from(byte))
 }
 
-fn encode_latin1_character(character: char) -> Option<u8> {
+fn encode_windows_1252_character(character: char) -> Option<u8> {
     match u8::try_from(character) {
         Ok(0x80..=0x9F) => None,
         Ok(byte) => Some(byte),
-        Err(_) => (0x80..=0x9F).find(|byte| decode_latin1_byte(*byte) == character),
+        Err(_) => (0x80..=0x9F).find(|byte| decode_windows_1252_byte(*byte) == character),
     }
 }
 

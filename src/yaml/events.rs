@@ -43,7 +43,7 @@ impl<'a> EventReader<'a> {
     }
 
     /// Returns the byte offset at which the text that was read so far ends.
-    pub(crate) fn last_end_offset(&self) -> usize {
+    pub(crate) fn byte_offset_read_so_far(&self) -> usize {
         self.end
     }
 

@@ -2,13 +2,13 @@
 
 /// Returns `; did you mean …?` if one of `names` is similar to `input`. Otherwise returns `; write one of …` for up to
 /// 12 names, or else an empty string.
-pub(crate) fn format_name_suggestion(input: &str, names: &[&str]) -> String {
+pub(crate) fn format_did_you_mean_or_choices(input: &str, names: &[&str]) -> String {
     const FEW: usize = 12;
-    format_name_suggestion_with_limit(FEW, input, names)
+    format_did_you_mean_or_limited_choices(FEW, input, names)
 }
 
 /// Works like [`format_did_you_mean_or_choices`], but lists the names only if there are at most `max_listed`.
-pub(crate) fn format_name_suggestion_with_limit(max_listed: usize, input: &str, names: &[&str]) -> String {
+pub(crate) fn format_did_you_mean_or_limited_choices(max_listed: usize, input: &str, names: &[&str]) -> String {
     match find_similar_name(input, names) {
         Some(name) => format!("; did you mean `{name}`?"),
         None if names.is_empty() => String::new(),
@@ -25,7 +25,10 @@ pub(crate) fn find_similar_name<'a>(input: &str, names: &[&'a str]) -> Option<&'
 
 /// Returns the name that `input` misspells by letter case or by one typo (two from 8 bytes on). Returns `None` if
 /// `input` is itself one of `names`, or is close to none of them.
-pub(crate) fn find_correct_spelling<'a>(input: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub(crate) fn find_intended_name_if_misspelt<'a>(
+    input: &str,
+    names: impl IntoIterator<Item = &'a str>,
+) -> Option<&'a str> {
     const LONG: usize = 8;
     let mut nearest: Option<(usize, &str)> = None;
     for name in names {
@@ -82,20 +85,20 @@ mod tests {
     fn distinguishes_typos_from_other_names() {
         let names = ["List", "Pod", "Service", "StatefulSet", "PersistentVolumeClaim"];
         for (found, meant) in [("Lsit", "List"), ("list", "List"), ("Pods", "Pod"), ("Statefullsets", "StatefulSet")] {
-            assert_eq!(find_correct_spelling(found, names), Some(meant));
+            assert_eq!(find_intended_name_if_misspelt(found, names), Some(meant));
         }
         for other in ["Pod", "Node", "Secret", "ServiceAccount", "PersistentVolume", ""] {
-            assert_eq!(find_correct_spelling(other, names), None, "{other}");
+            assert_eq!(find_intended_name_if_misspelt(other, names), None, "{other}");
         }
     }
 
     #[test]
     fn suggests_the_most_similar_name() {
         assert_eq!(
-            format_name_suggestion("maxmemory-mising", &["maxmemory-missing", "x"]),
+            format_did_you_mean_or_choices("maxmemory-mising", &["maxmemory-missing", "x"]),
             "; did you mean `maxmemory-missing`?"
         );
-        assert_eq!(format_name_suggestion("strict", &["baseline", "cache"]), "; write one of baseline, cache");
-        assert_eq!(format_name_suggestion("custom/a/b", &[]), "");
+        assert_eq!(format_did_you_mean_or_choices("strict", &["baseline", "cache"]), "; write one of baseline, cache");
+        assert_eq!(format_did_you_mean_or_choices("custom/a/b", &[]), "");
     }
 }

@@ -44,7 +44,7 @@ pub(crate) struct ItemRange {
 }
 
 /// A scanner that finds the items of `List`s line by line, because the text may be too large to keep in memory.
-pub(crate) struct ListScanner {
+pub(crate) struct KubernetesListScanner {
     at: Position,
     state: ListScanState,
     outline: Vec<u8>,
@@ -69,7 +69,7 @@ struct JsonNesting {
     is_escaped: bool,
 }
 
-impl ListScanner {
+impl KubernetesListScanner {
     /// Creates a scanner at `start`, which must be the start of a line.
     pub(crate) fn new(start: Position) -> Self {
         Self { at: start, state: ListScanState::Outline, outline: Vec::new(), lists: Vec::new() }
@@ -77,13 +77,15 @@ impl ListScanner {
 
     /// Scans the next line, or the next piece of a long line. Returns `None` to give up if the file does not seem to
     /// consist only of Kubernetes `List`s.
-    pub(crate) fn scan_line(&mut self, mut line: &[u8]) -> Option<()> {
+    pub(crate) fn scan_line_or_give_up(&mut self, mut line: &[u8]) -> Option<()> {
         while !line.is_empty() {
             let length = match self.state {
-                ListScanState::Outline => self.scan_outside_items(line)?,
-                ListScanState::Block(dashes) => self.scan_yaml_item_line(line, dashes)?,
-                ListScanState::BeforeObject | ListScanState::AfterObject => self.scan_between_json_items(line)?,
-                ListScanState::InObject(nesting) => self.scan_json_item(line, nesting),
+                ListScanState::Outline => self.consume_bytes_outside_items(line)?,
+                ListScanState::Block(dashes) => self.consume_bytes_of_yaml_item_line(line, dashes)?,
+                ListScanState::BeforeObject | ListScanState::AfterObject => {
+                    self.consume_bytes_between_json_items(line)?
+                }
+                ListScanState::InObject(nesting) => self.consume_bytes_of_json_item(line, nesting),
             };
             let (scanned, rest) = line.split_at_checked(length)?;
             self.advance_position(scanned);
@@ -94,7 +96,7 @@ impl ListScanner {
 
     /// Returns the scanned `List`s after checking them with the YAML parser. The check parses the file with each
     /// `List`'s items replaced by one placeholder, and gives `None` unless it finds exactly those placeholders.
-    pub(crate) fn into_verified_lists(mut self) -> Option<Vec<ScannedList>> {
+    pub(crate) fn into_lists_if_parser_confirms_them(mut self) -> Option<Vec<ScannedList>> {
         let (mut confirmed, mut end) = (0, 0);
         for part in split_documents(&self.outline) {
             let parsed = parse_document(&Arc::from(""), &self.outline, part);
@@ -105,7 +107,8 @@ impl ListScanner {
             match parsed.items.as_slice() {
                 [] => continue,
                 [item]
-                    if item.value == make_placeholder_item(confirmed) && item.path == Path::root("items").index(0) => {}
+                    if item.value == make_placeholder_for_list_items(confirmed)
+                        && item.path == Path::root("items").index(0) => {}
                 _ => return None,
             }
             let list = self.lists.get_mut(confirmed)?;
@@ -118,19 +121,23 @@ impl ListScanner {
 
     /// Scans text outside the items of a `List`, and detects the start of `items`. Returns the number of bytes
     /// consumed; `None` if there is too much text outside the items.
-    fn scan_outside_items(&mut self, line: &[u8]) -> Option<usize> {
-        let array = find_json_items_start(line);
+    fn consume_bytes_outside_items(&mut self, line: &[u8]) -> Option<usize> {
+        let array = find_offset_after_items_array_bracket(line);
         let taken = line.get(..array.unwrap_or(line.len()))?;
         if self.outline.len() + taken.len() > MAX_OUTLINE_BYTES {
             return None;
         }
         if array.is_some() {
-            self.begin_list(taken, &make_placeholder_item(self.lists.len()).to_string(), Path::default())?;
+            self.begin_list_with_placeholder_item(
+                taken,
+                &make_placeholder_for_list_items(self.lists.len()).to_string(),
+                Path::default(),
+            )?;
             self.state = ListScanState::BeforeObject;
         } else if self.at.column == 1 && line.trim_ascii_end() == b"items:" {
-            self.begin_list(
+            self.begin_list_with_placeholder_item(
                 taken,
-                &format!("- {}\n", make_placeholder_item(self.lists.len())),
+                &format!("- {}\n", make_placeholder_for_list_items(self.lists.len())),
                 Path::default().index(0),
             )?;
             self.state = ListScanState::Block(None);
@@ -140,7 +147,12 @@ impl ListScanner {
         Some(taken.len())
     }
 
-    fn begin_list(&mut self, text_before_items: &[u8], placeholder: &str, item_path: Path) -> Option<()> {
+    fn begin_list_with_placeholder_item(
+        &mut self,
+        text_before_items: &[u8],
+        placeholder: &str,
+        item_path: Path,
+    ) -> Option<()> {
         let hidden_lines = self.at.line.checked_sub(1 + memchr::memchr_iter(b'\n', &self.outline).count())?;
         self.lists.push(ScannedList { item_path, hidden_lines, ..ScannedList::default() });
         self.outline.extend(text_before_items);
@@ -148,7 +160,7 @@ impl ListScanner {
         Some(())
     }
 
-    fn scan_yaml_item_line(&mut self, line: &[u8], dash_indent: Option<usize>) -> Option<usize> {
+    fn consume_bytes_of_yaml_item_line(&mut self, line: &[u8], dash_indent: Option<usize>) -> Option<usize> {
         let content = line.trim_ascii_start();
         let indent = line.len() - content.len();
         let is_below = dash_indent.is_some_and(|dash_indent| indent > dash_indent);
@@ -168,7 +180,7 @@ impl ListScanner {
         Some(line.len())
     }
 
-    fn scan_between_json_items(&mut self, line: &[u8]) -> Option<usize> {
+    fn consume_bytes_between_json_items(&mut self, line: &[u8]) -> Option<usize> {
         match (self.state, line.first()?) {
             (_, b' ' | b'\t' | b'\r' | b'\n') => Some(1),
             (ListScanState::AfterObject, b',') => {
@@ -188,7 +200,7 @@ impl ListScanner {
         }
     }
 
-    fn scan_json_item(&mut self, line: &[u8], mut nesting: JsonNesting) -> usize {
+    fn consume_bytes_of_json_item(&mut self, line: &[u8], mut nesting: JsonNesting) -> usize {
         let end = nesting.find_object_end(line);
         self.state = if end.is_some() { ListScanState::AfterObject } else { ListScanState::InObject(nesting) };
         let length = end.unwrap_or(line.len());
@@ -240,7 +252,7 @@ impl JsonNesting {
 }
 
 /// Returns the length of `line` up to and including the `[` of `"items": [`; `None` if the line has no such array.
-fn find_json_items_start(line: &[u8]) -> Option<usize> {
+fn find_offset_after_items_array_bracket(line: &[u8]) -> Option<usize> {
     let value = line.get(memmem::find(line, JSON_ITEMS_KEY)? + JSON_ITEMS_KEY.len()..)?;
     Some(line.len() - value.trim_ascii_start().strip_prefix(b"[")?.len())
 }
@@ -248,7 +260,7 @@ fn find_json_items_start(line: &[u8]) -> Option<usize> {
 /// Returns the placeholder that replaces a `List`'s items when the scan is verified. Parsing a typed list such as
 /// `PodList` adds a `kind` to the placeholder, so the verification fails. That is intended: the items of a typed list
 /// are incomplete on their own.
-fn make_placeholder_item(list_index: usize) -> Value {
+fn make_placeholder_for_list_items(list_index: usize) -> Value {
     json!({"plimsoll.dev/list": list_index})
 }
 
@@ -257,11 +269,11 @@ mod tests {
     use super::*;
 
     fn scan(text: &str) -> Option<Vec<&str>> {
-        let mut scanner = ListScanner::new(Position::START);
+        let mut scanner = KubernetesListScanner::new(Position::START);
         for line in text.split_inclusive('\n') {
-            scanner.scan_line(line.as_bytes())?;
+            scanner.scan_line_or_give_up(line.as_bytes())?;
         }
-        let items = scanner.into_verified_lists()?.into_iter().flat_map(|list| list.items);
+        let items = scanner.into_lists_if_parser_confirms_them()?.into_iter().flat_map(|list| list.items);
         Some(items.map(|item| &text[item.start.byte..item.end]).collect())
     }
 

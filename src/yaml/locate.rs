@@ -9,7 +9,7 @@ use super::events::{EventReader, SpannedEvent, marker_to_position};
 use super::part::DocumentRange;
 use super::path::{Path, Segment};
 use super::span::{Position, Span};
-use super::text::locate_in_scalar;
+use super::text::find_source_position_after_value_prefix;
 
 /// A request for the source span of one field.
 #[derive(Debug, Clone)]
@@ -52,7 +52,7 @@ impl SpanQuery {
 /// gets the span of its nearest ancestor.
 pub(crate) fn find_spans(file_bytes: &[u8], document_range: DocumentRange, queries: &[SpanQuery]) -> Vec<Span> {
     let text = std::str::from_utf8(document_range.slice_of_file(file_bytes)).unwrap_or_default();
-    let mut root = QueryNode::default();
+    let mut root = QueriedKeyTree::default();
     for query in queries {
         let mut node = &mut root;
         for key in &query.keys {
@@ -60,17 +60,22 @@ pub(crate) fn find_spans(file_bytes: &[u8], document_range: DocumentRange, queri
         }
         node.keeps_text |= matches!(query.inside, ScalarPart::Character(_));
     }
-    locate_queried_nodes(text, &mut root);
-    queries.iter().map(|query| root.find_span(text, query).offset_by(document_range.start_position())).collect()
+    record_locations_of_queried_keys(text, &mut root);
+    queries
+        .iter()
+        .map(|query| {
+            root.find_span_or_nearest_ancestor_span(text, query).excerpt_to_file_span(document_range.start_position())
+        })
+        .collect()
 }
 
 /// A node in the tree of the keys whose spans are requested.
 #[derive(Default)]
-struct QueryNode {
+struct QueriedKeyTree {
     location: Option<NodeLocation>,
     /// True if the scalar's text must be kept, because a query asks for a character in it.
     keeps_text: bool,
-    children: BTreeMap<String, QueryNode>,
+    children: BTreeMap<String, QueriedKeyTree>,
 }
 
 /// The location of a YAML node in the source text.
@@ -87,7 +92,7 @@ struct NodeLocation {
     is_anchored: bool,
 }
 
-impl QueryNode {
+impl QueriedKeyTree {
     fn clear_child_locations(&mut self) {
         for child in self.children.values_mut() {
             if child.location.take().is_some() {
@@ -96,9 +101,11 @@ impl QueryNode {
         }
     }
 
-    fn find_span(&self, text: &str, query: &SpanQuery) -> Span {
+    fn find_span_or_nearest_ancestor_span(&self, text: &str, query: &SpanQuery) -> Span {
         if query.inside == ScalarPart::Value {
-            return self.find_editable_value_span(text, &query.keys).unwrap_or(Span::empty_at(Position::START));
+            return self
+                .find_span_of_unanchored_one_line_scalar(text, &query.keys)
+                .unwrap_or(Span::empty_at(Position::START));
         }
         let Some(mut nearest) = self.location.as_ref() else { return Span::empty_at(Position::START) };
         let mut node = self;
@@ -112,7 +119,7 @@ impl QueryNode {
         nearest.span_within_scalar(text, query.inside).unwrap_or_else(|| nearest.whole_span(text))
     }
 
-    fn find_editable_value_span(&self, text: &str, keys: &[String]) -> Option<Span> {
+    fn find_span_of_unanchored_one_line_scalar(&self, text: &str, keys: &[String]) -> Option<Span> {
         let mut node = self;
         for key in keys {
             node = node.children.get(key)?;
@@ -138,15 +145,16 @@ impl NodeLocation {
             ScalarPart::Whole | ScalarPart::Value => None,
             ScalarPart::Line(line, column) => {
                 let is_block = style == ScalarStyle::Literal && start.byte < self.end;
-                let (first, indent) = if is_block { find_literal_block_start(text, start)? } else { return None };
+                let (first, indent) =
+                    if is_block { find_literal_block_start_and_indent(text, start)? } else { return None };
                 Some(
                     Span::from_column_to_line_end(text.get(first.byte..)?, line, indent + column.unwrap_or(1))
-                        .offset_by(first),
+                        .excerpt_to_file_span(first),
                 )
             }
             ScalarPart::Character(characters) => {
                 let before: String = self.text.as_ref()?.chars().take(characters).collect();
-                let at = locate_in_scalar(text, start, style, &before)?;
+                let at = find_source_position_after_value_prefix(text, start, style, &before)?;
                 Some(Span::from_column_to_line_end(text, at.line, at.column))
             }
         }
@@ -155,7 +163,7 @@ impl NodeLocation {
 
 /// Returns the start of the first line of a literal block (`|`), and the block's indentation. The parser reports the
 /// first line that is not blank, but the blank lines between the `|` and that line are part of the block too.
-fn find_literal_block_start(text: &str, first_non_blank: Position) -> Option<(Position, usize)> {
+fn find_literal_block_start_and_indent(text: &str, first_non_blank: Position) -> Option<(Position, usize)> {
     let byte = text.get(..first_non_blank.byte)?.rfind('\n').map_or(0, |end| end + 1);
     let indent = text.get(byte..)?.bytes().take_while(|byte| *byte == b' ').count();
     let mut first = Position { line: first_non_blank.line, column: 1, byte };
@@ -167,20 +175,20 @@ fn find_literal_block_start(text: &str, first_non_blank: Position) -> Option<(Po
 
 /// Records the location of each node of the query tree `root`. A syntax error ends the search, and the locations found
 /// before it are kept.
-fn locate_queried_nodes(text: &str, root: &mut QueryNode) {
+fn record_locations_of_queried_keys(text: &str, root: &mut QueriedKeyTree) {
     let mut events = EventReader::new(text);
     if let Some(first) = events.read_first_node_event() {
         let start = marker_to_position(first.1.start);
-        let _ = locate_node(&mut events, &first, start, Some(root));
+        let _ = read_node_and_record_location(&mut events, &first, start, Some(root));
     }
 }
 
 /// Reads the node that starts with `event`, and records its location in `query`. Returns `None` at a syntax error.
-fn locate_node(
+fn read_node_and_record_location(
     events: &mut EventReader,
     (event, span): &SpannedEvent,
     start: Position,
-    query: Option<&mut QueryNode>,
+    query: Option<&mut QueriedKeyTree>,
 ) -> Option<()> {
     let is_collection = matches!(event, Event::MappingStart(..) | Event::SequenceStart(..));
     let Some(query) = query else { return if is_collection { events.skip_rest_of_collection() } else { Some(()) } };
@@ -190,8 +198,13 @@ fn locate_node(
         }
         _ => false,
     };
-    let mut found =
-        NodeLocation { start, end: events.last_end_offset().max(start.byte), scalar: None, text: None, is_anchored };
+    let mut found = NodeLocation {
+        start,
+        end: events.byte_offset_read_so_far().max(start.byte),
+        scalar: None,
+        text: None,
+        is_anchored,
+    };
     if let Event::Scalar(text, style, ..) = event {
         // An empty block scalar has no line in which a position could be located.
         found.scalar = (!text.is_empty()).then(|| (marker_to_position(span.start), *style));
@@ -201,18 +214,18 @@ fn locate_node(
         query.clear_child_locations(); // A duplicate key replaces the whole value.
     }
     match event {
-        Event::MappingStart(..) if !query.children.is_empty() => locate_in_mapping(events, query)?,
-        Event::SequenceStart(..) if !query.children.is_empty() => locate_in_sequence(events, query)?,
+        Event::MappingStart(..) if !query.children.is_empty() => record_queried_locations_in_mapping(events, query)?,
+        Event::SequenceStart(..) if !query.children.is_empty() => record_queried_locations_in_sequence(events, query)?,
         _ if is_collection => events.skip_rest_of_collection()?,
         _ => {}
     }
     if let Some(found) = &mut query.location {
-        found.end = events.last_end_offset();
+        found.end = events.byte_offset_read_so_far();
     }
     Some(())
 }
 
-fn locate_in_mapping(events: &mut EventReader, query: &mut QueryNode) -> Option<()> {
+fn record_queried_locations_in_mapping(events: &mut EventReader, query: &mut QueriedKeyTree) -> Option<()> {
     loop {
         let (key, key_span) = events.next_event()?;
         let child = match &key {
@@ -236,18 +249,18 @@ fn locate_in_mapping(events: &mut EventReader, query: &mut QueryNode) -> Option<
         let is_block = matches!(&value.0, Event::Scalar(_, ScalarStyle::Literal, ..));
         let on_one_line = matches!(value.0, Event::Scalar(..)) && value.1.start.line() == key_span.start.line();
         let start = marker_to_position(if on_one_line && !is_block { value.1.start } else { key_span.start });
-        locate_node(events, &value, start, child)?;
+        read_node_and_record_location(events, &value, start, child)?;
     }
 }
 
-fn locate_in_sequence(events: &mut EventReader, query: &mut QueryNode) -> Option<()> {
+fn record_queried_locations_in_sequence(events: &mut EventReader, query: &mut QueriedKeyTree) -> Option<()> {
     for index in 0_usize.. {
         let item = events.next_event()?;
         if matches!(item.0, Event::SequenceEnd) {
             return Some(());
         }
         let start = marker_to_position(item.1.start);
-        locate_node(events, &item, start, query.children.get_mut(&index.to_string()))?;
+        read_node_and_record_location(events, &item, start, query.children.get_mut(&index.to_string()))?;
     }
     Some(())
 }

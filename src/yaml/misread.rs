@@ -36,24 +36,30 @@ impl YamlPitfall {
         }
         let mut diagnostic = Diagnostic::new(self.path, message);
         diagnostic.help = self.help;
-        diagnostic.with_location(file, self.span.offset_by(document_range.start_position()))
+        diagnostic.with_location(file, self.span.excerpt_to_file_span(document_range.start_position()))
     }
 }
 
 /// Finds a document's duplicate keys, each at its repeated occurrence.
 pub(crate) fn find_duplicate_keys(text: &str) -> Vec<YamlPitfall> {
-    find_pitfalls(text).into_iter().filter(|pitfall| pitfall.intended_text.is_none()).collect()
+    find_duplicate_keys_and_accidental_tags(text)
+        .into_iter()
+        .filter(|pitfall| pitfall.intended_text.is_none())
+        .collect()
 }
 
 /// Finds the values that start with `!`, which YAML parses as tags.
 pub(crate) fn find_values_parsed_as_tags(text: &str) -> Vec<YamlPitfall> {
-    find_pitfalls(text).into_iter().filter(|pitfall| pitfall.intended_text.is_some()).collect()
+    find_duplicate_keys_and_accidental_tags(text)
+        .into_iter()
+        .filter(|pitfall| pitfall.intended_text.is_some())
+        .collect()
 }
 
-fn find_pitfalls(text: &str) -> Vec<YamlPitfall> {
+fn find_duplicate_keys_and_accidental_tags(text: &str) -> Vec<YamlPitfall> {
     let mut search = PitfallFinder { text, events: EventReader::new(text), pitfalls: Vec::new() };
     if let Some((event, _)) = search.events.read_first_node_event() {
-        let _ = search.check_node(&event, &Path::default(), 0);
+        let _ = search.collect_pitfalls_in_node(&event, &Path::default(), 0);
     }
     search.pitfalls
 }
@@ -66,18 +72,18 @@ struct PitfallFinder<'a> {
 
 impl PitfallFinder<'_> {
     /// Checks the rest of the node that starts with `event`. Returns `None` at a syntax error.
-    fn check_node(&mut self, event: &Event, path: &Path, depth: usize) -> Option<()> {
+    fn collect_pitfalls_in_node(&mut self, event: &Event, path: &Path, depth: usize) -> Option<()> {
         match event {
             Event::MappingStart(..) | Event::SequenceStart(..) if depth == MAX_DEPTH => {
                 self.events.skip_rest_of_collection()
             }
-            Event::MappingStart(style, ..) => self.check_mapping(*style, path, depth + 1),
-            Event::SequenceStart(..) => self.check_sequence(path, depth + 1),
+            Event::MappingStart(style, ..) => self.collect_pitfalls_in_mapping(*style, path, depth + 1),
+            Event::SequenceStart(..) => self.collect_pitfalls_in_sequence(path, depth + 1),
             _ => Some(()),
         }
     }
 
-    fn check_mapping(&mut self, style: StructureStyle, path: &Path, depth: usize) -> Option<()> {
+    fn collect_pitfalls_in_mapping(&mut self, style: StructureStyle, path: &Path, depth: usize) -> Option<()> {
         let mut first_line_by_key: HashMap<String, usize> = HashMap::new();
         loop {
             let (key, key_span) = self.events.next_event()?;
@@ -85,7 +91,7 @@ impl PitfallFinder<'_> {
                 Event::MappingEnd => return Some(()),
                 Event::Scalar(key, ..) => {
                     let path = path.key(&key);
-                    self.check_duplicate_key(&key, &path, &key_span, &mut first_line_by_key);
+                    self.record_pitfall_if_key_is_duplicate(&key, &path, &key_span, &mut first_line_by_key);
                     path
                 }
                 Event::MappingStart(..) | Event::SequenceStart(..) => {
@@ -95,23 +101,23 @@ impl PitfallFinder<'_> {
                 _ => path.clone(),
             };
             let value = self.events.next_event()?;
-            self.check_accidental_tag(&value, style, &path, &key_span);
-            self.check_node(&value.0, &path, depth)?;
+            self.record_pitfall_if_value_is_read_as_tag(&value, style, &path, &key_span);
+            self.collect_pitfalls_in_node(&value.0, &path, depth)?;
         }
     }
 
-    fn check_sequence(&mut self, path: &Path, depth: usize) -> Option<()> {
+    fn collect_pitfalls_in_sequence(&mut self, path: &Path, depth: usize) -> Option<()> {
         for index in 0_usize.. {
             let (item, _) = self.events.next_event()?;
             if matches!(item, Event::SequenceEnd) {
                 return Some(());
             }
-            self.check_node(&item, &path.index(index), depth)?;
+            self.collect_pitfalls_in_node(&item, &path.index(index), depth)?;
         }
         Some(())
     }
 
-    fn check_duplicate_key(
+    fn record_pitfall_if_key_is_duplicate(
         &mut self,
         key: &str,
         path: &Path,
@@ -125,7 +131,7 @@ impl PitfallFinder<'_> {
         if key == "<<" {
             return;
         }
-        let written = self.text.get(start.byte..self.events.last_end_offset()).unwrap_or_default();
+        let written = self.text.get(start.byte..self.events.byte_offset_read_so_far()).unwrap_or_default();
         self.pitfalls.push(YamlPitfall {
             path: path.parent().key(&truncate_for_message(key.to_owned())),
             span: Span { start, end: start.advanced_past(written) },
@@ -136,7 +142,7 @@ impl PitfallFinder<'_> {
         });
     }
 
-    fn check_accidental_tag(
+    fn record_pitfall_if_value_is_read_as_tag(
         &mut self,
         (_, value): &SpannedEvent,
         style: StructureStyle,

@@ -27,20 +27,23 @@ mod tree;
 pub use self::diagnostic::{Diagnostic, Diagnostics, Warning};
 pub(crate) use self::document::{ObjectWithSource, parse_objects};
 pub(crate) use self::edit::{
-    EditError, ObjectEdit, edit_document, edit_document_allowing_aliases, format_as_block_yaml, redact_document,
+    EditError, ObjectEdit, edit_document, edit_document_including_anchored_values, format_as_block_yaml,
+    redact_document,
 };
-pub(crate) use self::encoding::{DecodeError, decode_file, encode_file, warn_about_invalid_utf8};
+pub(crate) use self::encoding::{DecodeError, decode_file, encode_file, warn_about_invalid_utf8_outside_comments};
 pub(crate) use self::hint::{
-    describe_invisible_character, find_correct_spelling, find_similar_name, format_name_suggestion,
-    format_name_suggestion_with_limit,
+    describe_invisible_character, find_intended_name_if_misspelt, find_similar_name, format_did_you_mean_or_choices,
+    format_did_you_mean_or_limited_choices,
 };
-pub(crate) use self::list::{ItemRange, ListScanner, ScannedList};
+pub(crate) use self::list::{ItemRange, KubernetesListScanner, ScannedList};
 pub(crate) use self::locate::{ScalarPart, SpanQuery, find_spans};
 pub(crate) use self::parse::parse_document;
 #[cfg(test)]
 pub(crate) use self::part::SLICED;
-pub(crate) use self::part::{DocumentRange, find_helm_namespace, has_no_content, split_documents};
+pub(crate) use self::part::{
+    DocumentRange, find_namespace_in_helm_release_header, has_only_blanks_comments_and_markers, split_documents,
+};
 pub use self::path::Path;
 pub(crate) use self::path::Segment;
-pub(crate) use self::skim::parse_essential_fields;
+pub(crate) use self::skim::try_parse_only_identity_and_container_fields;
 pub use self::span::{Location, Position, Span};

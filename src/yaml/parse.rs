@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::build::{ParsedValues, parse_yaml};
 use super::diagnostic::Diagnostic;
 use super::misread::find_duplicate_keys;
-use super::part::{DocumentRange, has_no_content};
+use super::part::{DocumentRange, has_only_blanks_comments_and_markers};
 use super::path::Path;
 use super::span::{Position, Span};
 use super::syntax_error::{DocumentSyntaxError, truncate_for_message};
@@ -36,7 +36,7 @@ pub(crate) struct ParsedDocument {
 pub(crate) fn parse_document(file: &Arc<str>, bytes: &[u8], range: DocumentRange) -> ParsedDocument {
     let bytes = range.slice_of_file(bytes);
     let text = match std::str::from_utf8(bytes) {
-        Ok(text) if has_no_content(text) => return ParsedDocument::default(),
+        Ok(text) if has_only_blanks_comments_and_markers(text) => return ParsedDocument::default(),
         Ok(text) => text,
         Err(error) => {
             return ParsedDocument::from_error(
@@ -55,9 +55,9 @@ pub(crate) fn parse_document(file: &Arc<str>, bytes: &[u8], range: DocumentRange
     for (at, key) in built.overrides {
         let message = format!("`<<` overrides the `{}` before it, as in kubectl", truncate_for_message(key));
         let note = Diagnostic::new(Path::default(), message).with_help("move `<<` to the top to keep your own value");
-        notes.push(note.with_location(file, Span::empty_at(at).offset_by(range.start_position())));
+        notes.push(note.with_location(file, Span::empty_at(at).excerpt_to_file_span(range.start_position())));
     }
-    ParsedDocument { items: flatten_lists(built.values), errors: Vec::new(), notes }
+    ParsedDocument { items: flatten_kubernetes_lists(built.values), errors: Vec::new(), notes }
 }
 
 impl ParsedDocument {
@@ -104,7 +104,7 @@ fn parse_json<const LENIENT: bool>(text: &str) -> Result<ParsedValues, serde_jso
 }
 
 /// Returns the values with each `List` replaced by its items, and without the documents that are null.
-fn flatten_lists(values: Vec<Value>) -> Vec<DocumentItem> {
+fn flatten_kubernetes_lists(values: Vec<Value>) -> Vec<DocumentItem> {
     let mut items = Vec::new();
     for value in values.into_iter().filter(|value| !value.is_null()) {
         flatten_list_into(value, Path::default(), &mut items);
@@ -115,7 +115,7 @@ fn flatten_lists(values: Vec<Value>) -> Vec<DocumentItem> {
 /// Appends `value` to `items`, or its items if it is a `List` or an array, recursively. `kubectl get -o yaml` prints
 /// several objects as a `List`.
 fn flatten_list_into(mut value: Value, path: Path, items: &mut Vec<DocumentItem>) {
-    let (listed, path) = match take_list_items(&mut value) {
+    let (listed, path) = match take_list_items_and_fill_in_kinds(&mut value) {
         Some(listed) => (listed, path.key("items")),
         None => match value {
             Value::Array(listed) => (listed, path),
@@ -129,7 +129,7 @@ fn flatten_list_into(mut value: Value, path: Path, items: &mut Vec<DocumentItem>
 
 /// Takes the items out of a `List`; `None` for any other value. The API server sends the items of a typed list such as
 /// `PodList` without `kind` and `apiVersion`, so these fields are added.
-fn take_list_items(value: &mut Value) -> Option<Vec<Value>> {
+fn take_list_items_and_fill_in_kinds(value: &mut Value) -> Option<Vec<Value>> {
     let string_field = |key: &str| value.get(key).and_then(Value::as_str).filter(|text| !text.is_empty());
     let (version, kind) =
         (string_field("apiVersion")?.to_owned(), string_field("kind")?.strip_suffix("List")?.to_owned());

@@ -28,7 +28,7 @@ impl DocumentRange {
 
     /// Returns the number in the file, from 1, of the first line that is not blank, a comment or a `---` marker.
     pub(crate) fn first_content_line(self, file_bytes: &[u8]) -> usize {
-        self.line + count_leading_lines_without_content(self.slice_of_file(file_bytes))
+        self.line + count_leading_blank_comment_or_marker_lines(self.slice_of_file(file_bytes))
     }
 }
 
@@ -72,8 +72,10 @@ pub(crate) fn split_documents(bytes: &[u8]) -> Vec<DocumentRange> {
 
 /// Returns the namespace from the header that Helm prints above a release's objects; `None` if `text_between_documents`
 /// has no such header.
-pub(crate) fn find_helm_namespace(text_between_documents: &[u8]) -> Option<&str> {
-    let mut lines = text_between_documents.rsplit(|byte| *byte == b'\n').skip_while(|line| !is_helm_heading(line));
+pub(crate) fn find_namespace_in_helm_release_header(text_between_documents: &[u8]) -> Option<&str> {
+    let mut lines = text_between_documents
+        .rsplit(|byte| *byte == b'\n')
+        .skip_while(|line| !is_helm_hooks_or_manifest_heading(line));
     std::str::from_utf8(lines.find_map(|line| line.strip_prefix(b"NAMESPACE: "))?.trim_ascii()).ok()
 }
 
@@ -107,20 +109,20 @@ impl DocumentSplitter<'_> {
         if self.section == OutputSection::Log || text.starts_with(LOG_DELIMITERS[0]) {
             self.section =
                 if text.starts_with(LOG_DELIMITERS[1]) { OutputSection::Documents } else { OutputSection::Log };
-            self.skip_line(line);
-        } else if is_helm_heading(text) && can_follow_helm_heading(following_text) {
+            self.end_document_and_skip_line(line);
+        } else if is_helm_hooks_or_manifest_heading(text) && can_follow_helm_hooks_or_manifest_heading(following_text) {
             if self.section == OutputSection::Header {
                 self.part.end = self.part.start;
             }
             self.section = OutputSection::Release;
-            self.skip_line(line);
+            self.end_document_and_skip_line(line);
         } else if self.section == OutputSection::Notes
             && !(is_document_marker(text, b"---") && starts_with_helm_source_comment(following_text))
         {
-            self.skip_line(line);
+            self.end_document_and_skip_line(line);
         } else if self.section == OutputSection::Release && text.trim_ascii_end() == b"NOTES:" {
             self.section = OutputSection::Notes;
-            self.skip_line(line);
+            self.end_document_and_skip_line(line);
         } else if is_document_marker(text, b"...") || text.starts_with(b"---#") {
             self.begin_document(DocumentRange { start: line.end, end: line.end, line: line.line + 1 }, b"");
         } else if is_document_marker(without_bom, b"---")
@@ -139,7 +141,7 @@ impl DocumentSplitter<'_> {
                 self.section = OutputSection::Header;
             }
             self.part.end = line.end;
-            self.is_blank = self.is_blank && is_line_without_content(text);
+            self.is_blank = self.is_blank && is_blank_comment_or_marker_line(text);
         }
     }
 
@@ -150,14 +152,14 @@ impl DocumentSplitter<'_> {
     /// Ends the current document and begins `range`, whose first line is `first_line`.
     fn begin_document(&mut self, range: DocumentRange, first_line: &[u8]) {
         self.parts.push(std::mem::replace(&mut self.part, range));
-        self.is_blank = is_line_without_content(first_line);
+        self.is_blank = is_blank_comment_or_marker_line(first_line);
         if self.section == OutputSection::Header {
             self.section = OutputSection::Documents;
         }
     }
 
     /// Ends the current document before a line that belongs to no document.
-    fn skip_line(&mut self, line: DocumentRange) {
+    fn end_document_and_skip_line(&mut self, line: DocumentRange) {
         let ended =
             std::mem::replace(&mut self.part, DocumentRange { start: line.end, end: line.end, line: line.line + 1 });
         self.parts.extend(Some(ended).filter(|ended| ended.start < ended.end));
@@ -165,13 +167,13 @@ impl DocumentSplitter<'_> {
     }
 }
 
-fn is_helm_heading(line: &[u8]) -> bool {
+fn is_helm_hooks_or_manifest_heading(line: &[u8]) -> bool {
     matches!(line.trim_ascii_end(), b"HOOKS:" | b"MANIFEST:")
 }
 
 /// Returns true if the text can follow Helm's `HOOKS:` or `MANIFEST:`.
 /// This distinguishes the headings from YAML keys with the same names.
-fn can_follow_helm_heading(following_text: &[u8]) -> bool {
+fn can_follow_helm_hooks_or_manifest_heading(following_text: &[u8]) -> bool {
     let rest = following_text.trim_ascii_start();
     rest.is_empty() || [&b"---"[..], b"MANIFEST:", b"NOTES:"].iter().any(|start| rest.starts_with(start))
 }
@@ -186,22 +188,22 @@ fn is_document_marker(line: &[u8], marker: &[u8]) -> bool {
 }
 
 /// Returns true if `text` has only blank lines, comments, `---` markers and `%` directives.
-pub(crate) fn has_no_content(text: &str) -> bool {
-    count_leading_lines_without_content(text.as_bytes()) == text.lines().count()
+pub(crate) fn has_only_blanks_comments_and_markers(text: &str) -> bool {
+    count_leading_blank_comment_or_marker_lines(text.as_bytes()) == text.lines().count()
 }
 
 /// Counts the blank lines, comments, `---` markers and `%` directives at the start of `bytes`.
-fn count_leading_lines_without_content(bytes: &[u8]) -> usize {
+fn count_leading_blank_comment_or_marker_lines(bytes: &[u8]) -> usize {
     // The empty text after the final line break is not a line.
     let bytes = bytes.strip_suffix(b"\n").unwrap_or(bytes);
     if bytes.is_empty() {
         0
     } else {
-        bytes.split(|byte| *byte == b'\n').take_while(|line| is_line_without_content(line)).count()
+        bytes.split(|byte| *byte == b'\n').take_while(|line| is_blank_comment_or_marker_line(line)).count()
     }
 }
 
-fn is_line_without_content(line: &[u8]) -> bool {
+fn is_blank_comment_or_marker_line(line: &[u8]) -> bool {
     let line = line.trim_ascii();
     let is_comment = line.starts_with(b"#") || line.starts_with(b"%") || line.starts_with(b"--- #");
     // A lone carriage return also ends a comment, so content may follow it.
@@ -215,7 +217,10 @@ mod tests {
     /// Returns the text of each document that has content.
     fn documents(text: &str) -> Vec<&str> {
         let parts = split_documents(text.as_bytes()).into_iter();
-        parts.map(|part| &text[part.start..part.end]).filter(|text| !has_no_content(text)).collect()
+        parts
+            .map(|part| &text[part.start..part.end])
+            .filter(|text| !has_only_blanks_comments_and_markers(text))
+            .collect()
     }
 
     #[test]
@@ -229,8 +234,11 @@ mod tests {
         let release = "NAME: r\nLAST DEPLOYED: now\nNAMESPACE: shop\nHOOKS:\n---\na: 1\nMANIFEST:\n---\nb: 1\n\nNOTES:\n\
                        ---\nc: 1\n";
         assert_eq!(documents(&release.repeat(2)), ["---\na: 1\n", "---\nb: 1\n\n"].repeat(2));
-        assert_eq!(find_helm_namespace(b"NAMESPACE: a\nNAME: r\nNAMESPACE: b\r\nHOOKS:\r\n"), Some("b"));
-        assert_eq!(find_helm_namespace(b"NOTES:\nNAMESPACE: a\n"), None);
+        assert_eq!(
+            find_namespace_in_helm_release_header(b"NAMESPACE: a\nNAME: r\nNAMESPACE: b\r\nHOOKS:\r\n"),
+            Some("b")
+        );
+        assert_eq!(find_namespace_in_helm_release_header(b"NOTES:\nNAMESPACE: a\n"), None);
         let values = "NAME: r\nHOOKS:\n  a: 1\nNOTES:\n  b: 1\n";
         assert_eq!(documents(values), [values]);
     }

@@ -38,7 +38,7 @@ impl Path {
     }
 
     /// Returns the path of the character at `offset` in the string at this path.
-    pub(crate) fn at_character(&self, offset: usize) -> Self {
+    pub(crate) fn with_character_offset(&self, offset: usize) -> Self {
         self.with_segment(Segment::Character(offset))
     }
 

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use serde_saphyr::granit_parser::{ScalarStyle, Tag};
 
-use super::tree::float_to_json_number;
+use super::tree::float_to_json_integer_if_whole;
 
 /// Returns the JSON value of a YAML scalar, or an error message if JSON can't represent it.
 pub(super) fn resolve_scalar(text: Cow<str>, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, &'static str> {
@@ -57,7 +57,7 @@ fn parse_number(scalar: &str) -> Option<Value> {
     }
     let digits = if scalar.starts_with('.') { scalar.to_owned() } else { scalar.replace('_', "") };
     parse_integer(&digits)
-        .or_else(|| digits.parse::<f64>().ok().filter(|float| float.is_finite()).map(float_to_json_number))
+        .or_else(|| digits.parse::<f64>().ok().filter(|float| float.is_finite()).map(float_to_json_integer_if_whole))
 }
 
 fn parse_integer(scalar: &str) -> Option<Value> {

@@ -49,11 +49,11 @@ impl KeptFields {
 
 /// Returns an object with only its kind, name, selector, cluster IP and volumes, and the images, commands and variables
 /// of its containers. Returns `None` if the text needs the full parser.
-pub(crate) fn parse_essential_fields(text: &str) -> Option<Value> {
+pub(crate) fn try_parse_only_identity_and_container_fields(text: &str) -> Option<Value> {
     let mut options = Options::default();
     options.emit_comments = false;
     let mut skimmer =
-        EssentialFieldsParser { parser: Parser::new_from_str_with_options(text, options), keys: Vec::new() };
+        SelectedFieldsParser { parser: Parser::new_from_str_with_options(text, options), keys: Vec::new() };
     let mut object = None;
     loop {
         match skimmer.next_event()? {
@@ -67,13 +67,13 @@ pub(crate) fn parse_essential_fields(text: &str) -> Option<Value> {
     }
 }
 
-struct EssentialFieldsParser<'a> {
+struct SelectedFieldsParser<'a> {
     parser: Parser<'a, StrInput<'a>>,
     /// A stack of the keys of all mappings that are still being parsed, for the duplicate check.
     keys: Vec<Cow<'a, str>>,
 }
 
-impl<'a> EssentialFieldsParser<'a> {
+impl<'a> SelectedFieldsParser<'a> {
     fn next_event(&mut self) -> Option<Event<'a>> {
         Some(self.parser.next()?.ok()?.0)
     }
@@ -142,7 +142,7 @@ mod tests {
     fn only_the_name_and_the_selector_are_kept() {
         let (metadata, spec) = (json!({"name": "web"}), json!({"selector": {"app": "web"}}));
         let expected = json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec});
-        assert_eq!(parse_essential_fields(SERVICE), Some(expected));
+        assert_eq!(try_parse_only_identity_and_container_fields(SERVICE), Some(expected));
     }
 
     #[test]
@@ -163,7 +163,7 @@ mod tests {
             "---\na: 1",
             &deep,
         ] {
-            assert_eq!(parse_essential_fields(&format!("{SERVICE}{rest}\n")), None, "{rest}");
+            assert_eq!(try_parse_only_identity_and_container_fields(&format!("{SERVICE}{rest}\n")), None, "{rest}");
         }
     }
 }

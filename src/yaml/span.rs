@@ -49,7 +49,7 @@ impl Position {
     }
 
     /// Converts a position within an excerpt to a position in the file, in which the excerpt begins at `excerpt_start`.
-    pub(crate) fn offset_by(self, excerpt_start: Self) -> Self {
+    pub(crate) fn excerpt_to_file_position(self, excerpt_start: Self) -> Self {
         let column = if self.line == 1 { excerpt_start.column + self.column - 1 } else { self.column };
         Self { line: excerpt_start.line + self.line - 1, column, byte: excerpt_start.byte + self.byte }
     }
@@ -62,8 +62,11 @@ impl Span {
     }
 
     /// Converts a span within an excerpt to a span in the file, in which the excerpt begins at `excerpt_start`.
-    pub(crate) fn offset_by(self, excerpt_start: Position) -> Self {
-        Self { start: self.start.offset_by(excerpt_start), end: self.end.offset_by(excerpt_start) }
+    pub(crate) fn excerpt_to_file_span(self, excerpt_start: Position) -> Self {
+        Self {
+            start: self.start.excerpt_to_file_position(excerpt_start),
+            end: self.end.excerpt_to_file_position(excerpt_start),
+        }
     }
 
     /// Returns the span from `column` to the end of the line numbered `line`, without trailing white space.
@@ -102,6 +105,6 @@ mod tests {
         let span = Span::from_column_to_line_end(text, 2, 5);
         assert_eq!((span.start.byte, span.end.byte), (10, 11));
         let start = Position { line: 7, column: 1, byte: 100 };
-        assert_eq!(span.offset_by(start).start, Position { line: 8, column: 5, byte: 110 });
+        assert_eq!(span.excerpt_to_file_span(start).start, Position { line: 8, column: 5, byte: 110 });
     }
 }

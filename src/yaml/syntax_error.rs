@@ -53,14 +53,15 @@ impl DocumentSyntaxError {
                     let help = format!("this line or the one above has {character}: type it again");
                     (error.message.clone(), Some(help))
                 }
-                None => explain_parser_error(source_line, &error.message),
+                None => message_and_help_for_parser_error(source_line, &error.message),
             };
         let span = Span::empty_at(Span::from_column_to_line_end(text, line, column).start);
-        Self { span: Some(span), message, help: help.or_else(|| suggest_rendering_template(text)) }
+        Self { span: Some(span), message, help: help.or_else(|| suggest_helm_template_if_text_has_braces(text)) }
     }
 
     pub(crate) fn into_diagnostic(self, file: &Arc<str>, document_range: DocumentRange) -> Diagnostic {
-        let span = self.span.unwrap_or(Span::empty_at(Position::START)).offset_by(document_range.start_position());
+        let span =
+            self.span.unwrap_or(Span::empty_at(Position::START)).excerpt_to_file_span(document_range.start_position());
         let message = truncate_for_message(self.message);
         Diagnostic { file: Some(Arc::clone(file)), span: Some(span), message, help: self.help, ..Diagnostic::default() }
     }
@@ -102,13 +103,13 @@ fn find_unquoted_template_column(line: &str) -> Option<usize> {
 
 /// Returns advice to render the text if any line has an unquoted `{{`, because a template may be the cause of an error
 /// on another line.
-fn suggest_rendering_template(text: &str) -> Option<String> {
+fn suggest_helm_template_if_text_has_braces(text: &str) -> Option<String> {
     let line = text.lines().position(|line| find_unquoted_template_column(line).is_some())?;
     Some(format!("if the `{{{{` on line {} of the document starts a template, {RENDER_TEMPLATE_HELP}", line + 1))
 }
 
 /// Returns a message and optional advice for an error that the parser reported on `source_line`.
-fn explain_parser_error(source_line: &str, parser_message: &str) -> (String, Option<String>) {
+fn message_and_help_for_parser_error(source_line: &str, parser_message: &str) -> (String, Option<String>) {
     if parser_message.contains("tabs disallowed") || is_indented_with_tab(source_line) {
         return ("YAML is indented with spaces, not with tabs".to_owned(), None);
     }
@@ -125,7 +126,7 @@ fn explain_parser_error(source_line: &str, parser_message: &str) -> (String, Opt
     }
     parse_leading_key(source_line).map_or_else(
         || (parser_message.to_owned(), None),
-        |key| explain_error_in_field(key, source_line, parser_message),
+        |key| message_and_help_for_error_in_key_line(key, source_line, parser_message),
     )
 }
 
@@ -145,7 +146,7 @@ fn parse_leading_key(line: &str) -> Option<&str> {
     (is_word && (value.is_empty() || value.starts_with(' '))).then_some(key)
 }
 
-fn explain_error_in_field(key: &str, line: &str, parser_message: &str) -> (String, Option<String>) {
+fn message_and_help_for_error_in_key_line(key: &str, line: &str, parser_message: &str) -> (String, Option<String>) {
     let value = line.split_once(':').map_or("", |(_, value)| value.trim());
     let is_expression = matches!(key, "expression" | "messageExpression");
     if value.contains(": ") && !value.starts_with(['{', '[']) {

@@ -7,7 +7,7 @@ use super::span::Position;
 /// Returns the position in `text` that follows `value_prefix`, a prefix of the value of the scalar at `start`.
 ///
 /// Block scalars and multi-line scalars change white space but keep all other characters, so only those are counted.
-pub(crate) fn locate_in_scalar(
+pub(crate) fn find_source_position_after_value_prefix(
     text: &str,
     start: Position,
     style: ScalarStyle,
@@ -23,7 +23,7 @@ pub(crate) fn locate_in_scalar(
     let mut remaining = value_prefix.chars().filter(|letter| !letter.is_whitespace()).count();
     while let Some((at, letter)) = letters.next() {
         let letter = match (quote, letter) {
-            (Some('"'), '\\') => unescape_white_space(letters.next()?.1),
+            (Some('"'), '\\') => space_if_white_space_escape_letter(letters.next()?.1),
             // Inside single quotes, `''` stands for one quote.
             (Some('\''), '\'') if letters.next_if(|(_, next)| *next == '\'').is_some() => '\'',
             (Some(quote), letter) if letter == quote => return Some(start.advanced_past(written.get(..at)?)),
@@ -41,6 +41,6 @@ pub(crate) fn locate_in_scalar(
 }
 
 /// Returns a space for the escapes `n`, `t` and `r`, which stand for white space, and any other character unchanged.
-fn unescape_white_space(escaped: char) -> char {
+fn space_if_white_space_escape_letter(escaped: char) -> char {
     if matches!(escaped, 'n' | 't' | 'r') { ' ' } else { escaped }
 }

@@ -21,7 +21,7 @@ const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
 /// Converts a float to a JSON number, which is an integer if the float is whole.
 #[expect(clippy::cast_possible_truncation, reason = "it is whole and below 2^53")]
-pub(super) fn float_to_json_number(value: f64) -> Value {
+pub(super) fn float_to_json_integer_if_whole(value: f64) -> Value {
     if value.fract() == 0.0 && value.abs() <= MAX_EXACT_INTEGER {
         return (value as i64).into();
     }
@@ -65,7 +65,7 @@ impl<'de, const LENIENT: bool> Visitor<'de> for NormalizedJsonVisitor<LENIENT> {
     }
 
     fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
-        Ok(float_to_json_number(value))
+        Ok(float_to_json_integer_if_whole(value))
     }
 
     fn visit_str<E>(self, value: &str) -> Result<Value, E> {

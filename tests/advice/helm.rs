@@ -15,7 +15,7 @@ use super::outcome::{Outcome, State};
 use super::walk::{Walk, shape_of};
 use crate::engine::{FixTrust, Provenance, list_fixable_findings};
 use crate::fix::helm::apply_value_edits;
-use crate::workload::ValueEdit;
+use crate::workload::HelmValueEdit;
 
 fn render(helm: &Path, chart: &Path, values: &Value) -> Result<Vec<Value>, String> {
     let mut command = Command::new(helm);
@@ -28,7 +28,7 @@ fn render(helm: &Path, chart: &Path, values: &Value) -> Result<Vec<Value>, Strin
 fn expand(dotted: &Value) -> Value {
     let Some(members) = dotted.as_object() else { return dotted.clone() };
     let edits: Vec<_> =
-        members.iter().map(|(key, value)| ValueEdit::Set { key: key.clone(), value: expand(value) }).collect();
+        members.iter().map(|(key, value)| HelmValueEdit::Set { key: key.clone(), value: expand(value) }).collect();
     apply_value_edits(&json!({}), &edits).unwrap()
 }
 

@@ -44,7 +44,9 @@ impl Setting {
     pub(super) fn declare(&self, mut objects: Vec<Value>) -> Vec<Value> {
         let Some(purpose) = self.purpose else { return objects };
         for object in &mut objects {
-            if Kind::of(&ObjectRef::of(object)).is_some_and(|kind| kind.runs_pods() || kind.is_operator_resource()) {
+            if Kind::of(&ObjectRef::of(object))
+                .is_some_and(|kind| kind.has_pod_template_or_is_cron_job() || kind.is_redis_operator_custom_resource())
+            {
                 json_patch::merge(object, &json!({"metadata": {"annotations": {PURPOSE: purpose}}}));
             }
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use crate::workload::ValueEdit;
+use crate::workload::HelmValueEdit;
 
 const PAGE: &str = include_str!("../../docs/reference/helm-values.md");
 
@@ -22,7 +22,7 @@ pub(super) struct Reason {
 pub(super) struct ProvedKeys(BTreeMap<String, BTreeSet<String>>);
 
 impl ProvedKeys {
-    pub(super) fn add(&mut self, folder: &str, edits: &[ValueEdit]) {
+    pub(super) fn add(&mut self, folder: &str, edits: &[HelmValueEdit]) {
         self.0.entry(folder.to_owned()).or_default().extend(edits.iter().map(|edit| edit.key().to_owned()));
     }
 
@@ -66,7 +66,7 @@ fn chart_key_must_be_set_by_tested_advice_or_have_an_exemption() {
     let reason =
         |key: &str| Reason { why: "why".to_owned(), charts: vec!["Harbor".to_owned()], keys: vec![key.into()] };
     let mut proved = ProvedKeys::default();
-    let limit = ValueEdit::Set { key: "redis.internal.resources.limits.memory".to_owned(), value: "1Gi".into() };
+    let limit = HelmValueEdit::Set { key: "redis.internal.resources.limits.memory".to_owned(), value: "1Gi".into() };
     proved.add("harbor-1.4.0-dev", &[limit]);
     let mut faults = proved.list_faults(&[reason("persistence.enabled"), reason("redis.internal.resources")]);
     faults.retain(|fault| fault.starts_with("Harbor") || fault.ends_with("why"));

@@ -73,7 +73,7 @@ impl Outcome<'_> {
     /// Returns a harm that `check --before` finds, unless the advice begins with the step that averts it.
     fn find_harm(&self, old: &ManifestWorkload, new: &ManifestWorkload) -> Option<String> {
         let before = WorkloadBeforeChange::new(&old.workload, old.object(), old.inventory());
-        let harms = new.judge_in_detail_with(self.policies, |policies, part| {
+        let harms = new.judge_with_and_suppress_ignored_findings(self.policies, |policies, part| {
             judge_manifest_change(policies, part, before, new.inventory_without_operator_objects())
         });
         let mut harms = harms.iter().map(|harm| &harm.judged.finding);
@@ -102,12 +102,13 @@ impl Outcome<'_> {
             }
         }
         let gains_claim = !has_claim(old_server) && has_claim(new_server);
-        let may_start_empty = purpose.as_ref().is_some_and(KnownPurpose::is_known_to_tolerate_eviction)
+        let may_start_empty = purpose.as_ref().is_some_and(KnownPurpose::is_cache_by_declaration_or_labels)
             || old.workload.is_permanent_replica_of_other_workload(old_server);
         if gains_claim && !may_start_empty && !self.averts("data-left-behind") {
             return Some("it starts on an empty claim, and has no step for the keys".to_owned());
         }
-        let is_cache = purpose.is_some_and(|purpose| purpose.is_declared() && purpose.is_known_to_tolerate_eviction());
+        let is_cache =
+            purpose.is_some_and(|purpose| purpose.is_declared() && purpose.is_cache_by_declaration_or_labels());
         if is_cache && is_alone && gains_claim && saves(old_server) == Some(true) {
             return Some("it buys a volume for a declared cache".to_owned());
         }

@@ -9,7 +9,7 @@ use super::left_out::left_out;
 use super::outcome::Outcome;
 use super::redis::Redis;
 use crate::rules::{Edit, Precaution};
-use crate::workload::ValueEdit;
+use crate::workload::HelmValueEdit;
 
 /// The texts by their words without numbers.
 #[derive(Default)]
@@ -24,7 +24,7 @@ impl Configurations {
             }
         }
         for edit in &outcome.alternative.values {
-            if let ValueEdit::Directive(edit) = edit {
+            if let HelmValueEdit::Directive(edit) = edit {
                 lines.push(format!("{} {}", edit.name, edit.value));
             }
         }

@@ -5,7 +5,7 @@ use serde_json::value::RawValue;
 
 use crate::admission::envelope::AdmissionRequest;
 use crate::engine::Sender;
-use crate::kubernetes::{estimate_parsed_json_bytes, parse_object};
+use crate::kubernetes::{estimate_parsed_json_bytes, parse_json_without_managed_fields};
 
 /// The size of the largest body that is parsed a second time to find the field manager.
 const MAX_BODY_BYTES: usize = 1 << 20;
@@ -69,7 +69,7 @@ pub(crate) fn read_field_manager(request: &AdmissionRequest<'_>, body: &[u8]) ->
         && estimate_parsed_json_bytes(entry.fields_v1.get()) <= Sender::MAX_TREE_BYTES
     {
         sender.is_apply = entry.operation == "Apply";
-        sender.fields = parse_object(entry.fields_v1.get()).unwrap_or_default();
+        sender.fields = parse_json_without_managed_fields(entry.fields_v1.get()).unwrap_or_default();
     }
     Some(sender)
 }

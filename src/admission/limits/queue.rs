@@ -26,7 +26,7 @@ impl NamespaceQueues {
     /// or if the namespace already has at least as many permits as are still free. So a single namespace gets half of
     /// all permits, two get a third each, and some always remain for another namespace.
     pub(crate) fn try_acquire(&self, namespace: &str, body_bytes: usize) -> Option<FairPermit> {
-        if self.0.namespace_has_as_many_permits_as_are_free(namespace) {
+        if self.0.has_namespace_taken_at_least_as_many_as_remain(namespace) {
             return None;
         }
         self.0.try_acquire(namespace, body_bytes.div_ceil(BODY_BYTES_PER_PERMIT).min(MAX_PERMITS_PER_REVIEW))

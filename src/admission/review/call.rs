@@ -193,7 +193,7 @@ impl WebhookCall<'_> {
             }
         } else if !is_dry_run
             && Preview::is_needed_for_request(&request, &verdict)
-            && let Some(policies) = self.policies.to_enforce_preview(&self.request.namespace)
+            && let Some(policies) = self.policies.to_enforce_preview_unless_already_enforced(&self.request.namespace)
         {
             // The preview gets its own deadline and budget, so that the verdict is sent in time even if the preview
             // fails.
@@ -215,7 +215,7 @@ impl WebhookCall<'_> {
             events.try_queue_events(request, answer);
         }
         if let (Some(index), None) = (self.resources.index.get(), &answer.verdict.denial) {
-            index.remember_admitted_object(&request.object);
+            index.remember_admitted_workload_or_exposed_service(&request.object);
         }
     }
 

@@ -65,7 +65,7 @@ impl Reviewer {
     }
 
     pub(crate) fn count_indexed_objects(&self) -> Option<usize> {
-        self.resources.index.get()?.count_objects()
+        self.resources.index.get()?.count_objects_if_all_watches_are_current()
     }
 
     /// Returns the shared handle to the active policies. Policies stored in the handle apply to every later review.
@@ -90,7 +90,7 @@ impl Reviewer {
                 || namespace.is_empty()
                 || policies.labels_of_namespace(namespace).is_some();
             if is_mode_known || Instant::now() >= deadline {
-                return policies.uncap_mode_if_namespace_enforces(namespace).at(Timestamp::now());
+                return policies.lift_global_mode_cap_if_enforce_label_set(namespace).at(Timestamp::now());
             }
             tokio::time::sleep(NAMESPACE_POLL_INTERVAL).await;
         }

@@ -328,7 +328,7 @@ fn known_label_or_other(known_labels: &[&'static str], value: &str) -> &'static 
 }
 
 fn kind_label(kind_name: &str) -> &'static str {
-    let resource = Kind::all().iter().find(|kind| kind.is_operator_resource() && kind.name == kind_name);
+    let resource = Kind::all().iter().find(|kind| kind.is_redis_operator_custom_resource() && kind.name == kind_name);
     resource.map_or_else(|| known_label_or_other(&KIND_LABELS, kind_name), |kind| kind.name)
 }
 

@@ -120,7 +120,7 @@ impl AuditResults {
             > MAX_WORKLOADS_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());
         let shown = if is_fleet { inputs.advice_for_large_batches } else { ShownAdvice::All };
-        let decisions = judge_workloads(&policies.with_shown_advice(shown), &workloads);
+        let decisions = judge_workloads(&policies.with_advice_computed_for(shown), &workloads);
         add_workloads_to_report(&mut self.report, workloads, decisions, policies, SourceDetail::Places);
     }
 
@@ -140,6 +140,6 @@ impl AuditResults {
     pub(super) fn record_totals_in_report(&mut self, set: &ManifestSet, policies: &Policies) {
         self.report.objects = set.object_count + self.servers_without_workload.len();
         self.report.add_unjudged_inputs(set.list_unjudged_objects());
-        self.report.ruleset = policies.newest_ruleset();
+        self.report.ruleset = policies.newest_ruleset_named_by_any_policy();
     }
 }

@@ -155,7 +155,7 @@ impl<'a> IncidentInvestigation<'a> {
         };
         for run in runs {
             match reader.read_log_tail(&self.pod.name, &self.container.name, *run).await {
-                Ok(log) => self.fatal_log_message = KnownFailureMessage::find_in_log(&log),
+                Ok(log) => self.fatal_log_message = KnownFailureMessage::find_in_log_since_last_recovery(&log),
                 Err(ReadError::NotFound) => {}
                 Err(error) => return Err(error),
             }
@@ -181,7 +181,10 @@ impl<'a> IncidentInvestigation<'a> {
         let sources = [
             ("its log", self.fatal_log_message),
             ("the Pod's status", exit.and_then(|exit| exit.fatal_message)),
-            ("an Event", messages.iter().find_map(|message| KnownFailureMessage::find_in_log(message))),
+            (
+                "an Event",
+                messages.iter().find_map(|message| KnownFailureMessage::find_in_log_since_last_recovery(message)),
+            ),
         ];
         let is_crash = self.incident.kind == IncidentKind::Crashed;
         let known_error = sources
@@ -210,14 +213,14 @@ impl<'a> IncidentInvestigation<'a> {
 
         if is_failing && older_image.is_some() && known_error.is_none_or(|(_, fatal)| is_unreadable(fatal.fault)) {
             (incident.fault, incident.explanation) = (Some(OutageCause::NewerFormat), older_image);
-            incident.recovery = crash.find_recovery_step(OutageCause::NewerFormat);
+            incident.recovery = crash.choose_first_recovery_step(OutageCause::NewerFormat);
         } else if let Some((source, fatal)) = known_error {
             incident.fault = Some(fatal.fault);
             incident.explanation = Some(format!("{source} says that {}", fatal.meaning));
             // A running server may log the same error about a file that it only receives, so a repair needs an exit.
             let has_ended = is_crash || (is_killed && fatal.fault == OutageCause::Loading);
             let cure = crash
-                .find_recovery_step(fatal.fault)
+                .choose_first_recovery_step(fatal.fault)
                 .filter(|_| (has_ended && is_failing) || fatal.fault == OutageCause::VolumeFull);
             let advice = fatal.advice_with_fs_group.as_ref().filter(|_| crash.has_fs_group()).unwrap_or(&fatal.advice);
             incident.recovery =
@@ -225,7 +228,7 @@ impl<'a> IncidentInvestigation<'a> {
         } else if is_killed && is_failing && is_stuck_loading {
             incident.fault = Some(OutageCause::Loading);
             incident.explanation = Some("its liveness or startup probe kills it while it loads its data".to_owned());
-            incident.recovery = crash.find_recovery_step(OutageCause::Loading);
+            incident.recovery = crash.choose_first_recovery_step(OutageCause::Loading);
         } else if is_killed && !probes.is_empty() {
             incident.fault = Some(OutageCause::ProbeFailed);
             incident.explanation = Some("an Event says that its liveness or startup probe failed".to_owned());
@@ -249,9 +252,13 @@ impl<'a> IncidentInvestigation<'a> {
             pod: &self.pod.name,
             previous: self.find_revision_before_crash(),
             inventory: workload.inventory_without_operator_objects(),
-            peer: peer.zip(template).and_then(|(peer, template)| query.build_cli_target_for_pod(&peer.name, template)),
+            peer: peer
+                .zip(template)
+                .and_then(|(peer, template)| query.build_redis_cli_endpoint_for_server_in_pod(&peer.name, template)),
             may_start_as_master: !has_master
-                && query.shape.may_have_replicas(workloads.iter().map(|other| &*other.workload)),
+                && query
+                    .declared_setup
+                    .may_own_servers_have_redis_replicas(workloads.iter().map(|other| &*other.workload)),
         }
     }
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use super::batches::AuditRun;
 use crate::engine::{Outcome, OwnerRelation};
 use crate::impact::{
-    CreationOutcome, NamespaceMemory, NamespaceMode, SideEffects, SimulatedRollout, StoredWorkload, UnderBothPolicies,
-    forecast_admission,
+    CreationOutcome, NamespaceMemoryImpact, NamespaceMode, OwnedValueSideEffects, SimulatedRollout, UnderBothPolicies,
+    WorkloadUnderBothPolicies, forecast_admission_of_rollout_and_recreation,
 };
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
@@ -20,10 +20,10 @@ use crate::report::{DeniedCreation, NextRollout, RunReport};
 struct RolloutPredictions {
     rollouts: Vec<NextRollout>,
     /// Each workload as the API server stores it before and after the predicted rollout.
-    stored: Vec<StoredWorkload>,
+    stored: Vec<WorkloadUnderBothPolicies>,
     /// For each workload, the rules that a rollout would fix if it had the annotation `plimsoll.dev/adopt`.
     adoptable: BTreeMap<ObjectRef, Vec<String>>,
-    side_effects: BTreeMap<ObjectRef, SideEffects>,
+    side_effects: BTreeMap<ObjectRef, OwnedValueSideEffects>,
 }
 
 /// Adds to a report the predicted next rollout and creation of each workload.
@@ -34,7 +34,9 @@ pub(super) fn add_forecast_to_report(
     workloads: &[ManifestWorkload],
 ) {
     let AuditRun { forecast_policies, reach, nodes, .. } = *inputs;
-    let forecasts = map_in_parallel(workloads, |workload| forecast_admission(forecast_policies, reach, workload));
+    let forecasts = map_in_parallel(workloads, |workload| {
+        forecast_admission_of_rollout_and_recreation(forecast_policies, reach, workload)
+    });
     let (rollouts, creations) = forecasts.into_iter().map(|forecast| (forecast.rollout, forecast.creation)).unzip();
     RolloutMemoryForecast::new(collect_rollouts(workloads, rollouts), set, nodes).add_to_report(report);
     add_creations_to_report(report, workloads, creations);
@@ -51,7 +53,8 @@ fn collect_rollouts(workloads: &[ManifestWorkload], simulated: Vec<Option<Simula
         }
         let (object, old) = (workload.name().clone(), Arc::clone(workload.written_object()));
         let Some(SimulatedRollout { outcome, rules_fixable_by_adoption: adoptable, side_effects }) = rollout else {
-            all_stored.push(StoredWorkload { object, stored: UnderBothPolicies { new: Arc::clone(&old), old } });
+            all_stored
+                .push(WorkloadUnderBothPolicies { object, stored: UnderBothPolicies { new: Arc::clone(&old), old } });
             continue;
         };
         let stays_without_maxmemory = outcome.still_lacks_directive("maxmemory");
@@ -64,7 +67,7 @@ fn collect_rollouts(workloads: &[ManifestWorkload], simulated: Vec<Option<Simula
         }
         // A denied update leaves the stored object unchanged.
         let new = if denied.is_empty() { stored } else { Arc::clone(&old) };
-        all_stored.push(StoredWorkload { object: object.clone(), stored: UnderBothPolicies { old, new } });
+        all_stored.push(WorkloadUnderBothPolicies { object: object.clone(), stored: UnderBothPolicies { old, new } });
         rollouts.push(NextRollout {
             workload: object,
             denied: denied.into_iter().collect(),
@@ -79,12 +82,12 @@ fn collect_rollouts(workloads: &[ManifestWorkload], simulated: Vec<Option<Simula
 /// Sets `exceeds_nodes` on each rollout whose Pods would no longer fit on the largest node.
 fn flag_rollouts_exceeding_nodes(
     rollouts: &mut [NextRollout],
-    stored: &[StoredWorkload],
+    stored: &[WorkloadUnderBothPolicies],
     largest_node_bytes: u64,
     set: &ManifestSet,
 ) {
     let outgrown = stored.iter().filter_map(|workload| {
-        Some((&workload.object, workload.find_pod_request_newly_above(largest_node_bytes, set)?))
+        Some((&workload.object, workload.pod_memory_request_if_new_policy_raises_it_above(largest_node_bytes, set)?))
     });
     let outgrown: HashMap<&ObjectRef, u64> = outgrown.collect();
     for rollout in rollouts {
@@ -136,13 +139,13 @@ pub(super) fn list_namespace_modes(
 /// The predicted rollouts with the memory that they add to each namespace. The stored objects are no longer kept.
 struct RolloutMemoryForecast {
     prediction: RolloutPredictions,
-    namespaces: Vec<NamespaceMemory>,
+    namespaces: Vec<NamespaceMemoryImpact>,
     lowered: BTreeSet<ObjectRef>,
 }
 
 impl RolloutMemoryForecast {
     fn new(mut prediction: RolloutPredictions, set: &ManifestSet, nodes: Option<NodeMemory>) -> Self {
-        let stored: Vec<StoredWorkload> =
+        let stored: Vec<WorkloadUnderBothPolicies> =
             prediction.stored.drain(..).flat_map(|stored| stored.expand_into_components(set)).collect();
         if let Some(nodes) = nodes {
             flag_rollouts_exceeding_nodes(&mut prediction.rollouts, &stored, nodes.largest, set);
@@ -152,7 +155,11 @@ impl RolloutMemoryForecast {
             .filter(|workload| workload.does_new_policy_lower_requests(set))
             .map(|workload| workload.object.clone())
             .collect();
-        Self { prediction, namespaces: NamespaceMemory::measure_for_each_namespace(&stored, set), lowered }
+        Self {
+            prediction,
+            namespaces: NamespaceMemoryImpact::list_for_namespaces_with_change_or_quota(&stored, set),
+            lowered,
+        }
     }
 
     fn add_to_report(self, report: &mut RunReport) {

@@ -85,14 +85,14 @@ impl AuditRun<'_> {
     /// Judges the workloads one batch at a time. Takes `set` by value, so that its memory is freed afterwards.
     fn judge_in_batches<C: AuditCommand>(&self, mut set: ManifestSet, command: &C) -> Result<AuditResults, C::Error> {
         let batches = if self.is_one_batch {
-            vec![set.collect_workloads_into_one_batch()]
+            vec![set.collect_redis_candidates_into_one_batch()]
         } else {
-            set.split_workloads_into_batches(self.policies)
+            set.split_redis_candidates_into_namespace_batches(self.policies)
         };
         let mut audited = AuditResults::default();
         audited.cause_search.reads_logs = self.reads_logs;
         for batch in &batches {
-            let mut workloads = set.read_workloads_of_batch(batch, self.policies);
+            let mut workloads = set.parse_redis_workloads_of_batch(batch, self.policies);
             command.retain_selected_workloads(&mut workloads)?;
             let queried = command.query_running_servers(&mut workloads)?;
             audited.add_incident_histories(self, &set, &workloads, queried);
@@ -101,7 +101,7 @@ impl AuditRun<'_> {
             command.print_diagnostics(&unknown);
             command.print_diagnostics(&report_namespace_labels_missing_for_workloads(self.policies, &workloads));
             audited.add_findings_and_forecast(self, &set, workloads);
-            set.free_parsed_json();
+            set.free_json_that_can_be_parsed_again();
         }
         if batches.len() > 1 {
             audited.sort_in_input_order(&set);

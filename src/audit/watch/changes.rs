@@ -81,7 +81,8 @@ impl PreviousClusterState {
 impl ClusterChanges {
     fn add_changed_object(&mut self, name: &ObjectRef) {
         self.changed_dependencies.insert(hash_dependency(&Lookup::Object(name.clone())));
-        self.changed_dependencies.extend(Lookup::list_lookups_containing(name).iter().map(hash_dependency));
+        self.changed_dependencies
+            .extend(Lookup::lookups_of_lists_that_include_object(name).iter().map(hash_dependency));
         self.has_policy_changes |= Kind::of(name).is_some_and(|kind| kind.role == KindRole::Policy);
     }
 

@@ -13,7 +13,9 @@ use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
 use crate::audit::config_maps::read_config_maps;
-use crate::cluster::{ClusterReader, KindWatchState, ListScope, ReadError, create_watch_state_channel, watch_kind};
+use crate::cluster::{
+    ClusterReader, KindWatchState, ListScope, ReadError, create_watch_state_channel, watch_kind_forever,
+};
 use crate::kubernetes::{Kind, ObjectRef};
 
 /// A cache of the ConfigMaps that workloads refer to, with a metadata watch that shows when they change.
@@ -45,7 +47,7 @@ impl WatchedConfigMaps {
             namespace => Api::namespaced(client.clone(), namespace),
         };
         let (sender, versions) = create_watch_state_channel();
-        tasks.spawn(watch_kind(api, watcher::Config::default(), sender, ResourceExt::resource_version));
+        tasks.spawn(watch_kind_forever(api, watcher::Config::default(), sender, ResourceExt::resource_version));
         Some(Self { reader, scope, kind, versions, cache: BTreeMap::new() })
     }
 

@@ -74,7 +74,7 @@ impl ClusterFindingsCache {
         let count = objects.len();
         let input =
             AuditPassInput { candidates, cluster: ManifestSet::from_cluster_objects(objects, count, unseen), policies };
-        self.previous_state.replace_clients_and_diff(input.cluster.client_index(), &mut changes);
+        self.previous_state.replace_clients_and_diff(input.cluster.redis_clients_by_service(), &mut changes);
         self.workloads
             .retain(|name, cached| input.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
         self.live.retain(|name, _| input.candidates.contains_key(name));
@@ -90,8 +90,9 @@ impl ClusterFindingsCache {
         let mut findings = self.collect_cluster_findings();
         // Reports name their workload's kind without its API group. So if only Kruise's StatefulSets are unreadable,
         // the stale reports of all other StatefulSets must still be deleted.
-        for (kind, _) in
-            unread.iter().filter(|(kind, _)| kind.can_have_findings() && !kind.shares_name_with_earlier_kind())
+        for (kind, _) in unread
+            .iter()
+            .filter(|(kind, _)| kind.can_have_findings() && !kind.is_shadowed_by_same_name_in_kinds_table())
         {
             findings.unread_kinds.insert(kind.name);
         }

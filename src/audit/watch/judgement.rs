@@ -67,7 +67,7 @@ impl CachedJudgement {
     ) -> Self {
         let round = live.as_ref().map(|(round, _)| *round);
         let cluster = LookupRecorder::new(cluster);
-        let mut results = match operators::expand_with_twins(object, &cluster) {
+        let mut results = match operators::expand_including_identical_workloads(object, &cluster) {
             Some(expansion) => judge_operator_resource(object, expansion, sentinel_links, &cluster, policies, round),
             None => judge_workload(object, sentinel_links, &cluster, policies, round).unwrap_or_default(),
         };
@@ -91,7 +91,7 @@ impl CachedJudgement {
             .min();
         let policy = results.workloads.first().map(|workload| policy_of(workload).name.clone());
         let redis = policy.map(|policy| build_report_and_counts(results, sentinel_links, object, &cluster, &policy));
-        let mut lookups = cluster.list_needed_lookups();
+        let mut lookups = cluster.list_lookups_worth_fetching();
         // A policy may select the workload by the labels of its namespace, so the Namespace is a dependency too.
         lookups.push(Lookup::Object(ObjectRef::new("v1", "Namespace", "", &name.namespace)));
         lookups.push(Lookup::Object(name));
@@ -151,14 +151,14 @@ fn judge_operator_resource(
 ) -> ObjectFindings {
     let surroundings = Surroundings::from(cluster).with_image_aliases(policies.image_aliases());
     let (mut results, mut judged) = (ObjectFindings::default(), Vec::new());
-    for (component, mut workload) in expansion.into_components_with_models(surroundings) {
+    for (component, mut workload) in expansion.into_redis_components_with_models(surroundings) {
         let peer = workload.peer();
         workload.tie(sentinel_links.get(results.peers.len()).unwrap_or(&Ties::default()));
         results.peers.push((peer, Arc::clone(&component.object)));
         if let Some(round) = round {
             let query =
                 WorkloadQuery::new(&workload, &component.object, &component.inventory_with_generated_objects(cluster));
-            results.queries.push(query.into_operator_component(&component.resource, results.peers.len() == 1));
+            results.queries.push(query.with_owning_operator_resource(&component.resource, results.peers.len() == 1));
             round.add_server_replies_to_workload(&mut workload);
         }
         let relation = OwnerRelation::NoOwner;

@@ -48,7 +48,7 @@ impl LiveQueryRound {
     /// Adds the replies of a workload's servers to its model.
     pub(super) fn add_server_replies_to_workload(&self, workload: &mut Workload) {
         if let Some(observation) = self.observations.get(&workload.object) {
-            observation.clone().add_to_model(workload);
+            observation.clone().add_to_model_unless_dragonfly(workload);
         }
     }
 }
@@ -77,7 +77,9 @@ impl LiveQuerySettings {
         while !rounds.is_closed() {
             self.reload_credentials_into(&mut survey);
             let mut queries = workloads.borrow().clone();
-            for error in self.addresses.iter().filter_map(|address| address.add_to_matching_query(&mut queries).err()) {
+            for error in
+                self.addresses.iter().filter_map(|address| address.add_to_query_of_named_workload(&mut queries).err())
+            {
                 tracing::warn!(%error, "a --live-address is skipped");
             }
             match survey.query_and_diagnose_servers(&queries, &[]).await {
@@ -116,8 +118,10 @@ async fn add_proxy_failures_to_verdicts(
 ) {
     for query in queries {
         let Some(verdict) = verdicts.get_mut(&query.object) else { continue };
-        let pods = list_proxy_pods(reader, &query.shape.proxies).await;
-        if let Some(diagnosis) = diagnose_proxies(&query.shape.proxies, &Vec::from_iter(&pods), Timestamp::now()) {
+        let pods = list_proxy_pods(reader, &query.declared_setup.proxies).await;
+        if let Some(diagnosis) =
+            diagnose_proxies(&query.declared_setup.proxies, &Vec::from_iter(&pods), Timestamp::now())
+        {
             verdict.replace_diagnosis_if_worse(&diagnosis);
         }
     }

@@ -116,7 +116,7 @@ impl ContinuousAudit {
                     continue;
                 }
             };
-            active.update_from_snapshot(self.collect_policy_inputs(&cluster));
+            active.apply_snapshot_and_return_status_input(self.collect_policy_inputs(&cluster));
             let policies = Policies::clone(&in_force.load()).at(Timestamp::now());
             let began = Instant::now();
             let mut cache = std::mem::take(&mut judged);

@@ -18,7 +18,7 @@ use crate::audit::rights::list_audited_kinds;
 use crate::audit::scan::{AuditScope, list_referenced_config_maps};
 use crate::cluster::{
     ClusterReader, KindWatchState, ListScope, ReadError, WatchedObject, api_resource_for_kind,
-    create_watch_state_channel, watch_kind,
+    create_watch_state_channel, watch_kind_forever,
 };
 use crate::kubernetes::{Kind, KindRole};
 use crate::manifests::UnseenClusterObjects;
@@ -72,7 +72,7 @@ impl WatchedObjects {
             };
             let (sender, objects) = create_watch_state_channel();
             let config = watcher::Config::default().page_size(PAGE_SIZE);
-            tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object, ())| {
+            tasks.spawn(watch_kind_forever(api, config, sender, |WatchedObject(object, ())| {
                 trim_watched_object_if_relevant(kind, object)
             }));
             kinds.push((kind, objects));
@@ -80,7 +80,9 @@ impl WatchedObjects {
         let api: Api<WatchedObject> = Api::all_with(client.clone(), &api_resource_for_kind(&Kind::MUTATING_WEBHOOKS));
         let (sender, webhooks) = create_watch_state_channel();
         let config = watcher::Config::default().labels(PLIMSOLL_LABEL_SELECTOR);
-        tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object, ())| Some(Arc::new(object.data.clone()))));
+        tasks.spawn(watch_kind_forever(api, config, sender, |WatchedObject(object, ())| {
+            Some(Arc::new(object.data.clone()))
+        }));
         Self { reader, scope, kinds, config_maps, webhooks, uninstalled: Vec::new(), _tasks: tasks }
     }
 

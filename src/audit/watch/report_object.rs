@@ -62,7 +62,7 @@ pub(super) struct HighSeverityFinding {
 /// Returns the name of a workload's report object. The name is stable, and unique to the workload.
 pub(super) fn report_name_for_workload(workload: &ObjectRef) -> String {
     let mut kind = workload.kind.to_ascii_lowercase();
-    if Kind::of(workload).is_some_and(Kind::shares_name_with_earlier_kind) {
+    if Kind::of(workload).is_some_and(Kind::is_shadowed_by_same_name_in_kinds_table) {
         kind = format!("{kind}.{}", workload.group());
     }
     let name = format!("plimsoll-{kind}-{}", workload.name);

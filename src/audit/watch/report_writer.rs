@@ -19,7 +19,7 @@ use super::findings::{ClusterFindings, NamespacedReportName};
 use super::report_object::{MANAGED_BY, ReportDigest, ReportObject, StoredReport};
 use crate::cluster::{
     ApiError, KindWatchState, WatchedObject, api_resource_for_kind, await_request_with_timeout,
-    create_watch_state_channel, watch_kind,
+    create_watch_state_channel, watch_kind_forever,
 };
 use crate::kubernetes::Kind;
 
@@ -94,7 +94,7 @@ impl ReportWriter {
             };
             let (sender, stored) = create_watch_state_channel();
             let config = watcher::Config::default().labels(&format!("{}={}", MANAGED_BY.0, MANAGED_BY.1));
-            tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object, ())| {
+            tasks.spawn(watch_kind_forever(api, config, sender, |WatchedObject(object, ())| {
                 Some(StoredReport::from_object(object))
             }));
             kinds.push(ReportKindWriter { client: client.clone(), resource, stored, written: BTreeMap::new() });
@@ -139,7 +139,7 @@ impl ReportWriter {
         }
         let usable = self.kinds.iter().position(|kind| {
             let stored = kind.stored.borrow();
-            stored.is_kind_installed() && !stored.is_forbidden()
+            stored.may_kind_be_installed() && !stored.is_forbidden()
         });
         if usable.is_none() && !std::mem::replace(&mut self.is_absence_logged, true) {
             tracing::warn!("no kind of report is installed that may be written: `kubectl apply -f deploy/reports`");

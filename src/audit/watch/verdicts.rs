@@ -63,7 +63,7 @@ impl DiagnosisHistory {
             let Some(tracked) = self.0.get_mut(&query.object) else { continue };
             let (Some(kind), Some(diagnosis)) = (tracked.find_event_to_write(), &tracked.confirmed) else { continue };
             let fingerprint = format!("{} {} {:?} {}", query.object, kind.reason, diagnosis.fault, tracked.recoveries);
-            let resource = &query.shape.resource;
+            let resource = &query.declared_setup.resource;
             let event = kind.build_event(resource.clone(), &query.uid, &fingerprint, &diagnosis.message);
             write_outage_event(client, event, &resource.namespace).await;
             remaining_events -= 1;

@@ -29,8 +29,8 @@ impl TypeChecker<'_> {
             return self.check_method_call(node, call, scope);
         }
         match (call.func_name.as_str(), call.args.as_slice()) {
-            (operators::LOGICAL_AND, [left, right]) => self.check_logical_operator(left, right, true, scope),
-            (operators::LOGICAL_OR, [left, right]) => self.check_logical_operator(left, right, false, scope),
+            (operators::LOGICAL_AND, [left, right]) => self.check_logical_and_or(left, right, true, scope),
+            (operators::LOGICAL_OR, [left, right]) => self.check_logical_and_or(left, right, false, scope),
             (operators::LOGICAL_NOT | operators::NOT_STRICTLY_FALSE, [operand]) => {
                 let operand = self.check_expression_has_type(operand, &Type::Bool, scope)?;
                 Ok(TypeAndCost { ty: Type::Bool, cost: operand.cost + 1 })
@@ -46,7 +46,7 @@ impl TypeChecker<'_> {
             (operators::IN, [left, list]) => self.check_in_operator(node, left, list, scope),
             (operators::ADD, [left, right]) => self.check_addition(node, left, right, scope),
             (operators::SUBSTRACT | operators::MULTIPLY | operators::DIVIDE, [left, right]) => {
-                self.check_arithmetic(node, left, right, scope)
+                self.check_subtract_multiply_or_divide(node, left, right, scope)
             }
             (operators::MODULO, [left, right]) => {
                 let (left, right) = (
@@ -64,7 +64,7 @@ impl TypeChecker<'_> {
         }
     }
 
-    fn check_logical_operator(
+    fn check_logical_and_or(
         &mut self,
         left_node: &IdedExpr,
         right_node: &IdedExpr,
@@ -116,14 +116,15 @@ impl TypeChecker<'_> {
         if !left.ty.can_ever_equal(&right.ty) {
             return fail_with_type_error(node.id, format!("{} never equals {}", left.ty, right.ty));
         }
-        self.check_literal_is_allowed_for_field(left_node, right_node, scope)?;
-        self.check_literal_is_allowed_for_field(right_node, left_node, scope)?;
-        let weight = left.ty.copy_or_compare_cost().min(right.ty.copy_or_compare_cost());
+        self.reject_literal_outside_fields_allowed_values(left_node, right_node, scope)?;
+        self.reject_literal_outside_fields_allowed_values(right_node, left_node, scope)?;
+        let weight =
+            left.ty.interpreter_steps_to_copy_or_compare().min(right.ty.interpreter_steps_to_copy_or_compare());
         Ok(TypeAndCost { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(weight) })
     }
 
     /// Rejects the comparison of an enum-like field with a string literal that is not among the field's allowed values.
-    fn check_literal_is_allowed_for_field(
+    fn reject_literal_outside_fields_allowed_values(
         &mut self,
         field: &IdedExpr,
         literal: &IdedExpr,
@@ -152,8 +153,10 @@ impl TypeChecker<'_> {
         right_node: &IdedExpr,
         scope: &Scope,
     ) -> Result<TypeAndCost, CheckError> {
-        let (left, right) =
-            (self.check_non_null_expression(left_node, scope)?, self.check_non_null_expression(right_node, scope)?);
+        let (left, right) = (
+            self.check_expression_and_reject_if_nullable(left_node, scope)?,
+            self.check_expression_and_reject_if_nullable(right_node, scope)?,
+        );
         let texts = matches!((&left.ty, &right.ty), (Type::Text(_), Type::Text(_)));
         let numbers = left.ty.is_number() && right.ty.is_number();
         if !texts && !numbers {
@@ -165,7 +168,8 @@ impl TypeChecker<'_> {
                 format!("two numbers or two strings have an order, found {found}{amount}"),
             );
         }
-        let weight = left.ty.copy_or_compare_cost().min(right.ty.copy_or_compare_cost());
+        let weight =
+            left.ty.interpreter_steps_to_copy_or_compare().min(right.ty.interpreter_steps_to_copy_or_compare());
         Ok(TypeAndCost { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(weight) })
     }
 
@@ -176,7 +180,8 @@ impl TypeChecker<'_> {
         list: &IdedExpr,
         scope: &Scope,
     ) -> Result<TypeAndCost, CheckError> {
-        let (left, right) = (self.check_expression(left_node, scope)?, self.check_non_null_expression(list, scope)?);
+        let (left, right) =
+            (self.check_expression(left_node, scope)?, self.check_expression_and_reject_if_nullable(list, scope)?);
         let Type::List(element, max_length) = right.ty else {
             return fail_with_type_error(list.id, format!("`in` takes a list, found {}", right.ty));
         };
@@ -186,9 +191,11 @@ impl TypeChecker<'_> {
         if let Expr::List(list) = &list.expr {
             list.elements
                 .iter()
-                .try_for_each(|literal| self.check_literal_is_allowed_for_field(left_node, literal, scope))?;
+                .try_for_each(|literal| self.reject_literal_outside_fields_allowed_values(left_node, literal, scope))?;
         }
-        let search_cost = max_length.saturating_mul(left.ty.copy_or_compare_cost().min(element.copy_or_compare_cost()));
+        let search_cost = max_length.saturating_mul(
+            left.ty.interpreter_steps_to_copy_or_compare().min(element.interpreter_steps_to_copy_or_compare()),
+        );
         Ok(TypeAndCost { ty: Type::Bool, cost: left.cost.saturating_add(right.cost).saturating_add(search_cost) })
     }
 
@@ -199,14 +206,18 @@ impl TypeChecker<'_> {
         right_node: &IdedExpr,
         scope: &Scope,
     ) -> Result<TypeAndCost, CheckError> {
-        let (left, right) =
-            (self.check_non_null_expression(left_node, scope)?, self.check_non_null_expression(right_node, scope)?);
+        let (left, right) = (
+            self.check_expression_and_reject_if_nullable(left_node, scope)?,
+            self.check_expression_and_reject_if_nullable(right_node, scope)?,
+        );
         // The `map` and `filter` macros append to their accumulator in place, so only the right operand is copied.
         let appends = matches!(&left_node.expr, Expr::Ident(name) if name == ACCUMULATOR_VARIABLE);
         let copied = if appends {
-            right.ty.copy_or_compare_cost()
+            right.ty.interpreter_steps_to_copy_or_compare()
         } else {
-            left.ty.copy_or_compare_cost().saturating_add(right.ty.copy_or_compare_cost())
+            left.ty
+                .interpreter_steps_to_copy_or_compare()
+                .saturating_add(right.ty.interpreter_steps_to_copy_or_compare())
         };
         let cost = left.cost.saturating_add(right.cost).saturating_add(copied);
         let found = format!("{} and {}", left.ty, right.ty);
@@ -224,7 +235,7 @@ impl TypeChecker<'_> {
         }
     }
 
-    fn check_arithmetic(
+    fn check_subtract_multiply_or_divide(
         &mut self,
         node: &IdedExpr,
         left_node: &IdedExpr,
@@ -241,7 +252,7 @@ impl TypeChecker<'_> {
     }
 
     fn check_numeric_expression(&mut self, node: &IdedExpr, scope: &Scope) -> Result<TypeAndCost, CheckError> {
-        let checked = self.check_non_null_expression(node, scope)?;
+        let checked = self.check_expression_and_reject_if_nullable(node, scope)?;
         if checked.ty.is_number() {
             Ok(checked)
         } else {
@@ -255,7 +266,7 @@ impl TypeChecker<'_> {
         index: &IdedExpr,
         scope: &Scope,
     ) -> Result<TypeAndCost, CheckError> {
-        let checked = self.check_non_null_expression(list, scope)?;
+        let checked = self.check_expression_and_reject_if_nullable(list, scope)?;
         if matches!(checked.ty, Type::Map(_)) {
             return fail_with_type_error(index.id, "the key of a map is written out, as in ['team']");
         }
@@ -267,7 +278,10 @@ impl TypeChecker<'_> {
         };
         let number = self.check_expression_has_type(index, &Type::Int, scope)?;
         Ok(TypeAndCost {
-            cost: checked.cost.saturating_add(number.cost).saturating_add(element.copy_or_compare_cost()),
+            cost: checked
+                .cost
+                .saturating_add(number.cost)
+                .saturating_add(element.interpreter_steps_to_copy_or_compare()),
             ty: *element,
         })
     }
@@ -287,25 +301,30 @@ impl TypeChecker<'_> {
                     self.check_expression_has_type(target, &text, scope)?,
                     self.check_expression_has_type(part, &text, scope)?,
                 );
-                let search_cost = whole.ty.copy_or_compare_cost().saturating_add(part.ty.copy_or_compare_cost());
+                let search_cost = whole
+                    .ty
+                    .interpreter_steps_to_copy_or_compare()
+                    .saturating_add(part.ty.interpreter_steps_to_copy_or_compare());
                 Ok(TypeAndCost {
                     ty: Type::Bool,
                     cost: whole.cost.saturating_add(part.cost).saturating_add(search_cost),
                 })
             }
-            (name, arguments) => {
-                fail_with_type_error(node.id, self.format_invalid_call_message(name, arguments.len(), true))
-            }
+            (name, arguments) => fail_with_type_error(
+                node.id,
+                self.format_unknown_or_misused_function_message(name, arguments.len(), true),
+            ),
         }
     }
 
     fn check_size_call(&mut self, operand: &IdedExpr, scope: &Scope) -> Result<TypeAndCost, CheckError> {
-        let checked = self.check_non_null_expression(operand, scope)?;
+        let checked = self.check_expression_and_reject_if_nullable(operand, scope)?;
         match checked.ty {
             Type::List(_, _) => Ok(TypeAndCost { ty: Type::Int, cost: checked.cost + 1 }),
-            Type::Text(_) => {
-                Ok(TypeAndCost { ty: Type::Int, cost: checked.cost.saturating_add(checked.ty.copy_or_compare_cost()) })
-            }
+            Type::Text(_) => Ok(TypeAndCost {
+                ty: Type::Int,
+                cost: checked.cost.saturating_add(checked.ty.interpreter_steps_to_copy_or_compare()),
+            }),
             ty => fail_with_type_error(operand.id, format!("a list or a string has a size, found {ty}")),
         }
     }
@@ -318,16 +337,19 @@ impl TypeChecker<'_> {
         scope: &Scope,
     ) -> Result<TypeAndCost, CheckError> {
         let [argument] = arguments else {
-            return fail_with_type_error(node.id, self.format_invalid_call_message(name, arguments.len(), false));
+            return fail_with_type_error(
+                node.id,
+                self.format_unknown_or_misused_function_message(name, arguments.len(), false),
+            );
         };
         if name == "size" {
             return self.check_size_call(argument, scope);
         }
         if ![QUANTITY, FORMAT_QUANTITY, "int", "double", "string"].contains(&name) {
-            return fail_with_type_error(node.id, self.format_invalid_call_message(name, 1, false));
+            return fail_with_type_error(node.id, self.format_unknown_or_misused_function_message(name, 1, false));
         }
-        let checked = self.check_non_null_expression(argument, scope)?;
-        let cost = checked.cost.saturating_add(checked.ty.copy_or_compare_cost());
+        let checked = self.check_expression_and_reject_if_nullable(argument, scope)?;
+        let cost = checked.cost.saturating_add(checked.ty.interpreter_steps_to_copy_or_compare());
         let ty = match (name, &checked.ty) {
             (QUANTITY, Type::Text(_)) => {
                 self.reject_invalid_quantity_literal(argument)?;
@@ -363,7 +385,12 @@ impl TypeChecker<'_> {
     }
 
     /// Returns the error message for a call of an unknown function, or of a known function with the wrong arguments.
-    fn format_invalid_call_message(&self, name: &str, argument_count: usize, is_method_call: bool) -> String {
+    fn format_unknown_or_misused_function_message(
+        &self,
+        name: &str,
+        argument_count: usize,
+        is_method_call: bool,
+    ) -> String {
         const OF_VALUE: [&str; 6] = [QUANTITY, FORMAT_QUANTITY, "int", "double", "string", "size"];
         const OF_TEXT: [&str; 3] = ["startsWith", "endsWith", "contains"];
         const LOOPS: [&str; 5] = ["all", "exists", "exists_one", "filter", "map"];

@@ -132,7 +132,11 @@ impl TypeChecker<'_> {
     }
 
     /// Type-checks an expression, and rejects it if its value may be null.
-    fn check_non_null_expression(&mut self, node: &IdedExpr, scope: &Scope) -> Result<TypeAndCost, CheckError> {
+    fn check_expression_and_reject_if_nullable(
+        &mut self,
+        node: &IdedExpr,
+        scope: &Scope,
+    ) -> Result<TypeAndCost, CheckError> {
         let checked = self.check_expression(node, scope)?;
         if !matches!(checked.ty, Type::Nullable(_) | Type::Null) {
             return Ok(checked);
@@ -151,11 +155,14 @@ impl TypeChecker<'_> {
         expected: &Type,
         scope: &Scope,
     ) -> Result<TypeAndCost, CheckError> {
-        let checked = self.check_non_null_expression(node, scope)?;
+        let checked = self.check_expression_and_reject_if_nullable(node, scope)?;
         if std::mem::discriminant(&checked.ty) == std::mem::discriminant(expected) {
             return Ok(checked);
         }
-        fail_with_type_error(node.id, format!("this takes {}, found {}", format_type_name(expected), checked.ty))
+        fail_with_type_error(
+            node.id,
+            format!("this takes {}, found {}", format_type_name_without_element_type(expected), checked.ty),
+        )
     }
 
     fn check_field_selection(
@@ -168,9 +175,9 @@ impl TypeChecker<'_> {
             return self.check_has_macro(node, select, scope);
         }
         let operand = self
-            .check_non_null_expression(&select.operand, scope)
-            .map_err(|error| self.extend_null_error_with_selected_field(error, select, scope))?;
-        let ty = self.resolve_field_type(node.id, &operand.ty, &select.field)?;
+            .check_expression_and_reject_if_nullable(&select.operand, scope)
+            .map_err(|error| self.extend_suggested_has_guard_with_selected_field(error, select, scope))?;
+        let ty = self.resolve_field_type_and_record_read(node.id, &operand.ty, &select.field)?;
         let is_non_null = to_dotted_path(node).is_some_and(|path| scope.non_null_paths.contains(&path));
         // A list is rebuilt from JSON each time it is read, so its length adds to the cost.
         let list_cost = if let Type::List(_, max_length) = ty.clone().without_null() { max_length } else { 0 };
@@ -179,7 +186,7 @@ impl TypeChecker<'_> {
 
     /// Extends the path in a "can be null" error by the selected field. If `a` may be null in `a.b.c`, the error then
     /// suggests the guard `has(a.b.c)`.
-    fn extend_null_error_with_selected_field(
+    fn extend_suggested_has_guard_with_selected_field(
         &mut self,
         mut error: CheckError,
         select: &SelectExpr,
@@ -194,8 +201,9 @@ impl TypeChecker<'_> {
         };
         let way = format!("{}.{}", unset.selected_path, select.field);
         let operand = self.check_operand_of_has_macro(&select.operand, scope);
-        let field =
-            operand.and_then(|operand| self.resolve_field_type(error.node, &operand.ty.without_null(), &select.field));
+        let field = operand.and_then(|operand| {
+            self.resolve_field_type_and_record_read(error.node, &operand.ty.without_null(), &select.field)
+        });
         if field.is_ok_and(|field| !matches!(field, Type::Object(_))) {
             unset.suggested_has_path.clone_from(&way);
         }
@@ -212,7 +220,7 @@ impl TypeChecker<'_> {
         scope: &Scope,
     ) -> Result<TypeAndCost, CheckError> {
         let operand = self.check_operand_of_has_macro(&select.operand, scope)?;
-        let ty = self.resolve_field_type(node.id, &operand.ty, &select.field)?;
+        let ty = self.resolve_field_type_and_record_read(node.id, &operand.ty, &select.field)?;
         if matches!(ty, Type::Object(_) | Type::Map(_)) {
             return fail_with_type_error(
                 node.id,
@@ -224,13 +232,18 @@ impl TypeChecker<'_> {
     }
 
     fn check_operand_of_has_macro(&mut self, node: &IdedExpr, scope: &Scope) -> Result<TypeAndCost, CheckError> {
-        let Expr::Select(select) = &node.expr else { return self.check_non_null_expression(node, scope) };
+        let Expr::Select(select) = &node.expr else { return self.check_expression_and_reject_if_nullable(node, scope) };
         let operand = self.check_operand_of_has_macro(&select.operand, scope)?;
-        let ty = self.resolve_field_type(node.id, &operand.ty, &select.field)?.without_null();
+        let ty = self.resolve_field_type_and_record_read(node.id, &operand.ty, &select.field)?.without_null();
         Ok(TypeAndCost { ty, cost: operand.cost.saturating_mul(2) + 4 })
     }
 
-    fn resolve_field_type(&mut self, node_id: u64, object_type: &Type, name: &str) -> Result<Type, CheckError> {
+    fn resolve_field_type_and_record_read(
+        &mut self,
+        node_id: u64,
+        object_type: &Type,
+        name: &str,
+    ) -> Result<Type, CheckError> {
         if let Type::Map(max_bytes) = object_type {
             self.keys.insert(name.to_owned());
             return Ok(Type::Text(*max_bytes).into_nullable());
@@ -248,7 +261,7 @@ impl TypeChecker<'_> {
         if field.secret && self.used_for == ExpressionRole::Message {
             return fail_with_type_error(node_id, format!("`{name}` may hold a password: no message may quote it"));
         }
-        self.facts.insert(field.fact());
+        self.facts.insert(field.underlying_fact_name());
         Ok(Type::from_field(field))
     }
 
@@ -269,7 +282,7 @@ impl TypeChecker<'_> {
         let (mut element_type, mut cost) = (Type::Nothing, 1u64);
         for element in elements {
             let checked = self.check_expression(element, scope)?;
-            cost = cost.saturating_add(checked.cost).saturating_add(checked.ty.copy_or_compare_cost());
+            cost = cost.saturating_add(checked.cost).saturating_add(checked.ty.interpreter_steps_to_copy_or_compare());
             let Some(joined) = element_type.clone().find_common_type(checked.ty.clone()) else {
                 return fail_with_type_error(element.id, format!("a list of {element_type} takes no {}", checked.ty));
             };
@@ -295,7 +308,7 @@ impl TypeChecker<'_> {
                 format!("a loop takes one variable of its own name, not `{variable}`"),
             );
         }
-        let range = self.check_non_null_expression(&comprehension.iter_range, scope)?;
+        let range = self.check_expression_and_reject_if_nullable(&comprehension.iter_range, scope)?;
         let Type::List(element_type, max_length) = range.ty else {
             return fail_with_type_error(
                 comprehension.iter_range.id,
@@ -319,7 +332,7 @@ impl TypeChecker<'_> {
         let iteration_cost = condition
             .cost
             .saturating_add(step.cost)
-            .saturating_add(element_type.copy_or_compare_cost())
+            .saturating_add(element_type.interpreter_steps_to_copy_or_compare())
             .saturating_add(1);
         let cost = max_length.saturating_mul(iteration_cost).saturating_add(range.cost + start.cost + result.cost);
         Ok(TypeAndCost { ty: result.ty, cost })
@@ -339,7 +352,7 @@ fn literal_type(node_id: u64, literal: &LiteralValue) -> Result<Type, CheckError
 }
 
 /// Returns the name of a type for error messages. For a list, it omits the element type.
-fn format_type_name(ty: &Type) -> String {
+fn format_type_name_without_element_type(ty: &Type) -> String {
     match ty {
         Type::List(_, _) => "list".to_owned(),
         ty => ty.to_string(),

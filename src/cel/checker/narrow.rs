@@ -20,7 +20,7 @@ pub(crate) fn infer_non_null_paths(condition: &IdedExpr, condition_result: bool)
     match &condition.expr {
         Expr::Select(select) if select.test && condition_result => {
             let last = to_dotted_path(&select.operand).map(|path| format!("{path}.{}", select.field));
-            last.map(|last| list_path_prefixes(&last)).unwrap_or_default()
+            last.map(|last| list_path_prefixes_except_bare_variable(&last)).unwrap_or_default()
         }
         Expr::Call(call) => infer_non_null_paths_from_call(call, condition_result),
         _ => BTreeSet::new(),
@@ -28,7 +28,7 @@ pub(crate) fn infer_non_null_paths(condition: &IdedExpr, condition_result: bool)
 }
 
 /// Lists the prefixes of a field path, except the bare variable. For `a.b.c`, these are `a.b` and `a.b.c`.
-fn list_path_prefixes(path: &str) -> BTreeSet<String> {
+fn list_path_prefixes_except_bare_variable(path: &str) -> BTreeSet<String> {
     let ends = path.match_indices('.').map(|(end, _)| end).skip(1).chain([path.len()]);
     ends.filter_map(|end| path.get(..end)).map(str::to_owned).collect()
 }
@@ -37,26 +37,26 @@ fn infer_non_null_paths_from_call(call: &CallExpr, condition_result: bool) -> BT
     match (call.func_name.as_str(), call.args.as_slice()) {
         (operators::LOGICAL_NOT, [operand]) => infer_non_null_paths(operand, !condition_result),
         (operators::LOGICAL_AND, [left, right]) => {
-            combine_non_null_paths(left, right, condition_result, condition_result)
+            union_or_intersect_non_null_paths(left, right, condition_result, condition_result)
         }
         (operators::LOGICAL_OR, [left, right]) => {
-            combine_non_null_paths(left, right, condition_result, !condition_result)
+            union_or_intersect_non_null_paths(left, right, condition_result, !condition_result)
         }
         (operators::NOT_EQUALS, [left, right]) if is_null_literal(left) || is_null_literal(right) => {
-            if condition_result { list_operand_paths(left, right) } else { BTreeSet::new() }
+            if condition_result { list_dotted_paths_of_operands(left, right) } else { BTreeSet::new() }
         }
         (operators::EQUALS, [left, right]) if is_null_literal(left) || is_null_literal(right) => {
             if condition_result {
                 BTreeSet::new()
             } else {
-                list_operand_paths(left, right)
+                list_dotted_paths_of_operands(left, right)
             }
         }
         // A value that equals a non-null literal is not null.
         (operators::EQUALS, [left, right])
             if condition_result && (is_non_null_literal(left) || is_non_null_literal(right)) =>
         {
-            list_operand_paths(left, right)
+            list_dotted_paths_of_operands(left, right)
         }
         (operators::IN, [left, list]) if condition_result => match &list.expr {
             Expr::List(list) if list.elements.iter().all(is_non_null_literal) => {
@@ -70,7 +70,7 @@ fn infer_non_null_paths_from_call(call: &CallExpr, condition_result: bool) -> BT
 
 /// Combines the non-null paths of two conditions. The result is their union if both conditions are known to have
 /// `condition_result`, and their intersection if only one of them is.
-fn combine_non_null_paths(
+fn union_or_intersect_non_null_paths(
     left: &IdedExpr,
     right: &IdedExpr,
     condition_result: bool,
@@ -80,7 +80,7 @@ fn combine_non_null_paths(
     if both_have_result { left.union(&right).cloned().collect() } else { left.intersection(&right).cloned().collect() }
 }
 
-fn list_operand_paths(left: &IdedExpr, right: &IdedExpr) -> BTreeSet<String> {
+fn list_dotted_paths_of_operands(left: &IdedExpr, right: &IdedExpr) -> BTreeSet<String> {
     [left, right].into_iter().filter_map(to_dotted_path).collect()
 }
 

@@ -125,7 +125,7 @@ impl LocalPolicies {
                 used.write_to = webhook.write_to;
             }
             used.exceptions_namespace = used.exceptions_namespace.or(webhook.exceptions_namespace.clone());
-            policies = policies.with_defaults(&used);
+            policies = policies.with_installation_defaults(&used);
         }
         warn_if_webhook_settings_differ(&policies, installed);
         let policies = if has_policy_files { policies } else { add_cluster_policies(set, &policies) };

@@ -65,9 +65,9 @@ impl ManifestArgs {
 
 /// Prints to standard error the notes and errors about manifests that could not be read or are not judged.
 pub(crate) fn print_manifest_diagnostics(manifests: &ManifestSet) {
-    print_diagnostics(&manifests.warn_about_plimsoll_objects());
+    print_diagnostics(&manifests.warn_that_plimsoll_resources_have_no_effect());
     print_diagnostics(&describe_unjudged_objects(&manifests.unjudged));
     print_diagnostics(&manifests.duplicate_warnings);
-    print_diagnostics(&merge_duplicate_notes(&manifests.list_notes()));
+    print_diagnostics(&merge_duplicate_notes(&manifests.list_notes_and_rendering_caveats()));
     print_diagnostics(&manifests.diagnostics);
 }

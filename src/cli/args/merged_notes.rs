@@ -21,7 +21,7 @@ pub(super) fn merge_duplicate_notes_of_renderings(renderings: &[ManifestSet]) ->
     for set in renderings {
         let namespaces = set.list_used_namespaces();
         let lists = [
-            &set.warn_about_plimsoll_objects(),
+            &set.warn_that_plimsoll_resources_have_no_effect(),
             &describe_unjudged_objects(&set.unjudged),
             &set.duplicate_warnings,
             &set.notes,

@@ -19,11 +19,11 @@ use super::text_file;
 use crate::cli::failure::CliError;
 use crate::cli::progress;
 use crate::manifests::{
-    BaseCheckout, Capabilities, ChangedFiles, ChartStore, DeployedIgnores, DownloadSettings, Excludes, Manifests,
-    MessageLevel, PathBoundary, Project, ProjectSources, RenderOptions, UserChartValues,
-    add_repository_facts_to_policies, describe_skipped_folders, find_all_as_plain_files, find_deployed_sources,
-    find_manifests_overlays_and_charts, is_listed_by_nearby_kustomization, parent_folder, read_new_and_old_project,
-    read_project,
+    BaseCheckout, Capabilities, ChangedFiles, ChartStore, DeployerIgnoreAnnotations, DownloadSettings, Excludes,
+    Manifests, MessageLevel, PathBoundary, Project, ProjectSources, RenderOptions, UserChartValues,
+    add_namespaces_purposes_and_clients_to_policies, describe_skipped_folders, find_all_as_plain_files,
+    find_manifests_overlays_and_charts, find_sources_skipping_undeployed_folders,
+    is_used_by_kustomization_in_ancestor_folder, parent_folder, read_new_and_old_project, read_project,
 };
 use crate::policy::Policies;
 use crate::rules::Ruleset;
@@ -251,7 +251,7 @@ impl ProjectArgs {
 fn find_folders_of_named_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, UserChartValues)> {
     let mut charts = Vec::new();
     for (name, values) in &settings.file.charts_by_name {
-        if let Some(folder) = store.find_folder_of_newest_chart(name) {
+        if let Some(folder) = store.find_newest_unpacked_folder_if_one_publisher(name) {
             charts.push((folder, values.clone()));
         } else {
             let message = format!("the [[chart]] entry for {name} is not used");
@@ -304,10 +304,10 @@ impl ProjectInput {
         policies: Policies,
     ) -> LoadedProject {
         let boundary = &self.options.boundary;
-        let DeployedIgnores { ignored, mistakes } =
-            DeployedIgnores::from_manifest_sets(project.manifest_sets(), boundary);
+        let DeployerIgnoreAnnotations { ignored, mistakes } =
+            DeployerIgnoreAnnotations::from_manifest_sets(project.manifest_sets(), boundary);
         print_diagnostics(&mistakes);
-        let (policies, mistakes) = add_repository_facts_to_policies(
+        let (policies, mistakes) = add_namespaces_purposes_and_clients_to_policies(
             policies.with_ignored_rules(&ignored),
             project.manifest_sets(),
             &settings.file.purposes,
@@ -339,8 +339,12 @@ impl ProjectInput {
     /// Reads the project as [`Self::read_and_render`] does, and also returns the canonical paths of the editable files.
     /// Patches and templates are never treated as manifests, even if rendering is off.
     fn read_project_and_editable_files(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), CliError> {
-        let mut sources =
-            find_deployed_sources(find_manifests_overlays_and_charts, &self.paths, &settings.excludes, &self.options);
+        let mut sources = find_sources_skipping_undeployed_folders(
+            find_manifests_overlays_and_charts,
+            &self.paths,
+            &settings.excludes,
+            &self.options,
+        );
         if self.options.is_rendering_disabled && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
             let message = "overlays and charts are skipped, since rendering is off".to_owned();
             print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
@@ -360,7 +364,7 @@ impl ProjectInput {
     /// this run read those files.
     pub(crate) fn find_editable_files(&self, project: &mut Project, settings: &Settings) -> BTreeSet<PathBuf> {
         if project.renderings.is_empty()
-            && !self.paths.iter().any(|path| path.is_file() && is_listed_by_nearby_kustomization(path))
+            && !self.paths.iter().any(|path| path.is_file() && is_used_by_kustomization_in_ancestor_folder(path))
         {
             return BTreeSet::new();
         }
@@ -371,7 +375,7 @@ impl ProjectInput {
         let values = self.options.charts.iter().map(|(_, values)| values).chain([&self.options.command_line_values]);
         named.extend(canonicalize_all(values.flat_map(|values| &values.files)));
         let has_purposes = !settings.file.purposes.is_empty();
-        project.overlays.load_overlays_outside_given_paths(
+        project.overlays.load_outside_overlays_that_use_given_files(
             &canonicalize_all(&self.paths),
             &named,
             &self.options.boundary,
@@ -403,7 +407,8 @@ impl ProjectInput {
 
     /// Returns this input with its paths mapped into `checkout`. Paths that the checkout lacks are dropped.
     pub(crate) fn with_paths_mapped_into_checkout(&self, checkout: &BaseCheckout) -> Self {
-        let paths: Vec<PathBuf> = self.paths.iter().filter_map(|path| checkout.find_existing_base_path(path)).collect();
+        let paths: Vec<PathBuf> =
+            self.paths.iter().filter_map(|path| checkout.find_base_version_following_renames(path)).collect();
         let own_files = self.config_files.iter().map(|file| checkout.to_base_path(file)).collect();
         Self {
             options: self.options.with_paths_in_checkout(checkout, &paths),
@@ -427,7 +432,7 @@ impl ProjectInput {
         } else {
             find_manifests_overlays_and_charts
         };
-        let mut sources = find_deployed_sources(find, &self.paths, excludes, &self.options);
+        let mut sources = find_sources_skipping_undeployed_folders(find, &self.paths, excludes, &self.options);
         sources.remove_files(&self.config_files);
         sources
     }
@@ -453,7 +458,7 @@ impl ProjectInput {
 
     /// Prints to standard error which input is skipped, and which could not be read or rendered.
     fn print_skipped_and_unreadable_input(&self, project: &Project, mut undeployed: Vec<PathBuf>) {
-        undeployed.retain(|folder| self.options.counts_as_changed(folder));
+        undeployed.retain(|folder| self.options.is_path_changed_or_changes_unknown(folder));
         print_diagnostics(describe_skipped_folders(&undeployed, project).as_slice());
         print_manifest_diagnostics(&project.plain);
         if self.shows_all {
@@ -462,7 +467,7 @@ impl ProjectInput {
             print_all_diagnostics(&merge_duplicate_notes_of_renderings(&project.renderings));
         }
         print_diagnostics(&project.overlays.notes);
-        print_diagnostics(&project.patches.list_notes_on_patched_workloads(project.manifest_sets()));
+        print_diagnostics(&project.patches.report_deployers_that_may_change_redis(project.manifest_sets()));
         if self.shows_all {
             print_all_diagnostics(&project.unjudged.list_messages(&[MessageLevel::Skipped, MessageLevel::Note]));
         } else {

@@ -14,7 +14,7 @@ use crate::live::{
     ConnectionSettings, QueryError, RedisLogin, RedisPassword, ServerAddress, ServerCredentials, ServerQuerier,
     ServerQuery, ServerRoute, ServerSurvey, SurveyResult, TlsClientConfigs, WorkloadQuery, is_host_and_port,
 };
-use crate::manifests::{ManifestWorkload, read_file};
+use crate::manifests::{ManifestWorkload, read_file_unless_too_large};
 use crate::report::{LocalPasswordSource, SuggestedCommandBuilder};
 use crate::workload::{Answers, Workload};
 
@@ -109,7 +109,7 @@ impl RunningArgs {
         let mut queries: Vec<WorkloadQuery> = workloads.iter().map(build_live_query).collect();
         for address in &addresses {
             address
-                .add_to_matching_query(&mut queries)
+                .add_to_query_of_named_workload(&mut queries)
                 .map_err(|error| CliError::Usage(format!("--live-address: {error}")))?;
         }
         let mut alone = Vec::new();
@@ -136,7 +136,7 @@ impl RunningArgs {
         })?;
         let models = workloads.iter_mut().map(|workload| &mut *workload.workload);
         for (workload, observation) in models.chain(&mut alone).zip(observations) {
-            observation.add_to_model(workload);
+            observation.add_to_model_unless_dragonfly(workload);
         }
         Ok(LiveQueryResults { servers_without_workload: alone, verdicts })
     }
@@ -202,7 +202,7 @@ impl RunningArgs {
 
 fn build_live_query(workload: &ManifestWorkload) -> WorkloadQuery {
     WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory())
-        .into_operator_component(workload.name(), workload.is_plain_or_first_component())
+        .with_owning_operator_resource(workload.name(), workload.is_plain_or_first_component())
 }
 
 fn parse_interval(text: &str) -> Result<Duration, String> {
@@ -251,7 +251,7 @@ impl AccessArgs {
             Some(QueryError::ConnectionRefused(reason) | QueryError::Unreachable(reason)) => {
                 Err(CliError::Run(format!("can't reach {address}: {reason}")))
             }
-            Some(refusal) if answers == Answers::default() || answers.is_out_of_connections() => {
+            Some(refusal) if answers == Answers::default() || answers.was_refused_for_maxclients() => {
                 Err(CliError::Run(format!("measuring the server requires {}", refusal.describe_missing_input(address))))
             }
             _ => Ok(answers),
@@ -285,7 +285,7 @@ impl AccessArgs {
         let Some(path) = &self.live_credentials else { return Ok(ServerCredentials::with_same_login_for_all(default)) };
         let folder = path.parent().unwrap_or(Path::new(""));
         ServerCredentials::parse_credentials_file(&read_file_bytes(path)?, default, &|file: &Path| {
-            read_file(&folder.join(file))
+            read_file_unless_too_large(&folder.join(file))
         })
         .map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
     }
@@ -303,11 +303,11 @@ impl AccessArgs {
 }
 
 fn read_file_bytes(path: &Path) -> Result<Vec<u8>, CliError> {
-    read_file(path).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
+    read_file_unless_too_large(path).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
 }
 
 fn read_password(path: &Path) -> Result<RedisPassword, CliError> {
     let text = String::from_utf8(read_file_bytes(path)?);
     let text = text.map_err(|_| CliError::Usage(format!("{}: the password is not UTF-8", path.display())))?;
-    Ok(RedisPassword::from_file_contents(&text))
+    Ok(RedisPassword::from_first_line_of_file(&text))
 }

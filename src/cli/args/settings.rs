@@ -12,7 +12,7 @@ use super::links::reject_symlinks_leaving_repository;
 use super::settings_file::{SettingsFile, SettingsPathResolver};
 use super::text_file;
 use crate::cli::failure::CliError;
-use crate::manifests::{BaseCheckout, Excludes, PathBoundary, normalize_path, parent_folder};
+use crate::manifests::{BaseCheckout, Excludes, PathBoundary, normalize_path_lexically, parent_folder};
 use crate::policy::{Policies, PurposeDeclaration};
 use crate::report::RunSettings;
 
@@ -67,7 +67,7 @@ impl SettingsArgs {
                     text_file::describe_read_error(&error, false, "a folder with a checkout of the repository");
                 CliError::Usage(format!("--settings-from: {}: {reason}", folder.display()))
             })?;
-            settings.excludes.use_gitignores_of_base_checkout(&base);
+            settings.excludes.exclude_base_checkout_and_use_its_gitignores(&base);
             settings.base = Some(base);
         }
         if self.no_config {
@@ -193,7 +193,7 @@ impl Settings {
             if real.join(".git").exists() {
                 break;
             }
-            named = normalize_path(&named.join(".."));
+            named = normalize_path_lexically(&named.join(".."));
         }
         None
     }

@@ -13,7 +13,7 @@ use toml::Spanned;
 use super::text_file;
 use crate::cli::failure::CliError;
 use crate::engine;
-use crate::manifests::{BaseCheckout, Capabilities, Excludes, PathBoundary, UserChartValues, normalize_path};
+use crate::manifests::{BaseCheckout, Capabilities, Excludes, PathBoundary, UserChartValues, normalize_path_lexically};
 use crate::policy::{IgnoredRule, ImageAlias, InstallationDefaults, MemorySize, Policies, PurposeDeclaration};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
@@ -433,7 +433,7 @@ fn parse_ruleset(ruleset: &Spanned<toml::Value>, file_text: &str) -> Result<Rule
 
 impl SettingsPathResolver<'_> {
     fn resolve_within_repository(&self, written: &Spanned<String>) -> Result<PathBuf, SpannedSettingsError> {
-        let path = normalize_path(&self.folder.join(written.get_ref()));
+        let path = normalize_path_lexically(&self.folder.join(written.get_ref()));
         if !self.boundary.is_path_allowed_or_missing(&path) {
             let message = format!("{} leads out of the repository; name it on the command line", path.display());
             return Err((written.span(), message));

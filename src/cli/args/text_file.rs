@@ -5,8 +5,8 @@ use std::path::Path;
 
 use super::diagnostics::print_diagnostics;
 use crate::cli::failure::CliError;
-use crate::manifests::{STDIN, read_file, read_stdin};
-use crate::yaml::{decode_file, parse_objects, warn_about_invalid_utf8};
+use crate::manifests::{STDIN, read_file_unless_too_large, read_stdin_unless_too_large};
+use crate::yaml::{decode_file, parse_objects, warn_about_invalid_utf8_outside_comments};
 
 /// The description of a policy file, for error messages.
 pub(crate) const POLICY_FILE_DESCRIPTION: &str = "a YAML file with RedisPolicy or RedisPolicyException objects";
@@ -28,12 +28,12 @@ pub(crate) fn read_text_file_without_yaml_notes(
 ) -> Result<(String, String), CliError> {
     let is_stdin = path.as_os_str() == "-";
     let name = if is_stdin { STDIN.to_owned() } else { path.display().to_string() };
-    let read = if is_stdin { read_stdin() } else { read_file(path) };
+    let read = if is_stdin { read_stdin_unless_too_large() } else { read_file_unless_too_large(path) };
     let bytes = read.map_err(|error| {
         CliError::Usage(format!("{name}: {}", describe_read_error(&error, path.is_dir(), expected_content)))
     })?;
     let (text, encoding) = decode_file(bytes).map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
-    print_diagnostics(warn_about_invalid_utf8(&name, &text, encoding).as_slice());
+    print_diagnostics(warn_about_invalid_utf8_outside_comments(&name, &text, encoding).as_slice());
     Ok((name, text))
 }
 

@@ -149,7 +149,7 @@ impl WorkloadArgs {
 async fn list_marked_workloads_in_cluster(cluster: &ClusterArgs) -> Result<GivenWorkloads, CliError> {
     let cluster = cluster.connect().await?;
     let (mut given, mut objects) = (GivenWorkloads::default(), Vec::new());
-    for kind in Kind::judged_kinds() {
+    for kind in Kind::kinds_that_can_have_findings() {
         let keep = |item: &str| {
             let object = item.contains("plimsoll.dev/").then(|| item_of_list(kind, item))??;
             Some(plan::expand_plan_if_present(&Arc::new(object))).filter(|object| is_workload_with_owned_values(object))
@@ -222,7 +222,7 @@ fn read_workload_of_operator_resource(object: &Value, inventory: &dyn Inventory)
     let component = expansion.components.first()?;
     let mut workload = component.read_workload_model(inventory.into())?;
     workload.references.extend(expansion.references.iter().cloned());
-    component.attribute_model_to_resource(&mut workload);
+    component.rename_model_and_map_its_places_to_resource(&mut workload);
     Some(workload)
 }
 
@@ -234,7 +234,7 @@ async fn read_workload_fetching_referenced_objects(cluster: &ConnectedCluster, o
             Some(workload) => Reading::Workload(Arc::new(workload)),
             None => Reading::of_object(object, &seen),
         };
-        let missing = rounds.select_lookups_for_next_round(reading.references().to_vec(), &seen);
+        let missing = rounds.spend_round_and_return_unfetched_lookups(reading.references().to_vec(), &seen);
         if missing.is_empty() {
             return reading.workload().map(Arc::unwrap_or_clone);
         }
@@ -270,7 +270,7 @@ impl ObjectsFromFiles {
     /// Reads the objects in `paths`, and prints to standard error what could not be read.
     fn read(paths: &[PathBuf]) -> Self {
         let mut manifests = Manifests::read_keeping_all_objects(paths);
-        for diagnostic in manifests.take_notes().iter().chain(&manifests.diagnostics) {
+        for diagnostic in manifests.take_non_failing_warnings().iter().chain(&manifests.diagnostics) {
             let _ = writeln!(io::stderr().lock(), "plimsoll: {diagnostic}");
         }
         let are_complete = manifests.diagnostics.is_empty();

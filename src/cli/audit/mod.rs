@@ -360,7 +360,7 @@ impl Audit {
 
     fn read_dump(&self) -> ClusterObjectsRead {
         progress::start_stage("Reading the dump");
-        let set = ManifestSet::read_paths(&self.from_dump, None).into_cluster_dump();
+        let set = ManifestSet::read_paths(&self.from_dump, None).treat_absent_kinds_as_unknown();
         print_diagnostics(&describe_unjudged_objects(&set.unjudged));
         print_diagnostics(&set.notes);
         print_diagnostics(&set.diagnostics);

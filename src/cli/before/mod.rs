@@ -17,7 +17,8 @@ use super::progress;
 use crate::change::{ProjectState, compare_project_states};
 use crate::check::ProjectCheck;
 use crate::manifests::{
-    BaseCheckout, ChangedFiles, ManifestWorkload, Project, add_repository_facts_to_policies, find_repository_root,
+    BaseCheckout, ChangedFiles, ManifestWorkload, Project, add_namespaces_purposes_and_clients_to_policies,
+    find_repository_root,
 };
 use crate::policy::Policies;
 use crate::report::{ChangeKind, RunReport};
@@ -81,9 +82,10 @@ impl EarlierState {
                 )));
             }
             if path.is_dir() && !reads_stdin {
-                state.checkout = BaseCheckout::detect_for_checked_paths(&path, paths).map_err(unreadable)?;
+                state.checkout =
+                    BaseCheckout::from_copy_of_repository_or_of_checked_folder(&path, paths).map_err(unreadable)?;
             }
-            settings.excludes.exclude_path(&path, &real_path);
+            settings.excludes.exclude_path_unless_it_contains_search_root(&path, &real_path);
         } else if reads_stdin {
             return Err(CliError::Usage(format!(
                 "--before: {argument} is no file or folder, and only those can be compared with standard input; name a PATH"
@@ -120,13 +122,14 @@ impl EarlierState {
             Some(checkout) => input.with_paths_mapped_into_checkout(checkout),
             None => input.with_other_path(Path::new(&self.before_argument)),
         };
-        let excludes = settings.excludes.rebase_onto_checkout(checkout.as_ref());
+        let excludes = settings.excludes.copy_with_paths_mapped_into_checkout(checkout.as_ref());
         let mut sources = earlier.find_manifests_overlays_and_charts(&excludes);
         if let Some(checkout) = &checkout {
-            if self.revision.is_some() && sources.copy_missing_overlay_files_into(checkout) {
+            if self.revision.is_some() && sources.copy_missing_overlay_inputs_from_working_tree(checkout) {
                 sources = earlier.find_manifests_overlays_and_charts(&excludes);
             }
-            [input.options.changed, earlier.options.changed] = ChangedFiles::between_checkouts(checkout).map(Some);
+            [input.options.changed, earlier.options.changed] =
+                ChangedFiles::for_new_and_base_checkout(checkout).map(Some);
             input.options.renders_all |= is_settings_file_changed(input, checkout);
             earlier.options.renders_all = input.options.renders_all;
         }
@@ -192,14 +195,17 @@ impl EarlierState {
         let settings_paths = input.options.charts.iter().flat_map(|(chart, values)| values.files.iter().chain([chart]));
         let mut named = input.paths().iter().chain(typed_values).chain(settings_paths);
         if let Some(revision) = &self.revision
-            && named.any(|path| checkout.find_existing_base_path(path).is_none())
+            && named.any(|path| checkout.find_base_version_following_renames(path).is_none())
         {
             checkout.former_names = revision.map_renamed_files_to_former_paths();
         }
         for (paths, effect) in
             [(input.paths(), "its servers count as created"), (typed_values.as_slice(), "both states get these values")]
         {
-            for path in paths.iter().filter(|path| path.exists() && checkout.find_existing_base_path(path).is_none()) {
+            for path in paths
+                .iter()
+                .filter(|path| path.exists() && checkout.find_base_version_following_renames(path).is_none())
+            {
                 let message = format!("it is not in {}, so {effect}", self.before_argument);
                 print_diagnostics(&[Diagnostic::of_file(&path.display().to_string(), message)]);
             }
@@ -224,8 +230,12 @@ impl EarlierState {
         }
         let mut policies = present.check.policies.clone();
         policies.ignored = ignored.into();
-        let (policies, _mistakes) =
-            add_repository_facts_to_policies(policies, project.manifest_sets(), &purposes, &input.options.boundary);
+        let (policies, _mistakes) = add_namespaces_purposes_and_clients_to_policies(
+            policies,
+            project.manifest_sets(),
+            &purposes,
+            &input.options.boundary,
+        );
         policies
     }
 }
@@ -236,7 +246,8 @@ fn is_settings_file_changed(input: &ProjectInput, checkout: &BaseCheckout) -> bo
         input.paths().iter().map(PathBuf::as_path).chain([Path::new(".")]).flat_map(fs::canonicalize).collect();
     let mut files = starts.iter().flat_map(|start| start.ancestors()).map(|folder| folder.join(SETTINGS_FILE_NAME));
     files.any(|file| {
-        checkout.find_existing_base_path(&file).is_some_and(|old| old != file) && input.options.counts_as_changed(&file)
+        checkout.find_base_version_following_renames(&file).is_some_and(|old| old != file)
+            && input.options.is_path_changed_or_changes_unknown(&file)
     })
 }
 

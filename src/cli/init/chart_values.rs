@@ -10,7 +10,7 @@ use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::ruleset_notes::warn_of_unknown_rulesets;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;
-use crate::manifests::{PathBoundary, find_all_as_plain_files, quote_toml_string, read_file};
+use crate::manifests::{PathBoundary, find_all_as_plain_files, quote_toml_string, read_file_unless_too_large};
 use crate::report::format_count_with_noun;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
@@ -98,7 +98,7 @@ fn find_argo_application_file(settings: &Settings, repository_root: &Path) -> Op
         .files
         .into_iter()
         .find(|file| {
-            let bytes = read_file(file).unwrap_or_default();
+            let bytes = read_file_unless_too_large(file).unwrap_or_default();
             let text = String::from_utf8_lossy(&bytes);
             text.contains("argoproj.io/v1") && kind.is_match(&text)
         })

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use super::questions::{Prompter, print_paragraph};
 use crate::cli::failure::CliError;
 use crate::cli::output::print_bytes;
-use crate::manifests::{ChartEntry, UnpairedValues, UserChartValues};
+use crate::manifests::{SettingsChartEntry, UnpairedValues, UserChartValues};
 use crate::workload::KnownChart;
 
 #[derive(Default)]
 pub(super) struct ChartPairing {
-    pub(super) entries: Vec<ChartEntry>,
+    pub(super) entries: Vec<SettingsChartEntry>,
     /// The `[[chart]]` entries whose chart has not been downloaded yet.
-    pub(super) missing_charts: Vec<ChartEntry>,
+    pub(super) missing_charts: Vec<SettingsChartEntry>,
     /// The shell commands that download the missing charts.
     pub(super) pull_commands: Vec<String>,
 }
@@ -27,7 +27,7 @@ impl ChartPairing {
         questions: &mut Prompter,
     ) -> Result<(), CliError> {
         let UnpairedValues { file, charts } = values;
-        let entry = |path| ChartEntry { path, values: vec![file.clone()], ..ChartEntry::default() };
+        let entry = |path| SettingsChartEntry { path, values: vec![file.clone()], ..SettingsChartEntry::default() };
         let guess = if let [chart] = &charts[..] { Some(chart.name_with_repository()) } else { None };
         let Some(answer) = ask_for_chart(file, guess.as_deref(), questions)? else {
             if !charts.is_empty() {
@@ -37,7 +37,7 @@ impl ChartPairing {
                 .iter()
                 .try_for_each(|chart| print_bytes(format!("  {}\n", chart.format_helm_pull_command()).as_bytes()));
         };
-        match KnownChart::list_offered_by_init()
+        match KnownChart::list_offered_by_init_command()
             .into_iter()
             .find(|chart| chart.name_with_repository() == answer && !is_local_chart_folder(&answer))
         {
@@ -61,7 +61,7 @@ impl ChartPairing {
     /// Returns the folder and the values of each paired chart, in the form that the render options use.
     pub(super) fn list_chart_folders_with_values(&self) -> Vec<(PathBuf, UserChartValues)> {
         let mut charts = Vec::new();
-        for ChartEntry { path, values, set, .. } in &self.entries {
+        for SettingsChartEntry { path, values, set, .. } in &self.entries {
             let files = values.iter().map(PathBuf::from).collect();
             let values = UserChartValues { files, set: set.clone(), ..UserChartValues::default() };
             charts.extend(fs::canonicalize(path).map(|folder| (folder, values)));
@@ -81,7 +81,7 @@ fn ask_for_chart(
         guessed_chart.unwrap_or("a folder, or a name such as bitnami/redis")
     );
     let ids: Vec<String> =
-        KnownChart::list_offered_by_init().into_iter().map(KnownChart::name_with_repository).collect();
+        KnownChart::list_offered_by_init_command().into_iter().map(KnownChart::name_with_repository).collect();
     while let Some(answer) = questions.ask_and_read_line(&question)? {
         if is_local_chart_folder(&answer) || ids.contains(&answer) {
             return Ok(Some(answer));

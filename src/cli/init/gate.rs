@@ -5,7 +5,7 @@ use super::questions::{Prompter, print_indented, print_paragraph};
 use super::servers::RepositoryScan;
 use crate::cli::failure::CliError;
 use crate::kubernetes::to_printable_line;
-use crate::manifests::{ChartEntry, CoverageGap, Project, SuggestedSetting, quote_toml_string};
+use crate::manifests::{Project, SettingsChartEntry, SuggestedSetting, UncheckedRedisInput, quote_toml_string};
 use crate::yaml::Diagnostic;
 
 /// The candidates for the `exclude` list of plimsoll.toml.
@@ -26,11 +26,13 @@ impl PathExclusions {
     /// because `check --before` would then miss changes to it that lose data.
     pub(super) fn ask_which_to_exclude(
         survey: &RepositoryScan,
-        chart_entries: &mut Vec<ChartEntry>,
+        chart_entries: &mut Vec<SettingsChartEntry>,
         questions: &mut Prompter,
     ) -> Result<Self, CliError> {
         let mut exclusions: Vec<PathExclusion> = Vec::new();
-        for CoverageGap { diagnostic, suggested_setting: settlement } in survey.project.list_coverage_gaps() {
+        for UncheckedRedisInput { diagnostic, suggested_setting: settlement } in
+            survey.project.list_unchecked_inputs_with_suggested_settings()
+        {
             let file = diagnostic.file.as_deref().unwrap_or_default().trim_start_matches("./");
             let is_asked_for = survey.unpaired_values.iter().any(|values| values.file == file);
             let reason = to_printable_line(&Diagnostic { help: None, ..diagnostic }.to_string());
@@ -39,7 +41,7 @@ impl PathExclusions {
                     chart_entries.push(entry);
                     continue;
                 }
-                Some(SuggestedSetting::Sample(pattern)) => (vec![pattern], true),
+                Some(SuggestedSetting::ExcludeExampleFolder(pattern)) => (vec![pattern], true),
                 Some(SuggestedSetting::Exclude(patterns)) if !is_asked_for => (patterns, false),
                 Some(SuggestedSetting::Exclude(_)) | None => continue,
             };
@@ -81,8 +83,11 @@ pub(super) struct ComparisonCoverage {
 
 impl ComparisonCoverage {
     pub(super) fn new(project: &Project, excluded: &PathExclusions) -> Self {
-        let mut lines: Vec<String> =
-            project.list_coverage_gaps().into_iter().map(|gap| gap.into_diagnostic_with_advice().to_string()).collect();
+        let mut lines: Vec<String> = project
+            .list_unchecked_inputs_with_suggested_settings()
+            .into_iter()
+            .map(|gap| gap.into_diagnostic_with_advice().to_string())
+            .collect();
         for PathExclusion { patterns, reason, .. } in excluded.0.iter().filter(|exclusion| exclusion.is_chosen) {
             let pattern = patterns.join(" and ");
             lines.push(format!("{reason}; plimsoll.toml excludes {pattern}, so changes to it pass unseen"));

@@ -23,7 +23,7 @@ impl PrivateImages {
         let mut images = Self { declared: declared_aliases.to_vec(), unconfirmed: Vec::new() };
         let is_covered = |guess: &ImageAlias| {
             declared_aliases.iter().any(|alias| {
-                alias.resolve_public_image(&guess.pattern).is_some()
+                alias.public_image_if_pattern_matches(&guess.pattern).is_some()
                     || split_repository_and_tag(&alias.pattern).0 == guess.pattern
             })
         };

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::questions::print_paragraph;
 use crate::cli::failure::CliError;
 use crate::cli::output::print_bytes;
-use crate::manifests::read_file;
+use crate::manifests::read_file_unless_too_large;
 
 /// The path of a file that `init` may create.
 pub(super) struct NewFile<'a> {
@@ -53,7 +53,7 @@ impl<'a> NewFile<'a> {
                 Ok(true)
             }
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-                if read_file(&self.path).is_ok_and(|stored| stored == text.as_bytes()) {
+                if read_file_unless_too_large(&self.path).is_ok_and(|stored| stored == text.as_bytes()) {
                     print_paragraph(&format!("Kept {self}, which is up to date."))?;
                 } else {
                     print_paragraph(&format!("Kept {self}, which differs from a new one ({summary})."))?;

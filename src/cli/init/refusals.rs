@@ -6,7 +6,7 @@ use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::{PathBoundary, Project, add_repository_facts_to_policies, judge_workloads};
+use crate::manifests::{PathBoundary, Project, add_namespaces_purposes_and_clients_to_policies, judge_workloads};
 use crate::policy::{Action, InstallationDefaults, Policies};
 use crate::report::format_count_with_noun;
 
@@ -65,14 +65,18 @@ fn find_denying_rules(
 ) -> Result<DenyingRulesByWorkload, CliError> {
     let policies = Policies::from_installation_defaults(defaults).map_err(|error| CliError::Run(error.to_string()))?;
     // Errors in the policies are ignored here, because they were printed when the project was first loaded.
-    let (policies, _) =
-        add_repository_facts_to_policies(policies, project.manifest_sets(), &settings.file.purposes, boundary);
+    let (policies, _) = add_namespaces_purposes_and_clients_to_policies(
+        policies,
+        project.manifest_sets(),
+        &settings.file.purposes,
+        boundary,
+    );
     let mut denials = DenyingRulesByWorkload::new();
     for set in project.manifest_sets() {
         let workloads = set.redis_workloads_with_image_aliases(Some(&policies));
         for (workload, findings) in workloads.iter().zip(judge_workloads(&policies, &workloads)) {
             // Workloads with only Sentinels are skipped, as in the list of workloads that `init` prints.
-            if workload.workload.servers().next().is_none() && !workload.workload.is_dragonfly() {
+            if workload.workload.servers().next().is_none() && !workload.workload.runs_dragonfly_and_no_redis() {
                 continue;
             }
             let rules = denials.entry((workload.name().clone(), workload.file().to_owned())).or_default();

@@ -8,14 +8,14 @@ use crate::cli::args::project::{FileAccess, LoadedProject, ProjectArgs};
 use crate::cli::failure::CliError;
 use crate::cli::progress::ProgressGuard;
 use crate::manifests::{
-    ChartEntry, ManifestSet, ManifestWorkload, PathBoundary, Project, UnpairedValues, UserChartValues,
+    ManifestSet, ManifestWorkload, PathBoundary, Project, SettingsChartEntry, UnpairedValues, UserChartValues,
 };
 use crate::policy::{ImageAlias, Policies};
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::report::{Page, format_count_with_noun};
 use crate::rules::maxmemory::size;
 use crate::rules::{Derivation, Ruleset};
-use crate::workload::{Workload, guess_public_original_of_image, split_repository_and_tag};
+use crate::workload::{Workload, guess_public_image_behind_private_copy, split_repository_and_tag};
 
 const EXAMPLE_LIMIT: u64 = 1 << 30;
 
@@ -23,7 +23,7 @@ const EXAMPLE_LIMIT: u64 = 1 << 30;
 pub(super) struct RepositoryScan {
     pub(super) servers: Vec<DiscoveredServer>,
     /// The `[[chart]]` entries for charts whose values files Plimsoll guessed.
-    pub(super) guessed_charts: Vec<ChartEntry>,
+    pub(super) guessed_charts: Vec<SettingsChartEntry>,
     pub(super) unpaired_values: Vec<UnpairedValues>,
     /// The private images that look like copies of public images.
     pub(super) guessed_aliases: Vec<ImageAlias>,
@@ -85,7 +85,7 @@ pub(super) fn scan_repository(
     for manifest in project.manifest_sets().flat_map(ManifestSet::redis_workloads) {
         add_image_alias_guesses(&mut copies, &manifest);
         // A workload with only Sentinels is skipped, because it is not a cache, a queue or a store.
-        if manifest.workload.servers().next().is_some() || manifest.workload.is_dragonfly() {
+        if manifest.workload.servers().next().is_some() || manifest.workload.runs_dragonfly_and_no_redis() {
             servers.push(DiscoveredServer::from_manifest(&manifest, &policies));
         }
     }
@@ -100,7 +100,7 @@ pub(super) fn scan_repository(
     servers.extend(project.unpaired.iter().map(DiscoveredServer::from_unpaired_values));
     Ok(RepositoryScan {
         servers,
-        guessed_charts: project.list_chart_settings_for_guessed_environments(),
+        guessed_charts: project.list_entries_for_guessed_redis_chart_environments(),
         unpaired_values: std::mem::take(&mut project.unpaired),
         guessed_aliases: copies,
         project,
@@ -115,7 +115,7 @@ fn add_image_alias_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWor
         return;
     }
     for container in &manifest.workload.containers {
-        let Some(like) = guess_public_original_of_image(container, manifest.object()) else { continue };
+        let Some(like) = guess_public_image_behind_private_copy(container, manifest.object()) else { continue };
         let pattern = split_repository_and_tag(&container.image).0.to_owned();
         if guesses.iter().all(|guess| guess.pattern != pattern) {
             guesses.extend(ImageAlias { pattern, like }.into_validated().ok());
@@ -170,7 +170,9 @@ impl RepositoryScan {
             count @ 1.. if count == self.unpaired_values.len() => {
                 return writeln!(page.out, "Found Helm values for Redis, but not their chart.");
             }
-            0 if self.project.list_coverage_gaps().is_empty() => writeln!(page.out, "Found no Redis.")?,
+            0 if self.project.list_unchecked_inputs_with_suggested_settings().is_empty() => {
+                writeln!(page.out, "Found no Redis.")?
+            }
             0 => writeln!(page.out, "Judged no Redis. The last lines name the inputs that may hold one.")?,
             count => writeln!(page.out, "Found {}:", format_count_with_noun(count, "Redis workload"))?,
         }

@@ -7,7 +7,7 @@ use super::gate::PathExclusions;
 use super::images::PrivateImages;
 use super::servers::DiscoveredServer;
 use crate::kubernetes::to_printable_line;
-use crate::manifests::{ChartEntry, quote_toml_string};
+use crate::manifests::{SettingsChartEntry, quote_toml_string};
 use crate::policy::MemorySize;
 use crate::purpose::Purpose;
 use crate::rules::Ruleset;
@@ -81,7 +81,7 @@ pub(super) fn format_plimsoll_toml(
     sections.join("\n\n") + "\n"
 }
 
-fn format_chart_entry(entry: &ChartEntry) -> String {
+fn format_chart_entry(entry: &SettingsChartEntry) -> String {
     entry.to_toml_lines().join("\n")
 }
 

@@ -7,7 +7,7 @@ use super::questions::print_indented;
 use crate::cli::args::settings_file::SettingsFile;
 use crate::cli::failure::CliError;
 use crate::kubernetes::quote_for_shell;
-use crate::manifests::{normalize_path, quote_toml_string};
+use crate::manifests::{normalize_path_lexically, quote_toml_string};
 
 pub(super) const FILE: &str = ".github/workflows/plimsoll.yml";
 
@@ -60,7 +60,7 @@ pub(super) fn write_github_workflow(
 /// Formats the path arguments of `plimsoll check`, shell-quoted and relative to the repository root.
 pub(super) fn format_check_path_arguments(settings: &SettingsFile, settings_folder: &Path) -> String {
     let mut paths: Vec<PathBuf> =
-        settings.paths.iter().map(|path| normalize_path(&settings_folder.join(path))).collect();
+        settings.paths.iter().map(|path| normalize_path_lexically(&settings_folder.join(path))).collect();
     // `plimsoll check` searches for plimsoll.toml from its first path, so a path in that file's folder must come first.
     paths.sort_by_key(|path| !path.starts_with(settings_folder));
     if !paths.iter().any(|path| path.starts_with(settings_folder)) {

@@ -18,7 +18,7 @@ use crate::rules::ruleset::{
     Ruleset, should_run_whole_try_demo_under_ruleset, should_shorten_webhook_messages,
     should_try_demo_use_bounded_profile,
 };
-use crate::sandbox::{AppliedObject, SandboxError, SimulatedCluster, helm_order};
+use crate::sandbox::{ApplyOutcome, SandboxError, SimulatedCluster, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");
 /// An operator's custom resource, which the first step of the demo applies after the release.
@@ -28,7 +28,7 @@ const FILE: &str = "release.yaml";
 
 /// Returns the ruleset for the second and third steps of the demo, which use the stricter profile.
 pub(super) fn choose_demo_ruleset(policies: &Policies) -> Ruleset {
-    match policies.newest_ruleset() {
+    match policies.newest_ruleset_named_by_any_policy() {
         Some(named) if should_run_whole_try_demo_under_ruleset(Some(named)) => named,
         _ => Ruleset::FIRST,
     }
@@ -37,7 +37,7 @@ pub(super) fn choose_demo_ruleset(policies: &Policies) -> Ruleset {
 /// Runs the three steps of the demo, and records them in `trial`. `policies` applies only to the first step.
 pub(crate) async fn run_demo(trial: &mut Trial, policies: Policies, policies_name: &str) -> Result<(), SandboxError> {
     let (release, mut tally) = (parse_objects_in_install_order(RELEASE), ReviewCounter::default());
-    let is_brief = should_shorten_webhook_messages(policies.newest_ruleset());
+    let is_brief = should_shorten_webhook_messages(policies.newest_ruleset_named_by_any_policy());
     let ruleset = Some(choose_demo_ruleset(&policies));
     let profile = if should_try_demo_use_bounded_profile(ruleset) { "bounded" } else { "production" };
     let stricter = Policies::load_profile_with_ruleset(profile, ruleset)
@@ -81,11 +81,14 @@ async fn fix_and_apply_demo_release(
     tally: &mut ReviewCounter,
     stricter_policies: Policies,
     release: &[Value],
-    first_results: &[AppliedObject],
+    first_results: &[ApplyOutcome],
 ) -> Result<(), SandboxError> {
     trial.add(TrialEvent::Stage(TrialStage::Edited));
-    let is_brief = should_shorten_webhook_messages(stricter_policies.newest_ruleset());
-    let fixed = fix_demo_release(release, should_try_demo_use_bounded_profile(stricter_policies.newest_ruleset()));
+    let is_brief = should_shorten_webhook_messages(stricter_policies.newest_ruleset_named_by_any_policy());
+    let fixed = fix_demo_release(
+        release,
+        should_try_demo_use_bounded_profile(stricter_policies.newest_ruleset_named_by_any_policy()),
+    );
     for (before, after) in release.iter().zip(&fixed) {
         if let Some(change) = ObjectChange::between(before, after) {
             trial.object(describe_manual_edit(&ObjectRef::of(after), change));
@@ -114,7 +117,7 @@ fn describe_manual_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject
 }
 
 /// Returns false in brief output for an object that the webhook admits without a change or a message.
-fn should_show_object(applied: &AppliedObject, is_brief: bool) -> bool {
+fn should_show_object(applied: &ApplyOutcome, is_brief: bool) -> bool {
     !is_brief || !verdict::is_admitted_unchanged_and_silently(applied)
 }
 
@@ -122,8 +125,8 @@ fn should_show_object(applied: &AppliedObject, is_brief: bool) -> bool {
 /// they would distract from the denial.
 fn add_results_without_repeats(
     trial: &mut Trial,
-    results: &[AppliedObject],
-    first_results: &[AppliedObject],
+    results: &[ApplyOutcome],
+    first_results: &[ApplyOutcome],
     is_brief: bool,
 ) {
     for applied in results.iter().filter(|applied| should_show_object(applied, is_brief)) {
@@ -179,13 +182,13 @@ async fn apply_objects_to_cluster(
     cluster: &mut SimulatedCluster,
     tally: &mut ReviewCounter,
     objects: &[Value],
-) -> Result<Vec<AppliedObject>, SandboxError> {
+) -> Result<Vec<ApplyOutcome>, SandboxError> {
     let mut results = Vec::new();
     for object in objects {
         if cluster.has_webhook_for_kind_of(&ObjectRef::of(object)) {
             results.push(tally.apply_and_count_reviews(cluster, object).await?);
         } else {
-            cluster.store_without_admission(object.clone());
+            cluster.store_without_admission_unless_secret(object.clone());
         }
     }
     Ok(results)

@@ -12,7 +12,7 @@ use crate::kubernetes::{ObjectRef, Snapshot};
 use crate::manifests::{self, ManifestDocument, ManifestSet};
 use crate::policy::Policies;
 use crate::report::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage};
-use crate::sandbox::{AppliedObject, SandboxError, SimulatedCluster, helm_order};
+use crate::sandbox::{ApplyOutcome, SandboxError, SimulatedCluster, helm_order};
 use crate::workload::Workload;
 use crate::yaml::Diagnostic;
 
@@ -20,7 +20,7 @@ use crate::yaml::Diagnostic;
 const MAX_LISTED_OBJECTS: usize = 12;
 
 /// The file that defines an object, and the result of applying the object.
-type FileAndApplyResult = (Arc<str>, AppliedObject);
+type FileAndApplyResult = (Arc<str>, ApplyOutcome);
 
 /// Applies each group of manifests to its own simulated cluster. Returns false if there were no objects to apply.
 pub(super) async fn apply_manifests_to_sandbox(
@@ -31,7 +31,9 @@ pub(super) async fn apply_manifests_to_sandbox(
 ) -> Result<bool, SandboxError> {
     let mut sorted = Vec::new();
     for ManifestGroup { mut manifests, source } in groups {
-        for diagnostic in manifests.take_notes().into_iter().chain(find_api_server_rejections(&manifests.documents)) {
+        for diagnostic in
+            manifests.take_non_failing_warnings().into_iter().chain(find_api_server_rejections(&manifests.documents))
+        {
             trial.add(TrialEvent::Problem(diagnostic));
         }
         for diagnostic in
@@ -72,7 +74,7 @@ pub(super) async fn apply_manifests_to_sandbox(
                 tried.push((file, tally.apply_and_count_reviews(&mut cluster, &object).await?));
             } else {
                 *unreviewed_by_kind.entry(name.kind).or_insert(0) += 1;
-                cluster.store_without_admission(object);
+                cluster.store_without_admission_unless_secret(object);
             }
         }
         add_verdicts_to_trial(trial, &tried);
@@ -90,7 +92,11 @@ pub(super) async fn apply_manifests_to_sandbox(
 fn find_api_server_rejections(documents: &[ManifestDocument]) -> Vec<Diagnostic> {
     let set = ManifestSet::from_documents(documents.to_vec());
     let workloads = set.redis_workloads();
-    [manifests::report_non_string_values(&workloads), manifests::find_misplaced_resource_fields(&workloads)].concat()
+    [
+        manifests::report_non_strings_in_string_fields(&workloads),
+        manifests::report_misplaced_cpu_and_memory_fields(&workloads),
+    ]
+    .concat()
 }
 
 /// Returns diagnostics for namespaces whose labels the policies need but the manifests don't provide.
@@ -101,7 +107,7 @@ fn find_missing_namespace_labels(policies: &Policies, objects: &[(Arc<str>, Valu
         workloads.extend(Workload::read(object, &empty_inventory).map(|workload| (file, workload, object)));
     }
     let read_from = workloads.iter().map(|(file, workload, object)| (*file, workload, *object));
-    manifests::report_missing_namespace_labels(policies, read_from)
+    manifests::report_policies_needing_unknown_namespace_labels(policies, read_from)
 }
 
 /// Returns the Kubernetes objects among the documents, each with its file, in Helm's install order.
@@ -111,7 +117,7 @@ fn list_objects_in_install_order(documents: Vec<ManifestDocument>) -> Vec<(Arc<s
         if is_kubernetes_object(document.load_object()) {
             let file = Arc::clone(&document.file);
             let mut value = Arc::unwrap_or_clone(document.into_object());
-            helm_order::set_default_namespace(&mut value);
+            helm_order::set_default_namespace_if_missing(&mut value);
             objects.push((file, value));
         }
     }

@@ -27,12 +27,12 @@ pub(super) fn read_and_render_manifest_groups(
 ) -> Result<Vec<ManifestGroup>, CliError> {
     let input = args.resolve_input(settings)?;
     let (project, mut plain) = input.read_project_and_plain_manifests(settings)?;
-    let patches = project.patches.list_notes_on_patched_workloads(project.manifest_sets());
+    let patches = project.patches.report_deployers_that_may_change_redis(project.manifest_sets());
     let unjudged = project.unjudged.list_messages(&[MessageLevel::Note, MessageLevel::Warning, MessageLevel::Error]);
     for diagnostic in [&project.overlays.notes, &patches, &unjudged].into_iter().flatten() {
         trial.add(TrialEvent::Problem(diagnostic.clone()));
     }
-    plain.fill_missing_namespaces(input.options.namespace.as_deref());
+    plain.set_or_infer_missing_namespaces(input.options.namespace.as_deref());
     let mut groups = vec![ManifestGroup { manifests: plain, source: None }];
     let with_redis =
         project.renderings.into_iter().filter(|set| !set.redis_workloads_with_image_aliases(Some(policies)).is_empty());

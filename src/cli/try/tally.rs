@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::report::{TrialEvent, TrialInput};
-use crate::sandbox::{AppliedObject, SandboxError, SimulatedCluster};
+use crate::sandbox::{ApplyOutcome, SandboxError, SimulatedCluster};
 
 /// The number and the total duration of the admission reviews sent so far.
 #[derive(Default)]
@@ -20,7 +20,7 @@ impl ReviewCounter {
         &mut self,
         cluster: &mut SimulatedCluster,
         object: &Value,
-    ) -> Result<AppliedObject, SandboxError> {
+    ) -> Result<ApplyOutcome, SandboxError> {
         let (duration_before, reviews_before) = (cluster.total_review_time(), cluster.review_count());
         let applied = cluster.apply_through_webhooks(object).await?;
         self.duration += cluster.total_review_time().saturating_sub(duration_before);

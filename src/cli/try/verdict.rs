@@ -2,16 +2,16 @@
 
 use crate::patch;
 use crate::report::{ApplyResult, Denial, ObjectChange, Remark, StoredAs, TriedObject, WebhookEffect};
-use crate::sandbox::{AppliedObject, helm_order};
+use crate::sandbox::{ApplyOutcome, helm_order};
 
 /// Returns true if the webhook admitted the object without a change, a warning or a note.
-pub(crate) fn is_admitted_unchanged_and_silently(applied: &AppliedObject) -> bool {
+pub(crate) fn is_admitted_unchanged_and_silently(applied: &ApplyOutcome) -> bool {
     let is_silent = applied.warnings.is_empty() && applied.notes.is_empty() && applied.skip_reason.is_none();
     is_silent && applied.refusal.is_none() && applied.received == applied.patched
 }
 
 /// Returns the full output for an applied object, with its warnings and its denial or changes.
-pub(crate) fn describe_applied_object(file: &str, applied: &AppliedObject) -> TriedObject {
+pub(crate) fn describe_applied_object(file: &str, applied: &ApplyOutcome) -> TriedObject {
     let mut object = describe_result_without_details(applied);
     object.warnings.clone_from(&applied.warnings);
     object.denial = describe_denial(file, applied);
@@ -26,8 +26,8 @@ pub(crate) fn describe_applied_object(file: &str, applied: &AppliedObject) -> Tr
 /// Returns the output for an applied object, without the warnings and changes that `earlier_results` already showed.
 pub(crate) fn describe_without_repeats(
     file: &str,
-    applied: &AppliedObject,
-    earlier_results: &[AppliedObject],
+    applied: &ApplyOutcome,
+    earlier_results: &[ApplyOutcome],
 ) -> TriedObject {
     let mut object = describe_result_without_details(applied);
     let before = earlier_results.iter().find(|other| other.object == applied.object);
@@ -60,7 +60,7 @@ pub(crate) fn describe_without_repeats(
 }
 
 /// Returns the output for an applied object with only its name, its result and its notes on what could not be reviewed.
-fn describe_result_without_details(applied: &AppliedObject) -> TriedObject {
+fn describe_result_without_details(applied: &ApplyOutcome) -> TriedObject {
     TriedObject {
         name: helm_order::format_kubectl_object_name(&applied.object),
         result: classify_apply_result(applied),
@@ -72,7 +72,7 @@ fn describe_result_without_details(applied: &AppliedObject) -> TriedObject {
     }
 }
 
-fn classify_apply_result(applied: &AppliedObject) -> ApplyResult {
+fn classify_apply_result(applied: &ApplyOutcome) -> ApplyResult {
     if let Some(reason) = &applied.skip_reason {
         return ApplyResult::KeptAway(reason.clone());
     }
@@ -92,7 +92,7 @@ fn classify_apply_result(applied: &AppliedObject) -> ApplyResult {
     ApplyResult::Stored(stored, effect)
 }
 
-fn compare_with_stored_object(applied: &AppliedObject) -> StoredAs {
+fn compare_with_stored_object(applied: &ApplyOutcome) -> StoredAs {
     match &applied.old {
         None => StoredAs::Created,
         Some(old) if **old == applied.patched => StoredAs::Unchanged,
@@ -100,7 +100,7 @@ fn compare_with_stored_object(applied: &AppliedObject) -> StoredAs {
     }
 }
 
-fn describe_denial(file: &str, applied: &AppliedObject) -> Option<Denial> {
+fn describe_denial(file: &str, applied: &ApplyOutcome) -> Option<Denial> {
     let refusal = applied.refusal.as_ref()?;
     Some(Denial { file: file.to_owned(), webhook: refusal.webhook.clone(), message: refusal.message.clone() })
 }
@@ -110,6 +110,6 @@ fn build_repeated_output_remark(warning_count: usize, change_count: usize) -> Op
     (warning_count + change_count > 0).then_some(Remark::Repeated { warnings: warning_count, changes: change_count })
 }
 
-fn list_webhook_patch_operations(applied: &AppliedObject) -> Vec<json_patch::PatchOperation> {
+fn list_webhook_patch_operations(applied: &ApplyOutcome) -> Vec<json_patch::PatchOperation> {
     patch::diff(&applied.received, &applied.patched)
 }

@@ -48,7 +48,7 @@ impl ApiServerEndpoint {
         connector.set_write_timeout(config.write_timeout);
         let http = hyper_util::client::legacy::Client::builder(TokioExecutor::new()).build::<_, Body>(connector);
         let service = ServiceBuilder::new()
-            .map_err(reword_tls_and_auth_errors)
+            .map_err(explain_tls_error_or_redact_auth_error)
             .layer(config.base_uri_layer())
             .layer(DecompressionLayer::new().gzip(!config.disable_compression))
             .option_layer(config.default_retry.then(|| RetryLayer::new(RetryPolicy::server_retry())))
@@ -71,7 +71,7 @@ impl ApiServerEndpoint {
                 name.map_err(|error| ClientSetupError::Field { field: "tls-server-name", why: error.to_string() })?;
             builder = builder.with_server_name_resolver(FixedServerNameResolver::new(name));
         }
-        Ok(builder.enable_http1().wrap_connector(self.build_dialer()?))
+        Ok(builder.enable_http1().wrap_connector(self.build_direct_or_proxy_dialer()?))
     }
 
     fn build_tls_config(&self) -> Result<ClientConfig, ClientSetupError> {
@@ -95,7 +95,7 @@ impl ApiServerEndpoint {
         Ok(tls)
     }
 
-    fn build_dialer(&self) -> Result<Dialer, ClientSetupError> {
+    fn build_direct_or_proxy_dialer(&self) -> Result<Dialer, ClientSetupError> {
         let mut tcp = HttpConnector::new();
         tcp.enforce_http(false);
         let Some(proxy) = &self.proxy else {
@@ -130,7 +130,7 @@ fn build_proxy_error(proxy_address: &str, error: &dyn std::error::Error) -> BoxE
 
 /// Replaces an authentication error that would quote a secret, and a certificate error with advice. Returns any other
 /// error unchanged.
-fn reword_tls_and_auth_errors(error: BoxError) -> BoxError {
+fn explain_tls_error_or_redact_auth_error(error: BoxError) -> BoxError {
     if let Some(advice) = trust::find_tls_error(&*error).and_then(trust::explain_certificate_error) {
         return advice.into();
     }

@@ -64,7 +64,7 @@ impl KubeCredentialSource {
     }
 
     /// Returns true if the credentials come from a token file or a plugin, and so may change later.
-    pub(super) fn can_credentials_change(&self) -> bool {
+    pub(super) fn uses_token_file_or_plugin(&self) -> bool {
         self.token_file.is_some() || self.plugin.is_some()
     }
 

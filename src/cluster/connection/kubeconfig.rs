@@ -30,16 +30,18 @@ pub(super) struct SelectedCluster {
 impl KubeconfigOptions<'_> {
     /// Reads the kubeconfig and builds the client settings. Returns `None` only if no option is set and no kubeconfig
     /// has a context; the caller then uses the Pod's service account.
-    pub(super) fn select_cluster_and_user(&self) -> Result<Option<SelectedCluster>, ConnectionError> {
+    pub(super) fn load_client_config_if_kubeconfig_applies(&self) -> Result<Option<SelectedCluster>, ConnectionError> {
         let kubeconfig = self.read_merged_kubeconfig()?;
         let is_chosen =
             self.file.is_some() || self.server.is_some() || self.context.or(self.cluster).or(self.user).is_some();
         if !is_chosen && kubeconfig.contexts.is_empty() && kubeconfig.current_context.is_none() {
             return Ok(None);
         }
-        let context = self.find_context(&kubeconfig).map_err(|error| self.attach_file_or_context_to_error(error))?;
-        let cluster =
-            self.find_cluster(&kubeconfig, &context).map_err(|error| self.attach_file_or_context_to_error(error))?;
+        let context =
+            self.find_selected_context(&kubeconfig).map_err(|error| self.attach_file_or_context_to_error(error))?;
+        let cluster = self
+            .find_selected_cluster(&kubeconfig, &context)
+            .map_err(|error| self.attach_file_or_context_to_error(error))?;
         let mut config = Config::new(self.resolve_server_address(&cluster)?);
         if let Some(namespace) = context.namespace.filter(|namespace| !namespace.is_empty()) {
             config.default_namespace = namespace;
@@ -90,7 +92,7 @@ impl KubeconfigOptions<'_> {
         Ok(merged)
     }
 
-    fn find_context(&self, kubeconfig: &Kubeconfig) -> Result<Context, KubeconfigError> {
+    fn find_selected_context(&self, kubeconfig: &Kubeconfig) -> Result<Context, KubeconfigError> {
         let Some(name) = self.context.or(kubeconfig.current_context.as_deref()) else {
             if self.cluster.is_some() || self.server.is_some() {
                 return Ok(Context::default());
@@ -101,7 +103,7 @@ impl KubeconfigOptions<'_> {
         named.and_then(|named| named.context.clone()).ok_or_else(|| KubeconfigError::LoadContext(name.to_owned()))
     }
 
-    fn find_cluster(&self, kubeconfig: &Kubeconfig, context: &Context) -> Result<Cluster, KubeconfigError> {
+    fn find_selected_cluster(&self, kubeconfig: &Kubeconfig, context: &Context) -> Result<Cluster, KubeconfigError> {
         let name = self.cluster.unwrap_or(&context.cluster);
         match kubeconfig.clusters.iter().find(|cluster| cluster.name == name) {
             Some(named) => Ok(named.cluster.clone().unwrap_or_default()),

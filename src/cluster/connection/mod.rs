@@ -49,13 +49,16 @@ impl Connection {
     /// # Errors
     /// Fails if no API server is known, or the credentials for it can't be read.
     pub async fn connect(self) -> Result<Client, ConnectionError> {
-        let (mut config, proxy, source) = match self.kubeconfig_options().select_cluster_and_user()? {
+        let (mut config, proxy, source) = match self.kubeconfig_options().load_client_config_if_kubeconfig_applies()? {
             Some(SelectedCluster { mut config, cluster }) => {
                 if config.cluster_url.scheme_str() == Some("http") {
-                    config.auth_info = without_credentials(config.auth_info);
+                    config.auth_info = keep_only_impersonation_settings(config.auth_info);
                 }
-                let proxy =
-                    proxy::choose_proxy(&config.cluster_url, cluster.proxy_url.as_deref(), &proxy::read_env_variable)?;
+                let proxy = proxy::choose_proxy(
+                    &config.cluster_url,
+                    cluster.proxy_url.as_deref(),
+                    &proxy::read_non_empty_env_var_or_lowercase_form,
+                )?;
                 let source = KubeCredentialSource::take_from_kubeconfig_user(&mut config.auth_info, &cluster)?;
                 (config, proxy, source)
             }
@@ -97,7 +100,7 @@ async fn load_in_cluster_config() -> Result<Config, ConnectionError> {
 }
 
 /// Drops a user's credentials and keeps the impersonation settings. As in kubectl, no credentials are sent without TLS.
-fn without_credentials(user: AuthInfo) -> AuthInfo {
+fn keep_only_impersonation_settings(user: AuthInfo) -> AuthInfo {
     AuthInfo {
         impersonate: user.impersonate,
         impersonate_uid: user.impersonate_uid,

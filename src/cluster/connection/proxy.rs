@@ -8,7 +8,7 @@ use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use super::error::ClientSetupError;
 
 /// Returns the non-empty value of an environment variable, trying `name` and then `name` in lower case.
-pub(super) fn read_env_variable(name: &str) -> Option<String> {
+pub(super) fn read_non_empty_env_var_or_lowercase_form(name: &str) -> Option<String> {
     let names = [name.to_owned(), name.to_lowercase()];
     names.into_iter().find_map(|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
 }

@@ -25,27 +25,27 @@ pub(super) async fn build_credential_renewing_client(
     source: KubeCredentialSource,
 ) -> Result<Client, ClientSetupError> {
     let source = Arc::new(source);
-    let first = Login::obtain_credentials_and_build_client(&endpoint, &source).await?;
-    if !source.can_credentials_change() {
+    let first = ClientWithCredentials::obtain_credentials_and_build_client(&endpoint, &source).await?;
+    if !source.uses_token_file_or_plugin() {
         return Ok(first.client);
     }
     let namespace = endpoint.config.default_namespace.clone();
     let renewing = Arc::new(RenewingClient { endpoint, source, login: Mutex::new(first) });
     Ok(Client::new(
-        tower::service_fn(move |request| Arc::clone(&renewing).send_with_current_credentials(request)),
+        tower::service_fn(move |request| Arc::clone(&renewing).send_and_expire_credentials_on_401(request)),
         namespace,
     ))
 }
 
 /// A Kubernetes client with one set of credentials. Each renewal builds a new client, because a new certificate needs
 /// new connections.
-struct Login {
+struct ClientWithCredentials {
     client: Client,
     obtained: Timestamp,
     expires: Option<Timestamp>,
 }
 
-impl Login {
+impl ClientWithCredentials {
     async fn obtain_credentials_and_build_client(
         endpoint: &ApiServerEndpoint,
         source: &Arc<KubeCredentialSource>,
@@ -64,11 +64,11 @@ impl Login {
 struct RenewingClient {
     endpoint: ApiServerEndpoint,
     source: Arc<KubeCredentialSource>,
-    login: Mutex<Login>,
+    login: Mutex<ClientWithCredentials>,
 }
 
 impl RenewingClient {
-    async fn send_with_current_credentials(
+    async fn send_and_expire_credentials_on_401(
         self: Arc<Self>,
         request: Request<Body>,
     ) -> Result<Response<Body>, BoxError> {
@@ -86,7 +86,7 @@ impl RenewingClient {
     async fn get_client_renewing_if_expired(&self) -> Result<Client, ClientSetupError> {
         let mut login = self.login.lock().await;
         if login.expires.is_some_and(|expires| Timestamp::now() + EXPIRY_MARGIN > expires) {
-            *login = Login::obtain_credentials_and_build_client(&self.endpoint, &self.source).await?;
+            *login = ClientWithCredentials::obtain_credentials_and_build_client(&self.endpoint, &self.source).await?;
         }
         Ok(login.client.clone())
     }

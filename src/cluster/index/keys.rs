@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 use serde_json::Value;
 
-use crate::kubernetes::capacity::{PodGroup, count_updated_pods};
+use crate::kubernetes::capacity::{WorkloadPods, count_pods_on_current_template};
 use crate::kubernetes::{
     Snapshot, array_at, find_deployment_of_argo_rollout, is_exposed_outside_cluster, json, text_at,
 };
@@ -58,18 +58,19 @@ impl IndexKeys {
     pub(super) fn from_stored_workload(object: &Value) -> Self {
         Self::from_workload(
             object,
-            PodGroup::from_workload(object, &Snapshot::new()).pod_count > count_updated_pods(object),
+            WorkloadPods::from_workload(object, &Snapshot::new()).pod_count > count_pods_on_current_template(object),
         )
     }
 
     /// Reads the index keys of a workload that was just admitted. Its Pods count as not yet created.
-    pub(super) fn from_admitted_workload(object: &Value) -> Self {
+    pub(super) fn from_admitted_workload_with_pending_pods(object: &Value) -> Self {
         Self::from_workload(object, true)
     }
 
     /// Reads the index keys of a Service; `None` if the Service has no address outside the cluster.
-    pub(super) fn from_external_service(service: &Value) -> Option<Self> {
-        let selects = hash_selector_terms(service).into_iter().map(|key| IndexKey::Selects(key).to_hash());
+    pub(super) fn from_service_if_exposed_outside_cluster(service: &Value) -> Option<Self> {
+        let selects =
+            hash_workload_keys_required_by_selector(service).into_iter().map(|key| IndexKey::Selects(key).to_hash());
         is_exposed_outside_cluster(service)
             .then(|| Self::from_hashes(selects.chain([IndexKey::External.to_hash()]).collect()))
     }
@@ -90,7 +91,7 @@ impl IndexKeys {
         if let Some(spec) = json::at(workload, "/spec/template/spec") {
             add_config_map_and_claim_keys(spec, &mut keys);
         }
-        if mentions_sentinels(workload) {
+        if mentions_sentinel_or_port_26379(workload) {
             keys.push(IndexKey::Sentinels.to_hash());
         }
         if has_pending_pods {
@@ -139,7 +140,7 @@ fn hash_name_and_pod_labels(workload: &Value) -> Vec<u64> {
 }
 
 /// Returns the hashed keys that a workload must have for this Service to select its Pods.
-fn hash_selector_terms(service: &Value) -> Vec<u64> {
+fn hash_workload_keys_required_by_selector(service: &Value) -> Vec<u64> {
     let mut keys = Vec::new();
     for (key, value) in json::at(service, "/spec/selector").and_then(Value::as_object).into_iter().flatten() {
         let value = value.as_str().unwrap_or_default();
@@ -156,7 +157,7 @@ fn hash_selector_terms(service: &Value) -> Vec<u64> {
 
 /// Returns true if the object's name or spec contains "sentinel", or its spec the port 26379. This misses a Sentinel
 /// that appears only in a script in a ConfigMap.
-fn mentions_sentinels(object: &Value) -> bool {
+fn mentions_sentinel_or_port_26379(object: &Value) -> bool {
     let spec = object.get("spec").map(Value::to_string).unwrap_or_default().to_ascii_lowercase();
     spec.contains("sentinel") || spec.contains("26379") || text_at(object, "/metadata/name").contains("sentinel")
 }
@@ -172,7 +173,7 @@ pub(super) struct IndexQuery {
 
 impl IndexQuery {
     /// Returns the query for the workloads that use a ConfigMap, Service or claim; `None` for any other kind.
-    pub(super) fn for_config_map_service_or_claim(object: &Value) -> Option<Self> {
+    pub(super) fn for_workloads_using_config_map_service_or_claim(object: &Value) -> Option<Self> {
         let name = text_at(object, "/metadata/name");
         let mut query = Self::default();
         match text_at(object, "/kind") {
@@ -180,7 +181,7 @@ impl IndexQuery {
             "Service" => {
                 query.any_of.push(IndexKey::Service(name).to_hash());
                 if is_exposed_outside_cluster(object) {
-                    query.all_of = hash_selector_terms(object);
+                    query.all_of = hash_workload_keys_required_by_selector(object);
                 }
             }
             "PersistentVolumeClaim" => {
@@ -193,7 +194,7 @@ impl IndexQuery {
     }
 
     /// Returns the query for the objects that can affect the review of a workload or of an operator's resource.
-    pub(super) fn for_workload_review(object: &Value, namespace_has_quota: bool) -> Self {
+    pub(super) fn for_objects_affecting_workload_review(object: &Value, namespace_has_quota: bool) -> Self {
         let mut query = Self::default();
         if json::at(object, "/spec/template").is_some() {
             query
@@ -202,7 +203,7 @@ impl IndexQuery {
         } else {
             query.any_of.push(IndexKey::External.to_hash());
         }
-        if mentions_sentinels(object) {
+        if mentions_sentinel_or_port_26379(object) {
             query.any_of.push(IndexKey::Sentinels.to_hash());
         }
         if namespace_has_quota {
@@ -250,9 +251,10 @@ mod tests {
             ("PersistentVolumeClaim", &["shared", "data-cart-0", "data-cart-12"], ["data-cart", "data-other-0"]),
         ] {
             for name in named.iter().chain(&others) {
-                let query =
-                    IndexQuery::for_config_map_service_or_claim(&json!({"kind": kind, "metadata": {"name": name}}))
-                        .unwrap();
+                let query = IndexQuery::for_workloads_using_config_map_service_or_claim(
+                    &json!({"kind": kind, "metadata": {"name": name}}),
+                )
+                .unwrap();
                 assert_eq!(keys.matches(&query), named.contains(name), "{kind} {name}");
             }
         }
@@ -267,16 +269,20 @@ mod tests {
             (json!({"app": "web"}), false),
         ] {
             let mut service = json!({"kind": "Service", "spec": {"selector": selector}});
-            assert_eq!(IndexKeys::from_external_service(&service), None);
+            assert_eq!(IndexKeys::from_service_if_exposed_outside_cluster(&service), None);
             service["spec"]["type"] = json!("NodePort");
             assert_eq!(
                 IndexKeys::from_stored_workload(&set)
-                    .matches(&IndexQuery::for_config_map_service_or_claim(&service).unwrap()),
+                    .matches(&IndexQuery::for_workloads_using_config_map_service_or_claim(&service).unwrap()),
                 is_hit,
                 "{selector}"
             );
-            let keys = IndexKeys::from_external_service(&service).unwrap();
-            assert_eq!(keys.matches(&IndexQuery::for_workload_review(&set, false)), is_hit, "{selector}");
+            let keys = IndexKeys::from_service_if_exposed_outside_cluster(&service).unwrap();
+            assert_eq!(
+                keys.matches(&IndexQuery::for_objects_affecting_workload_review(&set, false)),
+                is_hit,
+                "{selector}"
+            );
         }
     }
 
@@ -292,7 +298,7 @@ mod tests {
             (&sentinel, false, [false, true, false]),
             (&server, true, [false, false, true]),
         ] {
-            let query = IndexQuery::for_workload_review(object, has_quota);
+            let query = IndexQuery::for_objects_affecting_workload_review(object, has_quota);
             assert_eq!(stored.each_ref().map(|keys| keys.matches(&query)), hits);
         }
     }

@@ -40,8 +40,8 @@ impl IndexedLookups {
         Self { index, cluster: cluster_lookups, object: object_under_review, query: OnceCell::new() }
     }
 
-    async fn build_index_query(&self, namespace: &str) -> Option<IndexQuery> {
-        if let Some(query) = IndexQuery::for_config_map_service_or_claim(&self.object) {
+    async fn build_query_unless_all_workloads_matter(&self, namespace: &str) -> Option<IndexQuery> {
+        if let Some(query) = IndexQuery::for_workloads_using_config_map_service_or_claim(&self.object) {
             return Some(query);
         }
         let quotas = match self.cluster.look(Lookup::All(&Kind::RESOURCE_QUOTA, namespace.to_owned())).await {
@@ -52,19 +52,24 @@ impl IndexedLookups {
         let quotas: Vec<ResourceQuota> = quotas.iter().filter_map(|quota| ResourceQuota::from_object(quota)).collect();
         // Until a ResourceQuota reports `status.used`, its usage has to be summed from all workloads.
         let is_counted = quotas.iter().flat_map(|quota| &quota.bounds).all(|bound| bound.used.is_some());
-        is_counted.then(|| IndexQuery::for_workload_review(&self.object, !quotas.is_empty()))
+        is_counted.then(|| IndexQuery::for_objects_affecting_workload_review(&self.object, !quotas.is_empty()))
     }
 
     /// Returns the names of the objects that match the query; `None` if the API server has to list the kind instead.
-    async fn find_matching_names(&self, kind: &Kind, namespace: &str) -> Option<BTreeSet<String>> {
-        if self.index.is_unwatched_and_not_installed(kind) {
+    async fn find_related_names_unless_full_list_needed(
+        &self,
+        kind: &Kind,
+        namespace: &str,
+    ) -> Option<BTreeSet<String>> {
+        if self.index.is_kind_unwatched_and_recently_not_found(kind) {
             return Some(BTreeSet::new());
         }
         if namespace.is_empty() || !self.index.watches_kind(kind) {
             return None;
         }
-        let query = self.query.get_or_init(|| self.build_index_query(namespace)).await.as_ref()?;
-        let mut names = self.index.find_matching_names(kind, namespace, query)?;
+        let query =
+            self.query.get_or_init(|| self.build_query_unless_all_workloads_matter(namespace)).await.as_ref()?;
+        let mut names = self.index.find_matching_names_if_watch_is_current(kind, namespace, query)?;
         let own = ObjectRef::of(&self.object);
         if Kind::of(&own) == Some(kind) {
             names.remove(&own.name);
@@ -112,7 +117,7 @@ impl Lookups for IndexedLookups {
         let name = name.to_owned();
         Box::pin(async move {
             if let Lookup::All(kind, namespace) = &lookup
-                && let Some(names) = self.find_matching_names(kind, namespace).await
+                && let Some(names) = self.find_related_names_unless_full_list_needed(kind, namespace).await
             {
                 return self.fetch_objects_by_name(kind, namespace, &names).await;
             }

@@ -18,9 +18,9 @@ use tokio::sync::watch::Sender;
 use tokio::time::{sleep, timeout};
 
 use super::keys::IndexKeys;
-use crate::cluster::lists::{item_of_list, may_run_redis};
-use crate::cluster::observed::{KindWatchState, watch_until_failure};
-use crate::cluster::paths::build_collection_request;
+use crate::cluster::lists::{has_redis_keyword_or_workload_ref, item_of_list};
+use crate::cluster::observed::{KindWatchState, watch_until_failure_and_report_if_list_completed};
+use crate::cluster::paths::create_request_builder_if_names_are_valid;
 use crate::cluster::resources::{SMALL_PAGE_SIZE, api_resource_for_kind};
 use crate::cluster::watched_object::WatchedObject;
 use crate::kubernetes::{Kind, estimate_parsed_json_bytes, may_be_exposed_outside_cluster};
@@ -43,7 +43,7 @@ pub(super) async fn watch_kind_and_update_index(
     let api: Api<RawObject> = Api::all_with(client.clone(), &api_resource_for_kind(kind));
     let config = watcher::Config::default().page_size(SMALL_PAGE_SIZE);
     loop {
-        if !is_kind_installed(&client, kind).await {
+        if !may_kind_be_installed(&client, kind).await {
             state_sender.send_replace(KindWatchState {
                 objects: Some(Arc::default()),
                 watch_error: None,
@@ -64,15 +64,21 @@ pub(super) async fn watch_kind_and_update_index(
             continue;
         }
         drop(previous);
-        watch_until_failure(&api, &config, &state_sender, &|WatchedObject(_, text)| read_index_keys(kind, text.get()))
-            .await;
+        watch_until_failure_and_report_if_list_completed(&api, &config, &state_sender, &|WatchedObject(_, text)| {
+            read_keys_if_redis_workload_or_exposed_service(kind, text.get())
+        })
+        .await;
         sleep(RESTART_DELAY).await;
     }
 }
 
-fn read_index_keys(kind: &Kind, object_json: &str) -> Option<IndexKeys> {
+fn read_keys_if_redis_workload_or_exposed_service(kind: &Kind, object_json: &str) -> Option<IndexKeys> {
     let is_service = *kind == Kind::SERVICE;
-    let may_matter = if is_service { may_be_exposed_outside_cluster(object_json) } else { may_run_redis(object_json) };
+    let may_matter = if is_service {
+        may_be_exposed_outside_cluster(object_json)
+    } else {
+        has_redis_keyword_or_workload_ref(object_json)
+    };
     if !may_matter {
         return None;
     }
@@ -80,14 +86,14 @@ fn read_index_keys(kind: &Kind, object_json: &str) -> Option<IndexKeys> {
         return Some(IndexKeys::All);
     }
     match item_of_list(kind, object_json) {
-        Some(service) if is_service => IndexKeys::from_external_service(&service),
+        Some(service) if is_service => IndexKeys::from_service_if_exposed_outside_cluster(&service),
         Some(workload) => Some(IndexKeys::from_stored_workload(&workload)),
         None => Some(IndexKeys::All),
     }
 }
 
 /// Returns false if `kind` is a custom resource that API discovery does not list. Returns true if discovery fails.
-async fn is_kind_installed(client: &Client, kind: &Kind) -> bool {
+async fn may_kind_be_installed(client: &Client, kind: &Kind) -> bool {
     if !kind.is_defined_by_crd() {
         return true;
     }
@@ -104,7 +110,8 @@ async fn is_kind_installed(client: &Client, kind: &Kind) -> bool {
 /// would list the whole cluster before it is refused.
 async fn is_watch_forbidden(client: &Client, kind: &Kind) -> bool {
     let params = WatchParams::default().fields("metadata.name=-").timeout(1);
-    let Some(Ok(request)) = build_collection_request(kind, kind.api_version, "").map(|all| all.watch(&params, "0"))
+    let Some(Ok(request)) =
+        create_request_builder_if_names_are_valid(kind, kind.api_version, "").map(|all| all.watch(&params, "0"))
     else {
         return false;
     };

@@ -60,13 +60,13 @@ impl WorkloadIndex {
     }
 
     /// Remembers a workload or an external Service that is about to be stored. Other objects are ignored.
-    pub(crate) fn remember_admitted_object(&self, object: &Value) {
+    pub(crate) fn remember_admitted_workload_or_exposed_service(&self, object: &Value) {
         let name = ObjectRef::of(object);
         let Some(watched) = self.kinds.iter().find(|watched| Kind::of(&name) == Some(watched.kind)) else { return };
         let keys = if *watched.kind == Kind::SERVICE {
-            IndexKeys::from_external_service(object)
+            IndexKeys::from_service_if_exposed_outside_cluster(object)
         } else {
-            Some(IndexKeys::from_admitted_workload(object))
+            Some(IndexKeys::from_admitted_workload_with_pending_pods(object))
         };
         let Some(keys) = keys else { return };
         watched.admitted.notify_one();
@@ -79,7 +79,7 @@ impl WorkloadIndex {
     }
 
     /// Counts the indexed objects; `None` while the watch of any kind is failing or has not listed it yet.
-    pub(crate) fn count_objects(&self) -> Option<usize> {
+    pub(crate) fn count_objects_if_all_watches_are_current(&self) -> Option<usize> {
         let mut count = 0;
         for watched in &self.kinds {
             let observed = watched.observed.borrow();
@@ -96,12 +96,12 @@ impl WorkloadIndex {
     }
 
     /// Returns true for a kind that the index does not watch, and whose list recently returned 404.
-    pub(super) fn is_unwatched_and_not_installed(&self, kind: &Kind) -> bool {
+    pub(super) fn is_kind_unwatched_and_recently_not_found(&self, kind: &Kind) -> bool {
         !self.watches_kind(kind) && self.missing_kinds.was_recently_not_found(kind)
     }
 
     /// Returns the names of the objects that match `query`; `None` while the kind's watch is failing or not ready.
-    pub(super) fn find_matching_names(
+    pub(super) fn find_matching_names_if_watch_is_current(
         &self,
         kind: &Kind,
         namespace: &str,

@@ -16,12 +16,14 @@ use kube::api::GetParams;
 use serde_json::Value;
 
 use super::answers::{BoundedLookupClient, LookupResponseError};
-use super::lists::{ListResponsePage, item_of_list, may_run_redis};
+use super::lists::{ListResponsePage, has_redis_keyword_or_workload_ref, item_of_list};
 use super::missing_kinds::MissingKinds;
 use super::node_watch::NodeWatch;
-use super::paths::{build_collection_request, build_page_params, format_label_selector, is_object_name};
+use super::paths::{
+    build_page_params, create_request_builder_if_names_are_valid, format_label_selector_if_valid, is_valid_object_name,
+};
 use super::quota_watch::QuotaWatch;
-use crate::kubernetes::capacity::reduce_pod_to_scheduling_fields;
+use crate::kubernetes::capacity::reduce_unterminated_pod_to_scheduling_fields;
 use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, estimate_parsed_json_bytes, json};
 
 /// The number of items per page of a list, as in the standard Kubernetes clients.
@@ -80,10 +82,10 @@ impl ClusterLookups {
     }
 
     /// Serves a look-up of quotas or nodes from a watch; `None` if the look-up needs an API request.
-    fn look_up_in_watches(&self, lookup: &Lookup) -> Option<SeenObjects> {
+    fn look_up_quotas_or_nodes_in_watch_cache(&self, lookup: &Lookup) -> Option<SeenObjects> {
         match lookup {
             Lookup::All(kind, namespace) if **kind == Kind::RESOURCE_QUOTA => {
-                self.quotas.as_ref()?.look_up_quotas(namespace)
+                self.quotas.as_ref()?.look_up_quotas_if_watch_is_current(namespace)
             }
             Lookup::All(kind, _) if **kind == Kind::NODE => {
                 Some(self.nodes.as_ref().map_or(Seen::Absent, |nodes| nodes.list_watched_nodes()))
@@ -112,7 +114,7 @@ impl ClusterLookups {
                 self.list_objects(request, &list).await
             }
             Lookup::Pods(namespace, labels) => {
-                let (Some(kind), Some(selector)) = (lookup.kind(), format_label_selector(labels)) else {
+                let (Some(kind), Some(selector)) = (lookup.kind(), format_label_selector_if_valid(labels)) else {
                     return Seen::Unknown("labels that the API server would accept".to_owned());
                 };
                 let list = ListParameters {
@@ -128,13 +130,13 @@ impl ClusterLookups {
     }
 
     async fn get_object(&self, name: &ObjectRef) -> SeenObjects {
-        let requests =
-            Kind::of(name).and_then(|kind| build_collection_request(kind, &name.api_version, &name.namespace));
+        let requests = Kind::of(name)
+            .and_then(|kind| create_request_builder_if_names_are_valid(kind, &name.api_version, &name.namespace));
         let Some(requests) = requests else { return Seen::Unknown(format!("a look at {name}")) };
-        if !is_object_name(&name.name) {
+        if !is_valid_object_name(&name.name) {
             return Seen::Unknown(format!("a {} with a name that the API server would accept", name.kind));
         }
-        let mut reader = self.client.acquire_reader(&name.namespace).await;
+        let mut reader = self.client.wait_for_permit_and_create_reader(&name.namespace).await;
         let text =
             reader.send_and_read_body(requests.get(&name.name, &GetParams::default()), ACCEPT_WHOLE_OBJECTS).await;
         match text.and_then(|text| parse_object_within_size_limit(&text)) {
@@ -153,10 +155,11 @@ impl ClusterLookups {
         let ListParameters { kind, namespace, selector, accept, .. } = list;
         let is_of_node = **kind == Kind::PODS_OF_NODE;
         let is_reduced = is_of_node || **kind == Kind::PODS_OF_NAMESPACE;
-        let requests = build_collection_request(kind, kind.api_version, if is_of_node { "" } else { namespace });
+        let requests =
+            create_request_builder_if_names_are_valid(kind, kind.api_version, if is_of_node { "" } else { namespace });
         let Some(requests) = requests else { return Seen::Unknown(needs) };
         // The Pod lists of all nodes share the concurrency limit of a single namespace.
-        let mut reader = self.client.acquire_reader(if is_of_node { "" } else { namespace }).await;
+        let mut reader = self.client.wait_for_permit_and_create_reader(if is_of_node { "" } else { namespace }).await;
         let (mut objects, mut remaining_bytes) = (Vec::new(), MAX_TREE_BYTES);
         let (mut page, mut token) = (list.page_items, String::new());
         for _ in 0..MAX_PAGES {
@@ -174,7 +177,7 @@ impl ClusterLookups {
                 return Seen::Unknown(format!("{needs}: the answer holds no items"));
             };
             for item in response.items.iter().flatten().map(|item| item.get()) {
-                if !request.should_keep_list_item(kind, item) {
+                if !request.passes_redis_and_name_filter_for_workloads(kind, item) {
                     continue;
                 }
                 let Some(bytes_after) = remaining_bytes.checked_sub(estimate_parsed_json_bytes(item)) else {
@@ -182,7 +185,7 @@ impl ClusterLookups {
                 };
                 let mut object = item_of_list(kind, item);
                 if is_reduced {
-                    object = object.as_ref().and_then(reduce_pod_to_scheduling_fields);
+                    object = object.as_ref().and_then(reduce_unterminated_pod_to_scheduling_fields);
                     remaining_bytes = object
                         .iter()
                         .try_fold(remaining_bytes, |remaining_bytes, pod| json::left_after(pod, remaining_bytes))
@@ -207,7 +210,7 @@ impl ClusterLookups {
         let kind = list.kind;
         match error {
             LookupResponseError::NotFound => {
-                self.missing_kinds.record_not_found(kind);
+                self.missing_kinds.record_not_found_if_custom_resource(kind);
                 Seen::Absent
             }
             // An installation older than the support for this optional kind has neither RBAC rules nor webhooks for
@@ -239,7 +242,7 @@ fn parse_object_within_size_limit(text: &[u8]) -> Result<Value, LookupResponseEr
     if estimate_parsed_json_bytes(text) > MAX_TREE_BYTES {
         return Err(LookupResponseError::TooLarge);
     }
-    kubernetes::parse_object(text).map_err(|_| build_not_json_error())
+    kubernetes::parse_json_without_managed_fields(text).map_err(|_| build_not_json_error())
 }
 
 fn build_not_json_error() -> LookupResponseError {
@@ -252,12 +255,14 @@ impl Lookups for ClusterLookups {
     }
 
     fn look_naming(&self, lookup: Lookup, name: &str) -> LookupFuture<'_> {
-        if let Some(objects) = self.look_up_in_watches(&lookup) {
+        if let Some(objects) = self.look_up_quotas_or_nodes_in_watch_cache(&lookup) {
             return Box::pin(std::future::ready(objects));
         }
         let request = LookupRequest { lookup, name_filter: name.to_owned() };
         Box::pin(async move {
-            self.singleflight.fetch_or_share_next_result(&request, || self.fetch_from_api_server(&request)).await
+            self.singleflight
+                .fetch_or_share_result_of_later_request(&request, || self.fetch_from_api_server(&request))
+                .await
         })
     }
 }
@@ -272,9 +277,9 @@ struct LookupRequest {
 impl LookupRequest {
     /// Returns false for a listed workload whose JSON does not mention Redis or lacks `name_filter`, and true for any
     /// other list item.
-    fn should_keep_list_item(&self, kind: &Kind, item_json: &str) -> bool {
+    fn passes_redis_and_name_filter_for_workloads(&self, kind: &Kind, item_json: &str) -> bool {
         let is_any_workload = matches!(self.lookup, Lookup::All(..)) && kind.template.is_some();
-        !is_any_workload || may_run_redis(item_json) && item_json.contains(&self.name_filter)
+        !is_any_workload || has_redis_keyword_or_workload_ref(item_json) && item_json.contains(&self.name_filter)
     }
 }
 
@@ -283,19 +288,19 @@ impl LookupRequest {
 #[derive(Default)]
 struct Singleflight {
     clock: AtomicU64,
-    slots: Mutex<HashMap<LookupRequest, Arc<Slot>>>,
+    slots: Mutex<HashMap<LookupRequest, Arc<SharedLookupResult>>>,
 }
 
-type Slot = tokio::sync::Mutex<Option<(u64, SeenObjects)>>;
+type SharedLookupResult = tokio::sync::Mutex<Option<(u64, SeenObjects)>>;
 
 impl Singleflight {
-    async fn fetch_or_share_next_result<F: Future<Output = SeenObjects>>(
+    async fn fetch_or_share_result_of_later_request<F: Future<Output = SeenObjects>>(
         &self,
         request: &LookupRequest,
         fetch: impl FnOnce() -> F,
     ) -> SeenObjects {
         let requested = self.clock.fetch_add(1, Ordering::SeqCst);
-        let slot = Arc::clone(self.lock_slots().entry(request.clone()).or_default());
+        let slot = Arc::clone(self.lock_pending_requests().entry(request.clone()).or_default());
         let waiter = Waiter { singleflight: self, request, slot };
         let mut last = waiter.slot.lock().await;
         if let Some((began, objects)) = &*last
@@ -309,7 +314,7 @@ impl Singleflight {
         objects
     }
 
-    fn lock_slots(&self) -> std::sync::MutexGuard<'_, HashMap<LookupRequest, Arc<Slot>>> {
+    fn lock_pending_requests(&self) -> std::sync::MutexGuard<'_, HashMap<LookupRequest, Arc<SharedLookupResult>>> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -319,12 +324,12 @@ impl Singleflight {
 struct Waiter<'a> {
     singleflight: &'a Singleflight,
     request: &'a LookupRequest,
-    slot: Arc<Slot>,
+    slot: Arc<SharedLookupResult>,
 }
 
 impl Drop for Waiter<'_> {
     fn drop(&mut self) {
-        let mut slots = self.singleflight.lock_slots();
+        let mut slots = self.singleflight.lock_pending_requests();
         if Arc::strong_count(&self.slot) <= 2 {
             slots.remove(self.request);
         }

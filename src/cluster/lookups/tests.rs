@@ -161,7 +161,7 @@ async fn callers_during_a_request_share_the_next_request() {
     let (open, gate) = tokio::sync::watch::channel(false);
     let reference = LookupRequest { lookup: config_map("redis"), name_filter: String::new() };
     let ask = || {
-        singleflight.fetch_or_share_next_result(&reference, || async {
+        singleflight.fetch_or_share_result_of_later_request(&reference, || async {
             let number = fetched.fetch_add(1, Ordering::SeqCst);
             let mut gate = gate.clone();
             let _ = gate.wait_for(|open| *open).await;
@@ -172,7 +172,7 @@ async fn callers_during_a_request_share_the_next_request() {
     let (first, second, third, ()) = tokio::join!(ask(), ask(), ask(), opened);
     assert_eq!(first, Seen::Unknown("0".to_owned()));
     assert_eq!((second, third), (Seen::Unknown("1".to_owned()), Seen::Unknown("1".to_owned())));
-    assert!(singleflight.lock_slots().is_empty());
+    assert!(singleflight.lock_pending_requests().is_empty());
 }
 
 #[tokio::test]

@@ -41,7 +41,11 @@ pub(crate) struct FieldWrite {
 impl FieldWrite {
     /// Returns the value in bytes if the field is maxmemory.
     pub(crate) fn maxmemory_bytes(&self) -> Option<u64> {
-        if self.field.name() == MAXMEMORY { size::parse_redis_size(self.value.as_str()?) } else { None }
+        if self.field.directive_name_or_path_in_block() == MAXMEMORY {
+            size::parse_redis_size(self.value.as_str()?)
+        } else {
+            None
+        }
     }
 }
 

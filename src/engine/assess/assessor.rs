@@ -243,7 +243,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
         let Some(container) = component.operator_generated_container() else { return mark };
         for (field, entry) in entries {
             if self.prior_object().into_iter().chain([resource]).any(|state| component.reads_field(state, field)) {
-                let key = Key { container: container.name.clone(), path: field.container_path() };
+                let key = Key { container: container.name.clone(), path: field.path_in_container_or_directive_name() };
                 mark.entries.insert(key, entry.clone());
             }
         }

@@ -150,7 +150,7 @@ pub(super) fn drop_inapplicable_cache_only_findings(
     policy: &Policy,
     purpose: Option<&KnownPurpose>,
 ) {
-    if purpose.is_some_and(KnownPurpose::is_known_to_tolerate_eviction) {
+    if purpose.is_some_and(KnownPurpose::is_cache_by_declaration_or_labels) {
         // Cache-only rules are enabled only for their fixes, so their findings without a safe fix are dropped.
         assessments.retain(|assessment| !is_cache_only_rule(policy, assessment) || assessment.has_safe_fix());
     } else {
@@ -171,7 +171,7 @@ pub(super) fn drop_findings_waived_by_purpose(
     purpose: &KnownPurpose,
 ) {
     let is_cache =
-        purpose.is_known_to_tolerate_eviction() && ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
+        purpose.is_cache_by_declaration_or_labels() && ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
     let lifts_denials = ruleset::should_exempt_caches_from_data_loss_denials(policy.ruleset);
     let has_denial_from_purpose = assessments
         .iter()

@@ -65,5 +65,5 @@ pub(crate) fn denies_low_memory_request(policy: &Policy) -> bool {
     let mut request_rules = policy
         .list_rules_that_mutate_workloads()
         .filter(|setting| setting_group_of_rule(setting.info.id) == Some(SettingGroup::Request));
-    request_rules.any(|setting| setting.any_severity_has_actions(|response| response.otherwise == Action::Deny))
+    request_rules.any(|setting| setting.actions_match_for_any_severity(|response| response.otherwise == Action::Deny))
 }

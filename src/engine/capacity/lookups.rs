@@ -7,7 +7,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::{Hook, Operation, Request};
-use crate::kubernetes::capacity::PodGroup;
+use crate::kubernetes::capacity::WorkloadPods;
 use crate::kubernetes::{Kind, Lookup, Quantity, Snapshot};
 use crate::operators::find_operator_of_resource;
 use crate::patch::ownership::have_same_pod_template;
@@ -58,7 +58,7 @@ pub(crate) fn quota_lookup_for_growing_update(kind: RequestKind, request: &Reque
     }
     let old = request.old.as_deref()?;
     let empty_inventory = Snapshot::new();
-    let number = |object| PodGroup::from_workload(object, &empty_inventory).pod_count;
+    let number = |object| WorkloadPods::from_workload(object, &empty_inventory).pod_count;
     let may_grow = match find_operator_of_resource(&request.target) {
         Some(_) => old.get("spec") != request.object.get("spec"),
         None => number(&request.object) > number(old) || !have_same_pod_template(old, &request.object),

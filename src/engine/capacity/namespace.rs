@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::engine::request::related;
 use crate::kubernetes::capacity::{
-    PodGroup, QuotaMemoryBound, RequestsOrLimits, ResourceQuota, count_surge_pods, count_updated_pods,
+    QuotaMemoryBound, RequestsOrLimits, ResourceQuota, WorkloadPods, count_pods_on_current_template, count_surge_pods,
     explain_limit_range_rejection,
 };
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot};
@@ -68,8 +68,8 @@ impl<'a> NamespaceCapacity<'a> {
     /// Returns the reason why the API server might reject the Pods of `with_fix`, which is the object `without_fix` with a fix
     /// applied; `None` if the added memory fits.
     pub(super) fn find_quota_or_limit_range_objection(&self, without_fix: &Value, with_fix: &Value) -> Option<String> {
-        let pods = PodGroup::from_workload(with_fix, self.inventory);
-        let before = PodGroup::from_workload(without_fix, self.inventory);
+        let pods = WorkloadPods::from_workload(with_fix, self.inventory);
+        let before = WorkloadPods::from_workload(without_fix, self.inventory);
         let limit_range_reason = explain_limit_range_rejection(&pods, self.limit_ranges);
         if limit_range_reason.is_some() && explain_limit_range_rejection(&before, self.limit_ranges).is_none() {
             return limit_range_reason;
@@ -88,7 +88,8 @@ impl<'a> NamespaceCapacity<'a> {
                 }
             }
         }
-        let class = pods.runtime_class_to_look_up().filter(|_| is_counted && !pods.is_overhead_known())?;
+        let class =
+            pods.runtime_class_to_look_up().filter(|_| is_counted && !pods.is_runtime_class_overhead_known())?;
         self.withhold_reason_for_unverifiable_growth(
             &before,
             &pods,
@@ -100,11 +101,11 @@ impl<'a> NamespaceCapacity<'a> {
     /// `before` and their running size.
     fn withhold_reason_for_unverifiable_growth(
         &self,
-        before: &PodGroup,
-        after: &PodGroup,
+        before: &WorkloadPods,
+        after: &WorkloadPods,
         missing_input: &str,
     ) -> Option<String> {
-        let running = self.stored.map(|stored| PodGroup::from_workload(stored, self.inventory));
+        let running = self.stored.map(|stored| WorkloadPods::from_workload(stored, self.inventory));
         let grows = has_higher_memory_request_or_limit(after, before)
             && running.is_none_or(|old| has_higher_memory_request_or_limit(after, &old));
         grows.then(|| format!("cannot check it against the ResourceQuotas without {missing_input}"))
@@ -116,15 +117,15 @@ impl<'a> NamespaceCapacity<'a> {
         let objects =
             self.others.iter().copied().chain(self.stored).chain([object]).filter(|_| !self.quotas.is_empty());
         objects
-            .filter_map(|object| PodGroup::from_workload(object, self.inventory).runtime_class_to_look_up())
+            .filter_map(|object| WorkloadPods::from_workload(object, self.inventory).runtime_class_to_look_up())
             .map(Lookup::Object)
             .collect()
     }
 
     /// Returns a message if rolling out `object` would exceed the quota's hard limit `bound`; `None` if the Pods fit.
     fn describe_quota_excess(&self, object: &Value, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> Option<String> {
-        let pods = PodGroup::from_workload(object, self.inventory);
-        let running = self.stored.map(|stored| PodGroup::from_workload(stored, self.inventory));
+        let pods = WorkloadPods::from_workload(object, self.inventory);
+        let running = self.stored.map(|stored| WorkloadPods::from_workload(stored, self.inventory));
         let scheduled = running.as_ref().filter(|running| pods.is_one_per_node && !running.is_one_per_node);
         if pods.is_one_per_node && scheduled.is_none() {
             return Some("and on how many nodes it will run is not known".to_owned());
@@ -156,17 +157,19 @@ impl<'a> NamespaceCapacity<'a> {
     fn sum_quota_usage_of_other_workloads(&self, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> u64 {
         let empty_inventory = Snapshot::new(); // LimitRange defaults may have changed since the Pods were created.
         let own_bytes = self.stored.map_or(0, |stored| {
-            let pods = PodGroup::from_workload(stored, &empty_inventory).with_runtime_class_overhead(self.inventory);
+            let pods =
+                WorkloadPods::from_workload(stored, &empty_inventory).with_runtime_class_overhead(self.inventory);
             if quota.certainly_applies_to(&pods) {
-                pods.memory_per_pod(bound.counted).saturating_mul(count_updated_pods(stored))
+                pods.effective_memory_bytes_per_pod(bound.counted)
+                    .saturating_mul(count_pods_on_current_template(stored))
             } else {
                 0
             }
         });
         let mut taken = bound.used.map_or(0, |used| used.saturating_sub(own_bytes));
         for other in &self.others {
-            let pods = PodGroup::from_workload(other, self.inventory);
-            let created = if bound.used.is_some() { count_updated_pods(other) } else { 0 };
+            let pods = WorkloadPods::from_workload(other, self.inventory);
+            let created = if bound.used.is_some() { count_pods_on_current_template(other) } else { 0 };
             let waiting = pods.pod_count.saturating_sub(created);
             taken = taken.saturating_add(quota_bytes_per_pod(&pods, quota, bound).saturating_mul(waiting));
         }
@@ -193,13 +196,13 @@ pub(super) fn read_memory_quotas(seen: Seen<&[Arc<Value>]>) -> Vec<ResourceQuota
 }
 
 /// Returns true if `pods` have a higher memory request or limit than `other`.
-fn has_higher_memory_request_or_limit(pods: &PodGroup, other: &PodGroup) -> bool {
+fn has_higher_memory_request_or_limit(pods: &WorkloadPods, other: &WorkloadPods) -> bool {
     [RequestsOrLimits::Requests, RequestsOrLimits::Limits]
         .iter()
-        .any(|counted| pods.memory_per_pod(*counted) > other.memory_per_pod(*counted))
+        .any(|counted| pods.effective_memory_bytes_per_pod(*counted) > other.effective_memory_bytes_per_pod(*counted))
 }
 
 /// Returns the bytes that `quota` may count for one Pod; 0 if the quota doesn't apply to the Pod.
-fn quota_bytes_per_pod(pods: &PodGroup, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> u64 {
-    if quota.may_apply_to(pods) { pods.memory_per_pod(bound.counted) } else { 0 }
+fn quota_bytes_per_pod(pods: &WorkloadPods, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> u64 {
+    if quota.may_apply_to(pods) { pods.effective_memory_bytes_per_pod(bound.counted) } else { 0 }
 }

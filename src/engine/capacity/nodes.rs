@@ -10,8 +10,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::kubernetes::capacity::{
-    PodGroup, RequestsOrLimits, UsableNode, count_surge_pods, list_usable_nodes, pods_can_move_to_other_nodes,
-    requested_memory_bytes,
+    EligibleNode, RequestsOrLimits, WorkloadPods, count_surge_pods, has_no_volume_or_pod_affinity_tying_pods_to_nodes,
+    list_eligible_nodes_largest_first, requested_memory_bytes_unless_terminated,
 };
 use crate::kubernetes::{
     Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, find_controller_owner, json, selector_matches_labels, text_at,
@@ -29,7 +29,7 @@ pub(super) struct Nodes<'a> {
     inventory: &'a dyn Inventory,
     workload: &'a Value,
     /// The nodes that the Pods may be scheduled on, largest first.
-    usable: Vec<UsableNode<'a>>,
+    usable: Vec<EligibleNode<'a>>,
     /// The workload as it is stored.
     stored: Option<&'a Value>,
     /// The workloads whose Pods grow together: this workload, and the components of its custom resource that have the
@@ -57,13 +57,13 @@ impl<'a> Nodes<'a> {
         inventory: &'a dyn Inventory,
     ) -> Option<Self> {
         let nodes = inventory.look(&all_nodes_lookup()).found()?;
-        let usable = list_usable_nodes(workload, nodes.iter().map(|node| &**node));
+        let usable = list_eligible_nodes_largest_first(workload, nodes.iter().map(|node| &**node));
         Some(Self { inventory, workload, usable, stored, owners: workloads_growing_together })
     }
 
     /// Returns the memory request of one Pod of an object, in bytes.
     pub(super) fn pod_request_bytes(&self, object: &Value) -> u64 {
-        PodGroup::from_workload(object, self.inventory).memory_per_pod(RequestsOrLimits::Requests)
+        WorkloadPods::from_workload(object, self.inventory).effective_memory_bytes_per_pod(RequestsOrLimits::Requests)
     }
 
     /// Returns the reason why Pods that each request `pod_request_bytes` might stay Pending; `None` if they fit.
@@ -112,7 +112,7 @@ impl<'a> Nodes<'a> {
     /// Returns true if a rollout deletes a Pod before its larger successor runs.
     fn rollout_grows_pods_without_surge(&self, pod_bytes: u64) -> bool {
         let Some(stored) = self.stored else { return false };
-        let number = PodGroup::from_workload(stored, self.inventory).pod_count;
+        let number = WorkloadPods::from_workload(stored, self.inventory).pod_count;
         number > 0
             && count_surge_pods(self.workload, number) == 0
             && self.exceeds_stored_request(pod_bytes)
@@ -128,10 +128,10 @@ impl<'a> Nodes<'a> {
             let requests = self
                 .read_listed_pods(&pods_on_node_lookup(node.name))?
                 .iter()
-                .filter_map(|pod| requested_memory_bytes(pod));
+                .filter_map(|pod| requested_memory_bytes_unless_terminated(pod));
             free.insert(node.name, node.allocatable.saturating_sub(requests.fold(0, u64::saturating_add)));
         }
-        let may_move = pods_can_move_to_other_nodes(self.workload);
+        let may_move = has_no_volume_or_pod_affinity_tying_pods_to_nodes(self.workload);
         for pod in &pods {
             if let Some(free_bytes) = free.get_mut(pod.node) {
                 *free_bytes = free_bytes.saturating_add(pod.bytes);
@@ -166,7 +166,7 @@ impl<'a> Nodes<'a> {
                 }
                 _ => selector_matches_labels(selector, json::at(pod, "/metadata/labels").and_then(Value::as_object)),
             };
-            if is_own && let Some(bytes) = requested_memory_bytes(pod) {
+            if is_own && let Some(bytes) = requested_memory_bytes_unless_terminated(pod) {
                 replaced.push(ReplacedPod { node: text_at(pod, "/spec/nodeName"), bytes });
             }
         }
@@ -177,10 +177,12 @@ impl<'a> Nodes<'a> {
     }
 
     /// Lists the nodes that run `pods`, and the largest other nodes if a Pod could be scheduled there.
-    fn list_nodes_for_replacement_pods(&self, pods: &[ReplacedPod]) -> Vec<UsableNode<'a>> {
-        let (mut candidates, others): (Vec<UsableNode>, Vec<UsableNode>) =
+    fn list_nodes_for_replacement_pods(&self, pods: &[ReplacedPod]) -> Vec<EligibleNode<'a>> {
+        let (mut candidates, others): (Vec<EligibleNode>, Vec<EligibleNode>) =
             self.usable.iter().partition(|node| pods.iter().any(|pod| pod.node == node.name));
-        if pods_can_move_to_other_nodes(self.workload) || pods.iter().any(|pod| pod.node.is_empty()) {
+        if has_no_volume_or_pod_affinity_tying_pods_to_nodes(self.workload)
+            || pods.iter().any(|pod| pod.node.is_empty())
+        {
             candidates.extend(others.into_iter().take(MAX_OTHER_NODES));
         }
         candidates.truncate(MAX_LISTED_NODES);

@@ -13,7 +13,7 @@ use crate::engine::assess::assessor::{Assessor, CapacityCheck};
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
-use crate::kubernetes::capacity::{PodGroup, parse_quantity_as_bytes};
+use crate::kubernetes::capacity::{WorkloadPods, parse_quantity_as_bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, scalar_to_string, text_at};
 use crate::patch;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
@@ -94,7 +94,9 @@ impl<'a> Assessor<'_, 'a> {
         let Some(nodes) = self.read_nodes(resource, component) else { return lookups };
         let object = component.object(resource.object);
         lookups.extend(
-            PodGroup::from_workload(object, self.surroundings.inventory).runtime_class_to_look_up().map(Lookup::Object),
+            WorkloadPods::from_workload(object, self.surroundings.inventory)
+                .runtime_class_to_look_up()
+                .map(Lookup::Object),
         );
         let existing =
             effective_maxmemory_derivation(self.policy_for_component(resource.object, component), resource.object)

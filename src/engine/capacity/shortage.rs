@@ -10,15 +10,15 @@ use super::lookups::quota_lookup_for_growing_update;
 use super::namespace::read_memory_quotas;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, find_component};
-use crate::kubernetes::capacity::{PodGroup, QuotaMemoryBound, ResourceQuota};
+use crate::kubernetes::capacity::{QuotaMemoryBound, ResourceQuota, WorkloadPods};
 use crate::kubernetes::{Inventory, Quantity};
 use crate::policy::{Action, Policies};
 
 /// The Pods of one component before and after an update.
 struct PodsChange<'a> {
     /// `None` for a component that is added.
-    before: Option<PodGroup<'a>>,
-    after: PodGroup<'a>,
+    before: Option<WorkloadPods<'a>>,
+    after: WorkloadPods<'a>,
 }
 
 /// Returns a warning for each hard limit of a quota that the update exceeds.
@@ -37,7 +37,7 @@ pub(crate) fn list_quota_shortage_warnings(policies: &Policies, review: &Review)
         let before = match review.operator {
             Some(_) => find_component(&review.old, component.name())
                 .map(|component| read_component_pods(component, old, inventory)),
-            None => Some(PodGroup::from_workload(old, inventory)), // The old Pods count even if they ran no Redis.
+            None => Some(WorkloadPods::from_workload(old, inventory)), // The old Pods count even if they ran no Redis.
         };
         changes.push(PodsChange { before, after: read_component_pods(component, &review.request.object, inventory) });
     }
@@ -53,8 +53,8 @@ fn read_component_pods<'a>(
     component: &'a ComponentModel,
     resource: &'a Value,
     inventory: &'a dyn Inventory,
-) -> PodGroup<'a> {
-    let mut pods = PodGroup::from_workload(component.object(resource), inventory);
+) -> WorkloadPods<'a> {
+    let mut pods = WorkloadPods::from_workload(component.object(resource), inventory);
     pods.pod_count = pods.pod_count.saturating_mul(component.workload_count());
     pods
 }
@@ -68,15 +68,17 @@ fn format_quota_shortage_warning(
 ) -> Option<String> {
     let (mut added_bytes, mut freed_bytes, mut pods) = (0_u64, 0_u64, 0_u64);
     for PodsChange { before, after } in changes.iter().filter(|change| quota.certainly_applies_to(&change.after)) {
-        let bytes_per_pod = after.memory_per_pod(bound.counted);
+        let bytes_per_pod = after.effective_memory_bytes_per_pod(bound.counted);
         let new = bytes_per_pod.saturating_mul(after.pod_count);
         let old = match before.as_ref().filter(|before| quota.may_apply_to(before)) {
             None => 0,
-            Some(before) if before.all_containers_set_memory(bound.counted) => {
-                before.memory_per_pod(bound.counted).saturating_mul(before.pod_count)
+            Some(before) if before.all_containers_have_set_or_default_memory(bound.counted) => {
+                before.effective_memory_bytes_per_pod(bound.counted).saturating_mul(before.pod_count)
             }
             // The old Pods may have got the amounts that their template omits from a LimitRange.
-            Some(before) => before.memory_per_pod(bound.counted).max(bytes_per_pod).saturating_mul(before.pod_count),
+            Some(before) => {
+                before.effective_memory_bytes_per_pod(bound.counted).max(bytes_per_pod).saturating_mul(before.pod_count)
+            }
         };
         if new > old {
             added_bytes = added_bytes.saturating_add(new - old);

@@ -49,9 +49,9 @@ fn run_check_and_flag_unproven_findings<'p>(
     check: impl Fn(&Workload) -> Vec<Violation>,
 ) -> Vec<Assessment<'p>> {
     let mut findings: Vec<_> = check(workload).into_iter().map(|finding| Assessment::new(policy, finding)).collect();
-    let Some(proven) = workload.without_assumptions() else { return findings };
+    let Some(proven) = workload.to_model_with_assumed_facts_unknown() else { return findings };
     let proven = check(&proven);
-    if workload.has_fact_read_through_symlink() && !should_enforce_findings_behind_symlinks(policy.ruleset) {
+    if workload.has_fact_assuming_symlink_is_copy() && !should_enforce_findings_behind_symlinks(policy.ruleset) {
         // Older rulesets do not read a configuration behind a symbolic link, so they keep the fixes found without it.
         for assessment in &mut findings {
             match proven.iter().find(|other| other.needs.is_none() && other.is_same(&assessment.violation)) {

@@ -112,7 +112,7 @@ impl<'a> ChartMessages<'a> {
         let release = Some(self.release).filter(|release| release.chart.hides_config)?;
         let server = self.workload.servers().next()?;
         let bytes = self.context.maxmemory_for(self.workload, server, server.memory.limit_bytes()?)?;
-        let assignment = release.section_for_container(false)?.directives?.format_assignment_for_advice(
+        let assignment = release.values_section_of_server_or_sentinel(false)?.directives?.format_assignment_for_advice(
             self.subchart_values_prefix(),
             size::MAXMEMORY,
             &size::format_redis_size(bytes),
@@ -142,7 +142,10 @@ impl<'a> ChartMessages<'a> {
         if !entry.traits.follows_resources {
             return;
         }
-        let Some(ignored) = self.release.find_ignored_resources(values, prefix, ineffective_keys) else { return };
+        let Some(ignored) = self.release.find_resources_under_key_the_chart_ignores(values, prefix, ineffective_keys)
+        else {
+            return;
+        };
         if finding.severity == Severity::High {
             finding.remarks.push(ViolationRemark::IgnoredValue(ignored.key.clone()));
         }

@@ -57,13 +57,14 @@ impl Scope<'_> {
             }
             Self::Patching => {
                 rule.reported_with.is_some()
-                    || setting.any_severity_has_actions(|response| response.action == Action::Mutate)
+                    || setting.actions_match_for_any_severity(|response| response.action == Action::Mutate)
             }
             Self::Outcome(ids) => {
                 rule.adds_directive.is_some()
                     || setting_group_of_rule(rule.id) == Some(SettingGroup::Request)
-                    || setting
-                        .any_severity_has_actions(|response| matches!(response.action, Action::Mutate | Action::Deny))
+                    || setting.actions_match_for_any_severity(|response| {
+                        matches!(response.action, Action::Mutate | Action::Deny)
+                    })
                     || ids.contains(&rule.id)
             }
         }
@@ -88,7 +89,7 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
         let scene = scene.with_default_memory_limit(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
         if scope == Scope::Changes {
-            for setting in policy.list_active_rules_on_changes() {
+            for setting in policy.list_enabled_rules_for_check_before() {
                 setting.check.check_scene(&scene, &mut findings);
             }
             return findings;
@@ -146,13 +147,13 @@ fn run_custom_rules(
     purpose: Option<&KnownPurpose>,
 ) -> Vec<Violation> {
     let facts = CustomRuleInput::from_workload(workload)
-        .with_fields_from_raw_object(workload, scene.object(), &policy.custom)
+        .with_pod_fields_metadata_and_directives(workload, scene.object(), &policy.custom)
         .with_purpose(purpose);
-    let facts = facts.with_server_count_if_read(&scene.with_workload_model(workload), &policy.custom);
+    let facts = facts.with_server_count_if_any_rule_reads_it(&scene.with_workload_model(workload), &policy.custom);
     let context = facts.to_cel_context();
     let mut findings = Vec::new();
     for rule in policy.custom.iter().filter(|rule| rule.action() != Action::Off) {
-        rule.evaluate_and_add_finding(&context, &mut findings, workload);
+        rule.add_finding_if_expression_is_false_or_fails(&context, &mut findings, workload);
     }
     findings.into_iter().map(Violation::from).collect()
 }
@@ -250,7 +251,7 @@ fn list_rules_with_unknown_input(
     assessments: &[Assessment],
 ) -> Vec<&'static str> {
     let mut unchecked_rules = Vec::new();
-    if scene.workload().is_dragonfly() {
+    if scene.workload().runs_dragonfly_and_no_redis() {
         return unchecked_rules;
     }
     for setting in policy.list_rules_active_at(scene.context().door) {

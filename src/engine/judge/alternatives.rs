@@ -18,7 +18,7 @@ use crate::rules::{
     AdviceOption, AdviceStep, Applicability, Edit, FixSideEffect, HelmAdvice, MAXMEMORY_POLICY, Precaution, Scene,
     Suggestion, SuggestionTarget,
 };
-use crate::workload::ValueEdit;
+use crate::workload::HelmValueEdit;
 
 /// The confidence that an alternative can be applied without harm, from highest to lowest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -41,7 +41,7 @@ pub(crate) struct Alternative {
     /// The fields of an operator's resource that the alternative sets, with their values.
     pub(crate) fields: Vec<(ResourceField, Value)>,
     /// The Helm values to set for a known chart. If there are any, `edits` and `fields` are empty.
-    pub(crate) values: Vec<ValueEdit>,
+    pub(crate) values: Vec<HelmValueEdit>,
     pub(crate) costs: Vec<FixSideEffect>,
     pub(crate) precautions: Vec<Precaution>,
     /// The reason why the namespace or the nodes lack the capacity for this change.
@@ -166,8 +166,10 @@ pub(super) fn format_advice_to_declare_purpose(
     server.config.as_ref()?.maxmemory_policy.value()?;
     let Some(purpose) = find_purpose() else { return Some(format!("first declare its purpose with `{PURPOSE}`")) };
     let others = format_clause_on_clients_sharing_server(&purpose.other_clients);
-    let question =
-        format!("the purpose of {} is a guess{others}. If it is right, declare", purpose.describe_server_for_message());
+    let question = format!(
+        "the purpose of {} is a guess{others}. If it is right, declare",
+        purpose.describe_as_purpose_with_evidence()
+    );
     (!purpose.is_declared()).then(|| format!("{question} `{PURPOSE}: {}`", purpose.value))
 }
 
@@ -311,7 +313,7 @@ fn translate_edits_to_operator_resource(
     for edit in edits {
         match (translate_edit_to_field_write(&edit, false, resource, expanded), edit) {
             (_, Edit::Directive { value, .. })
-                if expanded.component.describe_alternative_directive_location(&value).is_some() =>
+                if expanded.component.describe_where_to_put_directive_if_appending_fails(&value).is_some() =>
             {
                 return None;
             }

@@ -89,7 +89,7 @@ impl FailAdjustments {
         let mut weight = Self {
             counted_action: None,
             ruleset_to_count: policy.find_ruleset_needed_to_affect_exit_code(violation),
-            ruleset_to_raise: policy.find_ruleset_with_stronger_action(violation),
+            ruleset_to_raise: policy.find_newer_ruleset_with_stricter_action(violation),
         };
         let is_proven = violation.needs.is_none() && assessment.assumed_fact.is_none();
         let is_denied =
@@ -106,7 +106,7 @@ impl FailAdjustments {
             weight.counted_action = Some(Action::Audit);
         }
         let gate = ruleset::should_fail_on_unknown_dragonfly_facts;
-        if violation.needs.is_some() && workload.is_dragonfly() && !gate(policy.ruleset) {
+        if violation.needs.is_some() && workload.runs_dragonfly_and_no_redis() && !gate(policy.ruleset) {
             weight.ruleset_to_count = Some(Ruleset::oldest_that_enables(gate));
         }
         weight

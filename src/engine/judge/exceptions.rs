@@ -14,7 +14,7 @@ pub fn exception_findings<'a>(
 ) -> Vec<Judged> {
     let used = judged.into_iter().filter_map(|judged| judged.suppressed_by.as_deref());
     let mut reported = Vec::new();
-    for finding in policy::list_stale_exception_findings(policies, workloads, used) {
+    for finding in policy::report_expired_expiring_and_unused_exceptions(policies, workloads, used) {
         reported.push(Judged::new(finding, Action::Audit, None));
     }
     reported

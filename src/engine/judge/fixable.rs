@@ -162,7 +162,7 @@ fn to_fixable_if_automatic_fix(
 
 fn is_enabled_and_not_suppressed(policies: &Policies, assessment: &Assessment, object: &Value) -> bool {
     assessment.policy.action_and_fallback_for(&assessment.violation).0 != Action::Off
-        && assessment.policy.find_newer_ruleset_adding_violation(&assessment.violation).is_none()
+        && assessment.policy.find_unselected_ruleset_that_added_check(&assessment.violation).is_none()
         && !is_ignored_by_annotation(object, &assessment.violation.rule)
         && assessment.find_exception_title(policies).is_none()
 }

@@ -59,7 +59,7 @@ pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> 
 /// Formats one message for unknown facts that need the same missing input.
 pub(crate) fn format_unknown_facts(facts: &[FactName], needs: &Needs) -> String {
     let facts: Vec<&str> = facts.iter().map(|fact| fact.words()).collect();
-    format!("cannot determine {}: {}", facts.join(", "), needs.format_reason_clause())
+    format!("cannot determine {}: {}", facts.join(", "), needs.format_reason_for_unknown_fact())
 }
 
 /// Puts Plimsoll's name before the first warning, because kubectl and Helm don't print which webhook sent a warning.

@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{Inventory, KindRole, json};
 use crate::rules::Finding;
-use crate::workload::{Needs, Workload, is_default_path_of_known_image};
+use crate::workload::{Needs, Workload, is_default_data_or_config_path_of_known_image};
 
 /// The placeholder for a redacted word.
 const REDACTED: &str = "…";
@@ -124,7 +124,7 @@ impl<'a> Redactor<'a> {
         let Some(needs) = needs else { return };
         let shown = needs.with_names(&|name| self.redact_segments_not_in_object(name));
         *text = text
-            .replace(&needs.format_reason_clause(), &shown.format_reason_clause())
+            .replace(&needs.format_reason_for_unknown_fact(), &shown.format_reason_for_unknown_fact())
             .replace(&needs.to_string(), &shown.to_string());
         *needs = shown;
     }
@@ -141,7 +141,7 @@ impl<'a> Redactor<'a> {
     /// Returns a name or path with only the segments that the object under review contains. Redacting only the text
     /// found in other objects would not be enough, because a start script can transform that text arbitrarily.
     fn redact_segments_not_in_object(&self, name_or_path: &str) -> String {
-        if !self.reads_other_objects || is_default_path_of_known_image(name_or_path) {
+        if !self.reads_other_objects || is_default_data_or_config_path_of_known_image(name_or_path) {
             return name_or_path.to_owned();
         }
         let (mut shown, mut end) = (String::new(), 0);
@@ -290,7 +290,7 @@ mod tests {
         let at = Place::new(workload, Pointer::root());
         let needs = Needs::thing("the text of {} after {}").with("/secret/place.conf");
         let needs = needs.with(Needs::directive("maxmemory-policy"));
-        let message = format!("cannot determine maxmemory-policy: {}", needs.format_reason_clause());
+        let message = format!("cannot determine maxmemory-policy: {}", needs.format_reason_for_unknown_fact());
         let mut finding = Finding::new(identity, Severity::Info, at, message).needs(needs);
         quotes.redact_finding_and_subject(&mut finding);
         let shown = "the text of /…/… after the value that maxmemory-policy gets at startup";

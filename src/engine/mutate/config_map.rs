@@ -49,7 +49,9 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
         lines: if is_created { present } else { patch::list_lines_in_mark(stored) },
         should_keep_values: are_kept,
     };
-    if owned_lines.lines.is_empty() && !(is_enforced && is_created && policy.adds_directive_to_config_map(MAXMEMORY)) {
+    if owned_lines.lines.is_empty()
+        && !(is_enforced && is_created && policy.fix_adds_directive_to_config_map(MAXMEMORY))
+    {
         return Verdict::default();
     }
     let mut object = (*request.object).clone();

@@ -9,7 +9,7 @@ use crate::patch::{self, DeliveryPath, Entry, Key, Mark};
 use crate::policy::Policy;
 use crate::rules::maxmemory::size;
 use crate::rules::{Edit, Finding, OutputBufferClass, SAVE, has_data_directory_on_no_volume};
-use crate::workload::{Container, FinalOptionPlace, Surroundings, Workload};
+use crate::workload::{Container, OptionAppendTarget, Surroundings, Workload};
 
 /// Returns true if the fix of `finding` only wrote the previously owned values again, even if they were derived
 /// differently. Such a fix is not reported.
@@ -57,8 +57,10 @@ pub(super) fn restore_directives_if_config_unreadable(
             continue;
         }
         let in_args = entry.via.as_deref().and_then(DeliveryPath::parse) == Some(DeliveryPath::Args);
-        let has_script =
-            server.config.as_ref().is_some_and(|config| config.final_option_place == Some(FinalOptionPlace::Script));
+        let has_script = server
+            .config
+            .as_ref()
+            .is_some_and(|config| config.option_append_target == Some(OptionAppendTarget::Script));
         let in_script = has_script && entry.via.as_deref() == Some("script");
         // If `entry.was` is set, Plimsoll wrote out the image's default command, which may not start a different image.
         let is_reached = in_script || (in_args && server.hands_on_args && entry.was.is_none());

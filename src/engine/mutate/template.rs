@@ -40,7 +40,7 @@ pub(super) fn patch_pod_template<'p>(
     update: Option<Update>,
 ) -> Option<Mutation<'p>> {
     let received = &review.request.object;
-    let component = review.new.first().filter(|component| !component.model.is_dragonfly());
+    let component = review.new.first().filter(|component| !component.model.runs_dragonfly_and_no_redis());
     let Some(component) = component else {
         return Some(remove_owned_values_from_non_redis_workload(policies, review, update));
     };

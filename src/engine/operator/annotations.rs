@@ -46,7 +46,7 @@ impl Assessor<'_, '_> {
         operator: &dyn ResourceOperator,
         received: &Value,
     ) -> Option<Value> {
-        let at = operator.pointer_to_ignored_annotations_list()?;
+        let at = operator.pointer_to_annotations_not_copied_to_pods()?;
         let mut names = ANNOTATIONS_NEEDING_NO_RESTART.to_vec();
         names.retain(|name| read_annotation_if_copied_to_pods(operator, received, name).is_some());
         if names.is_empty() {
@@ -74,7 +74,7 @@ impl Assessor<'_, '_> {
         operator: &dyn ResourceOperator,
         resource: &Value,
     ) -> bool {
-        let Some((stored, at)) = self.prior_object().zip(operator.pointer_to_ignored_annotations_list()) else {
+        let Some((stored, at)) = self.prior_object().zip(operator.pointer_to_annotations_not_copied_to_pods()) else {
             return false;
         };
         let lists = |object: &Value, name: &str| array_at(object, at).iter().any(|listed| listed == name);

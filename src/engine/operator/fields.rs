@@ -10,7 +10,7 @@ use crate::engine::assess::assessor::{Assessor, CapacityCheck};
 use crate::engine::assess::withhold_reason::FieldBlocker;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource, find_components_reading_field};
 use crate::kubernetes::Pointer;
-use crate::operators::{ResourceField, choose_effective_or_preferred_field};
+use crate::operators::{ResourceField, choose_last_field_that_is_set_or_else_first};
 use crate::patch;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Applicability, Edit, OutputBufferClass};
@@ -56,7 +56,8 @@ fn choose_fields_for_fix(assessment: &mut Assessment, resource: &Value, expanded
         Ok(writes) if fix.applicability != Applicability::Display => {
             // Overriding the operator's default does not count as replacing a value of the user's.
             fix.replaces &= writes.iter().any(|write| {
-                write.field.directive_collection_key().is_some() || write.field.read_effective_value(resource).is_some()
+                write.field.key_of_enclosing_directive_list_or_map().is_some()
+                    || write.field.read_effective_value(resource).is_some()
             });
             assessment.field_writes = writes;
         }
@@ -74,15 +75,15 @@ pub(crate) fn translate_edit_to_field_write(
     expanded: &OperatorComponent,
 ) -> Result<FieldWrite, Option<String>> {
     let OperatorComponent { operator, component, .. } = expanded;
-    let server_container = component.container_name();
+    let server_container = component.redis_container_name();
     match edit {
         Edit::Directive { container, name, value, derived } if container == server_container => {
             let mut fields = operator.list_fields_for_directive(resource, &component.name, name);
-            if !is_delivery_allowed && fields.iter().any(ResourceField::is_live) {
+            if !is_delivery_allowed && fields.iter().any(ResourceField::is_applied_without_restart) {
                 // For a manual fix, adding one configuration line is easier than writing a whole command.
-                fields.retain(ResourceField::is_live);
+                fields.retain(ResourceField::is_applied_without_restart);
             }
-            let field = choose_effective_or_preferred_field(resource, &fields).ok_or(None)?;
+            let field = choose_last_field_that_is_set_or_else_first(resource, &fields).ok_or(None)?;
             Ok(FieldWrite { field, value: Value::from(value.as_str()), derived: derived.clone() })
         }
         Edit::Set { object: None, at, value } if at.is_within(&Pointer::new("/metadata/annotations")) => {
@@ -95,11 +96,12 @@ pub(crate) fn translate_edit_to_field_write(
         Edit::Set { object: None, at, value } => {
             let key =
                 patch::key_of(&component.object, at).filter(|key| key.container == server_container).ok_or(None)?;
-            let field = choose_effective_or_preferred_field(
+            let field = choose_last_field_that_is_set_or_else_first(
                 resource,
                 &operator.list_fields_for_container_path(resource, &component.name, &key.path),
             );
-            let field = field.ok_or_else(|| operator.explain_missing_field(&component.name, &key.path))?;
+            let field =
+                field.ok_or_else(|| operator.explain_why_no_field_sets_container_path(&component.name, &key.path))?;
             Ok(FieldWrite { field, value: value.clone(), derived: None })
         }
         Edit::Directive { .. } | Edit::Set { .. } => Err(None),
@@ -115,8 +117,10 @@ fn withhold_if_users_config_blocks_directive(
 ) {
     let (Some(write), Some(_)) = (assessment.field_writes.first(), assessment.missing_directive()) else { return };
     let list = write.field.directive_list_pointer();
-    if let Some(line) =
-        expanded.component.first_refused_config_line().filter(|line| list.is_some_and(|list| line.is_within(&list)))
+    if let Some(line) = expanded
+        .component
+        .first_line_that_config_set_refuses()
+        .filter(|line| list.is_some_and(|list| line.is_within(&list)))
     {
         assessment.withhold_operator_field_writes(FieldBlocker::RefusedLine(line.clone()));
     } else if write.field.read_effective_value(resource).is_some_and(|value| value != write.value) {
@@ -133,7 +137,7 @@ fn withhold_if_users_config_blocks_directive(
 fn unify_or_withhold_fixes_to_shared_fields(assessments: &mut [Assessment], resource: Resource) {
     let fields: BTreeSet<ResourceField> =
         assessments.iter().flat_map(|assessment| &assessment.field_writes).map(|write| write.field.clone()).collect();
-    for field in fields.iter().filter(|field| field.directive_collection_key().is_some()) {
+    for field in fields.iter().filter(|field| field.key_of_enclosing_directive_list_or_map().is_some()) {
         let mut sharing: Vec<&mut Assessment> =
             assessments.iter_mut().filter(|assessment| assessment.fix_writes_operator_field(field)).collect();
         let lowest = sharing
@@ -144,7 +148,8 @@ fn unify_or_withhold_fixes_to_shared_fields(assessments: &mut [Assessment], reso
         let readers = find_components_reading_field(resource.object, resource.components, field);
         let other =
             readers.iter().find(|(index, _)| sharing.iter().all(|assessment| assessment.component_index != *index));
-        let follows_limit = field.name() == MAXMEMORY || OutputBufferClass::from_directive_name(field.name()).is_some();
+        let follows_limit = field.directive_name_or_path_in_block() == MAXMEMORY
+            || OutputBufferClass::from_directive_name(field.directive_name_or_path_in_block()).is_some();
         for assessment in &mut sharing {
             let limit =
                 resource.components.get(assessment.component_index).and_then(ComponentModel::server_memory_limit_bytes);
@@ -155,7 +160,7 @@ fn unify_or_withhold_fixes_to_shared_fields(assessments: &mut [Assessment], reso
                 continue;
             };
             let unshared = find_operator_component_of_finding(assessment, resource)
-                .and_then(|expanded| expanded.operator.location_for_per_component_directives());
+                .and_then(|expanded| expanded.operator.describe_where_to_set_directive_for_one_component());
             let instead = unshared.map_or(String::new(), |place| format!(", so use {place}"));
             assessment.withhold_operator_field_writes(FieldBlocker::Other(format!(
                 "{} would set it for {} too{instead}",

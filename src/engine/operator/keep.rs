@@ -45,7 +45,7 @@ pub(super) fn keep_limit_range_default_limits(
         if is_opted_out(&draft.object) && !(is_enforced && denies_low_memory_request(policy)) {
             continue;
         }
-        let request = limit.with_other_name(REQUEST);
+        let request = limit.sibling_field_in_same_block(REQUEST);
         let (staying, returning) = (draft.field_mark.owned.get(&request), previously_owned.get(&request));
         let owned = OwnedMemory {
             limit: previously_owned.get(limit),
@@ -78,8 +78,8 @@ pub(super) fn list_unset_limit_fields(draft: &ResourceDraft, previously_owned: &
     let amounts = previously_owned
         .keys()
         .chain(draft.field_mark.owned.keys())
-        .filter(|field| [REQUEST, LIMIT].contains(&field.name()));
-    let limits: BTreeSet<ResourceField> = amounts.map(|field| field.with_other_name(LIMIT)).collect();
+        .filter(|field| [REQUEST, LIMIT].contains(&field.directive_name_or_path_in_block()));
+    let limits: BTreeSet<ResourceField> = amounts.map(|field| field.sibling_field_in_same_block(LIMIT)).collect();
     limits.into_iter().filter(|limit| limit.read_effective_value(&draft.object).is_none()).collect()
 }
 
@@ -102,7 +102,7 @@ pub(super) fn restore_needed_owned_values(
     for (field, entry) in values {
         let readers = find_components_reading_field(&draft.object, &components, field);
         // A memory limit at or below the user's own maxmemory would get the server OOM-killed.
-        let is_too_low = field.name() == LIMIT
+        let is_too_low = field.directive_name_or_path_in_block() == LIMIT
             && readers.iter().any(|(_, component)| read_maxmemory(component) >= parse_quantity_as_bytes(&entry.set));
         if !is_too_low
             && has_users_original_value(&draft.object, field, entry)
@@ -126,19 +126,19 @@ fn restore_directive_if_needed(
     unfixed: &[Assessment],
 ) {
     // A fix has already written this directive to a different field.
-    if draft
-        .field_mark
-        .owned
-        .keys()
-        .any(|other| other.directive_collection_key().is_some() && other.name() == field.name())
-    {
+    if draft.field_mark.owned.keys().any(|other| {
+        other.key_of_enclosing_directive_list_or_map().is_some()
+            && other.directive_name_or_path_in_block() == field.directive_name_or_path_in_block()
+    }) {
         return;
     }
     let readers = find_components_reading_field(&draft.object, components, field);
     let (mut is_set, mut is_unknown) = (false, false);
     for server in readers.iter().filter_map(|(_, component)| component.operator_generated_redis_server()) {
-        match server.config.as_ref().map(|config| config.directive(field.name())) {
-            Some(Fact::Set(_)) => is_set |= field.name() != MAXMEMORY || !has_no_maxmemory(server),
+        match server.config.as_ref().map(|config| config.directive(field.directive_name_or_path_in_block())) {
+            Some(Fact::Set(_)) => {
+                is_set |= field.directive_name_or_path_in_block() != MAXMEMORY || !has_no_maxmemory(server)
+            }
             Some(Fact::Unset) => {}
             Some(Fact::Unknown(_)) | None => is_unknown = true,
         }
@@ -156,7 +156,9 @@ fn restore_directive_if_needed(
         .iter()
         .filter_map(|(_, component)| component.operator_generated_redis_server())
         .min_by_key(|server| server.memory.limit_bytes());
-    if let Some((buffer, server)) = OutputBufferClass::from_directive_name(field.name()).zip(smallest) {
+    if let Some((buffer, server)) =
+        OutputBufferClass::from_directive_name(field.directive_name_or_path_in_block()).zip(smallest)
+    {
         if let Some((value, derived)) = buffer.derive_directive_value(server) {
             draft.write_owned_value(field, &value.into(), Some(&derived));
         }
@@ -173,7 +175,7 @@ fn restore_directive_if_needed(
         draft.write_owned_value(field, &restored.value, restored.derived.as_ref());
         return;
     }
-    let is_lowered = field.name() == MAXMEMORY
+    let is_lowered = field.directive_name_or_path_in_block() == MAXMEMORY
         && assessor.lowers_memory_limit(Resource { object: &draft.object, components }, field);
     let lower = derivation
         .filter(|_| is_lowered)
@@ -204,7 +206,7 @@ fn is_owned_value_still_needed(
             && !is_opted_out(&draft.object))
             || component_findings.any(|assessment| {
                 (assessment.fix_writes_operator_field(field) && !assessment.is_unschedulable())
-                    || assessment.missing_directive() == Some(field.name())
+                    || assessment.missing_directive() == Some(field.directive_name_or_path_in_block())
             })
     })
 }
@@ -218,12 +220,12 @@ fn read_maxmemory(component: &ComponentModel) -> Option<u64> {
 pub(super) fn keep_requests_within_limits(draft: &mut ResourceDraft) {
     for field in draft.field_mark.owned.keys().cloned().collect::<Vec<_>>() {
         let [request, limit] =
-            [REQUEST, LIMIT].map(|name| field.with_other_name(name).read_effective_value(&draft.object));
+            [REQUEST, LIMIT].map(|name| field.sibling_field_in_same_block(name).read_effective_value(&draft.object));
         let Some((request, limit)) = request.zip(limit).filter(|(_, limit)| parse_quantity_as_bytes(limit) > Some(0))
         else {
             continue;
         };
-        match field.name() {
+        match field.directive_name_or_path_in_block() {
             REQUEST if parse_quantity_as_bytes(&request) > parse_quantity_as_bytes(&limit) => {
                 draft.write_owned_value(&field, &limit, None)
             }

@@ -8,7 +8,7 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, derive_maxmemory, find_maxmemory_and_limit};
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
-use crate::kubernetes::capacity::{count_updated_pods, parse_quantity_as_bytes};
+use crate::kubernetes::capacity::{count_pods_on_current_template, parse_quantity_as_bytes};
 use crate::kubernetes::{Lookup, ObjectRef, json, quote_for_shell};
 use crate::operators::ResourceField;
 use crate::patch::resource::FieldMark;
@@ -26,13 +26,15 @@ impl Assessor<'_, '_> {
         resource: Resource,
         marked: &FieldMark,
     ) {
-        let Some(write) = assessment.field_writes.first().filter(|write| write.field.is_live()).cloned() else {
+        let Some(write) =
+            assessment.field_writes.first().filter(|write| write.field.is_applied_without_restart()).cloned()
+        else {
             return;
         };
         // New resources and undelivered fixes affect no running server, and an output buffer limit evicts no keys.
         if self.is_new_workload()
             || !assessment.is_directive_delivery_allowed()
-            || OutputBufferClass::from_directive_name(write.field.name()).is_some()
+            || OutputBufferClass::from_directive_name(write.field.directive_name_or_path_in_block()).is_some()
         {
             return;
         }
@@ -105,7 +107,7 @@ impl Assessor<'_, '_> {
         for old in self.old_components {
             let Some(memory) = old.operator_generated_redis_server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
-            let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
+            let Some(field) = fields.iter().find(|field| field.is_applied_without_restart()) else { continue };
             let [before, now] =
                 [stored, resource].map(|object| size::parse_redis_size(field.read_effective_value(object)?.as_str()?));
             let is_reported = self.policies.mode(self.policy_for_component(resource, old)).cap() >= Action::Warn;
@@ -132,7 +134,9 @@ impl Assessor<'_, '_> {
     pub(crate) fn list_lookups_for_live_maxmemory(&self, marked: &FieldMark) -> Vec<Lookup> {
         let Some(stored) = self.stored else { return Vec::new() };
         let mut lookups = Vec::new();
-        for (field, entry) in marked.owned.iter().filter(|(field, _)| field.is_live() && field.name() == MAXMEMORY) {
+        for (field, entry) in marked.owned.iter().filter(|(field, _)| {
+            field.is_applied_without_restart() && field.directive_name_or_path_in_block() == MAXMEMORY
+        }) {
             let readers = find_components_reading_field(stored.object, self.old_components, field);
             if smallest_memory_limit_among_components(&readers) > entry.limit_bytes()
                 || earlier_maxmemory::read_highest_earlier_maxmemory(stored, field).is_some()
@@ -237,13 +241,16 @@ impl Assessor<'_, '_> {
             .owned
             .get(&write.field)
             .is_some_and(|entry| smallest_memory_limit_among_components(&old) > entry.limit_bytes());
-        if write.field.is_live() && lags && old.iter().any(|(_, component)| self.has_unfinished_rollout(component)) {
+        if write.field.is_applied_without_restart()
+            && lags
+            && old.iter().any(|(_, component)| self.has_unfinished_rollout(component))
+        {
             return None;
         }
         let most = smallest_memory_limit_among_components(&old)
             .map_or(wanted, max_data_bytes_under_limit)
             .max(running_maxmemory);
-        if write.field.is_live()
+        if write.field.is_applied_without_restart()
             && wanted > most
             && old.iter().all(|(_, component)| self.are_all_pods_ready_with_stored_limit(component))
         {
@@ -281,7 +288,8 @@ impl Assessor<'_, '_> {
         let Some(server) = component.operator_generated_redis_server() else { return false };
         let limit = patch::container_at(child, &server.name).map(|at| at.join("resources/limits/memory"));
         limit.and_then(|at| parse_quantity_as_bytes(at.find(child)?)) == server.memory.limit_bytes()
-            && json::at(child, "/status/replicas").and_then(Value::as_u64) == Some(count_updated_pods(child))
+            && json::at(child, "/status/replicas").and_then(Value::as_u64)
+                == Some(count_pods_on_current_template(child))
     }
 }
 
@@ -301,7 +309,9 @@ fn maxmemory_write_keeping_limit_in_mark(
 fn find_live_maxmemory_field_for_finding(assessment: &Assessment, resource: Resource) -> Option<ResourceField> {
     let name = rules::entry(&assessment.violation.rule)?.info.follows_limit?;
     let fields = resource.components.get(assessment.component_index)?.directive_fields(resource.object, name);
-    fields.into_iter().find(|field| field.is_live() && field.read_effective_value(resource.object).is_some())
+    fields
+        .into_iter()
+        .find(|field| field.is_applied_without_restart() && field.read_effective_value(resource.object).is_some())
 }
 
 fn smallest_memory_limit_among_components(readers: &[(usize, &ComponentModel)]) -> Option<u64> {

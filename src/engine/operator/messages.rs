@@ -69,13 +69,13 @@ impl Assessor<'_, '_> {
                 let reasons = explain_maxmemory_derivation(assessment, write, component_model).unwrap_or_default();
                 assessment.violation.drop_remarks_explaining_fix();
                 assessment.violation.remarks.splice(..0, reasons);
-                let option = if field.is_live() { "" } else { "--" };
+                let option = if field.is_applied_without_restart() { "" } else { "--" };
                 format!("add `{option}{name} {value}` to {path}")
             }
-            _ if field.directive_collection_key().is_some() => format!("in {path}, {}", fix.description),
+            _ if field.key_of_enclosing_directive_list_or_map().is_some() => format!("in {path}, {}", fix.description),
             _ => self.describe_fix_from_rule(assessment, &format!(" in {path}"), resource, component_model)?,
         };
-        if let Some(gap) = operator.explain_missing_maxmemory_after_restart(resource.object, field) {
+        if let Some(gap) = operator.explain_if_restarted_server_may_lack_maxmemory(resource.object, field) {
             let origin = &assessment.violation.at.object;
             if origin.kind == "ConfigMap" && !component.has_generated_object(origin) {
                 let caveat =
@@ -84,7 +84,7 @@ impl Assessor<'_, '_> {
             }
             assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::AppliedAfterStart(gap)));
         }
-        if let Some(condition) = operator.describe_when_field_takes_effect(resource.object, field) {
+        if let Some(condition) = operator.describe_unverifiable_precondition_of_field(resource.object, field) {
             assessment.violation.remarks.push(ViolationRemark::Condition { field: path, condition });
         }
         Some(description)
@@ -221,7 +221,7 @@ fn locate_finding_in_resource(finding: &Finding, component: &Component) -> Place
     let adds_directive = rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some())
         || finding.fix.iter().flat_map(|fix| &fix.edits).any(|edit| matches!(edit, Edit::Directive { .. }));
     match &component.directives {
-        Some(field) if adds_directive && component.is_source_block_in_resource(&place) => in_resource(field),
+        Some(field) if adds_directive && component.is_whole_resource_block_of_component(&place) => in_resource(field),
         _ => place,
     }
 }
@@ -255,11 +255,11 @@ fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, 
     };
     if should_name_field_in_message
         && finding.at.object == component.resource
-        && !component.is_source_block_in_resource(&finding.at)
+        && !component.is_whole_resource_block_of_component(&finding.at)
     {
         name = format!("{name}, {}", format_field_path(&finding.at.at));
     }
-    finding.prefix_message_with_component(name, component.container_name());
+    finding.prefix_message_with_component(name, component.redis_container_name());
     finding.subject = component.prefix_subject_with_component_name(&finding.subject);
     finding.workload = component.resource.clone();
 }

@@ -10,8 +10,8 @@ use crate::engine::request::intent::is_opted_out;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{
-    CONTAINER, Component, ResourceField, ResourceOperator, are_semantically_equal, expand_into_components,
-    find_operator_of_resource,
+    CONTAINER, Component, ResourceField, ResourceOperator, are_equal_ignoring_quantity_format_and_zero_values,
+    expand_into_components, find_operator_of_resource,
 };
 use crate::patch::ownership::MarkedObject;
 use crate::patch::ownership::report::min_memory_limit_of_components_using;
@@ -104,7 +104,7 @@ impl PreservedResource {
 fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<ResourceField> {
     let mut reopened = Vec::new();
     for field in draft.field_mark.waiting.keys() {
-        if field.is_live()
+        if field.is_applied_without_restart()
             && field.read_effective_value(stored).is_some()
             && field.read_effective_value(&draft.object).is_none()
         {
@@ -112,8 +112,8 @@ fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<R
         }
     }
     for (field, entry) in &draft.field_mark.owned {
-        if field.is_live()
-            && field.name() == MAXMEMORY
+        if field.is_applied_without_restart()
+            && field.directive_name_or_path_in_block() == MAXMEMORY
             && min_memory_limit_of_components_using(&draft.object, field).as_ref().and_then(parse_quantity_as_bytes)
                 > entry.limit_bytes()
         {
@@ -134,7 +134,8 @@ fn preserve_owned_value(
     let is_present = has_marked_value(&draft.object, field, entry);
     // If the directive appears twice, the operator sends both lines at each reconciliation, and the lower value evicts
     // keys.
-    let is_doubled = field.is_live() && entry.was.is_none() && field.read_all_values(&draft.object).len() > 1;
+    let is_doubled =
+        field.is_applied_without_restart() && entry.was.is_none() && field.read_all_values(&draft.object).len() > 1;
     if is_present && is_read_by_any_component && !is_doubled {
         draft.field_mark.owned.insert(field.clone(), entry.clone());
         return;
@@ -178,9 +179,12 @@ fn find_restarted_components(operator: &dyn ResourceOperator, stored: &Value, ne
             .iter()
             .find(|old| old.name == template.name)
             .map(|old| pod_template_fingerprint(operator, &stored, old));
-        if !before
-            .is_some_and(|before| are_semantically_equal(&before, &pod_template_fingerprint(operator, &new, &template)))
-        {
+        if !before.is_some_and(|before| {
+            are_equal_ignoring_quantity_format_and_zero_values(
+                &before,
+                &pod_template_fingerprint(operator, &new, &template),
+            )
+        }) {
             restarted.insert(template.name);
         }
     }
@@ -198,6 +202,6 @@ fn pod_template_fingerprint(operator: &dyn ResourceOperator, resource: &Value, t
         container["image"],
         container["resources"],
         probes,
-        operator.collect_pod_template_inputs(resource, &template.name)
+        operator.collect_fields_that_go_into_pod_template(resource, &template.name)
     ])
 }

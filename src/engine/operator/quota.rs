@@ -12,7 +12,7 @@ use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::resource::{
     ComponentModel, Resource, expand_components, find_component, find_components_reading_field,
 };
-use crate::kubernetes::capacity::{count_updated_pods, parse_quantity_as_bytes};
+use crate::kubernetes::capacity::{count_pods_on_current_template, parse_quantity_as_bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
 use crate::operators::ResourceField;
 use crate::patch;
@@ -75,7 +75,7 @@ impl Assessor<'_, '_> {
 
     /// Returns true if `field` is a memory request that makes one of the components that read it unschedulable.
     pub(super) fn is_unschedulable_memory_request(&self, object: &Value, field: &ResourceField) -> bool {
-        if field.name() != MEMORY_REQUEST_PATH {
+        if field.directive_name_or_path_in_block() != MEMORY_REQUEST_PATH {
             return false;
         }
         let components = expand_components(object, self.surroundings);
@@ -89,7 +89,10 @@ impl Assessor<'_, '_> {
 
     /// Returns the resource field that the fix raises above its stored value; `None` if the fix raises no amount.
     fn find_request_or_limit_raised_by_fix(&self, assessment: &Assessment) -> Option<ResourceField> {
-        let write = assessment.field_writes.first().filter(|write| write.field.name().starts_with("resources."))?;
+        let write = assessment
+            .field_writes
+            .first()
+            .filter(|write| write.field.directive_name_or_path_in_block().starts_with("resources."))?;
         let stored =
             self.prior_object().and_then(|stored| parse_quantity_as_bytes(&write.field.read_effective_value(stored)?));
         (parse_quantity_as_bytes(&write.value) > stored).then(|| write.field.clone())
@@ -130,7 +133,7 @@ impl Assessor<'_, '_> {
                     readers.iter().filter_map(|(_, reader)| find_component(self.old_components, reader.name()));
                 let mut stored = with_replicas_summed_over_components(&old.object, old_readers);
                 stored["status"] =
-                    json!({"updatedReplicas": children.iter().map(|child| count_updated_pods(child)).sum::<u64>()});
+                    json!({"updatedReplicas": children.iter().map(|child| count_pods_on_current_template(child)).sum::<u64>()});
                 stored
             });
         let no_mark = ParsedMark::default();

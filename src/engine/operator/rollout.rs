@@ -17,7 +17,7 @@ use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::prior::find_orphaned_workload;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::Pointer;
-use crate::operators::{ResourceField, ResourceOperator, are_semantically_equal};
+use crate::operators::{ResourceField, ResourceOperator, are_equal_ignoring_quantity_format_and_zero_values};
 use crate::patch;
 use crate::patch::initial_limits::{self, InitialLimits};
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MarkContent, MarkedObject};
@@ -77,7 +77,7 @@ impl<'p> FieldChanges<'p> {
         if let Some(stored) = assessor.stored {
             mark.record = patch::earlier_maxmemory::build_record_after_update(stored, &after);
         }
-        if operator.raises_generation_of_new_resource() {
+        if operator.bumps_generation_by_rewriting_new_resource() {
             let is_patched = !preserved.restarting_components.is_empty()
                 || assessor.newly_excludes_annotation_from_pods(operator, received.object);
             initial_limits::write_initial_limits(
@@ -150,7 +150,9 @@ fn compute_initial_limits_record(assessor: &Assessor, object: &Value, is_patched
 fn only_restores_owned_value(write: &FieldWrite, before: &FieldEntries, after: &FieldEntries) -> bool {
     let Some(before) = before.get(&write.field).filter(|entry| entry.set == write.value) else { return false };
     let replaced = after.get(&write.field).and_then(|entry| entry.was.as_ref()).filter(|was| !was.is_array());
-    replaced.is_none_or(|replaced| before.was.as_ref().is_some_and(|was| are_semantically_equal(was, replaced)))
+    replaced.is_none_or(|replaced| {
+        before.was.as_ref().is_some_and(|was| are_equal_ignoring_quantity_format_and_zero_values(was, replaced))
+    })
 }
 
 /// Removes the owned values of the restarting components from the draft, and returns their entries. An owned resource
@@ -240,7 +242,7 @@ fn write_fixes_and_list_ineffective_fields<'p>(
         let mut fixed = draft.clone();
         let is_of_request = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request);
         let mut put = |FieldWrite { field, value, derived }: &FieldWrite| {
-            if is_of_request && field.name() == MEMORY_LIMIT_PATH {
+            if is_of_request && field.directive_name_or_path_in_block() == MEMORY_LIMIT_PATH {
                 fixed.write_limit_from_limit_range(field, value)
             } else {
                 fixed.write_owned_value(field, value, derived.as_ref())
@@ -279,8 +281,9 @@ fn can_apply_fix(
 fn workload_already_has_value(workload: &Value, component: &ComponentModel, write: &FieldWrite) -> bool {
     let container =
         component.operator_generated_container().and_then(|container| patch::container_at(workload, &container.name));
-    let at = container.map(|at: Pointer| at.join(&write.field.container_path().replace('.', "/")));
-    at.and_then(|at| at.find(workload)).is_some_and(|value| are_semantically_equal(value, &write.value))
+    let at = container.map(|at: Pointer| at.join(&write.field.path_in_container_or_directive_name().replace('.', "/")));
+    at.and_then(|at| at.find(workload))
+        .is_some_and(|value| are_equal_ignoring_quantity_format_and_zero_values(value, &write.value))
 }
 
 fn resource_already_has_value(resource: &Value, write: &FieldWrite) -> bool {

@@ -112,7 +112,7 @@ impl Review<'_> {
         if needs.services && self.has_server_without_password(component) {
             wanted.insert(Lookup::All(&Kind::SERVICE, request.target.namespace.clone()));
         }
-        if self.hook == Hook::Mutate && is_judged && component.model.needs_more_sentinels() {
+        if self.hook == Hook::Mutate && is_judged && component.model.has_own_sentinels_but_too_few_for_failover() {
             wanted.extend(OtherWorkloads::read(&component.model.object, self.surroundings).unseen);
         }
         if self.may_need_limit_range_default() {
@@ -155,7 +155,12 @@ impl Review<'_> {
         let marked = FieldMark::from_marked_object(self.marks.stored(request).unwrap_or(self.received()));
         let received = FieldMark::from_marked_object(self.received());
         // An owned amount is taken out and fixed again, so the components as received don't tell what is raised.
-        if marked.owned.keys().chain(received.owned.keys()).any(|field| field.name().starts_with("resources.")) {
+        if marked
+            .owned
+            .keys()
+            .chain(received.owned.keys())
+            .any(|field| field.directive_name_or_path_in_block().starts_with("resources."))
+        {
             wanted.extend(quota_check_lookups(&request.target.namespace, self.surroundings.inventory));
         }
         if self.hook == Hook::Mutate {

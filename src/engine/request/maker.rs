@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, find_controller_owner};
 use crate::operators::find_owning_operator_resource;
-use crate::workload::{CustomOwner, Needs, Workload};
+use crate::workload::{CustomResourceOwner, Needs, Workload};
 
 /// The controller or operator that creates an object from another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -40,7 +40,8 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 impl Maker {
     /// Finds the maker from the object's owners and the requesting user; `None` if that user wrote the object.
     pub(crate) fn from_owner_and_user(object: &Value, user: &str) -> Option<Self> {
-        if let Some(owner) = CustomOwner::find_in_owner_references(object).filter(|_| user.starts_with(SERVICE_ACCOUNT))
+        if let Some(owner) =
+            CustomResourceOwner::find_in_owner_references(object).filter(|_| user.starts_with(SERVICE_ACCOUNT))
         {
             return Some(if owner.is_redis_operator { Self::Operator } else { Self::Controller });
         }
@@ -64,7 +65,7 @@ impl Maker {
 /// creates it.
 #[must_use]
 pub fn usual_user(object: &Value) -> Option<String> {
-    if CustomOwner::find_in_owner_references(object).is_some() {
+    if CustomResourceOwner::find_in_owner_references(object).is_some() {
         return Some(format!("{SERVICE_ACCOUNT}operators:operator"));
     }
     find_controller_owner(object).as_ref().and_then(find_user_name_of_builtin_controller)
@@ -73,7 +74,7 @@ pub fn usual_user(object: &Value) -> Option<String> {
 /// Returns the kind of the owner from which a controller or operator creates `object`; `None` if a user writes the
 /// object.
 pub(crate) fn find_managing_owner_kind(object: &Value) -> Option<String> {
-    if let Some(owner) = CustomOwner::find_in_owner_references(object) {
+    if let Some(owner) = CustomResourceOwner::find_in_owner_references(object) {
         return Some(owner.kind.to_owned());
     }
     find_controller_owner(object)
@@ -84,7 +85,9 @@ pub(crate) fn find_managing_owner_kind(object: &Value) -> Option<String> {
 /// Returns `workload`, with its Redis configuration marked as incomplete if a Redis operator owns `object`. The
 /// operator gives its servers further settings from the custom resource.
 pub(crate) fn with_operator_settings_unknown<'w>(workload: &'w Workload, object: &Value) -> Cow<'w, Workload> {
-    let Some(CustomOwner { kind, is_redis_operator: true }) = CustomOwner::find_in_owner_references(object) else {
+    let Some(CustomResourceOwner { kind, is_redis_operator: true }) =
+        CustomResourceOwner::find_in_owner_references(object)
+    else {
         return Cow::Borrowed(workload);
     };
     let mut adjusted = workload.clone();

@@ -85,11 +85,11 @@ impl LookupNeeds {
         let mut needs = Self { pods: claims, claims, ..Self::default() };
         for setting in policy.list_rules_active_at(Door::Admission) {
             if !setting.info.needs.is_empty()
-                && setting.any_severity_has_actions(|response| response.action != Action::Off)
+                && setting.actions_match_for_any_severity(|response| response.action != Action::Off)
             {
                 needs.kinds.extend(setting.info.needs);
             }
-            needs.pods |= setting.any_severity_has_actions(|response| match response.action {
+            needs.pods |= setting.actions_match_for_any_severity(|response| match response.action {
                 Action::Mutate => response.otherwise == Action::Deny,
                 action => action == Action::Deny,
             });
@@ -98,8 +98,9 @@ impl LookupNeeds {
             rules::entries().filter(|entry| entry.traits.lists_services && entry.info.doors.include(Door::Admission))
         {
             let setting = policy.rules.get(entry.info.id);
-            needs.services |= setting
-                .is_some_and(|setting| setting.any_severity_has_actions(|response| response.action != Action::Off));
+            needs.services |= setting.is_some_and(|setting| {
+                setting.actions_match_for_any_severity(|response| response.action != Action::Off)
+            });
         }
         needs.custom_rules = policy.custom.iter().any(|rule| rule.action() != Action::Off);
         needs.pods |= policy.custom.iter().any(|rule| rule.action() == Action::Deny);
@@ -130,7 +131,7 @@ impl LookupNeeds {
     }
 
     fn includes_kind(&self, kind: &Kind) -> bool {
-        let is_read_by_custom_rules = self.custom_rules && custom_rules::can_rules_read_related_kind(kind);
+        let is_read_by_custom_rules = self.custom_rules && custom_rules::can_custom_rules_read_objects_of_kind(kind);
         is_read_by_custom_rules || kind.role == KindRole::Configuration || self.kinds.contains(&kind.name)
     }
 }
@@ -163,13 +164,13 @@ fn may_change_config_map_lines(request: &Request, policies: &Policies) -> bool {
     let is_created = request.operation == Operation::Create;
     let stored = request.old.as_deref().unwrap_or(&request.object);
     !patch::list_lines_in_mark(stored).is_empty()
-        || (is_created && policies.any_policy(|policy| policy.adds_directive_to_config_map("maxmemory")))
+        || (is_created && policies.any_policy(|policy| policy.fix_adds_directive_to_config_map("maxmemory")))
 }
 
 /// Returns true if `policy` applies a fix to an object other than the workload, such as its Service.
 fn fixes_objects_besides_workload(policy: &Policy) -> bool {
     let mut fixing = policy.list_rules_active_at(Door::Admission).filter(|setting| setting.info.fixes_kind.is_some());
-    fixing.any(|setting| setting.any_severity_has_actions(|response| response.action == Action::Mutate))
+    fixing.any(|setting| setting.actions_match_for_any_severity(|response| response.action == Action::Mutate))
 }
 
 /// Returns true if `policy` applies a fix that is safe only for a workload without existing data.
@@ -199,7 +200,9 @@ mod tests {
     /// creates.
     fn is_looked_up_by_name(kind: &Kind) -> bool {
         match kind.role {
-            KindRole::Workload | KindRole::Controller => kind.template.is_some() || kind.is_operator_resource(),
+            KindRole::Workload | KindRole::Controller => {
+                kind.template.is_some() || kind.is_redis_operator_custom_resource()
+            }
             KindRole::Revision => true,
             KindRole::Configuration | KindRole::Neighbour => !kind.listed,
             KindRole::Surroundings | KindRole::Policy => false,
@@ -208,7 +211,8 @@ mod tests {
 
     fn is_needed_at_admission(kind: &Kind) -> bool {
         let mut rules = rules::entries().filter(|entry| entry.info.doors.include(Door::Admission));
-        custom_rules::can_rules_read_related_kind(kind) || rules.any(|entry| entry.info.needs.contains(&kind.name))
+        custom_rules::can_custom_rules_read_objects_of_kind(kind)
+            || rules.any(|entry| entry.info.needs.contains(&kind.name))
     }
 
     /// Returns the strings of a JSON array.

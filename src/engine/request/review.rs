@@ -21,7 +21,9 @@ use crate::engine::findings::evaluate::Scope;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
-use crate::operators::{ResourceOperator, are_semantically_equal, find_operator_of_resource};
+use crate::operators::{
+    ResourceOperator, are_equal_ignoring_quantity_format_and_zero_values, find_operator_of_resource,
+};
 use crate::patch::ownership::{MarkedObject, ParsedMark, Update};
 use crate::patch::resource::FieldMark;
 use crate::policy::{FixDestination, Policies, Policy, Target};
@@ -361,7 +363,9 @@ impl<'a> Review<'a> {
     /// Adds the Sentinels of the namespace's other workloads to the models, but only if this workload has too few of
     /// its own.
     fn add_sentinels_from_rest_of_namespace(&mut self) {
-        let Some(new) = self.new.first().filter(|new| new.model.needs_more_sentinels()) else { return };
+        let Some(new) = self.new.first().filter(|new| new.model.has_own_sentinels_but_too_few_for_failover()) else {
+            return;
+        };
         let others = OtherWorkloads::read(&new.model.object, self.surroundings);
         for component in self.new.iter_mut().chain(&mut self.old) {
             others.add_sentinels_to(&mut component.model);
@@ -375,7 +379,7 @@ fn is_subresource_or_finalizer_update(request: &Request) -> bool {
     let Some(stored) = &request.old else { return request.subresource.is_some() };
     let is_same = |at| {
         let [old, new] = [stored, &request.object].map(|object| json::at(object, at).unwrap_or(&Value::Null));
-        are_semantically_equal(old, new)
+        are_equal_ignoring_quantity_format_and_zero_values(old, new)
     };
     request.subresource.is_some()
         || (!is_same("/metadata/finalizers")

@@ -6,7 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::engine::verdict::Request;
-use crate::kubernetes::{estimate_parsed_json_bytes, parse_object, string_in_map, text_at};
+use crate::kubernetes::{estimate_parsed_json_bytes, parse_json_without_managed_fields, string_in_map, text_at};
 use crate::patch::MARK_ANNOTATION;
 use crate::patch::ownership::{MarkedObject, Update, classify_update, have_same_pod_template, mark_text};
 
@@ -87,7 +87,7 @@ pub(crate) fn read_last_applied_configuration(object: &Value) -> Option<Value> {
     if estimate_parsed_json_bytes(text) > Sender::MAX_TREE_BYTES {
         return None;
     }
-    parse_object(text).ok().filter(|manifest| mark_text(manifest).is_none())
+    parse_json_without_managed_fields(text).ok().filter(|manifest| mark_text(manifest).is_none())
 }
 
 /// Returns a copy of `value` with only the fields that the `fieldsV1` tree `fields_v1` lists.

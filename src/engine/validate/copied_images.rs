@@ -3,7 +3,7 @@
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Policies};
-use crate::workload::{Needs, Role, guess_public_original_of_image};
+use crate::workload::{Needs, Role, guess_public_image_behind_private_copy};
 
 /// Returns a warning for each server whose image looks like a copy of a public image, if the server has no maxmemory
 /// and an unknown fact about it is reported to the user.
@@ -32,7 +32,7 @@ pub(super) fn warn_of_undeclared_copies_of_public_images(
             .image_aliases()
             .and_then(|aliases| aliases.find_public_alias_for_image(object, &server.image))
             .is_some();
-        if let Some(original) = guess_public_original_of_image(server, object).filter(|_| !is_declared) {
+        if let Some(original) = guess_public_image_behind_private_copy(server, object).filter(|_| !is_declared) {
             warnings.push(format!(
                 "container {}: if its image is a copy, add `{{match: IMAGE, like: {original}}}` to `images` in the values of \
                  Plimsoll's chart, so that new servers get a maxmemory; a first `plimsoll init --webhook` asks and writes that",

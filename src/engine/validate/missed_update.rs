@@ -110,7 +110,10 @@ fn list_dropped_operator_fields(policies: &Policies, review: &Review, operator: 
         && !copies_mark_to_pod_templates(operator, stored.object)
     {
         dropped.extend(
-            operator.pointer_to_ignored_annotations_list().and_then(|at| at.rsplit('/').next()).map(str::to_owned),
+            operator
+                .pointer_to_annotations_not_copied_to_pods()
+                .and_then(|at| at.rsplit('/').next())
+                .map(str::to_owned),
         );
     }
     lacking.retain(|field, entry| !has_marked_value(new.object, field, entry) && !received_fields.contains_key(field));
@@ -118,7 +121,12 @@ fn list_dropped_operator_fields(policies: &Policies, review: &Review, operator: 
         && let Some(mutated) = recompute_mutated_object(policies, review)
     {
         let kept = FieldMark::read(&mutated).owned;
-        dropped.extend(lacking.keys().filter(|field| kept.contains_key(field)).map(|field| field.name().to_owned()));
+        dropped.extend(
+            lacking
+                .keys()
+                .filter(|field| kept.contains_key(field))
+                .map(|field| field.directive_name_or_path_in_block().to_owned()),
+        );
     }
     dropped
 }

@@ -34,8 +34,10 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
     if review.kind == RequestKind::Service {
         // This request is not responsible for findings that other Services cause.
         let services = Lookup::All(&Kind::SERVICE, review.request.target.namespace.clone());
-        (before, after) =
-            (before.with_object_as_only_item_of(services.clone()), after.with_object_as_only_item_of(services));
+        (before, after) = (
+            before.answer_list_with_only_replacement_object(services.clone()),
+            after.answer_list_with_only_replacement_object(services),
+        );
     }
     let before = review.surroundings.with(&before);
     let mut findings = RequestFindings::default();

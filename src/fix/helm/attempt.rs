@@ -58,7 +58,7 @@ pub(super) struct ReleaseSources<'a> {
 
 impl ReleaseSources<'_> {
     pub(super) fn open_chart_file(&self, path_in_chart: &str) -> Option<Rc<HelmSourceFile>> {
-        self.files.read_cached(&self.chart.as_ref()?.find_file_name(path_in_chart)?)
+        self.files.read_cached(&self.chart.as_ref()?.display_name_if_file_exists(path_in_chart)?)
     }
 
     /// Returns a reason not to write a fix into the defaults of a published chart, if the fix sets a directive that is

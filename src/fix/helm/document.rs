@@ -8,7 +8,7 @@ use super::masked::MaskedText;
 use super::tree::{ValueAssignment, append_keys_to_pointer, find_non_null_value, set_value_creating_parents};
 use crate::kubernetes::{Pointer, list_differing_fields};
 use crate::yaml::{
-    ObjectEdit, Path, edit_document_allowing_aliases, format_as_block_yaml, parse_document, split_documents,
+    ObjectEdit, Path, edit_document_including_anchored_values, format_as_block_yaml, parse_document, split_documents,
 };
 
 /// The indentation of a list's dashes in a document that was empty, and so has no style to copy.
@@ -93,7 +93,7 @@ pub(super) fn apply_assignments_to_yaml(text: &str, at: &Pointer, assignments: &
         let gap = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
         format!("{text}{gap}{}\n", format_as_block_yaml(&new, DASH_INDENT))
     } else {
-        edit_document_allowing_aliases(text, &[ObjectEdit { keys: Vec::new(), old: &old, new: &new }]).ok()?
+        edit_document_including_anchored_values(text, &[ObjectEdit { keys: Vec::new(), old: &old, new: &new }]).ok()?
     };
     let read = parse_single_yaml_document(&edited)?;
     let is_right =

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use super::unwritable::UnwritableReason;
 use crate::fix::file::EditedFile;
 use crate::fix::sealed::find_reason_not_to_edit_file;
-use crate::manifests::read_file;
+use crate::manifests::read_file_unless_too_large;
 use crate::yaml;
 
 /// A values file or chart file with its unedited content on disk.
@@ -40,7 +40,7 @@ impl<'a> SourceFileCache<'a> {
         if let Some(file) = self.read.borrow().get(&canonical_path) {
             return Some(Rc::clone(file));
         }
-        let bytes = read_file(&canonical_path).ok()?;
+        let bytes = read_file_unless_too_large(&canonical_path).ok()?;
         let (text, _) = yaml::decode_file(bytes.clone()).ok()?;
         let lock = match find_reason_not_to_edit_file(name, &canonical_path, &text) {
             Some(cause) => Some(UnwritableReason::Sealed(Arc::clone(name), Rc::new(cause))),

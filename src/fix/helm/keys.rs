@@ -34,7 +34,7 @@ impl ValuesKeyFinder<'_> {
         let keys = self.fix.container.as_ref()?.section?.directives?;
         let [Edit::Directive { name, value, .. }] = self.fix.edits() else { return None };
         let subchart_values = |values| find_non_null_value(values, &self.fix.subchart_prefix).unwrap_or(&Value::Null);
-        let named = keys.list_dedicated_key_values(
+        let named = keys.list_maxmemory_key_edits_keeping_policy(
             name,
             value,
             subchart_values(self.merged_values),
@@ -87,8 +87,9 @@ impl ValuesKeyFinder<'_> {
         let container = self.fix.container.as_ref()?;
         let (release, section) = container.release.zip(container.section)?;
         let is_sized = matches!(self.fix.stage(), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
-        let is_derived = is_sized && release.section_for_container(false)?.resources == section.resources;
-        match release.find_ignored_resources(
+        let is_derived =
+            is_sized && release.values_section_of_server_or_sentinel(false)?.resources == section.resources;
+        match release.find_resources_under_key_the_chart_ignores(
             self.merged_values,
             &self.format_dotted_subchart_prefix(),
             &self.fix.unread_keys,

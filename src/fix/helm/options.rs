@@ -12,7 +12,7 @@ use super::unwritable::UnwritableReason;
 use super::value_edits::{apply_value_edits, replace_users_directive_line};
 use super::values::format_dotted_key;
 use crate::kubernetes::Pointer;
-use crate::workload::ValueEdit;
+use crate::workload::HelmValueEdit;
 
 impl ReleaseSources<'_> {
     /// Returns the candidate edit number `index` (from 0) for a fix; `None` if there are no more.
@@ -86,7 +86,7 @@ impl ReleaseSources<'_> {
     /// under the chart's keys.
     pub(super) fn list_attempts_for_value_edits(
         &self,
-        edits: &[ValueEdit],
+        edits: &[HelmValueEdit],
         drafts: &EditedTexts,
     ) -> Vec<HelmEditAttempt> {
         let merged = self.values.merge_with_chart_defaults(drafts);
@@ -98,7 +98,7 @@ impl ReleaseSources<'_> {
         let own_line = replace_users_directive_line(&self.values.merge_without_chart_defaults(drafts), edits);
         self.add_attempts_that_set_values(&mut attempts, &start, &merged, own_line.as_slice(), None);
         self.add_attempts_that_set_values(&mut attempts, &start, &merged, &[(Pointer::root(), wanted)], None);
-        if let (Some((at, _)), [ValueEdit::Directive(edit)]) = (&own_line, edits) {
+        if let (Some((at, _)), [HelmValueEdit::Directive(edit)]) = (&own_line, edits) {
             for attempt in attempts.iter_mut().filter(|attempt| attempt.values == own_line.as_slice()) {
                 attempt.description = Some(format!("set `{} {}` in {}", edit.name, edit.value, format_dotted_key(at)));
             }

@@ -27,7 +27,7 @@ use crate::fix::unwritten::UnwrittenReleaseFixes;
 use crate::manifests::{HelmRelease, ManifestSet, Project};
 use crate::policy::Policies;
 use crate::rules::Edit;
-use crate::workload::ValueEdit;
+use crate::workload::HelmValueEdit;
 
 /// Computes the edited values files and templates, without writing to disk, and replaces the affected renderings in
 /// `project`. `editable_paths` contains the canonical paths of the files that may be edited.
@@ -51,7 +51,7 @@ pub(crate) fn fix_releases(
     {
         return FixRunOutcome::default();
     }
-    project.releases.add_assumed_releases_of_local_charts();
+    project.releases.add_hypothetical_releases_of_local_charts();
     let files = SourceFileCache::new(editable_paths);
     let prover = EditVerifier::new(&project.releases, &files, policies, selection);
     let (mut made, searches) =
@@ -158,7 +158,7 @@ fn search_edits_for_all_releases(
                 files: prover.files,
                 values,
                 selection: prover.selection,
-                chart: prover.releases.find_chart_folder(release),
+                chart: prover.releases.find_or_download_chart_folder(release),
                 owns_chart,
             };
             let mut search = EditSearch::apply_fixes_and_suggestions(prover, progress, index, &sources);
@@ -311,7 +311,7 @@ fn add_dependent_directive_to_values(values: &mut Value, fix: &RenderedFix) -> O
     let prefix: String = fix.subchart_prefix.segments().map(|key| key + ".").collect();
     let (at, lines) = convert_edit_to_assignment(
         values,
-        &ValueEdit::Directive(keys.build_directive_edit(&prefix, name, value, &[])),
+        &HelmValueEdit::Directive(keys.build_directive_edit(&prefix, name, value, &[])),
     )?;
     find_non_null_value(values, &at).filter(|earlier| earlier.is_string())?;
     set_value_creating_parents(values, &at, lines).map(drop)

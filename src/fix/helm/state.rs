@@ -115,7 +115,7 @@ impl RenderedRelease {
         let mut plan = PlannedFixes::default();
         plan.apply_harmless_fixes(set, policies, selection);
         let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::from_manifests(set, policies) };
-        let unread_keys = set.list_values_keys_ignored_by_chart();
+        let unread_keys = set.list_redis_values_keys_ignored_by_chart();
         let mut steps = Vec::new();
         let workloads =
             if plan.changes.is_empty() { Vec::new() } else { set.redis_workloads_with_image_aliases(Some(policies)) };
@@ -218,11 +218,12 @@ fn index_containers_and_detect_public_chart(
         let release = model.servers().next().and_then(|server| {
             let (object, name) = (workload.object(), &server.name);
             ChartRelease::recognise_from_workload(object, name)
-                .or_else(|| ChartRelease::recognise_from_aliased_workload(object, name, subchart?))
+                .or_else(|| ChartRelease::recognise_from_workload_of_aliased_subchart(object, name, subchart?))
         });
         is_public_chart |= release.is_some() && subchart.is_none();
         for container in model.redis_containers() {
-            let section = release.and_then(|release| release.section_for_container(container.role == Role::Sentinel));
+            let section = release
+                .and_then(|release| release.values_section_of_server_or_sentinel(container.role == Role::Sentinel));
             let (name, at) = (container.name.clone(), container.at.clone());
             let lacks_maxmemory = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unset());
             let (has_stand_in, topology) = (workload.is_rendered_with_substitute_chart(), model.topology);

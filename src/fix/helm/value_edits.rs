@@ -8,10 +8,10 @@ use super::tree::{
 };
 use crate::fix::words::{append_line, replace_directive_value};
 use crate::kubernetes::{Pointer, Quantity, scalar_to_string};
-use crate::workload::{DirectiveEdit, DirectiveForm, ValueEdit};
+use crate::workload::{DirectiveEdit, DirectiveForm, HelmValueEdit};
 
 /// Returns `values` with `edits` applied; `None` if a key has a different type than the chart expects.
-pub(crate) fn apply_value_edits(values: &Value, edits: &[ValueEdit]) -> Option<Value> {
+pub(crate) fn apply_value_edits(values: &Value, edits: &[HelmValueEdit]) -> Option<Value> {
     let mut values = values.clone();
     for edit in edits {
         let (at, new) = convert_edit_to_assignment(&values, edit)?;
@@ -21,24 +21,26 @@ pub(crate) fn apply_value_edits(values: &Value, edits: &[ValueEdit]) -> Option<V
 }
 
 /// Returns the path that `edit` changes in `values`, and the new value at that path.
-pub(super) fn convert_edit_to_assignment(values: &Value, edit: &ValueEdit) -> Option<ValueAssignment> {
+pub(super) fn convert_edit_to_assignment(values: &Value, edit: &HelmValueEdit) -> Option<ValueAssignment> {
     let at = append_keys_to_pointer(&Pointer::root(), edit.key().split('.'));
     let written = find_non_null_value(values, &at);
     let mut new = written.cloned().unwrap_or_default();
     let bytes = |text: &str| Quantity::parse(text).ok()?.bytes();
     match edit {
-        ValueEdit::Set { value, .. } => merge_helm_values(&mut new, value),
-        ValueEdit::AtLeast { size, .. } if bytes(&scalar_to_string(&new)) < bytes(size) => new = size.as_str().into(),
-        ValueEdit::AtLeast { .. } => {}
-        ValueEdit::Directive(edit) => new = set_directive_in_value(written, edit)?,
+        HelmValueEdit::Set { value, .. } => merge_helm_values(&mut new, value),
+        HelmValueEdit::AtLeast { size, .. } if bytes(&scalar_to_string(&new)) < bytes(size) => {
+            new = size.as_str().into()
+        }
+        HelmValueEdit::AtLeast { .. } => {}
+        HelmValueEdit::Directive(edit) => new = set_directive_in_value(written, edit)?,
     }
     Some((at, new))
 }
 
 /// Changes a directive in place if exactly one string in the user's values sets it. Using another key would set the
 /// directive twice.
-pub(super) fn replace_users_directive_line(release_values: &Value, edits: &[ValueEdit]) -> Option<ValueAssignment> {
-    let [ValueEdit::Directive(edit)] = edits else { return None };
+pub(super) fn replace_users_directive_line(release_values: &Value, edits: &[HelmValueEdit]) -> Option<ValueAssignment> {
+    let [HelmValueEdit::Directive(edit)] = edits else { return None };
     let start = format!("{} ", edit.name);
     let mut assignments = Vec::new();
     for (at, node) in list_values_breadth_first(release_values, &Pointer::root()) {
@@ -85,15 +87,15 @@ mod tests {
     use serde_json::json;
 
     use super::{apply_value_edits, replace_users_directive_line};
-    use crate::workload::{Directives, ValueEdit};
+    use crate::workload::{HelmDirectiveKeys, HelmValueEdit};
 
-    fn directive(keys: Directives, name: &str, value: &str) -> ValueEdit {
-        ValueEdit::Directive(keys.build_directive_edit("", name, value, &[]))
+    fn directive(keys: HelmDirectiveKeys, name: &str, value: &str) -> HelmValueEdit {
+        HelmValueEdit::Directive(keys.build_directive_edit("", name, value, &[]))
     }
 
     #[test]
     fn replaces_the_users_directive_line_only_if_it_is_unique() {
-        let edits = [directive(Directives::Options("flags"), "maxmemory", "1mb")];
+        let edits = [directive(HelmDirectiveKeys::Options("flags"), "maxmemory", "1mb")];
         let (at, text) = replace_users_directive_line(&json!({"a": {"b": "port 1\nmaxmemory 2mb\n"}}), &edits).unwrap();
         assert_eq!((at.as_str(), text.as_str()), ("/a/b", Some("port 1\nmaxmemory 1mb\n")));
         assert!(replace_users_directive_line(&json!({"a": "maxmemory 2mb", "b": "maxmemory 3mb"}), &edits).is_none());
@@ -103,10 +105,10 @@ mod tests {
     fn preserves_existing_values_when_applying_edits() {
         let values = json!({"size": "8Gi", "flags": ["--save", "60", "1", "--port", "1"]});
         let edits = [
-            ValueEdit::AtLeast { key: "size".to_owned(), size: "2Gi".to_owned() },
-            directive(Directives::Options("flags"), "save", "\"\""),
-            directive(Directives::Lines("lines"), "maxmemory", "1mb"),
-            directive(Directives::Lines("lines"), "appendonly", "yes"),
+            HelmValueEdit::AtLeast { key: "size".to_owned(), size: "2Gi".to_owned() },
+            directive(HelmDirectiveKeys::Options("flags"), "save", "\"\""),
+            directive(HelmDirectiveKeys::Lines("lines"), "maxmemory", "1mb"),
+            directive(HelmDirectiveKeys::Lines("lines"), "appendonly", "yes"),
         ];
         let edited =
             json!({"size": "8Gi", "flags": ["--save", "", "--port", "1"], "lines": "maxmemory 1mb\nappendonly yes\n"});

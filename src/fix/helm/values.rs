@@ -102,7 +102,7 @@ impl ValuesLayer {
             return layer;
         };
         if at.is_within(&Pointer::new("/spec")) {
-            layer.add_document_at_location(files, &release.locate_installer_spec(), &at);
+            layer.add_document_at_location(files, &release.locate_spec_of_installing_object(), &at);
             layer.add_document_at_location(files, &release.location, &at);
         } else if let Some(location) = source.locate_inline_value(&[]) {
             layer.add_document_at_location(files, &location, &at);
@@ -181,7 +181,7 @@ impl ValuesLayer {
 
 /// Returns the path at which to add values to a HelmRelease or an Application that has none yet.
 fn find_path_for_new_inline_values(files: &SourceFileCache, release: &HelmRelease) -> Option<Pointer> {
-    let Location { file, span } = &release.locate_installer_spec();
+    let Location { file, span } = &release.locate_spec_of_installing_object();
     let object = ValuesDocument::read_from_file(files, file, Some(span.start.line), Pointer::root())?.written;
     let spec = match object["kind"].as_str()? {
         "HelmRelease" => return Some(Pointer::new("/spec/values")),

@@ -11,7 +11,7 @@ use super::subject::OverlayToFix;
 use crate::fix::file::EditedFile;
 use crate::fix::plan::AppliedFileFix;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::{OverlayFragment, read_file};
+use crate::manifests::{OverlayFragment, read_file_unless_too_large};
 use crate::rules::Edit;
 use crate::yaml;
 
@@ -21,7 +21,7 @@ pub(super) fn list_edited_files(edits: &OverlayEdits) -> Option<Vec<EditedFile>>
 }
 
 fn make_edited_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
-    let old_bytes = if file.exists() { read_file(file).ok()? } else { Vec::new() };
+    let old_bytes = if file.exists() { read_file_unless_too_large(file).ok()? } else { Vec::new() };
     let (old_text, encoding) = yaml::decode_file(old_bytes.clone()).ok()?;
     let new_bytes = yaml::encode_file(text, encoding)?;
     Some(EditedFile { name: Arc::clone(name), old_bytes, new_bytes, old_text, new_text: text.to_owned() })

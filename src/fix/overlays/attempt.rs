@@ -21,7 +21,7 @@ use super::subject::OverlayToFix;
 use super::text::{APPEND, read_file_text, set_value_in_yaml_text};
 use crate::fix::proof::{Rendering, VerificationFailure};
 use crate::kubernetes::{ObjectRef, Pointer};
-use crate::manifests::{DraftFiles, PatchList, Project, YamlAddress, map_in_parallel_batches};
+use crate::manifests::{EditedFileContents, PatchInsertionPoint, Project, YamlAddress, map_in_parallel_batches};
 use crate::policy::Policies;
 
 /// A change of a rendered object, and the file that it is written in.
@@ -43,8 +43,8 @@ pub(super) struct WrittenChange {
 #[derive(Default)]
 pub(super) struct OverlayEdits {
     /// The texts of the files after the `helmCharts` values were edited. Further edits start from these texts.
-    base: DraftFiles,
-    pub(super) drafts: DraftFiles,
+    base: EditedFileContents,
+    pub(super) drafts: EditedFileContents,
     /// The display name of each edited file, by path.
     pub(super) names: BTreeMap<PathBuf, Arc<str>>,
     pub(super) written_changes: Vec<WrittenChange>,
@@ -100,7 +100,7 @@ impl OverlayFixAttempt<'_> {
         Ok(edits)
     }
 
-    fn build_all_overlays(&self, drafts: &DraftFiles) -> Vec<Result<Arc<Rendering>, String>> {
+    fn build_all_overlays(&self, drafts: &EditedFileContents) -> Vec<Result<Arc<Rendering>, String>> {
         map_in_parallel_batches(self.subjects, 1, |subject| {
             subject.build_with_edited_files(self.project, self.policies, drafts)
         })
@@ -193,7 +193,7 @@ impl OverlayFixAttempt<'_> {
             if subject.would_patch_contain_substituted_variable(&missing) {
                 return Err(fail("a patch would repeat a text with `${…}`, which Flux may then fill in".to_owned()));
             }
-            let list = subject.overlay.find_list_for_new_patches();
+            let list = subject.overlay.find_insertion_point_for_new_patches();
             let list =
                 list.ok_or_else(|| fail("the object that deploys it is not written out in a file".to_owned()))?;
             if let Some(reason) = self.locks.explain_why_file_is_locked(&list.address) {
@@ -238,7 +238,11 @@ impl OverlayEdits {
 
     /// Adds a patch to a list of `patches`, inline or as a new file. Returns the name of the file that contains the
     /// patch.
-    fn add_patch_to_kustomization(&mut self, list: &PatchList, patch: &NewKustomizePatch) -> Option<Arc<str>> {
+    fn add_patch_to_kustomization(
+        &mut self,
+        list: &PatchInsertionPoint,
+        patch: &NewKustomizePatch,
+    ) -> Option<Arc<str>> {
         let (address, text) = (list.address.join_keys(&["patches", APPEND]), patch.to_yaml());
         if list.is_inline {
             let value = json!({"target": patch.target, "patch": text});

@@ -25,7 +25,7 @@ impl NewKustomizePatch {
         if !target_ref.namespace.is_empty() {
             target["namespace"] = target_ref.namespace.as_str().into();
         }
-        let is_custom_resource = Kind::of(target_ref).is_none_or(Kind::is_operator_resource);
+        let is_custom_resource = Kind::of(target_ref).is_none_or(Kind::is_redis_operator_custom_resource);
         let patch = if differences.iter().all(|difference| fits_in_merge_patch(difference, is_custom_resource)) {
             let metadata = json!({"name": target_ref.name});
             let mut patch =

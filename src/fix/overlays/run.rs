@@ -15,7 +15,7 @@ use crate::fix::plan::{AppliedFileFix, PlannedFindingKey};
 use crate::fix::run::FixRunOutcome;
 use crate::fix::selection::FixSelection;
 use crate::fix::unproved_patch::UnprovedPatch;
-use crate::manifests::{DocumentId, DraftFiles, Project};
+use crate::manifests::{DocumentId, EditedFileContents, Project};
 use crate::policy::Policies;
 
 /// The result of fixing all overlays. The `usize` in each key is an index into `Project::renderings`.
@@ -115,7 +115,7 @@ pub(in crate::fix) fn fix_overlays(
 fn allow_random_fields_of_charts(subjects: &mut [OverlayToFix], project: &Project, policies: &Policies) {
     // A chart may generate random passwords, so a second build shows which fields differ without any edit.
     for subject in subjects.iter_mut().filter(|subject| subject.overlay.uses_helm_charts()) {
-        if let Ok(second_build) = subject.build_with_edited_files(project, policies, &DraftFiles::new()) {
+        if let Ok(second_build) = subject.build_with_edited_files(project, policies, &EditedFileContents::new()) {
             subject.fixes.proof.allow_randomly_generated_fields(&second_build);
         }
     }
@@ -154,7 +154,7 @@ fn build_patch_to_paste(subject: &OverlayToFix, changed: &ObjectWithPlannedChang
     if subject.would_patch_contain_substituted_variable(&changed.differences) {
         return None;
     }
-    let list = subject.overlay.find_list_for_new_patches()?;
+    let list = subject.overlay.find_insertion_point_for_new_patches()?;
     let NewKustomizePatch { target, content, .. } = NewKustomizePatch::new(
         &subject.to_patch_target_name(&changed.name, &list.name_prefix_and_suffix),
         &changed.differences,

@@ -14,7 +14,7 @@ use crate::fix::proof::{Rendering, RenderingVerifier};
 use crate::fix::selection::FixSelection;
 use crate::kubernetes::{ObjectRef, strip_kustomize_hash_suffix};
 use crate::manifests::{
-    DocumentId, DraftFiles, FragmentKind, KustomizeOverlay, ManifestSet, OverlayFragments, Project,
+    DocumentId, EditedFileContents, FragmentKind, KustomizeOverlay, ManifestSet, OverlayFragments, Project,
     is_flux_kustomization_or_application,
 };
 use crate::policy::Policies;
@@ -36,7 +36,7 @@ pub(super) struct OverlayToFix {
     pub(super) abandoned_workloads: BTreeMap<DocumentId, String>,
     /// The names of all objects that the overlay builds.
     names: Vec<ObjectRef>,
-    builds: Mutex<BTreeMap<DraftFiles, BuildResult>>,
+    builds: Mutex<BTreeMap<EditedFileContents, BuildResult>>,
 }
 
 /// The fixes that are planned for one overlay's build.
@@ -75,7 +75,7 @@ impl OverlayFixes {
         for server in servers.iter().filter(|server| !selection.skipped.contains(&server.document)) {
             let old = server
                 .copy_limit_to_missing_request(set, newly_limited)
-                .and_then(|object| set.replace_object(server.document, object));
+                .and_then(|object| set.replace_object_and_return_previous(server.document, object));
             if let Some(old) = old {
                 plan.originals.entry(server.document).or_insert(old);
             }
@@ -86,7 +86,7 @@ impl OverlayFixes {
         let mut changed = Vec::new();
         for (id, old) in plan.originals {
             let Some(name) = set.document(id).map(|document| document.name.clone()) else { continue };
-            let Some(new) = set.replace_object(id, Arc::clone(&old)) else { continue };
+            let Some(new) = set.replace_object_and_return_previous(id, Arc::clone(&old)) else { continue };
             changed.push(ObjectWithPlannedChanges {
                 id,
                 name,
@@ -136,8 +136,10 @@ impl OverlayToFix {
         let servers = list_redis_containers(set, &pieces, policies);
         let fixes = OverlayFixes::plan_in_memory(set, (policies, selection), &servers, &BTreeSet::new());
         let given_up = selection.skipped.iter().map(|id| (*id, String::new())).collect();
-        let chart_documents =
-            set.documents().iter().filter(|document| document.find_kustomize_chart_number().is_some());
+        let chart_documents = set
+            .documents()
+            .iter()
+            .filter(|document| document.find_number_of_helm_charts_entry_that_rendered().is_some());
         let from_charts = chart_documents.map(|document| document.name.clone()).collect();
         Self {
             index: rendering_index,
@@ -238,7 +240,7 @@ impl OverlayToFix {
         &self,
         project: &Project,
         policies: &Policies,
-        drafts: &DraftFiles,
+        drafts: &EditedFileContents,
     ) -> BuildResult {
         let is_beside = |file: &Path| self.overlay.list_input_paths().any(|input| input.parent() == file.parent());
         let mut relevant_drafts = drafts.clone();
@@ -248,7 +250,7 @@ impl OverlayToFix {
         }
         let mut builds = self.builds.lock().unwrap_or_else(PoisonError::into_inner);
         let build = builds.entry(relevant_drafts).or_insert_with_key(|relevant_drafts| {
-            let text = project.build_overlay_with_drafts(&self.overlay, relevant_drafts.clone())?;
+            let text = project.build_overlay_with_edited_files(&self.overlay, relevant_drafts.clone())?;
             Ok(Arc::new(Rendering::from_manifests(&self.parse_build_output(project, text), policies)))
         });
         build.clone()
@@ -280,7 +282,7 @@ impl OverlayToFix {
                 .map(|document| &document.name)
                 .filter(|name| is_flux_kustomization_or_application(name));
             if let Some(old) = name.and_then(|name| self.fixes.proof.before.find_object(name)) {
-                set.replace_object(id, Arc::new(old.clone()));
+                set.replace_object_and_return_previous(id, Arc::new(old.clone()));
             }
         }
         set

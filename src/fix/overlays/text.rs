@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use crate::manifests::{DocumentKeyPath, read_file};
+use crate::manifests::{DocumentKeyPath, read_file_unless_too_large};
 use crate::yaml::{self, ObjectEdit, parse_document, split_documents};
 
 /// The path key that appends an item to a list, as in a JSON patch.
 pub(super) const APPEND: &str = "-";
 
 pub(super) fn read_file_text(file: &Path) -> Option<String> {
-    yaml::decode_file(read_file(file).ok()?).ok().map(|(text, _)| text)
+    yaml::decode_file(read_file_unless_too_large(file).ok()?).ok().map(|(text, _)| text)
 }
 
 /// Returns `text` with `value` written at the path `hops`; `None` if the layout or a YAML anchor prevents the edit.

@@ -5,22 +5,22 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::pods::{MemoryRequestAndLimit, PodGroup, RequestsOrLimits, parse_quantity_as_bytes};
+use super::pods::{MemoryRequestAndLimit, RequestsOrLimits, WorkloadPods, parse_quantity_as_bytes};
 use crate::kubernetes::{
     Inventory, Kind, Lookup, ObjectRef, Pointer, Quantity, array_at, json, scalar_to_string, text_at,
 };
 
 /// Returns the reason why one of the LimitRanges would make the API server reject these Pods; `None` if all allow them.
 /// A missing memory limit is not reported, because there is no amount to compare.
-pub(crate) fn explain_limit_range_rejection(pods: &PodGroup, limit_ranges: &[Arc<Value>]) -> Option<String> {
+pub(crate) fn explain_limit_range_rejection(pods: &WorkloadPods, limit_ranges: &[Arc<Value>]) -> Option<String> {
     for range in limit_ranges {
         for entry in array_at(range, "/spec/limits") {
             let (scope, amounts) = match text_at(entry, "/type") {
                 "Container" => ("container", pods.list_container_memory()),
                 "Pod" => {
                     let (request, limit) = (
-                        pods.memory_per_pod(RequestsOrLimits::Requests),
-                        pods.memory_per_pod(RequestsOrLimits::Limits),
+                        pods.effective_memory_bytes_per_pod(RequestsOrLimits::Requests),
+                        pods.effective_memory_bytes_per_pod(RequestsOrLimits::Limits),
                     );
                     ("Pod", vec![MemoryRequestAndLimit { request, limit }])
                 }
@@ -55,7 +55,7 @@ pub(crate) fn limit_ranges_allow_memory(
         json_patch::merge(container, &serde_json::json!({"resources": {"requests": memory, "limits": memory}}));
     }
     explain_limit_range_rejection(
-        &PodGroup::from_workload(&sized, inventory),
+        &WorkloadPods::from_workload(&sized, inventory),
         list_limit_ranges_for_workload(workload, inventory),
     )
     .is_none()
@@ -88,7 +88,7 @@ mod tests {
             {"name": "exporter", "resources": {"requests": {"memory": "64Mi"}, "limits": {"memory": "128Mi"}}},
         ]}});
         let range = json!({"kind": "LimitRange", "metadata": {"name": "all"}, "spec": {"limits": [entry]}});
-        explain_limit_range_rejection(&PodGroup::from_workload(&pod, &Snapshot::complete([])), &[Arc::new(range)])
+        explain_limit_range_rejection(&WorkloadPods::from_workload(&pod, &Snapshot::complete([])), &[Arc::new(range)])
     }
 
     #[test]

@@ -14,10 +14,13 @@ pub(crate) use self::limit_range::{
 };
 pub(crate) use self::nodes::{NodeMemory, PodMemoryRequest, SchedulableNode};
 pub(crate) use self::placement::{
-    UsableNode, list_usable_nodes, pods_can_move_to_other_nodes, reduce_node_to_scheduling_fields,
-    reduce_pod_to_scheduling_fields, requested_memory_bytes,
+    EligibleNode, has_no_volume_or_pod_affinity_tying_pods_to_nodes, list_eligible_nodes_largest_first,
+    reduce_node_to_scheduling_fields, reduce_unterminated_pod_to_scheduling_fields,
+    requested_memory_bytes_unless_terminated,
 };
-pub(crate) use self::pods::{PodGroup, RequestsOrLimits, parse_quantity_as_bytes, strip_fields_irrelevant_to_quota};
+pub(crate) use self::pods::{
+    RequestsOrLimits, WorkloadPods, parse_quantity_as_bytes, strip_fields_irrelevant_to_quota,
+};
 pub(crate) use self::resource_quota::{QuotaMemoryBound, ResourceQuota};
 pub(crate) use self::scope::{QuotaScopes, ScopeError};
-pub(crate) use self::surge::{count_surge_pods, count_updated_pods};
+pub(crate) use self::surge::{count_pods_on_current_template, count_surge_pods};

@@ -5,9 +5,10 @@ use std::collections::HashSet;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::pods::{PodGroup, RequestsOrLimits};
+use super::pods::{RequestsOrLimits, WorkloadPods};
 use crate::kubernetes::{
-    Quantity, Snapshot, array_at, deserialize_object, json, parse_object, scalar_to_string, text_at,
+    Quantity, Snapshot, array_at, deserialize_object, json, parse_json_without_managed_fields, scalar_to_string,
+    text_at,
 };
 
 /// The memory totals of a cluster, in bytes. Cordoned, unhealthy and control-plane nodes are not counted.
@@ -52,7 +53,7 @@ impl NodeMemory {
     }
 
     /// Returns the bytes that remain free if `added_bytes` more are requested. A negative result is the shortfall.
-    pub(crate) fn free_bytes_after_adding(&self, added_bytes: i64) -> i64 {
+    pub(crate) fn free_bytes_after_adding_requests(&self, added_bytes: i64) -> i64 {
         let remaining = i128::from(self.allocatable) - i128::from(self.requested) - i128::from(added_bytes);
         i64::try_from(remaining).unwrap_or(if remaining < 0 { i64::MIN } else { i64::MAX })
     }
@@ -60,7 +61,7 @@ impl NodeMemory {
 
 impl PodMemoryRequest {
     /// Reads the memory request from a Pod's JSON text; `None` if the text is invalid or the Pod has terminated.
-    pub(crate) fn parse_json(pod_json: &str) -> Option<Self> {
+    pub(crate) fn parse_pod_json_unless_terminated(pod_json: &str) -> Option<Self> {
         #[derive(Deserialize)]
         struct Pod {
             #[serde(deserialize_with = "deserialize_object")]
@@ -69,26 +70,31 @@ impl PodMemoryRequest {
             status: Value,
         }
         let Pod { spec, status } = serde_json::from_str(pod_json).ok()?;
-        Self::from_pod(&Value::from_iter([("kind", "Pod".into()), ("spec", spec), ("status", status)]))
+        Self::from_pod_unless_terminated(&Value::from_iter([
+            ("kind", "Pod".into()),
+            ("spec", spec),
+            ("status", status),
+        ]))
     }
 
     /// Returns a Pod's memory request and node; `None` if the Pod has terminated.
-    pub(crate) fn from_pod(pod: &Value) -> Option<Self> {
+    pub(crate) fn from_pod_unless_terminated(pod: &Value) -> Option<Self> {
         let node = text_at(pod, "/spec/nodeName").to_owned();
         let empty_inventory = Snapshot::new();
-        let pods = PodGroup::from_workload(pod, &empty_inventory);
-        (pods.pod_count > 0).then(|| Self { node, bytes: pods.memory_per_pod(RequestsOrLimits::Requests) })
+        let pods = WorkloadPods::from_workload(pod, &empty_inventory);
+        (pods.pod_count > 0)
+            .then(|| Self { node, bytes: pods.effective_memory_bytes_per_pod(RequestsOrLimits::Requests) })
     }
 }
 
 impl SchedulableNode {
     /// Parses a Node's JSON text; `None` if the text is invalid or the node accepts no Pods.
-    pub(crate) fn parse_json(node_json: &str) -> Option<Self> {
-        Self::from_node_object(&parse_object(node_json).ok()?)
+    pub(crate) fn parse_node_json_if_schedulable(node_json: &str) -> Option<Self> {
+        Self::from_node_if_schedulable(&parse_json_without_managed_fields(node_json).ok()?)
     }
 
     /// Reads a Node's name and allocatable memory; `None` if the node accepts no Pods.
-    pub(crate) fn from_node_object(node: &Value) -> Option<Self> {
+    pub(crate) fn from_node_if_schedulable(node: &Value) -> Option<Self> {
         let mut taints = array_at(node, "/spec/taints").iter();
         if taints.any(taint_makes_node_unschedulable)
             || json::at(node, "/spec/unschedulable") == Some(&Value::Bool(true))
@@ -121,7 +127,7 @@ mod tests {
 
     fn node(name: &str, memory: &str, taints: &Value) -> Option<SchedulableNode> {
         let status = json!({"allocatable": {"memory": memory}});
-        SchedulableNode::parse_json(
+        SchedulableNode::parse_node_json_if_schedulable(
             &json!({"metadata": {"name": name}, "spec": {"taints": taints}, "status": status}).to_string(),
         )
     }
@@ -132,7 +138,7 @@ mod tests {
         if let Some(node) = node {
             pod["spec"]["nodeName"] = node.into();
         }
-        PodMemoryRequest::parse_json(&pod.to_string())
+        PodMemoryRequest::parse_pod_json_unless_terminated(&pod.to_string())
     }
 
     #[test]
@@ -143,7 +149,10 @@ mod tests {
         let pods: Vec<PodMemoryRequest> = pods.into_iter().flatten().collect();
         let memory = NodeMemory::sum_over_cluster(&nodes, &pods).unwrap();
         assert_eq!(memory, NodeMemory { allocatable: 12 << 10, requested: 2 << 10, largest: 8 << 10 });
-        assert_eq!((memory.free_bytes_after_adding(10 << 10), memory.free_bytes_after_adding(11 << 10)), (0, -1024));
+        assert_eq!(
+            (memory.free_bytes_after_adding_requests(10 << 10), memory.free_bytes_after_adding_requests(11 << 10)),
+            (0, -1024)
+        );
         assert_eq!(NodeMemory::sum_over_cluster(&[], &pods), None);
     }
 

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use super::pods::{PodGroup, RequestsOrLimits, parse_quantity_as_bytes};
+use super::pods::{RequestsOrLimits, WorkloadPods, parse_quantity_as_bytes};
 use crate::kubernetes::{SelectorOperator, Snapshot, array_at, json, json_member, string_in_map, text_at};
 
 const REQUIRED_NODE_AFFINITY_TERMS: &str =
@@ -17,7 +17,7 @@ const CONDITION_TAINT_PREFIX: &str = "node.kubernetes.io/";
 
 /// A node that a Pod could be scheduled on.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct UsableNode<'a> {
+pub(crate) struct EligibleNode<'a> {
     pub(crate) name: &'a str,
     /// The node's allocatable memory, in bytes.
     pub(crate) allocatable: u64,
@@ -25,14 +25,17 @@ pub(crate) struct UsableNode<'a> {
 
 /// Lists the nodes that the Pods of a workload could be scheduled on, the largest first. Cordoned and failed nodes
 /// count only if there are no others.
-pub(crate) fn list_usable_nodes<'a>(workload: &Value, nodes: impl Iterator<Item = &'a Value>) -> Vec<UsableNode<'a>> {
+pub(crate) fn list_eligible_nodes_largest_first<'a>(
+    workload: &Value,
+    nodes: impl Iterator<Item = &'a Value>,
+) -> Vec<EligibleNode<'a>> {
     let spec = find_pod_spec(workload);
     let (mut available, mut unavailable) = (Vec::new(), Vec::new());
     for node in nodes.filter(|node| pod_spec_selects_node(spec, node)) {
         let Some(allocatable) = json::at(node, "/status/allocatable/memory").and_then(parse_quantity_as_bytes) else {
             continue;
         };
-        let usable = UsableNode { name: text_at(node, "/metadata/name"), allocatable };
+        let usable = EligibleNode { name: text_at(node, "/metadata/name"), allocatable };
         let taints: Vec<&Value> =
             array_at(node, "/spec/taints").iter().filter(|taint| taint_repels_pod(taint, spec)).collect();
         if taints.is_empty() && json::at(node, "/spec/unschedulable") != Some(&Value::Bool(true)) {
@@ -47,7 +50,7 @@ pub(crate) fn list_usable_nodes<'a>(workload: &Value, nodes: impl Iterator<Item 
 }
 
 /// Returns true if no volume, inter-Pod affinity or topology spread constraint ties a workload's Pods to certain nodes.
-pub(crate) fn pods_can_move_to_other_nodes(workload: &Value) -> bool {
+pub(crate) fn has_no_volume_or_pod_affinity_tying_pods_to_nodes(workload: &Value) -> bool {
     let spec = find_pod_spec(workload);
     let is_tied = |volume| ["persistentVolumeClaim", "hostPath"].iter().any(|kind| json_member(volume, kind).is_some());
     let terms = ["podAffinity", "podAntiAffinity"]
@@ -69,8 +72,8 @@ pub(crate) fn reduce_node_to_scheduling_fields(node: &Value) -> Value {
 }
 
 /// Returns a copy of a Pod with only its labels, owners, node and total memory request; `None` if it has terminated.
-pub(crate) fn reduce_pod_to_scheduling_fields(pod: &Value) -> Option<Value> {
-    let memory = requested_memory_bytes(pod)?.to_string();
+pub(crate) fn reduce_unterminated_pod_to_scheduling_fields(pod: &Value) -> Option<Value> {
+    let memory = requested_memory_bytes_unless_terminated(pod)?.to_string();
     Some(json!({
         "kind": "Pod",
         "metadata": {"labels": pod["metadata"]["labels"], "ownerReferences": pod["metadata"]["ownerReferences"]},
@@ -79,10 +82,10 @@ pub(crate) fn reduce_pod_to_scheduling_fields(pod: &Value) -> Option<Value> {
 }
 
 /// Returns the bytes of memory that a stored Pod requests from its node; `None` if the Pod has terminated.
-pub(crate) fn requested_memory_bytes(pod: &Value) -> Option<u64> {
+pub(crate) fn requested_memory_bytes_unless_terminated(pod: &Value) -> Option<u64> {
     let empty_inventory = Snapshot::new();
-    let pods = PodGroup::from_workload(pod, &empty_inventory);
-    (pods.pod_count > 0).then(|| pods.memory_per_pod(RequestsOrLimits::Requests))
+    let pods = WorkloadPods::from_workload(pod, &empty_inventory);
+    (pods.pod_count > 0).then(|| pods.effective_memory_bytes_per_pod(RequestsOrLimits::Requests))
 }
 
 fn find_pod_spec(workload: &Value) -> &Value {

@@ -33,7 +33,7 @@ pub(super) struct MemoryRequestAndLimit {
 
 /// The identical Pods that a workload's controller creates, or a single bare Pod.
 #[derive(Debug)]
-pub(crate) struct PodGroup<'a> {
+pub(crate) struct WorkloadPods<'a> {
     spec: Option<&'a Value>,
     /// The number of Pods that the workload runs: 0 for a terminated Pod, and 1 for a DaemonSet that has no status yet.
     pub(crate) pod_count: u64,
@@ -66,7 +66,7 @@ struct LimitRangeDefaults {
     has_any_default: bool,
 }
 
-impl<'a> PodGroup<'a> {
+impl<'a> WorkloadPods<'a> {
     /// Reads the Pods of a workload or bare Pod, applying the LimitRanges and default `PriorityClass` from the
     /// inventory.
     pub(crate) fn from_workload(object: &'a Value, inventory: &'a dyn Inventory) -> Self {
@@ -113,7 +113,7 @@ impl<'a> PodGroup<'a> {
 
     /// Returns true if the memory overhead of the Pods' `RuntimeClass` is known, so that their computed memory includes
     /// it.
-    pub(crate) fn is_overhead_known(&self) -> bool {
+    pub(crate) fn is_runtime_class_overhead_known(&self) -> bool {
         self.overhead.is_some()
     }
 
@@ -124,10 +124,10 @@ impl<'a> PodGroup<'a> {
     /// Returns the effective memory request or limit of one Pod in bytes, including the overhead. A Pod-level amount
     /// takes precedence. Otherwise it is the sum over the containers and sidecars, or, if larger, an init container
     /// plus the sidecars that start before it.
-    pub(crate) fn memory_per_pod(&self, amount_kind: RequestsOrLimits) -> u64 {
+    pub(crate) fn effective_memory_bytes_per_pod(&self, amount_kind: RequestsOrLimits) -> u64 {
         let (mut sidecars, mut init_peak) = (0_u64, 0);
         for container in self.containers_in_field("initContainers") {
-            let memory = self.container_memory_bytes(container, amount_kind);
+            let memory = self.container_memory_bytes_with_defaults(container, amount_kind);
             if find_string_at(container, "/restartPolicy") == Some("Always") {
                 sidecars = sidecars.saturating_add(memory);
                 init_peak = init_peak.max(sidecars);
@@ -135,8 +135,9 @@ impl<'a> PodGroup<'a> {
                 init_peak = init_peak.max(sidecars.saturating_add(memory));
             }
         }
-        let running =
-            self.containers_in_field("containers").map(|container| self.container_memory_bytes(container, amount_kind));
+        let running = self
+            .containers_in_field("containers")
+            .map(|container| self.container_memory_bytes_with_defaults(container, amount_kind));
         let containers = running.fold(sidecars, u64::saturating_add).max(init_peak);
         let (request, limit) = (self.spec.and_then(memory_request_bytes), self.spec.and_then(memory_limit_bytes));
         let pod = match amount_kind {
@@ -156,16 +157,16 @@ impl<'a> PodGroup<'a> {
         let containers = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
         containers
             .map(|container| MemoryRequestAndLimit {
-                request: self.container_memory_bytes(container, RequestsOrLimits::Requests),
-                limit: self.container_memory_bytes(container, RequestsOrLimits::Limits),
+                request: self.container_memory_bytes_with_defaults(container, RequestsOrLimits::Requests),
+                limit: self.container_memory_bytes_with_defaults(container, RequestsOrLimits::Limits),
             })
             .collect()
     }
 
     /// Returns true if every container has this memory request or limit, from its spec or from a known default.
-    pub(crate) fn all_containers_set_memory(&self, amount_kind: RequestsOrLimits) -> bool {
+    pub(crate) fn all_containers_have_set_or_default_memory(&self, amount_kind: RequestsOrLimits) -> bool {
         let mut containers = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
-        containers.all(|container| self.container_memory_bytes(container, amount_kind) > 0)
+        containers.all(|container| self.container_memory_bytes_with_defaults(container, amount_kind) > 0)
     }
 
     /// Returns true if the Pods' QoS class is `BestEffort`: they have no request or limit for memory or CPU.
@@ -200,7 +201,7 @@ impl<'a> PodGroup<'a> {
 
     /// Returns a container's memory request or limit in bytes, or 0 if it has none. As in the API server, a missing
     /// request defaults to the limit, and then to the LimitRange's default.
-    fn container_memory_bytes(&self, container: &Value, amount_kind: RequestsOrLimits) -> u64 {
+    fn container_memory_bytes_with_defaults(&self, container: &Value, amount_kind: RequestsOrLimits) -> u64 {
         let limit = memory_limit_bytes(container);
         match amount_kind {
             RequestsOrLimits::Requests => memory_request_bytes(container).or(limit).or(self.defaults.request),
@@ -340,9 +341,9 @@ mod tests {
         let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec});
         let empty_inventory = Snapshot::new();
         let counted = |object: &Value| {
-            let pods = PodGroup::from_workload(object, &empty_inventory);
-            let memory =
-                [RequestsOrLimits::Requests, RequestsOrLimits::Limits].map(|counted| pods.memory_per_pod(counted));
+            let pods = WorkloadPods::from_workload(object, &empty_inventory);
+            let memory = [RequestsOrLimits::Requests, RequestsOrLimits::Limits]
+                .map(|counted| pods.effective_memory_bytes_per_pod(counted));
             (
                 memory,
                 pods.pod_count,

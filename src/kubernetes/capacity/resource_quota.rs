@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::pods::{PodGroup, RequestsOrLimits, parse_quantity_as_bytes};
+use super::pods::{RequestsOrLimits, WorkloadPods, parse_quantity_as_bytes};
 use super::scope::{QuotaScopes, ScopeError};
 use crate::kubernetes::{ObjectRef, json};
 
@@ -53,7 +53,7 @@ impl ResourceQuota {
     }
 
     /// Returns true if the quota counts these Pods, or if that can't be ruled out.
-    pub(crate) fn may_apply_to(&self, pods: &PodGroup) -> bool {
+    pub(crate) fn may_apply_to(&self, pods: &WorkloadPods) -> bool {
         match &self.scopes {
             Ok(scopes) => scopes.may_match_pods(pods),
             Err(ScopeError::Unknown(_)) => true,
@@ -62,7 +62,7 @@ impl ResourceQuota {
     }
 
     /// Returns true if the quota certainly counts these Pods.
-    pub(crate) fn certainly_applies_to(&self, pods: &PodGroup) -> bool {
+    pub(crate) fn certainly_applies_to(&self, pods: &WorkloadPods) -> bool {
         self.scopes.as_ref().is_ok_and(|scopes| scopes.certainly_match_pods(pods))
     }
 }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde_json::Value;
 
-use super::pods::{PodGroup, PodPriorityClass};
+use super::pods::{PodPriorityClass, WorkloadPods};
 use crate::kubernetes::{SelectorOperator, json};
 
 /// The scopes of a `ResourceQuota`. A quota without scopes counts all Pods.
@@ -50,7 +50,7 @@ impl QuotaScopes {
 
     /// Returns true if these Pods match all of the quota's scopes. Pods whose default `PriorityClass` is unknown count
     /// as having none.
-    pub(crate) fn match_pods(&self, pods: &PodGroup) -> bool {
+    pub(crate) fn match_pods_ignoring_unknown_default_priority(&self, pods: &WorkloadPods) -> bool {
         self.0.iter().all(|scope| match scope {
             QuotaScope::Terminating => pods.has_active_deadline(),
             QuotaScope::NotTerminating => !pods.has_active_deadline(),
@@ -67,17 +67,17 @@ impl QuotaScopes {
     }
 
     /// Returns true if the quota counts these Pods, or might do so depending on the default `PriorityClass`.
-    pub(crate) fn may_match_pods(&self, pods: &PodGroup) -> bool {
-        self.match_pods(pods) || self.depend_on_default_priority_class(pods)
+    pub(crate) fn may_match_pods(&self, pods: &WorkloadPods) -> bool {
+        self.match_pods_ignoring_unknown_default_priority(pods) || self.depend_on_unknown_default_priority_class(pods)
     }
 
     /// Returns true if the quota counts these Pods, whatever the default `PriorityClass` is.
-    pub(crate) fn certainly_match_pods(&self, pods: &PodGroup) -> bool {
-        self.match_pods(pods) && !self.depend_on_default_priority_class(pods)
+    pub(crate) fn certainly_match_pods(&self, pods: &WorkloadPods) -> bool {
+        self.match_pods_ignoring_unknown_default_priority(pods) && !self.depend_on_unknown_default_priority_class(pods)
     }
 
     /// Returns true if the cluster's default `PriorityClass` is unknown and decides if the quota counts these Pods.
-    pub(crate) fn depend_on_default_priority_class(&self, pods: &PodGroup) -> bool {
+    pub(crate) fn depend_on_unknown_default_priority_class(&self, pods: &WorkloadPods) -> bool {
         let by_class = self.0.iter().any(|scope| matches!(scope, QuotaScope::PriorityClass(..)));
         pods.priority_class() == PodPriorityClass::Unspecified && by_class
     }

@@ -12,7 +12,7 @@ pub(crate) fn count_surge_pods(workload: &Value, replicas: u64) -> u64 {
         _ if strategy == "Recreate" || text_at(workload, "/spec/updateStrategy/type") == "OnDelete" => return 0,
         "Deployment" => ("/spec/strategy/rollingUpdate/maxSurge", "25%"),
         "DeploymentConfig" => ("/spec/strategy/rollingParams/maxSurge", "25%"),
-        "Rollout" if runs_old_and_new_pods_in_full(workload) => return replicas,
+        "Rollout" if keeps_all_old_pods_until_traffic_moves(workload) => return replicas,
         "Rollout" => ("/spec/strategy/canary/maxSurge", "25%"),
         "DaemonSet" => ("/spec/updateStrategy/rollingUpdate/maxSurge", "0"),
         "CloneSet" => ("/spec/updateStrategy/maxSurge", "0"),
@@ -27,14 +27,14 @@ pub(crate) fn count_surge_pods(workload: &Value, replicas: u64) -> u64 {
 }
 
 /// Returns true if an Argo Rollout keeps all old Pods until traffic has moved to the new ones.
-fn runs_old_and_new_pods_in_full(rollout: &Value) -> bool {
+fn keeps_all_old_pods_until_traffic_moves(rollout: &Value) -> bool {
     let strategies = ["/spec/strategy/blueGreen", "/spec/strategy/canary/trafficRouting"];
     strategies.iter().any(|at| json::at(rollout, at).is_some_and(Value::is_object))
 }
 
 /// Returns the number of Pods that run the workload's current template; 0 if the controller has not yet observed the
 /// current generation.
-pub(crate) fn count_updated_pods(workload: &Value) -> u64 {
+pub(crate) fn count_pods_on_current_template(workload: &Value) -> u64 {
     let number = |at: &str| json::at(workload, at).and_then(Value::as_u64);
     if number("/status/observedGeneration") != number("/metadata/generation") {
         return 0;
@@ -69,12 +69,12 @@ mod tests {
     #[test]
     fn counts_updated_pods_only_for_the_observed_generation() {
         let updated = |generation: u64, observed: u64| {
-            count_updated_pods(&json!({
+            count_pods_on_current_template(&json!({
                 "metadata": {"generation": generation}, "status": {"observedGeneration": observed, "updatedReplicas": 2},
             }))
         };
         assert_eq!((updated(3, 3), updated(4, 3)), (2, 0));
-        assert_eq!(count_updated_pods(&json!({"status": {"updatedNumberScheduled": 5}})), 5);
-        assert_eq!(count_updated_pods(&json!({})), 0);
+        assert_eq!(count_pods_on_current_template(&json!({"status": {"updatedNumberScheduled": 5}})), 5);
+        assert_eq!(count_pods_on_current_template(&json!({})), 0);
     }
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::gitops::patches::UnappliedKustomizeOptions;
-use super::gitops::unapplied::{DeployerWithUnappliedFields, list_deployers_with_unapplied_fields};
+use super::gitops::unapplied::{DeployerWithUnappliedFields, list_redis_deployers_with_unapplied_fields};
 use super::helm::rendered_again::HelmReleases;
 use super::project::Project;
-use super::reach::trail::{ChangeStatus, InputIdentities};
+use super::reach::trail::{ChangeStatus, RenderInputIdentities};
 use super::run::RenderRun;
 use super::unrendered::convert_to_unjudged_inputs;
 use crate::manifests::set::ManifestSet;
@@ -17,14 +17,14 @@ use crate::rules::Ruleset;
 impl RenderRun<'_> {
     /// Builds the project from the results of the rendering run. In a before-and-after comparison, `compared_inputs`
     /// identifies the inputs of the project's other version; otherwise it is `None`.
-    pub(super) fn into_project(mut self, compared_inputs: Option<&InputIdentities>) -> Project {
+    pub(super) fn into_project(mut self, compared_inputs: Option<&RenderInputIdentities>) -> Project {
         let options = self.options;
         let patches = UnappliedKustomizeOptions::from_manifest_sets(
             self.manifest_sets(),
             &self.overlays.applied_deployers,
             &options.boundary,
         );
-        let unjudged = self.take_unjudged_inputs(compared_inputs);
+        let unjudged = self.take_unjudged_inputs_split_by_change(compared_inputs);
         let Self { renderer, plain, overlays, has_sources, inputs, helmfile_releases, .. } = self;
         Project {
             plain,
@@ -39,7 +39,10 @@ impl RenderRun<'_> {
             },
             unpaired: Vec::new(),
             boundary: options.boundary.clone(),
-            is_limited_to_changed: options.changed.as_ref().is_some_and(|changed| changed.are_named_by_user()),
+            is_limited_to_changed: options
+                .changed
+                .as_ref()
+                .is_some_and(|changed| changed.is_explicit_list_rather_than_diff()),
             has_sources,
             inputs,
             helmfile_releases,
@@ -47,7 +50,10 @@ impl RenderRun<'_> {
         }
     }
 
-    fn take_unjudged_inputs(&mut self, compared_inputs: Option<&InputIdentities>) -> UnjudgedInputs {
+    fn take_unjudged_inputs_split_by_change(
+        &mut self,
+        compared_inputs: Option<&RenderInputIdentities>,
+    ) -> UnjudgedInputs {
         let options = self.options;
         let is_reached =
             |trail: &ChangeStatus| options.changed.is_none() || trail.is_affected_by_change(compared_inputs);
@@ -56,7 +62,9 @@ impl RenderRun<'_> {
         let (mut inputs, mut unchanged) =
             (convert_to_unjudged_inputs(reached), convert_to_unjudged_inputs(unreached).all);
         unchanged
-            .extend(self.plain.take_unjudged_unaffected_by_change(|file| options.counts_as_changed(Path::new(file))));
+            .extend(self.plain.take_unjudged_unaffected_by_change(|file| {
+                options.is_path_changed_or_changes_unknown(Path::new(file))
+            }));
         for (set, trail) in &mut self.renderer.renderings {
             if !is_reached(trail) {
                 let has_reached = set.documents().iter().any(|document| document.is_affected_by_change);
@@ -68,27 +76,28 @@ impl RenderRun<'_> {
             self.renderer.unapplied_field_notes.drain(..).map(|(note, trail)| (is_reached(&trail), note)).collect();
         let sets: Vec<&ManifestSet> = self.manifest_sets().skip(1).chain([&self.plain]).collect();
         for DeployerWithUnappliedFields { note, document, folders } in
-            list_deployers_with_unapplied_fields(&sets, &options.boundary)
+            list_redis_deployers_with_unapplied_fields(&sets, &options.boundary)
         {
             let is_reached = options.changed.as_ref().is_none_or(|changed| {
                 document.is_affected_by_change
                     || changed.is_path_changed(Path::new(&*document.file))
-                    || changed.affects_any_folder(&folders)
+                    || changed.has_non_documentation_change_in_folders(&folders)
             });
             unapplied.push((is_reached, note));
         }
         unapplied.sort_by_key(|(is_reached, _)| !is_reached);
         for (is_reached, note) in unapplied {
             if inputs.all.iter().all(|input| input.diagnostic != note) {
-                inputs.add(UnjudgedInput::for_unsupported_server(note, Ruleset::V0_4), is_reached);
+                inputs.add(UnjudgedInput::for_redis_in_unsupported_format(note, Ruleset::V0_4), is_reached);
             }
         }
         for link in self.links_out.drain(..) {
-            let is_reached = link.file.as_deref().is_some_and(|file| options.counts_as_changed(Path::new(file)));
+            let is_reached =
+                link.file.as_deref().is_some_and(|file| options.is_path_changed_or_changes_unknown(Path::new(file)));
             inputs.add(
                 UnjudgedInput {
                     level: MessageLevel::Error,
-                    ..UnjudgedInput::for_unsupported_server(link, Ruleset::FIRST)
+                    ..UnjudgedInput::for_redis_in_unsupported_format(link, Ruleset::FIRST)
                 },
                 is_reached,
             );

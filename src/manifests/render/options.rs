@@ -66,13 +66,16 @@ impl RenderOptions {
 
     /// Returns true if the file, or any file in the folder, has changed. Without a list of changed files, every path
     /// counts as changed.
-    pub(crate) fn counts_as_changed(&self, path: &Path) -> bool {
+    pub(crate) fn is_path_changed_or_changes_unknown(&self, path: &Path) -> bool {
         self.changed.as_ref().is_none_or(|changed| changed.is_path_changed(path))
     }
 
     /// Returns true if the changed files may affect the configuration `file` of another tool, such as helmfile, or any
     /// file that it may read.
-    pub(super) fn changes_affect_tool_file(&self, file: Option<&str>) -> bool {
-        self.changed.as_ref().zip(file).is_none_or(|(changed, file)| changed.affects_tool_file(Path::new(file)))
+    pub(super) fn may_changes_affect_deploy_tool_file(&self, file: Option<&str>) -> bool {
+        self.changed
+            .as_ref()
+            .zip(file)
+            .is_none_or(|(changed, file)| changed.affects_deploy_tool_file_or_its_inputs(Path::new(file)))
     }
 }

@@ -9,7 +9,7 @@ use super::helm::helmfile::LiteralHelmfileReleases;
 use super::helm::loose_values::UnpairedValues;
 use super::helm::rendered_again::{HelmReleases, format_render_error};
 use super::kustomize::built::ProjectOverlays;
-use super::kustomize::kustomization::DraftFiles;
+use super::kustomize::kustomization::EditedFileContents;
 use super::kustomize::overlay::KustomizeOverlay;
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::set::ManifestSet;
@@ -41,10 +41,10 @@ pub(crate) struct Project {
 impl Project {
     /// Builds an overlay with the edited file contents in `drafts` instead of those on disk. Returns the built YAML, or
     /// an error message.
-    pub(crate) fn build_overlay_with_drafts(
+    pub(crate) fn build_overlay_with_edited_files(
         &self,
         overlay: &KustomizeOverlay,
-        drafts: DraftFiles,
+        drafts: EditedFileContents,
     ) -> Result<String, String> {
         let drafts = self.overlays.drafts.clone().into_iter().chain(drafts).collect();
         overlay

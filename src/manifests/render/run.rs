@@ -5,7 +5,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
-use super::gitops::fields::minimum_ruleset_for_application;
+use super::gitops::fields::ruleset_required_for_application_to_fail_run;
 use super::gitops::owners::DeployingObjects;
 use super::helm::chart::{ChartSource, LocalChart};
 use super::helm::chart_jobs::StandaloneChartPlanner;
@@ -13,11 +13,11 @@ use super::helm::helm_invocation::HelmInvocation;
 use super::helm::helmfile::LiteralHelmfileReleases;
 use super::helm::job::{
     CHART_INSTALLER_KINDS, HelmJob, drop_duplicate_environment_jobs, find_local_chart_folder,
-    flag_jobs_replaced_by_environments, read_jobs_from_gitops_object,
+    flag_default_values_jobs_replaced_by_environments, read_helm_jobs_for_charts_that_object_installs,
 };
 use super::helm::loose_values::pair_values_files_with_charts;
-use super::helm::published::replace_remote_chart_with_local_source;
-use super::helm::random_keys::record_random_secret_keys_of_overlays;
+use super::helm::published::replace_unavailable_remote_chart_with_its_source;
+use super::helm::random_keys::rebuild_overlays_to_record_random_secret_keys;
 use super::helm::renderer::HelmRenderer;
 use super::kustomize::builds::{DiscoveredInputs, OverlayBuilder};
 use super::kustomize::built::{BuiltOverlay, ProjectOverlays};
@@ -25,12 +25,12 @@ use super::kustomize::kustomization::InputRole;
 use super::kustomize::overlay::KustomizeOverlay;
 use super::options::RenderOptions;
 use super::reach::overlays::OverlayChanges;
-use super::reach::trail::InputIdentities;
+use super::reach::trail::RenderInputIdentities;
 use super::sources::find::ProjectSources;
 use super::sources::paths::ReadablePath;
 use super::tools::command::RenderTools;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::base_checkout::make_relative_to_working_dir;
+use crate::manifests::base_checkout::make_relative_if_under_working_dir;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::set::ManifestSet;
 use crate::rules::ruleset::should_render_helmfiles;
@@ -58,7 +58,7 @@ pub(super) struct RenderRun<'a> {
     pub(super) helmfile_releases: LiteralHelmfileReleases,
     /// The Helm jobs that are postponed. Each is rendered only if a change affects it or a related release.
     pub(super) postponed_jobs: Vec<HelmJob>,
-    pub(super) identities: InputIdentities,
+    pub(super) identities: RenderInputIdentities,
     /// Caches, for each chart folder, true if the chart may define further releases.
     defines_releases_cache: BTreeMap<PathBuf, bool>,
 }
@@ -88,10 +88,14 @@ impl<'a> RenderRun<'a> {
             wants_releases: options.allows_download,
             is_rendering_disabled: options.is_rendering_disabled,
         };
-        let (mut plain, mut built, overlays) =
-            builder.build_all_overlays(DiscoveredInputs { files, errors, outermost: overlays, inner });
+        let (mut plain, mut built, overlays) = builder.build_overlays_and_read_plain_manifests(DiscoveredInputs {
+            files,
+            errors,
+            outermost: overlays,
+            inner,
+        });
         plain.has_missing_path = absent;
-        record_random_secret_keys_of_overlays(&mut built, &plain, &tools, options);
+        rebuild_overlays_to_record_random_secret_keys(&mut built, &plain, &tools, options);
         let mut run = Self {
             options,
             renderer: HelmRenderer::new(options, tools),
@@ -106,7 +110,7 @@ impl<'a> RenderRun<'a> {
             inputs: BTreeSet::new(),
             helmfile_releases: LiteralHelmfileReleases::default(),
             postponed_jobs: Vec::new(),
-            identities: InputIdentities::new(),
+            identities: RenderInputIdentities::new(),
             defines_releases_cache: BTreeMap::new(),
         };
         let helmfile_jobs = run.read_helmfile_jobs(&tool_files);
@@ -114,17 +118,17 @@ impl<'a> RenderRun<'a> {
         run.add_built_overlays(built);
         // Releases are rendered first, so that a chart that a release installs is not also rendered with its defaults.
         run.render_or_postpone_jobs(helmfile_jobs);
-        let next = run.render_nested_releases(0);
+        let next = run.render_releases_recursively_from_set(0);
         let (installing, others): (Vec<LocalChart>, Vec<LocalChart>) =
-            charts.into_iter().partition(LocalChart::may_render_gitops_releases);
+            charts.into_iter().partition(LocalChart::may_render_applications_or_helm_releases);
         let declared_releases = run.handled_releases.clone();
         run.render_charts_that_define_releases(&installing);
-        let next = run.render_nested_releases(next);
+        let next = run.render_releases_recursively_from_set(next);
         let next = run.render_failed_charts_per_environment(&installing, declared_releases, next);
-        run.render_charts_without_releases(&others, &copies, &tool_files);
-        run.render_charts_outside_repository();
-        run.render_nested_releases(next);
-        run.renderer.finish_deferred_jobs(&run.plain);
+        run.render_charts_that_define_no_releases(&others, &copies, &tool_files);
+        run.render_configured_charts_outside_repository();
+        run.render_releases_recursively_from_set(next);
+        run.renderer.render_deferred_jobs_if_possible_clients(&run.plain);
         run
     }
 
@@ -134,12 +138,15 @@ impl<'a> RenderRun<'a> {
     }
 
     /// Renders the postponed jobs for which `is_wanted` is true. Returns false if there was no such job.
-    pub(super) fn render_postponed_jobs(&mut self, is_wanted: impl Fn(&HelmJob, &RenderTools) -> bool) -> bool {
+    pub(super) fn render_matching_postponed_jobs_if_any(
+        &mut self,
+        is_wanted: impl Fn(&HelmJob, &RenderTools) -> bool,
+    ) -> bool {
         let jobs: Vec<HelmJob> =
             self.postponed_jobs.extract_if(.., |job| is_wanted(job, &self.renderer.tools)).collect();
         let (has_jobs, next) = (!jobs.is_empty(), self.renderer.renderings.len() + 1);
-        self.renderer.render_jobs(jobs);
-        self.render_nested_releases(next);
+        self.renderer.render_or_defer_jobs_that_may_have_redis(jobs);
+        self.render_releases_recursively_from_set(next);
         has_jobs
     }
 
@@ -148,19 +155,19 @@ impl<'a> RenderRun<'a> {
         if options.is_rendering_disabled || !should_render_helmfiles(options.ruleset) {
             return Vec::new();
         }
-        let mut jobs = self.helmfile_releases.read_jobs_from_helmfiles(
+        let mut jobs = self.helmfile_releases.record_releases_and_return_helm_jobs(
             self.plain.other_files.iter().chain(helmfile_and_terraform_files),
             &options.boundary,
         );
         for job in &mut jobs {
-            replace_remote_chart_with_local_source(&mut job.release, &self.charts, options);
+            replace_unavailable_remote_chart_with_its_source(&mut job.release, &self.charts, options);
             self.installed_chart_folders.extend(find_local_chart_folder(job).cloned());
             if let Some(changed) = &options.changed {
                 job.trail = changed.change_status_of_job(job);
                 // If two checkouts are compared, `identity` already shows whether the release's entry in the helmfile
                 // has changed.
-                job.trail.is_changed |=
-                    changed.are_named_by_user() && changed.is_path_changed(Path::new(&*job.location.file));
+                job.trail.is_changed |= changed.is_explicit_list_rather_than_diff()
+                    && changed.is_path_changed(Path::new(&*job.location.file));
                 job.trail.identity += &changed.format_relative_to_checkout(Path::new(&*job.location.file));
             }
         }
@@ -173,7 +180,7 @@ impl<'a> RenderRun<'a> {
         // Changed documents are not marked if only plain manifests of two checkouts are compared: no marks are needed
         // then, and there may be very many files.
         let has_releases = CHART_INSTALLER_KINDS.iter().any(|kind| self.plain.documents_of_kind(kind).next().is_some());
-        if changed.are_named_by_user() || self.has_sources || has_releases {
+        if changed.is_explicit_list_rather_than_diff() || self.has_sources || has_releases {
             let mut files = BTreeMap::new();
             self.plain.mark_affected_by_change(|ManifestDocument { file, .. }| {
                 *files.entry(file.clone()).or_insert_with(|| changed.is_path_changed(Path::new(&**file)))
@@ -188,7 +195,7 @@ impl<'a> RenderRun<'a> {
                 changed.map(|changed| changed.change_status_of_overlay(&built.overlay)).unwrap_or_default();
             let overlay_changes = changed.map(|changed| OverlayChanges::new(changed, &built.overlay));
             self.identities.insert(change_status.identity.clone());
-            self.renderer.unrendered.extend(built.list_unrendered_parts(
+            self.renderer.unrendered.extend(built.list_build_failure_or_missing_inputs(
                 &self.renderer.tools,
                 &change_status,
                 overlay_changes.as_ref(),
@@ -205,7 +212,7 @@ impl<'a> RenderRun<'a> {
 
     /// Renders the releases in the manifest sets from `first_set_index` on, and the releases that those install.
     /// Returns the index of the first set that was not searched.
-    fn render_nested_releases(&mut self, mut first_set_index: usize) -> usize {
+    fn render_releases_recursively_from_set(&mut self, mut first_set_index: usize) -> usize {
         for _ in 0..=MAX_RELEASE_NESTING {
             let next = self.renderer.renderings.len() + 1;
             self.render_releases_in_sets(first_set_index);
@@ -238,15 +245,16 @@ impl<'a> RenderRun<'a> {
                     let since = if is_assumed {
                         job.release.minimum_ruleset
                     } else {
-                        set.since.max(minimum_ruleset_for_application(document.load_object()))
+                        set.since.max(ruleset_required_for_application_to_fail_run(document.load_object()))
                     };
                     if since <= self.options.ruleset {
                         self.installed_chart_folders.extend(find_local_chart_folder(&job).cloned());
                     }
                     if let Some(changed) = &self.options.changed {
                         job.trail = changed.change_status_of_release(&job, document, &nearest);
-                        if !changed.are_named_by_user() {
-                            job.trail.identity += &changed.format_deployer_chains(&owners, document, set);
+                        if !changed.is_explicit_list_rather_than_diff() {
+                            job.trail.identity +=
+                                &changed.format_deployer_chains_for_comparison(&owners, document, set);
                         }
                     }
                     jobs.push(job);
@@ -260,7 +268,7 @@ impl<'a> RenderRun<'a> {
     /// Renders the charts that may define further releases. A chart that another of these charts installs is rendered
     /// only through that release.
     fn render_charts_that_define_releases(&mut self, charts: &[LocalChart]) {
-        let mut jobs = self.list_jobs_for_charts(charts);
+        let mut jobs = self.list_jobs_for_standalone_charts(charts);
         if jobs.len() > 1 {
             self.renderer.run_helm_and_cache_outputs(&jobs);
             let mut installed = BTreeSet::new();
@@ -282,8 +290,12 @@ impl<'a> RenderRun<'a> {
                 }
             }
             self.installed_chart_folders.extend(installed);
-            let wanted: Vec<PathBuf> =
-                self.list_jobs_for_charts(charts).iter().filter_map(find_local_chart_folder).cloned().collect();
+            let wanted: Vec<PathBuf> = self
+                .list_jobs_for_standalone_charts(charts)
+                .iter()
+                .filter_map(find_local_chart_folder)
+                .cloned()
+                .collect();
             jobs.retain(|job| find_local_chart_folder(job).is_some_and(|folder| wanted.contains(folder)));
         }
         let mut expanded_jobs = Vec::new();
@@ -323,13 +335,13 @@ impl<'a> RenderRun<'a> {
         jobs.retain(|job| job.release.minimum_ruleset.is_some());
         let guessed = std::mem::replace(&mut self.handled_releases, declared_releases);
         self.render_or_postpone_jobs(jobs);
-        let next_set_index = self.render_nested_releases(next_set_index);
+        let next_set_index = self.render_releases_recursively_from_set(next_set_index);
         self.handled_releases = guessed;
         next_set_index
     }
 
     /// Renders the charts that define no releases, and those `public_chart_copies` for which a values file was found.
-    fn render_charts_without_releases(
+    fn render_charts_that_define_no_releases(
         &mut self,
         charts: &[LocalChart],
         public_chart_copies: &[LocalChart],
@@ -351,9 +363,9 @@ impl<'a> RenderRun<'a> {
             // If a release uses the chart, no values files are guessed, even if the ruleset does not count that release
             // yet.
             if self.inputs.contains(&chart.folder.canonical) {
-                jobs.extend(choice.list_jobs_with_given_values(std::slice::from_ref(chart)));
+                jobs.extend(choice.list_jobs_with_user_or_default_values(std::slice::from_ref(chart)));
             } else {
-                jobs.extend(choice.list_jobs_with_guessed_environments(chart, &pairs));
+                jobs.extend(choice.list_jobs_guessing_values_files_if_none_given(chart, &pairs));
             }
         }
         self.render_or_postpone_jobs(jobs);
@@ -361,9 +373,9 @@ impl<'a> RenderRun<'a> {
 
     /// Renders the charts from `--charts` that are outside the repository and have an entry in plimsoll.toml. An entry
     /// with values files counts only if this run includes one of them.
-    fn render_charts_outside_repository(&mut self) {
+    fn render_configured_charts_outside_repository(&mut self) {
         let options = self.options;
-        let mut folders = options.store.list_folders_of_newest_charts();
+        let mut folders = options.store.list_newest_unpacked_folder_of_each_chart();
         folders.retain(|folder| {
             let mut entries = options.charts.iter().filter(|(chart, _)| *chart == folder.canonical);
             !options.boundary.allows_canonical_path(&folder.canonical)
@@ -372,22 +384,22 @@ impl<'a> RenderRun<'a> {
                 })
         });
         let charts: Vec<LocalChart> = folders.into_iter().map(LocalChart::from_folder).collect();
-        self.render_or_postpone_jobs(self.list_jobs_for_charts(&charts));
+        self.render_or_postpone_jobs(self.list_jobs_for_standalone_charts(&charts));
     }
 
     fn is_values_file_among_inputs(&self, values_file: &Path) -> bool {
-        let name = make_relative_to_working_dir(values_file);
-        self.plain.other_files.iter().any(|file| make_relative_to_working_dir(file) == name)
+        let name = make_relative_if_under_working_dir(values_file);
+        self.plain.other_files.iter().any(|file| make_relative_if_under_working_dir(file) == name)
     }
 
-    fn list_jobs_for_charts(&self, charts: &[LocalChart]) -> Vec<HelmJob> {
+    fn list_jobs_for_standalone_charts(&self, charts: &[LocalChart]) -> Vec<HelmJob> {
         StandaloneChartPlanner { options: self.options, installed_chart_folders: &self.installed_chart_folders }
-            .list_jobs_with_given_values(charts)
+            .list_jobs_with_user_or_default_values(charts)
     }
 
     fn render_or_postpone_jobs(&mut self, mut jobs: Vec<HelmJob>) {
         drop_duplicate_environment_jobs(&mut jobs);
-        flag_jobs_replaced_by_environments(&mut jobs);
+        flag_default_values_jobs_replaced_by_environments(&mut jobs);
         self.inputs.extend(
             jobs.iter()
                 .filter_map(|job| job.release.invocation.as_ref().ok())
@@ -406,7 +418,7 @@ impl<'a> RenderRun<'a> {
                 );
             }
         }
-        self.renderer.render_jobs(jobs);
+        self.renderer.render_or_defer_jobs_that_may_have_redis(jobs);
     }
 
     fn read_release_jobs(
@@ -415,7 +427,7 @@ impl<'a> RenderRun<'a> {
         own_set: &ManifestSet,
         all_sets: &[&ManifestSet],
     ) -> Vec<HelmJob> {
-        let mut jobs = read_jobs_from_gitops_object(
+        let mut jobs = read_helm_jobs_for_charts_that_object_installs(
             release_object,
             own_set,
             all_sets,
@@ -423,7 +435,7 @@ impl<'a> RenderRun<'a> {
             &self.unbuilt_kustomizations,
         );
         for job in &mut jobs {
-            replace_remote_chart_with_local_source(&mut job.release, &self.charts, self.options);
+            replace_unavailable_remote_chart_with_its_source(&mut job.release, &self.charts, self.options);
         }
         jobs
     }
@@ -442,12 +454,16 @@ fn may_define_nested_releases(job: &HelmJob, cache: &mut BTreeMap<PathBuf, bool>
     let has_source = |text: String| text.contains("repoURL") || text.contains("sourceRef");
     let may_install = |folder: ReadablePath| {
         folder.join_existing("values.yaml").and_then(|file| file.read_text()).is_some_and(has_source)
-            || LocalChart::from_folder(folder).may_render_gitops_releases()
+            || LocalChart::from_folder(folder).may_render_applications_or_helm_releases()
     };
     let chart = job.release.chart.as_ref().and_then(ChartSource::as_local);
     chart.is_some_and(|chart| {
         *cache
             .entry(chart.folder.canonical.clone())
             .or_insert_with(|| chart.list_own_and_local_dependency_folders().into_iter().any(may_install))
-    }) || job.release.invocation.as_ref().is_ok_and(|invocation| has_source(invocation.read_values_as_text()))
+    }) || job
+        .release
+        .invocation
+        .as_ref()
+        .is_ok_and(|invocation| has_source(invocation.read_values_and_post_renderers_as_text()))
 }

@@ -4,11 +4,13 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use super::helm::job::{HelmJob, find_local_chart_folder, lacks_local_chart_invocation, list_remote_charts};
+use super::helm::job::{
+    HelmJob, find_local_chart_folder, has_remote_chart_or_cannot_be_rendered, list_charts_that_job_must_download,
+};
 use super::options::RenderOptions;
 use super::project::Project;
-use super::reach::neighbours::{CrossSetFacts, RelatedReleases};
-use super::reach::trail::InputIdentities;
+use super::reach::neighbours::{FactsAffectingOtherReleases, UnchangedReleasesToRender};
+use super::reach::trail::RenderInputIdentities;
 use super::run::RenderRun;
 use super::sources::find::ProjectSources;
 use super::survey::UnrenderedRedisSurvey;
@@ -20,10 +22,10 @@ pub(crate) fn read_project(sources: ProjectSources, options: &RenderOptions) -> 
     let survey = UnrenderedRedisSurvey::new(&sources);
     let mut run = RenderRun::read_and_render(sources, options);
     if options.changed.is_some() {
-        render_releases_affected_by_named_files(&mut run);
+        render_releases_affected_by_listed_changes(&mut run);
     }
     let mut project = run.into_project(None);
-    survey.add_results_to_project(&mut project, options);
+    survey.search_and_add_results_to_project(&mut project, options);
     project.unjudged.all.retain(|input| !input.is_unaffected_by_change());
     project
 }
@@ -45,22 +47,23 @@ pub(crate) fn read_new_and_old_project(
     old_options.store.add_vendored_dependencies(charts);
     let mut old = RenderRun::read_and_render(old_sources, &old_options);
     let [new_identities, old_identities] = render_releases_affected_in_both_checkouts(&mut new, &mut old);
-    new.render_postponed_jobs(is_known_to_be_unrenderable);
+    new.render_matching_postponed_jobs_if_any(is_known_to_be_unrenderable);
     for job in &new.postponed_jobs {
         new.renderer.report_missing_redis_dependency(job);
     }
     let (mut new, mut old) = (new.into_project(Some(&old_identities)), old.into_project(Some(&new_identities)));
-    new_survey.add_results_to_project(&mut new, new_options);
-    old_survey.add_results_to_project(&mut old, &old_options);
+    new_survey.search_and_add_results_to_project(&mut new, new_options);
+    old_survey.search_and_add_results_to_project(&mut old, &old_options);
     [new, old]
 }
 
-fn render_releases_affected_by_named_files(run: &mut RenderRun) {
+fn render_releases_affected_by_listed_changes(run: &mut RenderRun) {
     let folders = loop {
-        while render_affected_jobs(run, None) {}
-        let facts = collect_cross_set_facts(run, false);
-        let neighbours = RelatedReleases::from_differing_facts(&facts, &CrossSetFacts::default());
-        if !run.render_postponed_jobs(|job, _| neighbours.includes_job(job)) {
+        while render_jobs_affected_by_change_if_any(run, None) {}
+        let facts = collect_facts_affecting_other_releases(run, false);
+        let neighbours =
+            UnchangedReleasesToRender::from_differing_facts(&facts, &FactsAffectingOtherReleases::default());
+        if !run.render_matching_postponed_jobs_if_any(|job, _| neighbours.includes_job(job)) {
             break facts.deployed_folders;
         }
     };
@@ -74,18 +77,18 @@ fn render_releases_affected_by_named_files(run: &mut RenderRun) {
 
 /// Renders the affected and related releases of both checkouts. Returns the input identities of the new checkout, then
 /// of the old.
-fn render_releases_affected_in_both_checkouts(new: &mut RenderRun, old: &mut RenderRun) -> [InputIdentities; 2] {
+fn render_releases_affected_in_both_checkouts(new: &mut RenderRun, old: &mut RenderRun) -> [RenderInputIdentities; 2] {
     loop {
         let (new_identities, old_identities) = (new.identities.clone(), old.identities.clone());
-        let mut has_rendered = render_affected_jobs(new, Some(&old_identities));
-        has_rendered |= render_affected_jobs(old, Some(&new_identities));
+        let mut has_rendered = render_jobs_affected_by_change_if_any(new, Some(&old_identities));
+        has_rendered |= render_jobs_affected_by_change_if_any(old, Some(&new_identities));
         if !has_rendered && !new.postponed_jobs.is_empty() {
-            let neighbours = RelatedReleases::from_differing_facts(
-                &collect_cross_set_facts(new, true),
-                &collect_cross_set_facts(old, true),
+            let neighbours = UnchangedReleasesToRender::from_differing_facts(
+                &collect_facts_affecting_other_releases(new, true),
+                &collect_facts_affecting_other_releases(old, true),
             );
-            has_rendered |= new.render_postponed_jobs(|job, _| neighbours.includes_job(job));
-            has_rendered |= old.render_postponed_jobs(|job, _| neighbours.includes_job(job));
+            has_rendered |= new.render_matching_postponed_jobs_if_any(|job, _| neighbours.includes_job(job));
+            has_rendered |= old.render_matching_postponed_jobs_if_any(|job, _| neighbours.includes_job(job));
         }
         if !has_rendered {
             return [new_identities, old_identities];
@@ -95,9 +98,12 @@ fn render_releases_affected_in_both_checkouts(new: &mut RenderRun, old: &mut Ren
 
 /// Renders the postponed jobs that a change affects, and marks the objects of affected renderings. Returns false if no
 /// job was rendered.
-fn render_affected_jobs(run: &mut RenderRun, identities_in_other_checkout: Option<&InputIdentities>) -> bool {
-    let has_rendered =
-        run.render_postponed_jobs(|job, _| job.trail.is_affected_by_change(identities_in_other_checkout));
+fn render_jobs_affected_by_change_if_any(
+    run: &mut RenderRun,
+    identities_in_other_checkout: Option<&RenderInputIdentities>,
+) -> bool {
+    let has_rendered = run
+        .render_matching_postponed_jobs_if_any(|job, _| job.trail.is_affected_by_change(identities_in_other_checkout));
     for (set, _) in run
         .renderer
         .renderings
@@ -109,8 +115,8 @@ fn render_affected_jobs(run: &mut RenderRun, identities_in_other_checkout: Optio
     has_rendered
 }
 
-fn collect_cross_set_facts(run: &RenderRun, compares_checkouts: bool) -> CrossSetFacts {
-    let mut facts = CrossSetFacts::default();
+fn collect_facts_affecting_other_releases(run: &RenderRun, compares_checkouts: bool) -> FactsAffectingOtherReleases {
+    let mut facts = FactsAffectingOtherReleases::default();
     for set in run.manifest_sets() {
         facts.add_manifest_set(set, compares_checkouts, &run.options.boundary);
     }
@@ -120,7 +126,7 @@ fn collect_cross_set_facts(run: &RenderRun, compares_checkouts: bool) -> CrossSe
 /// Returns true if a job is known to be unrenderable without running Helm or downloading a chart.
 fn is_known_to_be_unrenderable(job: &HelmJob, tools: &RenderTools) -> bool {
     job.release.invocation.is_err()
-        || (lacks_local_chart_invocation(job)
+        || (has_remote_chart_or_cannot_be_rendered(job)
             && !tools.allows_download
-            && list_remote_charts(job).iter().any(|chart| tools.find_or_download_chart(chart).is_err()))
+            && list_charts_that_job_must_download(job).iter().any(|chart| tools.find_or_download_chart(chart).is_err()))
 }

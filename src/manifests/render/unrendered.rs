@@ -67,14 +67,14 @@ fn group_messages_by_missing_tool(unrendered_inputs: &[UnrenderedInput]) -> Vec<
         match unrendered.obstacle {
             RenderError::MissingTool(tool) if unrendered.may_involve_redis() => {
                 by_tool.entry(tool).or_default().push(unrendered);
-                if unrendered.is_reported_separately() {
+                if unrendered.needs_own_entry_in_reports() {
                     inputs.push(UnjudgedInput { level: MessageLevel::Folded, ..unrendered.to_unjudged_input(0) });
                 }
             }
             RenderError::MissingTool(_) => {}
             // An unavailable external chart without evidence of Redis gets no message, because repositories have many
             // such releases.
-            _ if unrendered.is_expected_external_chart_failure() && !unrendered.may_involve_redis() => {}
+            _ if unrendered.is_external_chart_unavailable_or_unsupported() && !unrendered.may_involve_redis() => {}
             _ => inputs.push(unrendered.to_unjudged_input(0)),
         }
     }
@@ -85,7 +85,7 @@ fn group_messages_by_missing_tool(unrendered_inputs: &[UnrenderedInput]) -> Vec<
             .max_by_key(|unrendered| (unrendered.redis_likelihood.is_server_likely(), unrendered.redis_likelihood))
         {
             let mut line = worst.to_unjudged_input(lacking_tool.len() - 1);
-            line.is_reported &= !worst.is_reported_separately();
+            line.is_reported &= !worst.needs_own_entry_in_reports();
             inputs.push(line);
         }
     }
@@ -143,7 +143,7 @@ impl UnrenderedInput {
             None if self.redis_likelihood == RedisLikelihood::Implied => Ruleset::V0_3,
             None => Ruleset::FIRST,
         };
-        let is_reported = self.redis_likelihood.is_server_likely() || self.is_reported_separately();
+        let is_reported = self.redis_likelihood.is_server_likely() || self.needs_own_entry_in_reports();
         UnjudgedInput {
             diagnostic: self.to_diagnostic(other_input_count),
             evidence,
@@ -163,18 +163,18 @@ impl UnrenderedInput {
 
     /// Returns true if reports list this input separately, even if it shares a message with others or only mentions
     /// Redis.
-    fn is_reported_separately(&self) -> bool {
+    fn needs_own_entry_in_reports(&self) -> bool {
         self.since.is_none() && self.may_involve_redis() && !self.should_fail_run()
     }
 
     /// Returns true if a release's chart is outside the repository and is unavailable offline or unsupported. That is
     /// normal, unlike a missing tool or a Helm error.
-    fn is_expected_external_chart_failure(&self) -> bool {
+    fn is_external_chart_unavailable_or_unsupported(&self) -> bool {
         self.is_external && !matches!(self.obstacle, RenderError::MissingTool(_) | RenderError::Failed(_))
     }
 
     fn should_fail_run(&self) -> bool {
-        self.redis_likelihood == RedisLikelihood::Server && !self.is_expected_external_chart_failure()
+        self.redis_likelihood == RedisLikelihood::Server && !self.is_external_chart_unavailable_or_unsupported()
     }
 
     fn to_diagnostic(&self, other_input_count: usize) -> Diagnostic {

@@ -12,7 +12,10 @@ use crate::yaml::Diagnostic;
 /// Returns warnings about objects that are defined more than once in one folder. The files of a folder are applied
 /// together, or are two environments of one application, so every definition is still judged. The same name in two
 /// folders belongs to another cluster or environment.
-pub(super) fn find_duplicate_definitions(documents: &[ManifestDocument], by_name: &NameIndex) -> Vec<Diagnostic> {
+pub(super) fn warn_about_duplicates_within_folder(
+    documents: &[ManifestDocument],
+    by_name: &NameIndex,
+) -> Vec<Diagnostic> {
     let same_named = by_name.find_positions_with_duplicate_hash().into_iter().filter_map(|index| documents.get(index));
     let mut last: HashMap<(&str, &ObjectRef), &ManifestDocument> = HashMap::new();
     let (mut repeats, mut unrelated) = (Vec::new(), Vec::new());

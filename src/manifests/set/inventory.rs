@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{DocumentId, ManifestSet};
 use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, Seen, index_clients_by_service};
-use crate::manifests::clients::read_client_with_proxy_services;
+use crate::manifests::clients::read_as_redis_client_with_services_if_proxy;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::lists::ObjectsByNamespace;
 
@@ -31,7 +31,9 @@ impl ManifestSet {
         match self.unseen.as_ref().and_then(|unseen| unseen.reason_lookup_is_unknown(lookup)) {
             Some(reason) => Seen::Unknown(format!("{}: {reason}", lookup.needs())),
             // A workload's ConfigMap or Secret may come from another chart, or already exist in the cluster.
-            None if self.unseen.is_none() && is_configuration_object_lookup(lookup) => Seen::Unknown(lookup.needs()),
+            None if self.unseen.is_none() && is_lookup_of_one_object_of_configuration_kind(lookup) => {
+                Seen::Unknown(lookup.needs())
+            }
             None if self.is_partial && matches!(lookup, Lookup::Object(name) if name.kind == "Service") => {
                 Seen::Unknown(lookup.needs())
             }
@@ -42,7 +44,10 @@ impl ManifestSet {
     /// Returns all objects of `kind` in the namespace of `lookup`.
     pub(in crate::manifests) fn look_up_list(&self, kind: &'static Kind, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         if *kind == Kind::CLIENTS {
-            return self.client_index().get(lookup.namespace()).map_or(Seen::Absent, |clients| Seen::Found(clients));
+            return self
+                .redis_clients_by_service()
+                .get(lookup.namespace())
+                .map_or(Seen::Absent, |clients| Seen::Found(clients));
         }
         if self.unseen.as_ref().is_some_and(|unseen| unseen.reason_lookup_is_unknown(lookup).is_some()) {
             return self.result_for_missing_object(lookup); // An incomplete list counts as unknown.
@@ -53,13 +58,16 @@ impl ManifestSet {
     }
 
     /// Returns the index of the Redis clients of all Services. The index is built on first use.
-    pub(crate) fn client_index(&self) -> &ClientIndex {
+    pub(crate) fn redis_clients_by_service(&self) -> &ClientIndex {
         self.clients.get_or_init(|| {
             let documents = self.documents.iter();
-            let running = documents.filter(|document| Kind::of(&document.name).is_some_and(Kind::runs_pods));
-            let listed = running.filter(|document| self.should_appear_in_lists(document));
+            let running = documents
+                .filter(|document| Kind::of(&document.name).is_some_and(Kind::has_pod_template_or_is_cron_job));
+            let listed = running.filter(|document| self.is_not_superseded_by_duplicate(document));
             index_clients_by_service(
-                listed.map(|document| read_client_with_proxy_services(document, self.documents_of_kind("Service"))),
+                listed.map(|document| {
+                    read_as_redis_client_with_services_if_proxy(document, self.documents_of_kind("Service"))
+                }),
                 self,
             )
         })
@@ -69,12 +77,12 @@ impl ManifestSet {
         let documents: Vec<&ManifestDocument> = if *kind == Kind::REDIS_CANDIDATES {
             self.redis_candidate_documents().collect()
         } else if *kind == Kind::SERVICE {
-            self.redis_services().collect()
+            self.services_that_may_select_redis().collect()
         } else {
             self.documents_of_kind(kind.name).collect()
         };
         let mut lists = ObjectsByNamespace::new(kind);
-        for document in documents.into_iter().filter(|document| self.should_appear_in_lists(document)) {
+        for document in documents.into_iter().filter(|document| self.is_not_superseded_by_duplicate(document)) {
             if let Some(DocumentId(position)) = self.id_of(document) {
                 lists.add_document(position, document);
             }
@@ -84,11 +92,11 @@ impl ManifestSet {
 
     /// Returns false if a later document of the same file replaces `document`, or if the last document with its name is
     /// an identical copy.
-    fn should_appear_in_lists(&self, document: &ManifestDocument) -> bool {
+    fn is_not_superseded_by_duplicate(&self, document: &ManifestDocument) -> bool {
         if !document.is_named {
             return true;
         }
-        let near = self.namesakes.find_positions_nearest_to_file(&document.name, &document.file);
+        let near = self.namesakes.find_positions_of_name_nearest_file_first(&document.name, &document.file);
         let mut near = near.filter_map(|index| self.documents.get(index));
         let (Some(in_file), Some(last)) = (near.next(), near.last()) else { return true };
         std::ptr::eq(in_file, document)
@@ -96,6 +104,6 @@ impl ManifestSet {
     }
 }
 
-fn is_configuration_object_lookup(lookup: &Lookup) -> bool {
+fn is_lookup_of_one_object_of_configuration_kind(lookup: &Lookup) -> bool {
     matches!(lookup, Lookup::Object(_)) && lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
 }

@@ -10,18 +10,18 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-use self::duplicates::find_duplicate_definitions;
 pub(super) use self::duplicates::parent_folder_of_path;
+use self::duplicates::warn_about_duplicates_within_folder;
 use super::assumption::RenderAssumption;
 use super::definitions::drop_crd_schemas;
 use super::document::ManifestDocument;
-use super::keep::{RedisPodLabels, choose_object_retention};
+use super::keep::{RedisPodLabels, choose_how_much_of_object_to_keep};
 use super::labels::read_namespace_name_and_labels;
 use super::lists::ObjectsByNamespace;
 use super::name_index::{DuplicateNameIndex, NameIndex};
 use super::read::Manifests;
 use super::render::RenderingOrigin;
-use super::unjudged::{UnjudgedObject, find_owners_of_unsupported_operators};
+use super::unjudged::{UnjudgedObject, find_owning_resources_of_unsupported_operators};
 use super::unseen::UnseenClusterObjects;
 use crate::kubernetes::{ClientIndex, Kind, ObjectRef};
 use crate::policy::Labels;
@@ -83,7 +83,10 @@ pub(crate) struct ManifestSet {
 impl ManifestSet {
     /// Reads files and folders, and standard input for `-`. Objects without a namespace get `default_namespace`.
     pub(crate) fn read_paths(paths: &[PathBuf], default_namespace: Option<&str>) -> Self {
-        Self::new(Manifests::read_with_retention(paths, choose_object_retention), default_namespace)
+        Self::new(
+            Manifests::read_keeping_only_chosen_objects(paths, choose_how_much_of_object_to_keep),
+            default_namespace,
+        )
     }
 
     /// Builds a manifest set from documents that were already parsed.
@@ -92,12 +95,12 @@ impl ManifestSet {
     }
 
     fn new(mut manifests: Manifests, default_namespace: Option<&str>) -> Self {
-        manifests.fill_missing_namespaces(default_namespace);
+        manifests.set_or_infer_missing_namespaces(default_namespace);
         Self::build_indexes(manifests)
     }
 
     fn build_indexes(mut manifests: Manifests) -> Self {
-        let notes = manifests.take_notes();
+        let notes = manifests.take_non_failing_warnings();
         manifests.documents.iter_mut().for_each(ManifestDocument::expand_plan_into_pod_template);
         let Manifests {
             documents,
@@ -114,7 +117,7 @@ impl ManifestSet {
             diagnostics.sort_by(|first, second| file_and_line_of(first).cmp(&file_and_line_of(second)));
         }
         let by_name = NameIndex::new(documents.iter().map(|document| &document.name));
-        let repeats = find_duplicate_definitions(&documents, &by_name);
+        let repeats = warn_about_duplicates_within_folder(&documents, &by_name);
         let shared = by_name
             .find_positions_with_duplicate_hash()
             .into_iter()
@@ -163,7 +166,7 @@ impl ManifestSet {
     ) -> Self {
         Self::new(
             Manifests { diagnostics: errors, ..Manifests::default() }
-                .read_and_append_files(files, Some(choose_object_retention)),
+                .read_and_append_files(files, Some(choose_how_much_of_object_to_keep)),
             default_namespace,
         )
     }
@@ -193,7 +196,7 @@ impl ManifestSet {
     /// Converts the set into its documents and messages. Only a rendering is sure to contain all objects that were
     /// read.
     pub(crate) fn into_manifests(self) -> Manifests {
-        let notes = self.list_notes();
+        let notes = self.list_notes_and_rendering_caveats();
         let Self { documents, diagnostics, unjudged, object_count: objects, .. } = self;
         Manifests { documents, diagnostics, notes, unjudged, object_count: objects, ..Manifests::default() }
     }
@@ -205,19 +208,19 @@ impl ManifestSet {
     }
 
     /// Lists the Services that may select a Redis Pod, without parsing the other Services again.
-    pub(super) fn redis_services(&self) -> impl Iterator<Item = &ManifestDocument> {
+    pub(super) fn services_that_may_select_redis(&self) -> impl Iterator<Item = &ManifestDocument> {
         let pods = RedisPodLabels::from_workloads(self.redis_candidate_documents());
-        self.documents_of_kind("Service").filter(move |service| pods.may_be_affected_by_service(service))
+        self.documents_of_kind("Service").filter(move |service| pods.may_service_select_or_affect_redis_pods(service))
     }
 
     /// Lists the Services in `namespace` that may select a Redis Pod.
-    pub(super) fn redis_services_in_namespace(
+    pub(super) fn namespace_services_that_may_select_redis(
         &self,
         namespace: &str,
     ) -> impl Iterator<Item = &ManifestDocument> + use<'_> {
         let by_namespace = self.redis_service_indices.get_or_init(|| {
             let mut indices: HashMap<String, Vec<usize>> = HashMap::new();
-            for service in self.redis_services() {
+            for service in self.services_that_may_select_redis() {
                 indices.entry(service.name.namespace.clone()).or_default().extend(self.id_of(service).map(|id| id.0));
             }
             indices
@@ -245,8 +248,9 @@ impl ManifestSet {
         object_count: usize,
         unseen: UnseenClusterObjects,
     ) -> Self {
-        let unjudged =
-            find_owners_of_unsupported_operators(documents.iter().map(ManifestDocument::load_object_without_caching));
+        let unjudged = find_owning_resources_of_unsupported_operators(
+            documents.iter().map(ManifestDocument::load_object_without_caching),
+        );
         let set = Self::build_indexes(Manifests { documents, unjudged, object_count, ..Manifests::default() });
         Self { unseen: Some(unseen), ..set }
     }
@@ -260,14 +264,14 @@ impl ManifestSet {
     }
 
     /// Frees the parsed JSON of the objects that are also stored in serialized form. They are parsed again on demand.
-    pub(crate) fn free_parsed_json(&mut self) {
-        self.documents.iter_mut().for_each(ManifestDocument::free_parsed_object);
+    pub(crate) fn free_json_that_can_be_parsed_again(&mut self) {
+        self.documents.iter_mut().for_each(ManifestDocument::free_parsed_object_if_stored_as_json);
         self.lists.values_mut().filter_map(OnceLock::get_mut).for_each(ObjectsByNamespace::free_parsed_objects);
     }
 
     /// Treats the set as a dump of a cluster. If the dump has no object of a kind, objects of that kind are unknown
     /// instead of absent.
-    pub(crate) fn into_cluster_dump(self) -> Self {
+    pub(crate) fn treat_absent_kinds_as_unknown(self) -> Self {
         let saved: BTreeSet<&Kind> = self.documents.iter().filter_map(|document| Kind::of(&document.name)).collect();
         // ResourceQuotas still count as absent: most namespaces have none, and a dump does not record an empty kind.
         let missing = Kind::all().iter().filter(|kind| !saved.contains(kind) && **kind != Kind::RESOURCE_QUOTA);
@@ -292,7 +296,7 @@ impl ManifestSet {
     }
 
     /// Lists the Pods that may run Redis, without parsing the other Pods again.
-    pub(crate) fn redis_pods(&self) -> impl Iterator<Item = &Arc<Value>> {
+    pub(crate) fn pods_that_may_run_redis(&self) -> impl Iterator<Item = &Arc<Value>> {
         self.redis_candidate_documents()
             .filter(|document| document.name.kind == "Pod")
             .map(ManifestDocument::load_object)
@@ -305,9 +309,10 @@ impl ManifestSet {
 
     /// Returns the workloads and operator resources that may run Redis. Their parsed JSON was kept in memory.
     pub(super) fn redis_candidate_documents(&self) -> impl Iterator<Item = &ManifestDocument> {
-        let kept = self.documents.iter().filter(|document| document.is_object_in_memory());
+        let kept = self.documents.iter().filter(|document| document.is_in_memory_parsed_or_as_json());
         kept.filter(|document| {
-            Kind::of(&document.name).is_some_and(|kind| kind.template.is_some() || kind.is_operator_resource())
+            Kind::of(&document.name)
+                .is_some_and(|kind| kind.template.is_some() || kind.is_redis_operator_custom_resource())
         })
     }
 
@@ -325,8 +330,10 @@ impl ManifestSet {
         if named.next().is_none() {
             return Some(first);
         }
-        let mut near =
-            self.namesakes.find_positions_nearest_to_file(name, file).filter_map(|index| self.documents.get(index));
+        let mut near = self
+            .namesakes
+            .find_positions_of_name_nearest_file_first(name, file)
+            .filter_map(|index| self.documents.get(index));
         near.find(|document| document.name == *name)
     }
 
@@ -355,8 +362,8 @@ impl ManifestSet {
     }
 
     /// Returns the file and the name of the resource from which Kustomize built the object `rendered`.
-    pub(crate) fn find_base_resource(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
-        self.origin.as_ref()?.find_base_resource(rendered)
+    pub(crate) fn find_file_and_name_of_base_resource(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
+        self.origin.as_ref()?.find_file_and_name_of_base_resource(rendered)
     }
 
     pub(crate) fn document(&self, id: DocumentId) -> Option<&ManifestDocument> {
@@ -382,7 +389,11 @@ impl ManifestSet {
     }
 
     /// Replaces a document's object with `object`, which must have the same name. Returns the previous object.
-    pub(crate) fn replace_object(&mut self, id: DocumentId, object: Arc<Value>) -> Option<Arc<Value>> {
+    pub(crate) fn replace_object_and_return_previous(
+        &mut self,
+        id: DocumentId,
+        object: Arc<Value>,
+    ) -> Option<Arc<Value>> {
         let document = self.documents.get_mut(id.0)?;
         let old = Arc::clone(document.load_object());
         document.value = OnceLock::from(object);

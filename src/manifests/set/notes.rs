@@ -9,7 +9,7 @@ use crate::yaml::Diagnostic;
 
 impl ManifestSet {
     /// Lists the set's notes, followed by its caveats about the rendering.
-    pub(crate) fn list_notes(&self) -> Vec<Diagnostic> {
+    pub(crate) fn list_notes_and_rendering_caveats(&self) -> Vec<Diagnostic> {
         self.notes.iter().chain(self.caveats.iter().map(|caveat| &caveat.note)).cloned().collect()
     }
 
@@ -44,7 +44,7 @@ impl ManifestSet {
                 inputs.push(UnjudgedInput {
                     evidence,
                     cause: UnjudgedCause::Failed,
-                    ..UnjudgedInput::for_unsupported_server(unread, Ruleset::FIRST)
+                    ..UnjudgedInput::for_redis_in_unsupported_format(unread, Ruleset::FIRST)
                 });
             }
         }
@@ -60,10 +60,16 @@ impl ManifestSet {
         for object in self.unjudged.iter().filter(|object| object.is_skipped_entirely()) {
             let since =
                 if let UnjudgedReason::UnsupportedOperator(since) = object.reason { since } else { Ruleset::FIRST };
-            let evidence =
-                if object.is_skipped_redis_server() { RedisEvidence::Server } else { RedisEvidence::Mention };
+            let evidence = if object.is_skipped_and_likely_redis_server() {
+                RedisEvidence::Server
+            } else {
+                RedisEvidence::Mention
+            };
             for diagnostic in describe_unjudged_objects(std::slice::from_ref(object)) {
-                inputs.push(UnjudgedInput { evidence, ..UnjudgedInput::for_unsupported_server(diagnostic, since) });
+                inputs.push(UnjudgedInput {
+                    evidence,
+                    ..UnjudgedInput::for_redis_in_unsupported_format(diagnostic, since)
+                });
             }
         }
         inputs
@@ -75,13 +81,13 @@ impl ManifestSet {
         let Some(since) = self.since else { return Vec::new() };
         let mut inputs = Vec::new();
         for input in self.list_unjudged_objects() {
-            inputs.push(UnjudgedInput::for_unsupported_server(input.diagnostic, since.max(input.since)));
+            inputs.push(UnjudgedInput::for_redis_in_unsupported_format(input.diagnostic, since.max(input.since)));
         }
         self.unjudged.retain(|object| !object.is_skipped_entirely());
         for unread in self.diagnostics.drain(..std::mem::take(&mut self.unread_redis_count)) {
             inputs.push(UnjudgedInput {
                 cause: UnjudgedCause::Failed,
-                ..UnjudgedInput::for_unsupported_server(unread, since)
+                ..UnjudgedInput::for_redis_in_unsupported_format(unread, since)
             });
         }
         self.notes.append(&mut self.diagnostics);
@@ -90,7 +96,7 @@ impl ManifestSet {
 
     /// Returns a warning for each Plimsoll object, such as a policy, among the manifests. Such objects have no effect
     /// there, which is easy to miss.
-    pub(crate) fn warn_about_plimsoll_objects(&self) -> Vec<Diagnostic> {
+    pub(crate) fn warn_that_plimsoll_resources_have_no_effect(&self) -> Vec<Diagnostic> {
         let mut diagnostics = Vec::new();
         for document in self.documents.iter().filter(|document| document.name.group() == policy::GROUP) {
             let help = "`check` and `try` take it by --policy, `policy impact` as its first file";

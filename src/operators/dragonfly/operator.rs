@@ -45,7 +45,7 @@ impl ResourceOperator for DragonflyOperator {
         Vec::new()
     }
 
-    fn collect_pod_template_inputs(&self, resource: &Value, _: &str) -> Value {
+    fn collect_fields_that_go_into_pod_template(&self, resource: &Value, _: &str) -> Value {
         copy_named_members(
             resource.get("spec"),
             &["args", "env", "authentication", "affinity", "tolerations", "nodeSelector"],

@@ -31,7 +31,7 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
     let scheduling = ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "priorityClassName"];
     draft.copy_named_fields_from_block(POD, "/spec", &scheduling);
     draft.append_items_from_resource_list(&format!("{POD}/volumes"), "/spec/additionalVolumes");
-    apply_additional_containers(&mut draft);
+    add_additional_containers_or_replace_server(&mut draft);
     generate_master_service(&mut draft);
     Expansion::new(vec![draft.into_component()], find_refused_snapshot_fields(resource))
 }
@@ -40,17 +40,17 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
 fn find_refused_snapshot_fields(resource: &OperatorResource) -> Vec<FieldNote> {
     const EXISTING: &str = "/spec/snapshot/existingPersistentVolumeClaimName";
     let has_template = resource.non_null_value_at("/spec/snapshot/persistentVolumeClaimSpec").is_some();
-    if has_template && resource.has_content_at(EXISTING) {
+    if has_template && resource.has_non_empty_value_at(EXISTING) {
         return vec![FieldNote::for_refused_field(
             EXISTING,
             "is set beside persistentVolumeClaimSpec, so the operator makes and updates no Pods",
             "remove one of the two",
         )];
     }
-    if resource.has_content_at(CRON)
+    if resource.has_non_empty_value_at(CRON)
         && !has_template
-        && !resource.has_content_at(EXISTING)
-        && !resource.has_content_at("/spec/snapshot/dir")
+        && !resource.has_non_empty_value_at(EXISTING)
+        && !resource.has_non_empty_value_at("/spec/snapshot/dir")
     {
         return vec![FieldNote::for_refused_field(
             CRON,
@@ -94,7 +94,7 @@ fn add_server_container(draft: &mut ComponentDraft) {
             MEMCACHED_PORT,
         );
     }
-    if resource.has_content_at(CRON) {
+    if resource.has_non_empty_value_at(CRON) {
         draft.push_item_derived_from_field(
             &format!("{CONTAINER}/args"),
             format!("--snapshot_cron={}", resource.text_at(CRON)),
@@ -126,7 +126,7 @@ fn add_password_acl_and_tls_flags(draft: &mut ComponentDraft) {
 }
 
 /// Adds the `additionalContainers`. An entry with the server container's name replaces that container entirely.
-fn apply_additional_containers(draft: &mut ComponentDraft) {
+fn add_additional_containers_or_replace_server(draft: &mut ComponentDraft) {
     for (index, entry) in draft.resource.list_at("/spec/additionalContainers").iter().enumerate() {
         let field = format!("/spec/additionalContainers/{index}");
         if text_at(entry, "/name") != SERVER {
@@ -134,7 +134,7 @@ fn apply_additional_containers(draft: &mut ComponentDraft) {
             draft.record_copied_from_field(&pointer, &field);
             continue;
         }
-        draft.remove_field_mappings_below(CONTAINER);
+        draft.forget_source_fields_of_values_below(CONTAINER);
         draft.copy_field_from_resource(CONTAINER, &field);
     }
 }

@@ -12,7 +12,7 @@ use crate::operators::note::FieldNote;
 use crate::operators::resource::OperatorResource;
 use crate::operators::switch::OperatorFeature;
 
-pub(super) const PERCENT: &str = "/spec/redisConfig/maxMemoryPercentOfLimit";
+pub(super) const MAXMEMORY_PERCENT_POINTER: &str = "/spec/redisConfig/maxMemoryPercentOfLimit";
 pub(super) const GATE: &str = "GenerateConfigInInitContainer";
 const DYNAMIC: &str = "/spec/redisConfig/dynamicConfig";
 const PERSISTENCE: &str = "/spec/persistenceEnabled";
@@ -23,12 +23,12 @@ const FILE: &str = "redis-additional.conf";
 
 /// The state of the operator's feature gate `GenerateConfigInInitContainer`, which the resource does not show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ConfigFeatureGate {
+pub(super) enum InitContainerConfigGate {
     On,
     Off,
 }
 
-impl ConfigFeatureGate {
+impl InitContainerConfigGate {
     /// Detects the gate from the init containers of the first child StatefulSet that was found; `None` if none was
     /// found.
     pub(super) fn detect_from_child_statefulsets(
@@ -42,7 +42,8 @@ impl ConfigFeatureGate {
 
     /// Returns true if the feature gate may change the configuration of this resource's servers.
     pub(super) fn can_affect_server_config(resource: &OperatorResource) -> bool {
-        resource.has_content_at(PERCENT) || find_user_mount_of_additional_config(resource).is_some()
+        resource.has_non_empty_value_at(MAXMEMORY_PERCENT_POINTER)
+            || find_index_of_user_mount_with_additional_config(resource).is_some()
     }
 }
 
@@ -50,7 +51,7 @@ impl ConfigFeatureGate {
 pub(super) fn add_server_command_config_and_storage(
     draft: &mut ComponentDraft,
     set: &StatefulSetLayout,
-    gate: ConfigFeatureGate,
+    gate: InitContainerConfigGate,
     notes: &mut Vec<FieldNote>,
 ) {
     let resource = draft.resource;
@@ -63,7 +64,7 @@ pub(super) fn add_server_command_config_and_storage(
         ConfigFileLine::hardcoded("dir /data"),
     ];
     match set.setup {
-        "cluster" => lines.extend(configure_cluster_node(draft, set)),
+        "cluster" => lines.extend(build_cluster_lines_and_check_nodes_conf_volume(draft, set)),
         // The operator chooses the master at runtime, so the model uses Pod 0.
         "replication" => lines.push(ConfigFileLine::hardcoded(format!("replicaof {}-0 6379", set.name))),
         _ => {}
@@ -76,50 +77,55 @@ pub(super) fn add_server_command_config_and_storage(
         draft.set_value_at(&format!("{pointer}/metadata/name"), set.name.as_str());
         draft.add_server_volume_mount(&set.name, "/data", "/spec/storage");
     } else if set.setup != "cluster" || resource.is_true_at(PERSISTENCE) {
-        draft.record_missing_feature(OperatorFeature::Claim, CLAIM, "a claim template");
+        draft.record_disabled_feature_and_field_to_enable_it(OperatorFeature::Claim, CLAIM, "a claim template");
     } else {
-        draft.record_missing_feature(
+        draft.record_disabled_feature_and_field_to_enable_it(
             OperatorFeature::Claim,
             PERSISTENCE,
             "true, with a claim template in spec.storage.volumeClaimTemplate",
         );
     }
-    if gate == ConfigFeatureGate::On
+    if gate == InitContainerConfigGate::On
         && let Some(bytes) = maxmemory_from_percent_of_limit(draft)
     {
-        lines.push(ConfigFileLine::from_resource_field(format!("maxmemory {bytes}"), PERCENT));
+        lines.push(ConfigFileLine::from_resource_field(format!("maxmemory {bytes}"), MAXMEMORY_PERCENT_POINTER));
     }
     lines.extend(mount_and_include_additional_config(draft, set, notes));
-    add_user_volumes(draft);
+    add_volumes_from_storage_spec(draft);
     draft.append_items_from_resource_list(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
     // With the operator's feature gate on, an init container looks for `redis-additional.conf`. That container lacks
     // the user's mounts, so a file from such a mount is included only with the gate off.
-    if let Some(index) = find_user_mount_of_additional_config(resource)
-        && gate == ConfigFeatureGate::Off
+    if let Some(index) = find_index_of_user_mount_with_additional_config(resource)
+        && gate == InitContainerConfigGate::Off
     {
         lines.push(ConfigFileLine::from_resource_field(
             format!("include {FOLDER}/{FILE}"),
             &format!("{MOUNTS}/{index}"),
         ));
     }
-    if resource.has_content_at("/spec/acl/secret") || resource.has_content_at("/spec/acl/persistentVolumeClaim") {
+    if resource.has_non_empty_value_at("/spec/acl/secret")
+        || resource.has_non_empty_value_at("/spec/acl/persistentVolumeClaim")
+    {
         lines.push(ConfigFileLine::from_resource_field("aclfile /etc/redis/user.acl", "/spec/acl"));
     }
     draft.generate_and_mount_config_map(&format!("{}-operator-config", set.name), ("/operator", "redis.conf"), &lines);
     add_password_from_secret_or_env(draft);
-    apply_dynamic_config(draft, notes);
+    apply_dynamic_config_and_note_ignored_lines(draft, notes);
 }
 
 /// Returns the configuration lines of a Cluster node. Records a missing feature in `draft` if no volume keeps the
 /// node's `nodes.conf`.
-fn configure_cluster_node(draft: &mut ComponentDraft, set: &StatefulSetLayout) -> [ConfigFileLine; 3] {
+fn build_cluster_lines_and_check_nodes_conf_volume(
+    draft: &mut ComponentDraft,
+    set: &StatefulSetLayout,
+) -> [ConfigFileLine; 3] {
     const SWITCH: &str = "/spec/storage/nodeConfVolume";
     let resource = draft.resource;
     let is_mounted =
         resource.list_at(MOUNTS).iter().any(|mount| text_at(mount, "/mountPath").starts_with("/node-conf"));
     let is_moved = resource.list_at("/spec/env").iter().any(|entry| text_at(entry, "/name") == "NODE_CONF_DIR");
     if !resource.is_true_at(SWITCH) && !is_mounted && !is_moved {
-        draft.record_missing_feature(
+        draft.record_disabled_feature_and_field_to_enable_it(
             OperatorFeature::NodesFileClaim,
             SWITCH,
             "true, with a claim template in nodeConfVolumeClaimTemplate",
@@ -136,16 +142,16 @@ fn configure_cluster_node(draft: &mut ComponentDraft, set: &StatefulSetLayout) -
 /// Gives a server or Sentinel the password from `redisSecret`, or else from `REDIS_PASSWORD` in `spec.env`.
 pub(super) fn add_password_from_secret_or_env(draft: &mut ComponentDraft) {
     let (resource, secret) = (draft.resource, "/spec/kubernetesConfig/redisSecret");
-    if resource.has_content_at(secret) {
+    if resource.has_non_empty_value_at(secret) {
         let (name, key) = (resource.text_at(&format!("{secret}/name")), resource.text_at(&format!("{secret}/key")));
         draft.add_password_from_secret((name, key), secret);
     } else {
-        add_password_from_env_variable(draft);
+        add_password_args_if_env_sets_redis_password(draft);
     }
 }
 
 /// Adds the password from `REDIS_PASSWORD` in `spec.env`, since the image makes that variable the server's password.
-fn add_password_from_env_variable(draft: &mut ComponentDraft) {
+fn add_password_args_if_env_sets_redis_password(draft: &mut ComponentDraft) {
     let mut variables = draft.resource.list_at("/spec/env").iter().enumerate();
     let Some((index, entry)) = variables.rfind(|(_, entry)| text_at(entry, "/name") == "REDIS_PASSWORD") else {
         return;
@@ -160,7 +166,7 @@ fn add_password_from_env_variable(draft: &mut ComponentDraft) {
 
 /// Adds the volumes of `spec.storage.volumeMount` to the Pod. A `downwardAPI` volume becomes an equivalent projected
 /// volume, the only form that the model reads.
-fn add_user_volumes(draft: &mut ComponentDraft) {
+fn add_volumes_from_storage_spec(draft: &mut ComponentDraft) {
     for (index, volume) in draft.resource.list_at(VOLUMES).iter().enumerate() {
         let volume = match volume.get("downwardAPI") {
             Some(source) => json!({"name": volume.get("name"), "projected": {"sources": [{"downwardAPI": source}]}}),
@@ -172,12 +178,13 @@ fn add_user_volumes(draft: &mut ComponentDraft) {
 }
 
 fn has_persistent_storage(resource: &OperatorResource, set: &StatefulSetLayout) -> bool {
-    resource.has_content_at(&format!("{CLAIM}/spec")) && (set.setup != "cluster" || resource.is_true_at(PERSISTENCE))
+    resource.has_non_empty_value_at(&format!("{CLAIM}/spec"))
+        && (set.setup != "cluster" || resource.is_true_at(PERSISTENCE))
 }
 
 /// Returns the maxmemory that `maxMemoryPercentOfLimit` gives; `None` without a percentage or a memory limit.
 pub(super) fn maxmemory_from_percent_of_limit(draft: &ComponentDraft) -> Option<u64> {
-    let percent = draft.resource.number_at(PERCENT).filter(|percent| *percent > 0)?;
+    let percent = draft.resource.number_at(MAXMEMORY_PERCENT_POINTER).filter(|percent| *percent > 0)?;
     let limit = Quantity::parse(&scalar_to_string(draft.value_at(&format!("{CONTAINER}/resources/limits/memory"))?))
         .ok()?
         .bytes()?;
@@ -197,7 +204,7 @@ fn mount_and_include_additional_config(
     let volume = json!({"name": "external-config", "configMap": {"name": name}});
     draft.push_item_derived_from_field(&format!("{POD}/volumes"), volume, &field);
     draft.add_server_volume_mount("external-config", FOLDER, &field);
-    let file = additional_config_path(resource);
+    let file = additional_config_file_path(resource);
     let key = file.strip_prefix(FOLDER).and_then(|key| key.strip_prefix('/'));
     if let (Some(key), Seen::Found(config_map)) = (key, resource.inventory.config_map(&resource.name.namespace, name))
         && !config_map_has_key(config_map, key)
@@ -214,7 +221,7 @@ fn mount_and_include_additional_config(
 }
 
 /// Returns the path of the additional configuration file, which the variable `EXTERNAL_CONFIG_FILE` can override.
-fn additional_config_path(resource: &OperatorResource) -> String {
+fn additional_config_file_path(resource: &OperatorResource) -> String {
     let variable =
         resource.list_at("/spec/env").iter().rfind(|entry| text_at(entry, "/name") == "EXTERNAL_CONFIG_FILE");
     let path = variable.map(|entry| text_at(entry, "/value"));
@@ -227,20 +234,20 @@ fn config_map_has_key(config_map: &Value, key: &str) -> bool {
 }
 
 /// Returns the index of the user's own volume mount that may provide `redis-additional.conf`; `None` if no mount does.
-fn find_user_mount_of_additional_config(resource: &OperatorResource) -> Option<usize> {
+fn find_index_of_user_mount_with_additional_config(resource: &OperatorResource) -> Option<usize> {
     resource.list_at(MOUNTS).iter().position(|mount| {
         let path = text_at(mount, "/mountPath").trim_end_matches('/');
         let volume =
             resource.list_at(VOLUMES).iter().find(|volume| text_at(volume, "/name") == text_at(mount, "/name"));
         match path.strip_prefix(FOLDER) {
-            Some("") => volume.is_some_and(|volume| may_contain_additional_config(resource, volume)),
+            Some("") => volume.is_some_and(|volume| volume_may_contain_additional_config_file(resource, volume)),
             Some(file) => file.strip_prefix('/') == Some(FILE),
             None => false,
         }
     })
 }
 
-fn may_contain_additional_config(resource: &OperatorResource, volume: &Value) -> bool {
+fn volume_may_contain_additional_config_file(resource: &OperatorResource, volume: &Value) -> bool {
     for source in ["downwardAPI", "configMap", "secret"] {
         let items = array_at(volume, &format!("/{source}/items"));
         if !items.is_empty() {
@@ -257,7 +264,7 @@ fn may_contain_additional_config(resource: &OperatorResource, volume: &Value) ->
     }
 }
 
-fn apply_dynamic_config(draft: &mut ComponentDraft, notes: &mut Vec<FieldNote>) {
+fn apply_dynamic_config_and_note_ignored_lines(draft: &mut ComponentDraft, notes: &mut Vec<FieldNote>) {
     let mut lines = Vec::new();
     for (index, item) in draft.resource.list_at(DYNAMIC).iter().take(MAX_LINES).enumerate() {
         let (line, field) = (scalar_to_string(item), format!("{DYNAMIC}/{index}"));
@@ -268,7 +275,7 @@ fn apply_dynamic_config(draft: &mut ComponentDraft, notes: &mut Vec<FieldNote>) 
             notes.push(FieldNote::for_ignored_field(&field, why, "write the directive, a space and its value"));
         }
     }
-    if let Some(refusal) = live_config::apply_config_set_lines_until_refused(draft, &lines) {
+    if let Some(refusal) = live_config::apply_config_set_lines_and_return_first_refused(draft, &lines) {
         draft.facts.refused_line = Some(Pointer::new(&refusal.field));
         let why = format!("has no effect, nor has any later line: CONFIG SET refuses it ({})", refusal.reason);
         let advice =

@@ -22,7 +22,7 @@ const SHARED: [&str; 6] = ["env", "sidecars", "priorityClassName", "podSecurityC
 pub(in crate::operators) struct OpsTree;
 
 /// The part of a resource that a component is made from.
-enum ComponentSource {
+enum ComponentSpecBlock {
     /// The top level of the resource's `spec`.
     Whole,
     /// The block of one role of a `RedisCluster`: `redisLeader` or `redisFollower`.
@@ -31,7 +31,7 @@ enum ComponentSource {
     Sentinels,
 }
 
-impl ComponentSource {
+impl ComponentSpecBlock {
     fn from_component_name(resource: &Value, component: &str) -> Self {
         match (text_at(resource, "/kind"), component.strip_prefix(text_at(resource, "/metadata/name"))) {
             ("RedisCluster", Some("-leader")) => Self::Role("redisLeader"),
@@ -64,17 +64,19 @@ impl ResourceOperator for OpsTree {
 
     fn list_fields_for_container_path(&self, resource: &Value, component: &str, path: &str) -> Vec<ResourceField> {
         let is_probe = split_probe_name_from_path(path).is_some_and(|(probe, _)| probe != "startupProbe");
-        let block = match (ComponentSource::from_component_name(resource, component), is_memory_request_or_limit(path))
-        {
-            (ComponentSource::Sentinels, true) => "spec.sentinel".to_owned(),
-            // A role's `resources` replaces the shared `resources` entirely, so Plimsoll writes it only if it already
-            // exists.
-            (ComponentSource::Role(role), true) if role_has_own_resources(resource, role) => format!("spec.{role}"),
-            (_, true) => "spec.kubernetesConfig".to_owned(),
-            (ComponentSource::Role(role), false) if is_probe => format!("spec.{role}"),
-            (ComponentSource::Whole, false) if is_probe => "spec".to_owned(),
-            (_, false) => return Vec::new(),
-        };
+        let block =
+            match (ComponentSpecBlock::from_component_name(resource, component), is_memory_request_or_limit(path)) {
+                (ComponentSpecBlock::Sentinels, true) => "spec.sentinel".to_owned(),
+                // A role's `resources` replaces the shared `resources` entirely, so Plimsoll writes it only if it already
+                // exists.
+                (ComponentSpecBlock::Role(role), true) if cluster_role_sets_own_container_resources(resource, role) => {
+                    format!("spec.{role}")
+                }
+                (_, true) => "spec.kubernetesConfig".to_owned(),
+                (ComponentSpecBlock::Role(role), false) if is_probe => format!("spec.{role}"),
+                (ComponentSpecBlock::Whole, false) if is_probe => "spec".to_owned(),
+                (_, false) => return Vec::new(),
+            };
         let field = ResourceField::new(&block, FieldForm::Plain, path);
         Vec::from_iter(
             (is_memory_request_or_limit(path)
@@ -86,19 +88,21 @@ impl ResourceOperator for OpsTree {
 
     fn list_fields_for_directive(&self, resource: &Value, component: &str, name: &str) -> Vec<ResourceField> {
         if text_at(resource, "/kind") == "RedisSentinel"
-            || matches!(ComponentSource::from_component_name(resource, component), ComponentSource::Sentinels)
+            || matches!(ComponentSpecBlock::from_component_name(resource, component), ComponentSpecBlock::Sentinels)
         {
             return Vec::new();
         }
         vec![ResourceField::new("spec.redisConfig", FieldForm::Lines("dynamicConfig"), name)]
     }
 
-    fn collect_pod_template_inputs(&self, resource: &Value, component: &str) -> Value {
+    fn collect_fields_that_go_into_pod_template(&self, resource: &Value, component: &str) -> Value {
         let spec = resource.get("spec");
-        let own = match ComponentSource::from_component_name(resource, component) {
-            ComponentSource::Sentinels => return copy_named_members(json::at(resource, "/spec/sentinel"), &PLACEMENT),
-            ComponentSource::Role(role) => spec.and_then(|spec| spec.get(role)),
-            ComponentSource::Whole => spec,
+        let own = match ComponentSpecBlock::from_component_name(resource, component) {
+            ComponentSpecBlock::Sentinels => {
+                return copy_named_members(json::at(resource, "/spec/sentinel"), &PLACEMENT);
+            }
+            ComponentSpecBlock::Role(role) => spec.and_then(|spec| spec.get(role)),
+            ComponentSpecBlock::Whole => spec,
         };
         let exporter = json::at(resource, "/spec/redisExporter").filter(|exporter| exporter["enabled"] == true);
         json!({
@@ -112,37 +116,45 @@ impl ResourceOperator for OpsTree {
         })
     }
 
-    fn describe_when_field_takes_effect(&self, resource: &Value, field: &ResourceField) -> Option<&'static str> {
+    fn describe_unverifiable_precondition_of_field(
+        &self,
+        resource: &Value,
+        field: &ResourceField,
+    ) -> Option<&'static str> {
         match text_at(resource, "/kind") {
-            _ if !field.is_live() => None,
+            _ if !field.is_applied_without_restart() => None,
             "RedisCluster" => Some("it is applied only when the cluster becomes Ready"),
             _ => Some("operators before v0.26.0 ignore it"),
         }
     }
 
-    fn explain_missing_maxmemory_after_restart(&self, resource: &Value, field: &ResourceField) -> Option<&'static str> {
-        if field.name() != "maxmemory" || text_at(resource, "/kind") == "Redis" {
+    fn explain_if_restarted_server_may_lack_maxmemory(
+        &self,
+        resource: &Value,
+        field: &ResourceField,
+    ) -> Option<&'static str> {
+        if field.directive_name_or_path_in_block() != "maxmemory" || text_at(resource, "/kind") == "Redis" {
             return None;
         }
         Some("while any Pod is down, a restarted server has no maxmemory, unless you set it in additionalRedisConfig")
     }
 
-    fn location_for_per_component_directives(&self) -> Option<&'static str> {
+    fn describe_where_to_set_directive_for_one_component(&self) -> Option<&'static str> {
         Some("the role's additionalRedisConfig")
     }
 
     /// The operator adds its finalizer by updating the whole resource, which adds empty blocks such as `updateStrategy:
     /// {}`.
-    fn raises_generation_of_new_resource(&self) -> bool {
+    fn bumps_generation_by_rewriting_new_resource(&self) -> bool {
         true
     }
 
-    fn pointer_to_ignored_annotations_list(&self) -> Option<&'static str> {
+    fn pointer_to_annotations_not_copied_to_pods(&self) -> Option<&'static str> {
         Some(IGNORED)
     }
 }
 
-fn role_has_own_resources(resource: &Value, role: &str) -> bool {
+fn cluster_role_sets_own_container_resources(resource: &Value, role: &str) -> bool {
     json::at(resource, &format!("/spec/{role}/resources")).is_some_and(Value::is_object)
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::config::{self, ConfigFeatureGate, GATE, PERCENT};
+use super::config::{self, GATE, InitContainerConfigGate, MAXMEMORY_PERCENT_POINTER};
 use super::ignored;
 use super::set::StatefulSetLayout;
 use crate::kubernetes::{ObjectRef, scalar_to_string};
@@ -27,16 +27,16 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
         Vec::new()
     };
     // The child StatefulSets are looked up only if the feature gate can affect the configuration.
-    let gate = if ConfigFeatureGate::can_affect_server_config(resource) {
-        ConfigFeatureGate::detect_from_child_statefulsets(resource, &sets)
+    let gate = if InitContainerConfigGate::can_affect_server_config(resource) {
+        InitContainerConfigGate::detect_from_child_statefulsets(resource, &sets)
     } else {
-        Some(ConfigFeatureGate::Off)
+        Some(InitContainerConfigGate::Off)
     };
     let sentinels = build_embedded_sentinel_component(resource, &mut notes);
     let mut components = Vec::new();
     let mut has_limit = false;
     for set in &sets {
-        let mut draft = build_server_draft(resource, set, gate.unwrap_or(ConfigFeatureGate::Off), &mut notes);
+        let mut draft = build_server_draft(resource, set, gate.unwrap_or(InitContainerConfigGate::Off), &mut notes);
         has_limit |= draft.value_at(&format!("{CONTAINER}/resources/limits/memory")).is_some();
         if gate.is_none() {
             make_gate_dependent_directives_unknown(&mut draft, set);
@@ -45,7 +45,7 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
         components.push(draft.into_component());
     }
     components.extend(sentinels);
-    notes.extend(ignored::find_ignored_maxmemory_percent(resource, gate, has_limit));
+    notes.extend(ignored::note_if_maxmemory_percent_may_be_ignored(resource, gate, has_limit));
     // Both roles of a `RedisCluster` read the same `dynamicConfig`, so remove the duplicate notes.
     notes.sort_by(|first, second| first.subject.cmp(&second.subject));
     notes.dedup_by(|first, second| first.subject == second.subject);
@@ -59,15 +59,15 @@ fn list_server_statefulsets(resource: &OperatorResource) -> Vec<StatefulSetLayou
     };
     match resource.name.kind.as_str() {
         "RedisCluster" => vec![
-            statefulset_for_cluster_role(resource, "leader", "/spec/redisLeader"),
-            statefulset_for_cluster_role(resource, "follower", "/spec/redisFollower"),
+            layout_for_leader_or_follower_statefulset(resource, "leader", "/spec/redisLeader"),
+            layout_for_leader_or_follower_statefulset(resource, "follower", "/spec/redisFollower"),
         ],
         "RedisReplication" => single("replication", Some(SIZE.to_owned())),
         _ => single("standalone", None),
     }
 }
 
-fn statefulset_for_cluster_role(
+fn layout_for_leader_or_follower_statefulset(
     resource: &OperatorResource,
     role: &'static str,
     role_block_pointer: &'static str,
@@ -87,11 +87,11 @@ fn statefulset_for_cluster_role(
 fn build_server_draft<'a>(
     resource: &'a OperatorResource<'a>,
     layout: &StatefulSetLayout,
-    gate: ConfigFeatureGate,
+    gate: InitContainerConfigGate,
     notes: &mut Vec<FieldNote>,
 ) -> ComponentDraft<'a> {
     let mut draft = layout.start_component_draft(resource);
-    layout.add_top_level_resource_settings(&mut draft);
+    layout.add_spec_settings_sidecars_and_services(&mut draft);
     // A role's `resources` replaces the shared `resources` entirely.
     let own = format!("{}/resources", layout.block);
     if layout.setup == "cluster" && resource.non_null_value_at(&own).is_some() {
@@ -104,7 +104,7 @@ fn build_server_draft<'a>(
 /// Marks `maxmemory` and `maxmemory-policy` as unknown if their values depend on the operator's feature gate.
 fn make_gate_dependent_directives_unknown(draft: &mut ComponentDraft, layout: &StatefulSetLayout) {
     let resource = draft.resource;
-    let [off, on] = [ConfigFeatureGate::Off, ConfigFeatureGate::On].map(|gate| {
+    let [off, on] = [InitContainerConfigGate::Off, InitContainerConfigGate::On].map(|gate| {
         let workload = build_server_draft(resource, layout, gate, &mut Vec::new())
             .into_component()
             .read_workload_model(resource.inventory.into());
@@ -115,11 +115,13 @@ fn make_gate_dependent_directives_unknown(draft: &mut ComponentDraft, layout: &S
         let (off, on) = (off.directive(name), on.directive(name));
         let value = |fact: &Fact<Setting<String>>| fact.value().map(|setting| setting.value.clone());
         if off.is_known() && value(&off) != value(&on) {
-            let field = if on.is_unset() { "/spec/storage/volumeMount" } else { PERCENT };
+            let field = if on.is_unset() { "/spec/storage/volumeMount" } else { MAXMEMORY_PERCENT_POINTER };
             draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), format!("--{name}"), field);
             draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), "${DEPENDS_ON_GATE}", field);
-            draft.facts.placeholder_needs =
-                Some(Needs::answer("whether the operator runs with its gate {}").with_unredacted_name(&GATE));
+            draft.facts.placeholder_needs = Some(
+                Needs::answer("whether the operator runs with its gate {}")
+                    .fill_next_placeholder_with_unredacted_name(&GATE),
+            );
         }
     }
 }
@@ -137,13 +139,18 @@ fn build_sentinel_component(resource: &OperatorResource) -> Component {
         default_size: 3,
     };
     let mut draft = set.start_component_draft(resource);
-    set.add_top_level_resource_settings(&mut draft);
+    set.add_spec_settings_sidecars_and_services(&mut draft);
     config::add_password_from_secret_or_env(&mut draft);
     let field = format!("{CONFIG}/quorum");
     let quorum = resource.non_null_value_at(&field).map_or(Some(2), |quorum| scalar_to_string(quorum).parse().ok());
     let replication =
         resource.text_at_or_default("/spec/redisSentinelConfig/redisReplicationName", &resource.name.name);
-    configure_sentinel_monitoring(&mut draft, replication, CONFIG, quorum.map(|quorum| (quorum, field.as_str())));
+    add_sentinel_command_and_monitor_config(
+        &mut draft,
+        replication,
+        CONFIG,
+        quorum.map(|quorum| (quorum, field.as_str())),
+    );
     draft.into_component()
 }
 
@@ -167,9 +174,9 @@ fn build_embedded_sentinel_component(resource: &OperatorResource, notes: &mut Ve
     draft.copy_named_fields_from_block(POD, EMBEDDED, &["priorityClassName", "serviceAccountName"]);
     draft.copy_field_from_resource(&format!("{POD}/securityContext"), "/spec/sentinel/podSecurityContext");
     let quorum = resource.number_at(EMBEDDED_SIZE).map(|size| size / 2 + 1);
-    notes.extend(quorum.and_then(|quorum| ignored::find_ignored_embedded_quorum(resource, quorum)));
-    notes.extend(ignored::find_tls_ignored_by_embedded_sentinels(resource));
-    configure_sentinel_monitoring(
+    notes.extend(quorum.and_then(|quorum| ignored::note_if_embedded_sentinel_quorum_is_ignored(resource, quorum)));
+    notes.extend(ignored::note_if_embedded_sentinels_ignore_tls(resource));
+    add_sentinel_command_and_monitor_config(
         &mut draft,
         &resource.name.name,
         EMBEDDED,
@@ -180,7 +187,7 @@ fn build_embedded_sentinel_component(resource: &OperatorResource, notes: &mut Ve
 
 /// Configures the Sentinels to monitor a replication's master. If `quorum_and_field` is `None`, no `sentinel monitor`
 /// line is written.
-fn configure_sentinel_monitoring(
+fn add_sentinel_command_and_monitor_config(
     draft: &mut ComponentDraft,
     replication_name: &str,
     block_pointer: &str,

@@ -57,7 +57,7 @@ impl StatefulSetLayout {
 
     /// Adds the image, resources, probes, sidecars, Services and PodDisruptionBudget that the resource's `spec`
     /// describes. The Sentinels embedded in a `RedisReplication` don't get these settings.
-    pub(super) fn add_top_level_resource_settings(&self, draft: &mut ComponentDraft) {
+    pub(super) fn add_spec_settings_sidecars_and_services(&self, draft: &mut ComponentDraft) {
         let resource = draft.resource;
         draft.generate_governing_service(&format!("{}-headless", self.name));
         draft.copy_named_fields_from_block(CONTAINER, KUBERNETES_CONFIG, &["image", "resources"]);
@@ -70,9 +70,13 @@ impl StatefulSetLayout {
         draft.copy_named_fields_from_block(POD, "/spec", &["priorityClassName", "serviceAccountName", "hostNetwork"]);
         draft.copy_field_from_resource(&format!("{POD}/securityContext"), "/spec/podSecurityContext");
         draft.append_items_from_resource_list(&format!("{CONTAINER}/env"), "/spec/env");
-        copy_annotations_to_pod_template(draft);
+        copy_unignored_annotations_to_pod_template(draft);
         for probe in ["livenessProbe", "readinessProbe"] {
-            add_probe(draft, &format!("{CONTAINER}/{probe}"), &format!("{}/{probe}", self.block));
+            add_resource_probe_or_default_ping(
+                draft,
+                &format!("{CONTAINER}/{probe}"),
+                &format!("{}/{probe}", self.block),
+            );
         }
         if resource.is_true_at("/spec/redisExporter/enabled") {
             let pointer =
@@ -80,7 +84,7 @@ impl StatefulSetLayout {
             draft.record_copied_from_field(&pointer, "/spec/redisExporter");
             draft.copy_named_fields_from_block(&pointer, "/spec/redisExporter", &["image", "resources", "env"]);
         } else {
-            draft.record_missing_feature(
+            draft.record_disabled_feature_and_field_to_enable_it(
                 OperatorFeature::Exporter,
                 "/spec/redisExporter/enabled",
                 "true, and give its image",
@@ -100,7 +104,7 @@ impl StatefulSetLayout {
             draft.copy_field_from_resource(&format!("{pointer}/volumeMounts"), &format!("{field}/mountPath"));
         }
         self.generate_disruption_budget_if_enabled(draft);
-        self.generate_external_service(draft);
+        self.generate_service_if_load_balancer_or_node_port(draft);
         if let Some(host_port) = resource.number_at("/spec/hostPort") {
             let port = json!({"containerPort": self.listening_port(resource), "hostPort": host_port});
             draft.push_item_derived_from_field(&format!("{CONTAINER}/ports"), port, "/spec/hostPort");
@@ -117,7 +121,7 @@ impl StatefulSetLayout {
     }
 
     /// Generates the Service `NAME-additional` if its type is `LoadBalancer` or `NodePort`.
-    fn generate_external_service(&self, draft: &mut ComponentDraft) {
+    fn generate_service_if_load_balancer_or_node_port(&self, draft: &mut ComponentDraft) {
         const TYPE: &str = "/spec/kubernetesConfig/service/serviceType";
         let resource = draft.resource;
         let kind = resource.text_at(TYPE);
@@ -151,7 +155,11 @@ impl StatefulSetLayout {
             return;
         }
         if !resource.is_true_at(&format!("{pdb}/enabled")) {
-            draft.record_missing_feature(OperatorFeature::DisruptionBudget, &format!("{pdb}/enabled"), "true");
+            draft.record_disabled_feature_and_field_to_enable_it(
+                OperatorFeature::DisruptionBudget,
+                &format!("{pdb}/enabled"),
+                "true",
+            );
             return;
         }
         let given = ["maxUnavailable", "minAvailable"]
@@ -164,7 +172,7 @@ impl StatefulSetLayout {
 }
 
 /// Copies the resource's annotations into the Pod template as the operator does, except those in `ignoreAnnotations`.
-fn copy_annotations_to_pod_template(draft: &mut ComponentDraft) {
+fn copy_unignored_annotations_to_pod_template(draft: &mut ComponentDraft) {
     const AT: &str = "/spec/template/metadata/annotations";
     let resource = draft.resource;
     let Some(mut annotations) = resource.non_null_value_at("/metadata/annotations").and_then(Value::as_object).cloned()
@@ -180,7 +188,7 @@ fn copy_annotations_to_pod_template(draft: &mut ComponentDraft) {
 }
 
 /// Adds a probe from the resource. If the resource sets only timings, the operator supplies its own handler.
-fn add_probe(draft: &mut ComponentDraft, workload_pointer: &str, field_pointer: &str) {
+fn add_resource_probe_or_default_ping(draft: &mut ComponentDraft, workload_pointer: &str, field_pointer: &str) {
     let mut probe = build_ping_probe(&[]);
     if let Some(given) = draft.resource.non_null_value_at(field_pointer).and_then(Value::as_object) {
         if PROBE_HANDLERS.iter().any(|handler| json::get(given, handler).is_some_and(Value::is_object)) {

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::kubernetes::{Quantity, json, scalar_to_string, string_in_map};
 use crate::operators::live_config::ConfigSetLine;
 use crate::operators::note::FieldNote;
-use crate::operators::resource::{OperatorResource, has_nonempty_content};
+use crate::operators::resource::{OperatorResource, is_neither_null_nor_empty};
 use crate::redis::Bytes;
 
 /// The label by which Freshworks' operator selects its resources.
@@ -15,16 +15,19 @@ pub(super) const RESERVED: &str = "/spec/redis/reservedPodMemoryPercent";
 pub(super) const DEFAULT_RESERVED: u64 = 10;
 
 /// Returns true if the resource has a label or a field that only Freshworks' operator supports.
-pub(super) fn is_for_freshworks_operator(resource: &Value) -> bool {
+pub(super) fn has_freshworks_only_label_or_field(resource: &Value) -> bool {
     string_in_map(resource, "/metadata/labels", GROUP_LABEL).is_some()
         || [RESERVED, "/spec/engine", "/spec/sentinel/disableMyMaster"]
             .iter()
-            .any(|pointer| json::at(resource, pointer).is_some_and(has_nonempty_content))
+            .any(|pointer| json::at(resource, pointer).is_some_and(is_neither_null_nor_empty))
 }
 
 /// Returns a note if `line` sets a maxmemory above the ceiling, which is the memory request (or else the limit) minus
 /// the reserved share.
-pub(super) fn find_maxmemory_above_ceiling(resource: &OperatorResource, line: &ConfigSetLine) -> Option<FieldNote> {
+pub(super) fn note_if_maxmemory_exceeds_freshworks_ceiling(
+    resource: &OperatorResource,
+    line: &ConfigSetLine,
+) -> Option<FieldNote> {
     if line.name != "maxmemory" {
         return None;
     }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::ceiling::is_for_freshworks_operator;
+use super::ceiling::has_freshworks_only_label_or_field;
 use crate::operators::live_config::MAX_LINES;
 use crate::operators::resource::OperatorResource;
 use crate::redis::{ConfigSetReply, DATED_FACTS, Server, predict_config_set};
@@ -18,7 +18,8 @@ pub(super) fn uses_valkey_engine(resource: &OperatorResource) -> bool {
 pub(super) fn guess_operator_name_for_default_images(resource: &OperatorResource) -> &'static str {
     if uses_valkey_engine(resource) {
         "freshworks-valkey"
-    } else if is_for_freshworks_operator(resource.object) || requires_freshworks_default_image(resource) {
+    } else if has_freshworks_only_label_or_field(resource.object) || has_no_image_and_needs_freshworks_default(resource)
+    {
         FRESHWORKS
     } else {
         SPOTAHOME
@@ -27,7 +28,7 @@ pub(super) fn guess_operator_name_for_default_images(resource: &OperatorResource
 
 /// Returns true if the resource sets no image and has a directive that only Freshworks' newer default image accepts.
 /// Either operator may run the resource, so such a directive is not reported as refused.
-fn requires_freshworks_default_image(resource: &OperatorResource) -> bool {
+fn has_no_image_and_needs_freshworks_default(resource: &OperatorResource) -> bool {
     if !resource.text_at("/spec/redis/image").is_empty() {
         return false;
     }
@@ -35,7 +36,8 @@ fn requires_freshworks_default_image(resource: &OperatorResource) -> bool {
     let command: Vec<&str> = resource.list_at("/spec/redis/command").iter().filter_map(Value::as_str).collect();
     let pairs = command.iter().zip(command.iter().skip(1));
     let options = pairs.filter_map(|(name, value)| Some((name.strip_prefix("--")?, *value)));
-    let [older, newer] = [SPOTAHOME, FRESHWORKS].map(|name| Server::of_image(DATED_FACTS.default_server_image(name)));
+    let [older, newer] =
+        [SPOTAHOME, FRESHWORKS].map(|name| Server::of_image(DATED_FACTS.default_server_image_of_operator(name)));
     lines.chain(options).take(MAX_LINES).any(|(name, value)| {
         matches!(predict_config_set(&older, name, value), ConfigSetReply::Refused(_))
             && !matches!(predict_config_set(&newer, name, value), ConfigSetReply::Refused(_))

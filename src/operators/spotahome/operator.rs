@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::ceiling::{DEFAULT_RESERVED, RESERVED, is_for_freshworks_operator};
+use super::ceiling::{DEFAULT_RESERVED, RESERVED, has_freshworks_only_label_or_field};
 use super::read;
 use crate::kubernetes::{Quantity, array_at, json, scalar_to_string, text_at};
 use crate::operators::expansion::Expansion;
@@ -47,12 +47,12 @@ impl ResourceOperator for Spotahome {
     }
 
     fn list_fields_for_container_path(&self, resource: &Value, component: &str, path: &str) -> Vec<ResourceField> {
-        let spec_key = spec_key_for_component(component);
+        let spec_key = redis_or_sentinel_spec_key(component);
         let block = format!("spec.{spec_key}");
         if is_memory_request_or_limit(path) {
             return vec![ResourceField::new(&block, FieldForm::Plain, path)];
         }
-        let Some((custom, rest)) = split_into_custom_probe_field_and_rest(path) else { return Vec::new() };
+        let Some((custom, rest)) = to_custom_probe_field_and_subpath(path) else { return Vec::new() };
         // The CRD accepts probe timings without a handler, but then every update of the child workload fails.
         let probe = json::at(resource, &format!("/spec/{spec_key}/{custom}"));
         let has_handler = probe.is_some_and(|probe| PROBE_HANDLERS.iter().any(|handler| probe[handler].is_object()));
@@ -64,7 +64,7 @@ impl ResourceOperator for Spotahome {
     }
 
     fn list_fields_for_directive(&self, resource: &Value, component: &str, name: &str) -> Vec<ResourceField> {
-        if spec_key_for_component(component) != "redis" {
+        if redis_or_sentinel_spec_key(component) != "redis" {
             return Vec::new();
         }
         let live = ResourceField::new("spec.redis", FieldForm::Lines("customConfig"), name);
@@ -78,8 +78,8 @@ impl ResourceOperator for Spotahome {
         }
     }
 
-    fn collect_pod_template_inputs(&self, resource: &Value, component: &str) -> Value {
-        let spec_key = spec_key_for_component(component);
+    fn collect_fields_that_go_into_pod_template(&self, resource: &Value, component: &str) -> Value {
+        let spec_key = redis_or_sentinel_spec_key(component);
         let block = json::at(resource, &format!("/spec/{spec_key}"));
         let exporter = block.map(|block| &block["exporter"]).filter(|exporter| exporter["enabled"] == true);
         let command = block.map(|block| &block["command"]).filter(|command| command.get(0).is_some());
@@ -96,9 +96,9 @@ impl ResourceOperator for Spotahome {
         Some(json!([program, "/redis/redis.conf"]))
     }
 
-    fn explain_missing_field(&self, component: &str, path: &str) -> Option<String> {
-        let (custom, _) = split_into_custom_probe_field_and_rest(path)?;
-        Some(format!("write spec.{}.{custom} whole, with its handler", spec_key_for_component(component)))
+    fn explain_why_no_field_sets_container_path(&self, component: &str, path: &str) -> Option<String> {
+        let (custom, _) = to_custom_probe_field_and_subpath(path)?;
+        Some(format!("write spec.{}.{custom} whole, with its handler", redis_or_sentinel_spec_key(component)))
     }
 
     /// Returns the largest maxmemory that Freshworks' operator accepts in `customConfig`; `None` for another field, or
@@ -109,10 +109,10 @@ impl ResourceOperator for Spotahome {
             ["requests", "limits"].map(|kind| json::at(resource, &format!("/spec/redis/resources/{kind}/memory")));
         let mut amounts =
             amounts.into_iter().flatten().filter_map(|amount| Quantity::parse(&scalar_to_string(amount)).ok()?.bytes());
-        let memory = amounts.find(|bytes| *bytes > 0).filter(|_| field.is_live())?;
+        let memory = amounts.find(|bytes| *bytes > 0).filter(|_| field.is_applied_without_restart())?;
         let reserved = json::at(resource, RESERVED).and_then(Value::as_u64);
         let percent = 100_u64.saturating_sub(reserved.filter(|percent| *percent > 0).unwrap_or(DEFAULT_RESERVED));
-        let reason = if is_for_freshworks_operator(resource) {
+        let reason = if has_freshworks_only_label_or_field(resource) {
             "Freshworks' operator refuses over"
         } else {
             "Plimsoll writes at most"
@@ -121,13 +121,13 @@ impl ResourceOperator for Spotahome {
     }
 }
 
-fn spec_key_for_component(component_name: &str) -> &'static str {
+fn redis_or_sentinel_spec_key(component_name: &str) -> &'static str {
     if component_name.starts_with("rfs-") { "sentinel" } else { "redis" }
 }
 
 /// Splits a container path into the resource's field for that probe, such as `customLivenessProbe`, and the path within
 /// the probe. Returns `None` if the path is not inside a probe.
-fn split_into_custom_probe_field_and_rest(container_path: &str) -> Option<(&'static str, &str)> {
+fn to_custom_probe_field_and_subpath(container_path: &str) -> Option<(&'static str, &str)> {
     let (probe, rest) = split_probe_name_from_path(container_path)?;
     PROBES.iter().find(|(name, _)| *name == probe).map(|(_, custom)| (*custom, rest))
 }

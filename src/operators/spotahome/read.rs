@@ -40,9 +40,11 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
     let mut notes = find_fields_failing_operator_validation(resource);
     let mut is_served = notes.is_empty();
     let (mut lines, malformed) = read_custom_config_until_malformed_line(resource, REDIS);
-    if ceiling::is_for_freshworks_operator(resource.object) {
-        let above: Vec<FieldNote> =
-            lines.iter().filter_map(|line| ceiling::find_maxmemory_above_ceiling(resource, line)).collect();
+    if ceiling::has_freshworks_only_label_or_field(resource.object) {
+        let above: Vec<FieldNote> = lines
+            .iter()
+            .filter_map(|line| ceiling::note_if_maxmemory_exceeds_freshworks_ceiling(resource, line))
+            .collect();
         if !above.is_empty() {
             is_served &= resource.find_child_statefulset(&format!("rfr-{}", resource.name.name)).is_some();
             // Running Pods never get a maxmemory above the ceiling. Without Pods the line is kept, since it applies
@@ -54,7 +56,9 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
     let has_sentinels =
         resource.non_null_value_at(BOOTSTRAP).is_none() || resource.is_true_at("/spec/bootstrapNode/allowSentinels");
     let mut servers = build_server_draft(resource, &mut notes);
-    if let Some(refusal) = live_config::apply_config_set_lines_until_refused(&mut servers, &lines).or(malformed) {
+    if let Some(refusal) =
+        live_config::apply_config_set_lines_and_return_first_refused(&mut servers, &lines).or(malformed)
+    {
         servers.facts.refused_line = Some(Pointer::new(&refusal.field));
         let why = format!(
             "is refused by CONFIG SET ({}): the operator sends no later line, and rolls out no change",
@@ -127,7 +131,7 @@ fn build_server_draft<'a>(resource: &'a OperatorResource<'a>, notes: &mut Vec<Fi
     draft.generate_governing_service(&name);
     draft.facts.lacks_governing_service = !resource.is_true_at("/spec/redis/exporter/enabled");
     draft.generate_and_mount_config_map(&name, ("/redis", "redis.conf"), &build_redis_conf_lines(resource, &name));
-    add_data_volume(&mut draft);
+    add_data_claim_or_empty_dir(&mut draft);
     let secret = resource.text_at("/spec/auth/secretPath");
     if !secret.is_empty() && live_config::is_command_the_server_binary(&draft) {
         draft.add_password_from_secret((secret, "password"), "/spec/auth/secretPath");
@@ -155,7 +159,7 @@ fn build_redis_conf_lines(resource: &OperatorResource, statefulset_name: &str) -
     lines
 }
 
-fn add_data_volume(draft: &mut ComponentDraft) {
+fn add_data_claim_or_empty_dir(draft: &mut ComponentDraft) {
     const CLAIM: &str = "/spec/redis/storage/persistentVolumeClaim";
     const STORAGE: &str = "/spec/redis/storage";
     let resource = draft.resource;
@@ -169,7 +173,7 @@ fn add_data_volume(draft: &mut ComponentDraft) {
         let pointer = draft
             .push_item_and_return_pointer(&format!("{POD}/volumes"), json!({"name": "redis-data", "emptyDir": {}}));
         draft.record_derived_from_field(&pointer, STORAGE);
-        draft.record_missing_feature(OperatorFeature::Claim, CLAIM, "a claim template");
+        draft.record_disabled_feature_and_field_to_enable_it(OperatorFeature::Claim, CLAIM, "a claim template");
         draft.copy_field_from_resource(&format!("{pointer}/emptyDir"), "/spec/redis/storage/emptyDir");
         draft.add_server_volume_mount("redis-data", "/data", STORAGE);
     }
@@ -178,7 +182,7 @@ fn add_data_volume(draft: &mut ComponentDraft) {
 fn build_sentinel_component(resource: &OperatorResource, notes: &mut Vec<FieldNote>) -> Component {
     let name = format!("rfs-{}", resource.name.name);
     let mut draft = ComponentDraft::new(resource, ("Deployment", &name), SENTINEL);
-    draft.set_value_at(&format!("{CONTAINER}/livenessProbe"), default_probe());
+    draft.set_value_at(&format!("{CONTAINER}/livenessProbe"), default_ping_probe());
     add_settings_common_to_servers_and_sentinels(
         &mut draft,
         (SENTINEL, "sentinel"),
@@ -186,8 +190,8 @@ fn build_sentinel_component(resource: &OperatorResource, notes: &mut Vec<FieldNo
         notes,
     );
     // The quorum in the real ConfigMap is a placeholder, which the operator replaces on the running Sentinels.
-    let mut quorum =
-        read_replica_count(resource, SENTINEL).map(|replicas| (replicas / 2 + 1, format!("{SENTINEL}/replicas")));
+    let mut quorum = read_replica_count_or_default(resource, SENTINEL)
+        .map(|replicas| (replicas / 2 + 1, format!("{SENTINEL}/replicas")));
     let mut settings = Vec::new();
     for line in read_custom_config_until_malformed_line(resource, SENTINEL).0 {
         let Some(number) = line.value.parse::<u32>().ok().filter(|number| *number > 0) else { continue };
@@ -206,7 +210,7 @@ fn build_sentinel_component(resource: &OperatorResource, notes: &mut Vec<FieldNo
     if let Some((quorum, field)) = quorum {
         let monitor = format!("sentinel monitor mymaster rfr-{0}-0.rfr-{0} 6379 {quorum}", resource.name.name);
         let (down_after, failover) =
-            if resource.has_content_at("/spec/sentinel/customConfig") { (1000, 3000) } else { (5000, 10_000) };
+            if resource.has_non_empty_value_at("/spec/sentinel/customConfig") { (1000, 3000) } else { (5000, 10_000) };
         lines.push(ConfigFileLine::hardcoded("sentinel resolve-hostnames yes"));
         lines.push(ConfigFileLine::from_resource_field(monitor, &field));
         lines.push(ConfigFileLine::hardcoded(format!("sentinel down-after-milliseconds mymaster {down_after}")));
@@ -218,7 +222,7 @@ fn build_sentinel_component(resource: &OperatorResource, notes: &mut Vec<FieldNo
 }
 
 /// Returns the number of Pods; `None` if `replicas` is not a number, such as a placeholder that is filled in later.
-fn read_replica_count(resource: &OperatorResource, block_pointer: &str) -> Option<u64> {
+fn read_replica_count_or_default(resource: &OperatorResource, block_pointer: &str) -> Option<u64> {
     match resource.non_null_value_at(&format!("{block_pointer}/replicas")) {
         Some(Value::Number(number)) => Some(number.as_u64().filter(|count| *count > 0).unwrap_or(DEFAULT_REPLICAS)),
         Some(_) => None,
@@ -226,7 +230,7 @@ fn read_replica_count(resource: &OperatorResource, block_pointer: &str) -> Optio
     }
 }
 
-fn default_probe() -> Value {
+fn default_ping_probe() -> Value {
     build_ping_probe(&[("initialDelaySeconds", 30), ("timeoutSeconds", 5)])
 }
 
@@ -242,7 +246,7 @@ fn add_settings_common_to_servers_and_sentinels(
     let field = |name: &str| format!("{block_pointer}/{name}");
     let container = |name: &str| format!("{CONTAINER}/{name}");
     draft.copy_field_from_resource("/spec/replicas", &field("replicas"));
-    if let Some(replicas) = read_replica_count(resource, block_pointer) {
+    if let Some(replicas) = read_replica_count_or_default(resource, block_pointer) {
         draft.set_value_at("/spec/replicas", replicas);
     }
     draft.set_selector_and_pod_labels(&json!({
@@ -251,28 +255,38 @@ fn add_settings_common_to_servers_and_sentinels(
         "app.kubernetes.io/part-of": "redis-failover",
     }));
     let program = if uses_valkey_engine(resource) { "valkey-server" } else { "redis-server" };
-    let image = DATED_FACTS.default_server_image(defaults::guess_operator_name_for_default_images(resource));
+    let image =
+        DATED_FACTS.default_server_image_of_operator(defaults::guess_operator_name_for_default_images(resource));
     draft.set_value_at(&container("name"), container_name);
     draft.copy_named_fields_from_block(CONTAINER, block_pointer, &["image", "resources", "command"]);
     draft.set_value_at(&container("image"), resource.text_at_or_default(&field("image"), image));
     if resource.list_at(&field("command")).is_empty() {
         draft.set_value_at(&container("command"), [&[program], default_arguments].concat());
     }
-    draft.set_value_at(&container("readinessProbe"), default_probe());
-    add_custom_probes(draft, block_pointer, notes);
-    add_pod_spec_settings(draft, block_pointer);
+    draft.set_value_at(&container("readinessProbe"), default_ping_probe());
+    add_custom_probes_and_note_missing_handlers(draft, block_pointer, notes);
+    add_pod_security_scheduling_and_sidecars(draft, block_pointer);
     if resource.is_true_at(&field("disablePodDisruptionBudget")) {
-        draft.record_missing_feature(OperatorFeature::DisruptionBudget, &field("disablePodDisruptionBudget"), "false");
+        draft.record_disabled_feature_and_field_to_enable_it(
+            OperatorFeature::DisruptionBudget,
+            &field("disablePodDisruptionBudget"),
+            "false",
+        );
     } else {
         // The PodDisruptionBudget of the Sentinels also depends on the number of servers, not of Sentinels.
-        let available = if read_replica_count(resource, REDIS).is_some_and(|servers| servers <= 2) { 1 } else { 2 };
+        let available =
+            if read_replica_count_or_default(resource, REDIS).is_some_and(|servers| servers <= 2) { 1 } else { 2 };
         let name = draft.name().to_owned();
         draft.generate_pod_disruption_budget(&name, json!({"minAvailable": available}), &field("replicas"));
     }
 }
 
 /// Adds the resource's custom probes. A custom probe replaces the default probe entirely.
-fn add_custom_probes(draft: &mut ComponentDraft, block_pointer: &str, notes: &mut Vec<FieldNote>) {
+fn add_custom_probes_and_note_missing_handlers(
+    draft: &mut ComponentDraft,
+    block_pointer: &str,
+    notes: &mut Vec<FieldNote>,
+) {
     for (probe, custom) in PROBES {
         let (pointer, field) = (format!("{CONTAINER}/{probe}"), format!("{block_pointer}/{custom}"));
         if draft.resource.non_null_value_at(&field).is_none() {
@@ -298,7 +312,7 @@ fn add_custom_probes(draft: &mut ComponentDraft, block_pointer: &str, notes: &mu
     }
 }
 
-fn add_pod_spec_settings(draft: &mut ComponentDraft, block_pointer: &str) {
+fn add_pod_security_scheduling_and_sidecars(draft: &mut ComponentDraft, block_pointer: &str) {
     let user = json!({"runAsUser": 1000, "runAsGroup": 1000, "runAsNonRoot": true});
     let (pod_context, context) = (format!("{POD}/securityContext"), format!("{CONTAINER}/securityContext"));
     draft.set_value_at(&pod_context, user.clone());
@@ -316,8 +330,8 @@ fn add_pod_spec_settings(draft: &mut ComponentDraft, block_pointer: &str) {
     if draft.resource.is_true_at(&format!("{block_pointer}/exporter/enabled")) {
         let resources =
             json!({"requests": {"cpu": "10m", "memory": "50Mi"}, "limits": {"cpu": "1", "memory": "100Mi"}});
-        let image =
-            DATED_FACTS.default_exporter_image(defaults::guess_operator_name_for_default_images(draft.resource));
+        let image = DATED_FACTS
+            .default_exporter_image_of_operator(defaults::guess_operator_name_for_default_images(draft.resource));
         let name = if block_pointer == REDIS { "redis-exporter" } else { "sentinel-exporter" };
         let pointer = draft.push_item_and_return_pointer(
             &format!("{POD}/containers"),
@@ -330,7 +344,11 @@ fn add_pod_spec_settings(draft: &mut ComponentDraft, block_pointer: &str) {
             &["image", "resources", "args", "env"],
         );
     } else {
-        draft.record_missing_feature(OperatorFeature::Exporter, &format!("{block_pointer}/exporter/enabled"), "true");
+        draft.record_disabled_feature_and_field_to_enable_it(
+            OperatorFeature::Exporter,
+            &format!("{block_pointer}/exporter/enabled"),
+            "true",
+        );
     }
     draft.append_items_from_resource_list(&format!("{POD}/containers"), &format!("{block_pointer}/extraContainers"));
     draft.append_items_from_resource_list(&format!("{POD}/initContainers"), &format!("{block_pointer}/initContainers"));

@@ -58,7 +58,7 @@ impl ResourceOperator for Valkey {
         vec![ResourceField::new("spec", FieldForm::Config, name)]
     }
 
-    fn collect_pod_template_inputs(&self, resource: &Value, _: &str) -> Value {
+    fn collect_fields_that_go_into_pod_template(&self, resource: &Value, _: &str) -> Value {
         let mut config = json::at(resource, "/spec/config").and_then(Value::as_object).cloned().unwrap_or_default();
         config.retain(|key, _| !LIVE_CONFIG_KEYS.contains(&key.as_str()));
         let (servers, sidecars): (Vec<&Value>, Vec<&Value>) =

@@ -10,7 +10,7 @@ use crate::operators::draft::{ComponentDraft, ConfigFileLine, POD, build_ping_pr
 use crate::operators::expansion::Expansion;
 use crate::operators::live_config::{self, ConfigSetLine};
 use crate::operators::note::FieldNote;
-use crate::operators::resource::{OperatorResource, TwinMode};
+use crate::operators::resource::{IdenticalWorkloadExpansion, OperatorResource};
 use crate::operators::switch::OperatorFeature;
 use crate::redis::DATED_FACTS;
 
@@ -47,8 +47,8 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
     let mut components =
         vec![Component { twins, ..build_node_draft(resource, &cluster, (0, 0), &mut notes).into_component() }];
     let built = match resource.twins {
-        TwinMode::NamesOnly => 0,
-        TwinMode::FullComponents => MAX_COPIED_BYTES / json::size(resource.object).max(1),
+        IdenticalWorkloadExpansion::NamesOnly => 0,
+        IdenticalWorkloadExpansion::FullComponents => MAX_COPIED_BYTES / json::size(resource.object).max(1),
     };
     for other in others.into_iter().take(built) {
         components.push(Component {
@@ -89,9 +89,9 @@ fn build_node_draft<'a>(
     let scheduling = ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "priorityClassName"];
     draft.copy_named_fields_from_block(POD, "/spec/scheduling", &scheduling);
     if resource.number_at("/spec/replicas").is_some_and(|replicas| replicas > 0)
-        && !spreads_pods_of_each_shard(resource)
+        && !spreads_shard_pods_over_nodes_or_zones(resource)
     {
-        draft.record_missing_feature(
+        draft.record_disabled_feature_and_field_to_enable_it(
             OperatorFeature::ShardSpread,
             "/spec/scheduling/node/spread/shard/mode",
             "Preferred or Required",
@@ -102,10 +102,10 @@ fn build_node_draft<'a>(
         ("/config", "valkey.conf"),
         &build_valkey_conf_lines(resource, notes),
     );
-    add_data_volume(&mut draft);
+    add_data_claim_or_empty_dir(&mut draft);
     add_exporter_if_enabled(&mut draft);
-    merge_user_containers(&mut draft);
-    apply_live_directives_over_custom_command(&mut draft);
+    merge_spec_containers_into_pod(&mut draft);
+    apply_config_set_directives_if_command_is_custom(&mut draft);
     if resource.text_at("/spec/podDisruptionBudget/mode") != "Disabled" {
         let selector = json!({"matchLabels": {CLUSTER_LABEL: resource.name.name}});
         draft.generate_pod_disruption_budget(
@@ -131,7 +131,7 @@ fn build_server_container(resource: &OperatorResource) -> Value {
     let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
     json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
     json!({
-        "name": "server", "image": resource.text_at_or_default("/spec/image", DATED_FACTS.default_server_image(OPERATOR)),
+        "name": "server", "image": resource.text_at_or_default("/spec/image", DATED_FACTS.default_server_image_of_operator(OPERATOR)),
         "command": ["valkey-server", "/config/valkey.conf"],
         "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
     })
@@ -140,7 +140,8 @@ fn build_server_container(resource: &OperatorResource) -> Value {
 fn add_exporter_if_enabled(draft: &mut ComponentDraft) {
     let resource = draft.resource;
     if resource.non_null_value_at("/spec/exporter").is_none() || resource.is_true_at("/spec/exporter/enabled") {
-        let exporter = json!({"name": "metrics-exporter", "image": DATED_FACTS.default_exporter_image(OPERATOR)});
+        let exporter =
+            json!({"name": "metrics-exporter", "image": DATED_FACTS.default_exporter_image_of_operator(OPERATOR)});
         let pointer = draft.push_item_and_return_pointer(&format!("{POD}/containers"), exporter);
         draft.record_derived_from_field(&pointer, "/spec/exporter");
         draft.copy_named_fields_from_block(
@@ -149,7 +150,11 @@ fn add_exporter_if_enabled(draft: &mut ComponentDraft) {
             &["image", "resources", "args", "securityContext"],
         );
     } else {
-        draft.record_missing_feature(OperatorFeature::Exporter, "/spec/exporter/enabled", "true");
+        draft.record_disabled_feature_and_field_to_enable_it(
+            OperatorFeature::Exporter,
+            "/spec/exporter/enabled",
+            "true",
+        );
     }
 }
 
@@ -191,19 +196,19 @@ fn should_include_directive_in_model(resource: &OperatorResource, directive: &st
 fn can_default_user_log_in_without_password(resource: &OperatorResource) -> bool {
     match resource.list_at("/spec/users").iter().find(|user| text_at(user, "/name") == "default") {
         Some(user) => user["nopass"] == true && user["enabled"] != false,
-        None => !resource.has_content_at("/spec/config/requirepass"),
+        None => !resource.has_non_empty_value_at("/spec/config/requirepass"),
     }
 }
 
 /// Returns true if the operator keeps the Pods of a shard apart, by node or by zone.
-fn spreads_pods_of_each_shard(resource: &OperatorResource) -> bool {
+fn spreads_shard_pods_over_nodes_or_zones(resource: &OperatorResource) -> bool {
     let spreads = ["node/spread/shard", "node/spread/pods", "zone/spread/shard", "zone/spread/pods"];
     let mut modes = spreads.iter().map(|spread| resource.text_at(&format!("/spec/scheduling/{spread}/mode")));
     modes.any(|mode| matches!(mode, "Preferred" | "Required"))
-        || resource.has_content_at("/spec/scheduling/zone/pinning")
+        || resource.has_non_empty_value_at("/spec/scheduling/zone/pinning")
 }
 
-fn add_data_volume(draft: &mut ComponentDraft) {
+fn add_data_claim_or_empty_dir(draft: &mut ComponentDraft) {
     const PERSISTENCE: &str = "/spec/persistence";
     let resource = draft.resource;
     draft.add_server_volume_mount("data", "/data", PERSISTENCE);
@@ -213,7 +218,7 @@ fn add_data_volume(draft: &mut ComponentDraft) {
             json!({"name": "data", "emptyDir": {}}),
             PERSISTENCE,
         );
-        draft.record_missing_feature(
+        draft.record_disabled_feature_and_field_to_enable_it(
             OperatorFeature::Claim,
             "/spec/persistence/size",
             "the size of each node's claim (only on a new cluster)",
@@ -243,7 +248,7 @@ fn add_data_volume(draft: &mut ComponentDraft) {
 
 /// Applies the three directives that the operator also sends with `CONFIG SET`, so that they override a command line
 /// from `spec.containers`.
-fn apply_live_directives_over_custom_command(draft: &mut ComponentDraft) {
+fn apply_config_set_directives_if_command_is_custom(draft: &mut ComponentDraft) {
     let resource = draft.resource;
     let mut servers = resource.list_at("/spec/containers").iter().filter(|entry| text_at(entry, "/name") == "server");
     if !servers.any(|entry| entry.get("command").or_else(|| entry.get("args")).is_some()) {
@@ -252,7 +257,7 @@ fn apply_live_directives_over_custom_command(draft: &mut ComponentDraft) {
     for name in ["maxmemory", "maxmemory-policy", "maxclients"] {
         let field = format!("/spec/config/{name}");
         if let Some(value) = resource.non_null_value_at(&field).map(scalar_to_string) {
-            live_config::apply_config_set_lines_until_refused(
+            live_config::apply_config_set_lines_and_return_first_refused(
                 draft,
                 &[ConfigSetLine { name: name.to_owned(), value, field }],
             );
@@ -262,7 +267,7 @@ fn apply_live_directives_over_custom_command(draft: &mut ComponentDraft) {
 
 /// Merges each entry of `spec.containers` into the operator's container of the same name, or adds it as a new
 /// container.
-fn merge_user_containers(draft: &mut ComponentDraft) {
+fn merge_spec_containers_into_pod(draft: &mut ComponentDraft) {
     let containers = format!("{POD}/containers");
     let own: Vec<String> = (0..2)
         .filter_map(|index| draft.value_at(&format!("{containers}/{index}/name")).map(scalar_to_string))

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::mark::{ANNOTATION, Mark, parse_mark_entry};
-use crate::kubernetes::{Pointer, estimate_parsed_json_bytes, parse_object, string_in_map};
+use crate::kubernetes::{Pointer, estimate_parsed_json_bytes, parse_json_without_managed_fields, string_in_map};
 use crate::patch::edit;
 
 const VERSION: u64 = 1;
@@ -97,7 +97,7 @@ fn parse_mark_json(text: &str) -> Option<Map<String, Value>> {
     if is_too_large_to_parse(text) {
         return None;
     }
-    let Value::Object(mut members) = parse_object(text).ok()? else { return None };
+    let Value::Object(mut members) = parse_json_without_managed_fields(text).ok()? else { return None };
     (members.shift_remove("v")?.as_u64() == Some(VERSION)).then_some(members)
 }
 

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::guards::default_of_probe_setting;
 use super::probe_argument;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
-use crate::kubernetes::{Pointer, parse_object};
+use crate::kubernetes::{Pointer, parse_json_without_managed_fields};
 use crate::patch::container_path;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, startup_probe};
@@ -64,7 +64,7 @@ impl Plan {
         if text.len() > MAX_BYTES {
             return None;
         }
-        let plan: Self = serde_json::from_value(parse_object(text).ok()?).ok()?;
+        let plan: Self = serde_json::from_value(parse_json_without_managed_fields(text).ok()?).ok()?;
         let mut values = plan.containers.values().flat_map(|container| &container.values);
         let is_valid = values.all(|(path, entry)| is_allowed_plan_entry(path, entry));
         (is_valid && plan.v == VERSION && plan.containers.len() <= MAX_CONTAINERS).then_some(plan)

@@ -183,13 +183,13 @@ fn simplify_schema(schema: &mut Value) {
                     (_, value) => simplify_schema(value),
                 }
             }
-            simplify_schema_keywords(fields);
+            drop_noise_and_merge_enums_in_schema_node(fields);
         }
         _ => {}
     }
 }
 
-fn simplify_schema_keywords(schema_keywords: &mut Map<String, Value>) {
+fn drop_noise_and_merge_enums_in_schema_node(schema_keywords: &mut Map<String, Value>) {
     let null = json!("null");
     let maximum = match schema_keywords.get("format").and_then(Value::as_str) {
         Some("uint8") => Some(u64::from(u8::MAX)),
@@ -219,7 +219,7 @@ fn simplify_schema_keywords(schema_keywords: &mut Map<String, Value>) {
     for keyword in ["oneOf", "anyOf"] {
         let Some(Value::Array(mut branches)) = schema_keywords.shift_remove(keyword) else { continue };
         branches.retain(|branch| branch.get("type") != Some(&null));
-        if let Some(variants) = read_enum_descriptions(&branches) {
+        if let Some(variants) = map_enum_values_to_descriptions(&branches) {
             schema_keywords.insert("type".to_owned(), json!("string"));
             schema_keywords.insert("enum".to_owned(), variants.keys().cloned().map(Value::from).collect());
             schema_keywords.insert(ENUM_DESCRIPTIONS.to_owned(), Value::Object(variants));
@@ -234,7 +234,7 @@ fn simplify_schema_keywords(schema_keywords: &mut Map<String, Value>) {
 }
 
 /// Maps each value of a string enum to its description; `None` if the `oneOf` or `anyOf` branches are not such an enum.
-fn read_enum_descriptions(branches: &[Value]) -> Option<Map<String, Value>> {
+fn map_enum_values_to_descriptions(branches: &[Value]) -> Option<Map<String, Value>> {
     branches
         .iter()
         .map(read_enum_value_and_description)

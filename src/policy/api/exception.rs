@@ -7,11 +7,11 @@ use super::crd::EXCEPTION_SPEC;
 use super::object::{find_string_at, validate_and_parse_spec, validate_kind_and_metadata};
 use super::schema::{EXCEPTION, RawException, RawWorkload};
 use crate::kubernetes::{
-    Kind, ObjectRef, is_custom_resource_version, is_dns_label, is_dns_subdomain, is_valid_custom_rule_name,
+    Kind, ObjectRef, is_api_version_of_custom_resource, is_dns_label, is_dns_subdomain, is_valid_custom_rule_name,
 };
 use crate::policy::exception::{Exception, parse_expiry};
 use crate::rules;
-use crate::yaml::{Diagnostic, Path, format_name_suggestion};
+use crate::yaml::{Diagnostic, Path, format_did_you_mean_or_choices};
 
 /// Parses a `RedisPolicyException` object, or returns all of its errors.
 pub(crate) fn parse_exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
@@ -74,9 +74,11 @@ fn validate_workload_reference(workload: &RawWorkload, at: &Path, errors: &mut V
     let is_other_project = |known: &Kind| {
         known.is_defined_by_crd()
             && !known.is_of(&workload.api_version)
-            && is_custom_resource_version(&workload.api_version)
+            && is_api_version_of_custom_resource(&workload.api_version)
     };
-    match Kind::find_by_name_preferring_group(kind, &workload.api_version).filter(|known| !is_other_project(known)) {
+    match Kind::find_workload_kind_by_name_preferring_group(kind, &workload.api_version)
+        .filter(|known| !is_other_project(known))
+    {
         Some(known) => {
             if known.name != kind {
                 refuse("kind", format!("`{kind}` is not a kind; write {}", known.name));
@@ -93,7 +95,7 @@ fn validate_workload_reference(workload: &RawWorkload, at: &Path, errors: &mut V
                 "kind",
                 format!(
                     "`{kind}` is not a kind of workload that Plimsoll checks{}",
-                    format_name_suggestion(kind, &names)
+                    format_did_you_mean_or_choices(kind, &names)
                 ),
             );
         }
@@ -128,7 +130,7 @@ fn format_unknown_rule_error(rule_id: &str) -> String {
     }
     let custom = if rule_id.contains('*') { "" } else { "; a custom rule is written custom/POLICY/NAME" };
     let ids: Vec<&str> = rules::entries().map(|entry| entry.info.id).collect();
-    let suggestion = format_name_suggestion(rule_id, &ids);
+    let suggestion = format_did_you_mean_or_choices(rule_id, &ids);
     let more = if suggestion.is_empty() { custom } else { suggestion.as_str() };
     format!("there is no rule `{rule_id}`{more} (`plimsoll rules` lists them)")
 }

@@ -10,7 +10,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::defaults::InstallationDefaults;
 use crate::policy::exception::Exception;
 use crate::policy::model::Policy;
-use crate::yaml::{Diagnostic, Diagnostics, ObjectWithSource, Path, format_name_suggestion, parse_objects};
+use crate::yaml::{Diagnostic, Diagnostics, ObjectWithSource, Path, format_did_you_mean_or_choices, parse_objects};
 
 /// The policies and exceptions that were read from files.
 #[derive(Debug, Default)]
@@ -39,7 +39,7 @@ pub(crate) fn load_policy_files(
         loaded.notes.extend(documents.notes);
         let mut file_errors = documents.errors;
         for document in documents.objects {
-            file_errors.extend(loaded.add_document(defaults, document));
+            file_errors.extend(loaded.add_document_and_return_errors(defaults, document));
         }
         file_errors.sort_by_key(|error| error.span.map(|span| span.start.line));
         errors.extend(file_errors);
@@ -49,14 +49,18 @@ pub(crate) fn load_policy_files(
 
 impl LoadedPolicyFiles {
     /// Adds the policy or exception in a YAML document, and returns the document's errors.
-    fn add_document(&mut self, defaults: &InstallationDefaults, document: ObjectWithSource) -> Vec<Diagnostic> {
+    fn add_document_and_return_errors(
+        &mut self,
+        defaults: &InstallationDefaults,
+        document: ObjectWithSource,
+    ) -> Vec<Diagnostic> {
         let mut errors = document.tag_diagnostics.clone();
         let misread: Vec<Path> = errors.iter().map(|error| error.path.clone()).collect();
         // If a value already has an error about its YAML tag, further errors at the same path only follow from that and
         // are dropped.
-        let object_errors = self.add_policy_or_exception(defaults, &document.value).into_iter();
+        let object_errors = self.add_policy_or_exception_and_return_errors(defaults, &document.value).into_iter();
         errors.extend(object_errors.filter(|error| !misread.contains(&error.path.split_character_offset().0)));
-        let errors = document.locate_diagnostics(errors);
+        let errors = document.add_spans_and_sort_diagnostics(errors);
         if self.exceptions.len() > self.exception_documents.len() {
             self.exception_documents.push(document);
         } else if self.policies.len() > self.policy_documents.len() {
@@ -65,7 +69,11 @@ impl LoadedPolicyFiles {
         errors
     }
 
-    fn add_policy_or_exception(&mut self, defaults: &InstallationDefaults, object: &Value) -> Vec<Diagnostic> {
+    fn add_policy_or_exception_and_return_errors(
+        &mut self,
+        defaults: &InstallationDefaults,
+        object: &Value,
+    ) -> Vec<Diagnostic> {
         if let Some(error) = find_wrong_kind_error(object) {
             return vec![error];
         }
@@ -96,7 +104,7 @@ fn report_unknown_top_level_fields(object: &Value) -> Vec<Diagnostic> {
     let mut errors = Vec::new();
     for (key, _) in object.as_object().into_iter().flatten() {
         if !KNOWN.contains(&key.as_str()) {
-            let message = format!("there is no field `{key}`{}", format_name_suggestion(key, &KNOWN));
+            let message = format!("there is no field `{key}`{}", format_did_you_mean_or_choices(key, &KNOWN));
             errors.push(Diagnostic::new(Path::root(key), message));
         }
     }

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::quote_for_shell;
-use crate::workload::{is_known_image, split_repository_and_tag};
+use crate::workload::{is_known_server_or_sentinel_image, split_repository_and_tag};
 use crate::yaml::{Diagnostic, Path};
 
 /// The maximum number of `spec.images` entries in a policy, because each is tried on every container of a request.
@@ -33,7 +33,7 @@ pub(crate) struct ImageAlias {
 
 impl ImageAlias {
     /// Returns the public image that a private image behaves as; `None` if the pattern does not match.
-    pub(crate) fn resolve_public_image(&self, image: &str) -> Option<String> {
+    pub(crate) fn public_image_if_pattern_matches(&self, image: &str) -> Option<String> {
         if image.len() > MAX_IMAGE_REFERENCE_BYTES {
             return None;
         }
@@ -71,14 +71,14 @@ impl ImageAlias {
             let example = "registry.example.com/team/redis*";
             return Some(format!("would take images of any name for Redis; write a part of the name: {example}"));
         }
-        let is_known = !self.pattern.contains('*') && is_known_image(&self.pattern);
+        let is_known = !self.pattern.contains('*') && is_known_server_or_sentinel_image(&self.pattern);
         is_known.then(|| format!("Plimsoll knows `{}` and always reads it as itself; leave it out", self.pattern))
     }
 
     fn find_public_image_error(&self) -> Option<String> {
         const EXAMPLES: &str = "redis, valkey/valkey, bitnami/redis, bitnami/valkey, bitnami/redis-cluster, \
             redis/redis-stack-server, eqalpha/keydb, goharbor/redis-photon or quay.io/sclorg/redis-7-c9s";
-        if self.like.chars().all(is_image_reference_char) && is_known_image(&self.like) {
+        if self.like.chars().all(is_image_reference_char) && is_known_server_or_sentinel_image(&self.like) {
             return None;
         }
         let like = self.like.escape_debug();
@@ -154,7 +154,11 @@ mod tests {
             ("team/redis", "redis", "r.example/team/redis:1", None),
             ("r.example/re*redis", "redis", "r.example/redis", None),
         ] {
-            assert_eq!(alias(pattern, like).resolve_public_image(image).as_deref(), expected, "{pattern} {image}");
+            assert_eq!(
+                alias(pattern, like).public_image_if_pattern_matches(image).as_deref(),
+                expected,
+                "{pattern} {image}"
+            );
         }
     }
 

@@ -17,17 +17,17 @@ use crate::policy::custom_rules::{self};
 use crate::policy::model::{FindingActions, Policy, RuleSetting};
 use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
 use crate::rules::{self, Derivation, RuleInfo, Ruleset, Writes};
-use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_name_suggestion};
+use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_did_you_mean_or_choices};
 
 /// Loads a shipped profile, and limits the actions of the rules that are newer than `ruleset`.
 pub(crate) fn load_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Diagnostics> {
-    let mut policy = load_profile_without_ruleset_cap(name)?;
+    let mut policy = load_profile_without_limiting_newer_rules(name)?;
     policy.cap_actions_of_rules_newer_than(ruleset, &[]);
     Ok(policy)
 }
 
 /// Loads a shipped profile without capping the actions of rules that are newer than a ruleset.
-fn load_profile_without_ruleset_cap(name: &str) -> Result<Policy, Diagnostics> {
+fn load_profile_without_limiting_newer_rules(name: &str) -> Result<Policy, Diagnostics> {
     let text = PROFILES.iter().find(|(profile, _)| *profile == name).map(|(_, text)| *text);
     let Some(text) = text else {
         let message = format!("`{name}` does not exist; write one of {}", ALL_PROFILE_NAMES.join(", "));
@@ -40,7 +40,7 @@ fn load_profile_without_ruleset_cap(name: &str) -> Result<Policy, Diagnostics> {
     };
     let mut diagnostics = Vec::new();
     let policy = build_policy(&document.value, Some(Policy::new_without_rules(name)), &mut diagnostics);
-    policy.ok_or_else(|| Diagnostics(document.locate_diagnostics(diagnostics)))
+    policy.ok_or_else(|| Diagnostics(document.add_spans_and_sort_diagnostics(diagnostics)))
 }
 
 /// Returns an error if `policy` has the same name or priority as one of `others`.
@@ -81,16 +81,18 @@ fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diag
     let listed_rule_ids: Vec<String> = spec.rules.keys().cloned().collect();
     let base = match (base, spec.extends) {
         (Some(base), None) => base,
-        (_, extends) => match load_profile_without_ruleset_cap(extends.unwrap_or(ProfileName::Baseline).name()) {
-            Ok(profile) => profile,
-            Err(error) => {
-                diagnostics.push(Diagnostic::new(at.key("extends"), error.to_string()));
-                return None;
+        (_, extends) => {
+            match load_profile_without_limiting_newer_rules(extends.unwrap_or(ProfileName::Baseline).name()) {
+                Ok(profile) => profile,
+                Err(error) => {
+                    diagnostics.push(Diagnostic::new(at.key("extends"), error.to_string()));
+                    return None;
+                }
             }
-        },
+        }
     };
     validate_policy_spec(&spec, &at, diagnostics);
-    let writes = merge_write_load_settings(&spec.maxmemory, base.writes.unwrap_or(Writes::ASSUMED));
+    let writes = merge_expected_write_rate_and_snapshot_time(&spec.maxmemory, base.writes.unwrap_or(Writes::ASSUMED));
     let derivation = merge_maxmemory_derivation(&spec.maxmemory, base.derivation, writes);
     let mut policy = Policy {
         name: ObjectRef::of(object).name,
@@ -141,7 +143,7 @@ fn apply_rule_settings(
     for (id, rule) in raw {
         let at = at.key(&id);
         match rules::entry(&id) {
-            Some(entry) => diagnostics.extend(apply_rule_setting(policy, entry, rule, &at)),
+            Some(entry) => diagnostics.extend(apply_rule_setting_and_return_errors(policy, entry, rule, &at)),
             None => diagnostics.push(Diagnostic::new(at, format_unknown_rule_error(&id))),
         }
     }
@@ -164,10 +166,10 @@ fn validate_policy_spec(spec: &RawSpec, at: &Path, diagnostics: &mut Vec<Diagnos
     );
     validate_image_aliases(&spec.images, &at.key("images"), diagnostics);
     validate_exempt_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
-    diagnostics.extend(check_write_to_conflicts_with_delivery(spec.write_to, spec.delivery));
+    diagnostics.extend(reject_write_to_pods_with_config_map_delivery(spec.write_to, spec.delivery));
 }
 
-fn check_write_to_conflicts_with_delivery(
+fn reject_write_to_pods_with_config_map_delivery(
     write_to: Option<FixDestination>,
     delivery: Option<DeliveryMode>,
 ) -> Option<Diagnostic> {
@@ -179,10 +181,13 @@ fn check_write_to_conflicts_with_delivery(
 
 fn format_unknown_rule_error(rule_id: &str) -> String {
     let ids: Vec<&str> = rules::entries().map(|entry| entry.info.id).collect();
-    format!("there is no rule `{rule_id}`{} (`plimsoll rules` lists them)", format_name_suggestion(rule_id, &ids))
+    format!(
+        "there is no rule `{rule_id}`{} (`plimsoll rules` lists them)",
+        format_did_you_mean_or_choices(rule_id, &ids)
+    )
 }
 
-fn merge_write_load_settings(raw: &RawMaxmemory, base: Writes) -> Writes {
+fn merge_expected_write_rate_and_snapshot_time(raw: &RawMaxmemory, base: Writes) -> Writes {
     Writes {
         per_second: raw.writes_per_second.unwrap_or(base.per_second),
         snapshot_seconds: raw.snapshot_seconds.unwrap_or(base.snapshot_seconds),
@@ -226,7 +231,7 @@ fn validate_exempt_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diag
 
 /// Applies one entry of `spec.rules` to the policy; unset fields keep the profile's values. An `action` applies to all
 /// severities except those that the entry lists.
-fn apply_rule_setting(
+fn apply_rule_setting_and_return_errors(
     policy: &mut Policy,
     rule_definition: &rules::Entry,
     rule: RawRule,
@@ -237,7 +242,8 @@ fn apply_rule_setting(
     let inherited = profile.map(|setting| setting.response);
     let inherited = inherited.unwrap_or(FindingActions { action: Action::Audit, otherwise: Action::Audit });
     let fallback = if inherited.action == Action::Mutate { inherited.otherwise } else { Action::Warn };
-    let response = combine_action_and_otherwise(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
+    let response =
+        pair_action_with_action_for_unfixed_findings(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
     let action_path = if rule.is_bare_action { at.clone() } else { at.key("action") };
     diagnostics.extend(
         rule.action.and_then(|written| reject_mutate_without_safe_fix(rule_definition.info, written, &action_path)),
@@ -252,7 +258,7 @@ fn apply_rule_setting(
         diagnostics.extend(reject_mutate_without_safe_fix(rule_definition.info, raw.action, &action_path));
         diagnostics
             .extend(raw.otherwise.and_then(|_| reject_otherwise_without_mutate(raw.action, &at.key("otherwise"))));
-        (severity, combine_action_and_otherwise(raw.action, raw.otherwise, Action::Warn))
+        (severity, pair_action_with_action_for_unfixed_findings(raw.action, raw.otherwise, Action::Warn))
     }));
     let check = match (profile, &rule.params) {
         (Some(profile), None) => Ok(Arc::clone(&profile.check)),
@@ -271,7 +277,11 @@ fn apply_rule_setting(
 
 /// Pairs an action with the action for findings that stay unfixed. For `mutate` that is `otherwise`, else `fallback`;
 /// for any other action it is the action itself.
-fn combine_action_and_otherwise(action: Action, otherwise: Option<Action>, fallback: Action) -> FindingActions {
+fn pair_action_with_action_for_unfixed_findings(
+    action: Action,
+    otherwise: Option<Action>,
+    fallback: Action,
+) -> FindingActions {
     let otherwise = if action == Action::Mutate { otherwise.unwrap_or(fallback) } else { action };
     FindingActions { action, otherwise }
 }

@@ -175,7 +175,7 @@ impl PolicyLabelSelector {
     }
 
     /// Returns true if a label in this selector's `matchLabels` violates `other`, so that no object can match both.
-    fn contradicts(&self, other_selector: &Self) -> bool {
+    fn requires_label_rejected_by(&self, other_selector: &Self) -> bool {
         self.match_labels.iter().any(|(key, value)| {
             let mut conditions = other_selector.match_expressions.iter().filter(|requirement| requirement.key == *key);
             other_selector.match_labels.get(key).is_some_and(|wanted| wanted != value)
@@ -208,17 +208,17 @@ impl RawMatch {
     pub(crate) fn matches_target(&self, target: &Target, namespace_labels: &Labels) -> bool {
         self.matches_namespace_name(target)
             && self.namespace_selector.matches_labels(namespace_labels)
-            && self.matches_workload(target)
+            && self.matches_workload_labels_flavour_and_topology(target)
     }
 
     /// Returns true if `target` meets the conditions on the namespace's name and labels.
-    pub(crate) fn matches_namespace(&self, target: &Target, namespace_labels: &Labels) -> bool {
+    pub(crate) fn matches_namespace_name_and_labels(&self, target: &Target, namespace_labels: &Labels) -> bool {
         self.matches_namespace_name(target) && self.namespace_selector.matches_labels(namespace_labels)
     }
 
     /// Returns true if `target` meets all conditions except `namespaceSelector`.
     pub(crate) fn matches_ignoring_namespace_selector(&self, target: &Target) -> bool {
-        self.matches_namespace_name(target) && self.matches_workload(target)
+        self.matches_namespace_name(target) && self.matches_workload_labels_flavour_and_topology(target)
     }
 
     /// Returns true if `target` meets the conditions that need no model, which are all but `flavours` and `topologies`.
@@ -235,10 +235,10 @@ impl RawMatch {
 
     /// Returns the namespaces in which a workload could match both policies (empty means all); `None` if no workload
     /// can.
-    pub(crate) fn find_overlapping_namespaces(&self, other_match: &Self) -> Option<Vec<String>> {
+    pub(crate) fn find_namespaces_where_both_may_match(&self, other_match: &Self) -> Option<Vec<String>> {
         for (first, second) in [(self, other_match), (other_match, self)] {
-            if first.selector.contradicts(&second.selector)
-                || first.namespace_selector.contradicts(&second.namespace_selector)
+            if first.selector.requires_label_rejected_by(&second.selector)
+                || first.namespace_selector.requires_label_rejected_by(&second.namespace_selector)
             {
                 return None;
             }
@@ -249,7 +249,7 @@ impl RawMatch {
     }
 
     /// Returns true if there is a condition on the flavour or topology, which needs the workload's model.
-    pub(crate) fn depends_on_workload_model(&self) -> bool {
+    pub(crate) fn has_flavour_or_topology_condition(&self) -> bool {
         !self.flavours.is_empty() || !self.topologies.is_empty()
     }
 
@@ -262,7 +262,7 @@ impl RawMatch {
         self.namespace_selector.label_keys().any(|key| key != NAMESPACE_NAME)
     }
 
-    fn matches_workload(&self, target: &Target) -> bool {
+    fn matches_workload_labels_flavour_and_topology(&self, target: &Target) -> bool {
         let is_unconditional = self.selector.is_empty() && self.flavours.is_empty() && self.topologies.is_empty();
         let Some((labels, flavour, topology)) = &target.workload else { return is_unconditional };
         self.selector.matches_labels(labels)

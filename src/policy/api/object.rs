@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::schema::{API_VERSION, EXCEPTION, POLICY};
 use super::validate::{describe_value_for_error, remove_invalid_fields, validate_against_schema};
 use crate::kubernetes::{is_dns_subdomain, json};
-use crate::yaml::{Diagnostic, Path, format_name_suggestion};
+use crate::yaml::{Diagnostic, Path, format_did_you_mean_or_choices};
 
 pub(crate) fn find_string_at<'a>(object: &'a Value, pointer: &str) -> Option<&'a str> {
     json::at(object, pointer).and_then(Value::as_str)
@@ -73,7 +73,10 @@ pub(crate) fn find_wrong_kind_error(object: &Value) -> Option<Diagnostic> {
         }
         (Some(API_VERSION), Some(kind)) => (
             Path::root("kind"),
-            format!("there is no kind `{kind}` in {API_VERSION}{}", format_name_suggestion(kind, &POLICY_KINDS)),
+            format!(
+                "there is no kind `{kind}` in {API_VERSION}{}",
+                format_did_you_mean_or_choices(kind, &POLICY_KINDS)
+            ),
         ),
         (version, kind) => {
             let found = [version, kind].into_iter().flatten().collect::<Vec<_>>().join(" ");
@@ -131,23 +134,23 @@ pub(crate) fn remove_null_fields(value: &mut Value) {
 
 /// Turns an action `false` back into `off`, because YAML 1.1 parsers such as kubectl's read a bare `off` as `false`.
 fn replace_false_actions_with_off(spec: &mut Value) {
-    fn restore_off_action(action: &mut Value) {
+    fn replace_false_with_off(action: &mut Value) {
         if *action == Value::Bool(false) {
             *action = "off".into();
         }
     }
-    fn restore_off_in_rule_entry(value: &mut Value) {
-        restore_off_action(value);
+    fn replace_false_with_off_in_rule_entry(value: &mut Value) {
+        replace_false_with_off(value);
         for key in ["action", "otherwise"] {
-            value.get_mut(key).into_iter().for_each(restore_off_action);
+            value.get_mut(key).into_iter().for_each(replace_false_with_off);
         }
     }
     for rule in spec.get_mut("customRules").and_then(Value::as_array_mut).into_iter().flatten() {
-        restore_off_in_rule_entry(rule);
+        replace_false_with_off_in_rule_entry(rule);
     }
     for (_, rule) in spec.get_mut("rules").and_then(Value::as_object_mut).into_iter().flatten() {
-        restore_off_in_rule_entry(rule);
+        replace_false_with_off_in_rule_entry(rule);
         let severities = rule.get_mut("severities").and_then(Value::as_object_mut);
-        severities.into_iter().flatten().for_each(|(_, value)| restore_off_in_rule_entry(value));
+        severities.into_iter().flatten().for_each(|(_, value)| replace_false_with_off_in_rule_entry(value));
     }
 }

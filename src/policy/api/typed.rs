@@ -38,7 +38,7 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
         let mut errors = document.tag_diagnostics.clone();
         match validate_and_deserialize(&value, &crd::generate_schema::<T>(), &Path::default(), &mut errors) {
             Some(value) if errors.is_empty() => Ok(Self { value, document }),
-            _ => Err(Diagnostics(document.locate_diagnostics(errors))),
+            _ => Err(Diagnostics(document.add_spans_and_sort_diagnostics(errors))),
         }
     }
 }
@@ -47,6 +47,6 @@ impl<T> Typed<T> {
     /// Adds the file name and the source spans to these diagnostics.
     #[must_use]
     pub fn with_spans(&self, errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
-        self.document.locate_diagnostics(errors)
+        self.document.add_spans_and_sort_diagnostics(errors)
     }
 }

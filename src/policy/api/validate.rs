@@ -5,7 +5,7 @@
 use serde_json::{Map, Value};
 
 use super::schema::KEY_NOUN_KEYWORD;
-use crate::yaml::{Diagnostic, Path, Segment, find_similar_name, format_name_suggestion};
+use crate::yaml::{Diagnostic, Path, Segment, find_similar_name, format_did_you_mean_or_choices};
 
 /// Appends to `errors` every violation of `schema` in `value`. `path` is the position of `value` in its document.
 pub(crate) fn validate_against_schema(schema: &Value, value: &Value, path: &Path, errors: &mut Vec<Diagnostic>) {
@@ -13,7 +13,7 @@ pub(crate) fn validate_against_schema(schema: &Value, value: &Value, path: &Path
     if let Some(message) = find_enum_error(schema, value) {
         return report(message);
     }
-    if let Some(branch) = find_branch_for_value_type(schema, value) {
+    if let Some(branch) = find_one_of_branch_for_non_string_value(schema, value) {
         return validate_against_schema(branch, value, path, errors);
     }
     if let Some(expected) = schema.get("type").and_then(Value::as_str).filter(|expected| !is_of_type(value, expected)) {
@@ -24,7 +24,7 @@ pub(crate) fn validate_against_schema(schema: &Value, value: &Value, path: &Path
             format_type_mismatch_hint(expected, value)
         ));
     }
-    if let Some(message) = find_range_error(schema, value) {
+    if let Some(message) = find_out_of_range_or_empty_error(schema, value) {
         return report(message);
     }
     match value {
@@ -64,7 +64,7 @@ fn validate_object_fields(schema: &Value, fields: &Map<String, Value>, path: &Pa
 
 fn format_unknown_name_hint(unknown_name: &str, valid_names: &[&str], noun_for_name: &str) -> String {
     let listing_hint = if noun_for_name == "rule" { " (`plimsoll rules` lists them)" } else { "" };
-    match (valid_names, format_name_suggestion(unknown_name, valid_names)) {
+    match (valid_names, format_did_you_mean_or_choices(unknown_name, valid_names)) {
         ([], _) => format!("; it takes no {noun_for_name}s"),
         (_, hint) => format!("{hint}{listing_hint}"),
     }
@@ -72,14 +72,14 @@ fn format_unknown_name_hint(unknown_name: &str, valid_names: &[&str], noun_for_n
 
 /// Returns an error message if `schema` is an enum and `value` is none of its values.
 fn find_enum_error(schema: &Value, value: &Value) -> Option<String> {
-    let allowed: Vec<&str> = match list_schema_branches(schema) {
+    let allowed: Vec<&str> = match list_one_of_or_any_of_branches(schema) {
         None => read_string_array(schema, "enum").collect(),
         Some(branches) => {
             let allowed: Vec<&str> = branches.iter().flat_map(list_enum_values).collect();
-            return check_value_is_allowed(&allowed, has_object_branch(branches), value);
+            return find_error_if_value_is_not_allowed(&allowed, has_schema_branch_of_type_object(branches), value);
         }
     };
-    check_value_is_allowed(&allowed, false, value)
+    find_error_if_value_is_not_allowed(&allowed, false, value)
 }
 
 /// Lists the `const` and `enum` strings that a branch of a `oneOf` or `anyOf` allows.
@@ -88,14 +88,14 @@ fn list_enum_values(branch: &Value) -> impl Iterator<Item = &str> {
     constant.into_iter().chain(read_string_array(branch, "enum"))
 }
 
-fn check_value_is_allowed(allowed: &[&str], allows_mapping: bool, value: &Value) -> Option<String> {
+fn find_error_if_value_is_not_allowed(allowed: &[&str], allows_mapping: bool, value: &Value) -> Option<String> {
     let or_mapping = if allows_mapping { " or a mapping" } else { "" };
     match value {
         _ if allowed.is_empty() => None,
         Value::String(word) if allowed.contains(&word.as_str()) => None,
         Value::Object(_) if allows_mapping => None,
         Value::String(word) => {
-            let hint = format_name_suggestion(word, allowed);
+            let hint = format_did_you_mean_or_choices(word, allowed);
             let choices = if find_similar_name(word, allowed).is_some() {
                 format!(" (one of {}{or_mapping})", allowed.join(", "))
             } else {
@@ -118,13 +118,13 @@ fn check_value_is_allowed(allowed: &[&str], allows_mapping: bool, value: &Value)
     }
 }
 
-fn has_object_branch(branches: &[Value]) -> bool {
+fn has_schema_branch_of_type_object(branches: &[Value]) -> bool {
     branches.iter().any(|branch| branch.get("type").and_then(Value::as_str) == Some("object"))
 }
 
 /// Returns the first `oneOf` or `anyOf` branch that accepts the JSON type of `value`; `None` for a string.
-fn find_branch_for_value_type<'a>(schema: &'a Value, value: &Value) -> Option<&'a Value> {
-    let branches = list_schema_branches(schema)?;
+fn find_one_of_branch_for_non_string_value<'a>(schema: &'a Value, value: &Value) -> Option<&'a Value> {
+    let branches = list_one_of_or_any_of_branches(schema)?;
     branches.iter().find(|branch| !value.is_string() && branch_accepts_value_type(branch, value))
 }
 
@@ -132,7 +132,7 @@ fn branch_accepts_value_type(branch: &Value, value: &Value) -> bool {
     branch.get("type").and_then(Value::as_str).is_none_or(|expected| is_of_type(value, expected))
 }
 
-fn list_schema_branches(schema: &Value) -> Option<&Vec<Value>> {
+fn list_one_of_or_any_of_branches(schema: &Value) -> Option<&Vec<Value>> {
     schema.get("oneOf").or_else(|| schema.get("anyOf")).and_then(Value::as_array)
 }
 
@@ -155,7 +155,7 @@ fn format_type_mismatch_hint(expected_type: &str, value: &Value) -> String {
     }
 }
 
-fn find_range_error(schema: &Value, value: &Value) -> Option<String> {
+fn find_out_of_range_or_empty_error(schema: &Value, value: &Value) -> Option<String> {
     match value {
         Value::Number(number) => {
             let actual = number.as_f64()?;

@@ -17,7 +17,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 use serde_json::Value;
 
-pub(crate) use self::workload::can_rules_read_related_kind;
+pub(crate) use self::workload::can_custom_rules_read_objects_of_kind;
 use self::workload::{LANGUAGE, SERVERS_FIELD};
 use super::action::Action;
 use super::api::keywords::UNTYPED;
@@ -94,7 +94,7 @@ pub(crate) fn compile_custom_rules(
             diagnostics.push(Diagnostic::new(path.key("name"), message));
         }
         diagnostics.extend(
-            list_non_expression_errors(raw)
+            list_name_message_and_action_errors(raw)
                 .into_iter()
                 .map(|(field, message)| Diagnostic::new(path.key(field), message)),
         );
@@ -142,7 +142,8 @@ fn take_expression_or_report_error(
     match expression {
         Ok(expression) => Some(expression),
         Err(error) => {
-            let path = error.at.map_or_else(|| field_path.clone(), |place| field_path.at_character(place.characters));
+            let path =
+                error.at.map_or_else(|| field_path.clone(), |place| field_path.with_character_offset(place.characters));
             diagnostics.push(Diagnostic::new(path, error.to_string()));
             None
         }
@@ -150,7 +151,7 @@ fn take_expression_or_report_error(
 }
 
 /// Validates a custom rule's `name`, `message` and `action`. Returns each error as a field name and a message.
-fn list_non_expression_errors(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
+fn list_name_message_and_action_errors(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
     let mut diagnostics = Vec::new();
     if !is_valid_custom_rule_name(&raw_rule.name) {
         let name = raw_rule.name.escape_debug();
@@ -164,7 +165,7 @@ fn list_non_expression_errors(raw_rule: &RawCustomRule) -> Vec<(&'static str, St
         diagnostics.push(("message", "is empty; say what is wrong".to_owned()));
     } else if length > MAX_MESSAGE_LENGTH {
         diagnostics.push(("message", format!("has {length} characters; at most {MAX_MESSAGE_LENGTH} are allowed")));
-    } else if !is_valid_message(raw_rule.message.trim()) {
+    } else if !is_non_empty_single_line_within_length_limit(raw_rule.message.trim()) {
         diagnostics.push(("message", "takes one line without control characters".to_owned()));
     }
     if raw_rule.action == Some(Action::Mutate) {
@@ -173,7 +174,7 @@ fn list_non_expression_errors(raw_rule: &RawCustomRule) -> Vec<(&'static str, St
     diagnostics
 }
 
-fn is_valid_message(text: &str) -> bool {
+fn is_non_empty_single_line_within_length_limit(text: &str) -> bool {
     !text.trim().is_empty() && text.chars().count() <= MAX_MESSAGE_LENGTH && !text.chars().any(char::is_control)
 }
 
@@ -197,8 +198,13 @@ impl CustomRule {
     }
 
     /// Evaluates the rule. Adds a finding if the expression is false, or an `unknown-fact` finding if evaluation fails.
-    pub(crate) fn evaluate_and_add_finding(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
-        if workload.is_dragonfly() {
+    pub(crate) fn add_finding_if_expression_is_false_or_fails(
+        &self,
+        context: &Context,
+        findings: &mut Vec<Finding>,
+        workload: &Workload,
+    ) {
+        if workload.runs_dragonfly_and_no_redis() {
             return; // Custom rules are written for Redis' model.
         }
         match self.expression.evaluate_to_bool(context) {
@@ -206,7 +212,9 @@ impl CustomRule {
             Ok(false) => {
                 let computed =
                     self.message_expression.as_ref().and_then(|computed| computed.evaluate_to_string(context).ok());
-                let message = computed.map(|text| text.trim().to_owned()).filter(|text| is_valid_message(text));
+                let message = computed
+                    .map(|text| text.trim().to_owned())
+                    .filter(|text| is_non_empty_single_line_within_length_limit(text));
                 let message = message.unwrap_or_else(|| self.message.clone());
                 findings.push(self.build_finding(workload, message));
             }
@@ -230,7 +238,7 @@ impl CustomRule {
             Needs::thing("the other workloads of this Redis, which only `check` and `audit` read")
         } else if needs.is_empty() {
             Needs::thing("an expression that can be answered: {}")
-                .with_reason_clause("the expression can't be evaluated: {}")
+                .with_custom_reason_for_unknown_fact("the expression can't be evaluated: {}")
                 .with(error.to_string())
         } else {
             Needs::All(needs.into())
@@ -258,14 +266,14 @@ impl CustomRuleInput {
 
     /// Adds the CEL fields that `inspect` does not print, such as the security context and labels. Annotations and
     /// Redis directives are added only for the keys that `rules` read.
-    pub(crate) fn with_fields_from_raw_object(
+    pub(crate) fn with_pod_fields_metadata_and_directives(
         mut self,
         workload: &Workload,
         object: &Value,
         rules: &[CustomRule],
     ) -> Self {
         let Some(model) = self.model.as_object_mut() else { return self };
-        on_demand::add_pod_fields(model, workload, object);
+        on_demand::add_priority_security_version_and_init_containers(model, workload, object);
         let expressions = rules.iter().flat_map(|rule| rule.message_expression.iter().chain([&rule.expression]));
         let keys: Vec<&String> = expressions.flat_map(|expression| &expression.keys).collect();
         if !keys.is_empty() {
@@ -277,7 +285,7 @@ impl CustomRuleInput {
     }
 
     /// Adds the `servers` count, but only if a rule reads it, because counting has to read other workloads.
-    pub(crate) fn with_server_count_if_read(mut self, scene: &Scene, rules: &[CustomRule]) -> Self {
+    pub(crate) fn with_server_count_if_any_rule_reads_it(mut self, scene: &Scene, rules: &[CustomRule]) -> Self {
         if !rules.iter().any(CustomRule::reads_server_count) {
             return self;
         }

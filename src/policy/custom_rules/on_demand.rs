@@ -73,7 +73,11 @@ pub(super) fn add_labels_and_annotations(
 
 /// Adds to `model` the priority class and init containers of the Pod, and the security context and version of its
 /// server (or of its Sentinel, if it has no server).
-pub(super) fn add_pod_fields(model: &mut Map<String, Value>, workload: &Workload, object: &Value) {
+pub(super) fn add_priority_security_version_and_init_containers(
+    model: &mut Map<String, Value>,
+    workload: &Workload,
+    object: &Value,
+) {
     let pod = workload.template.join("spec").find(object).unwrap_or(&Value::Null);
     let main_container = workload.servers().chain(workload.redis_containers()).next();
     let container = main_container.and_then(|main_container| main_container.at.find(object)).unwrap_or(&Value::Null);

@@ -18,15 +18,15 @@ pub(crate) fn list_sample_models() -> Vec<SampleModel> {
     ];
     let sample = |name, model, unseen: &[&'static str]| SampleModel { name, model, unseen: unseen.to_vec() };
     vec![
-        sample("in which everything is set", build_full_model(), &[]),
-        sample("in which nothing is set", build_empty_model(), &[]),
-        sample("in which every fact is unknown", build_empty_model(), &facts),
+        sample("in which everything is set", build_sample_model_with_every_field_set(), &[]),
+        sample("in which nothing is set", build_sample_model_without_optional_fields(), &[]),
+        sample("in which every fact is unknown", build_sample_model_without_optional_fields(), &facts),
         sample("with odd values", build_model_with_unusual_values(), &[]),
     ]
 }
 
 /// Builds a sample model in which every field is set.
-pub(crate) fn build_full_model() -> Value {
+pub(crate) fn build_sample_model_with_every_field_set() -> Value {
     let probe = json!({
         "initialDelaySeconds": 10, "timeoutSeconds": 5, "periodSeconds": 10, "successThreshold": 1,
         "failureThreshold": 5, "terminationGracePeriodSeconds": 30,
@@ -69,7 +69,7 @@ pub(crate) fn build_full_model() -> Value {
 }
 
 /// Builds a sample model in which every nullable field is null.
-pub(crate) fn build_empty_model() -> Value {
+pub(crate) fn build_sample_model_without_optional_fields() -> Value {
     json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet", "namespace": "", "name": "cache",
         "flavour": "plain", "topology": "unknown", "containers": [], "persistence": "unknown", "unknown": [],
@@ -79,7 +79,7 @@ pub(crate) fn build_empty_model() -> Value {
 
 /// Builds a sample model with unusual values, such as empty containers and invalid probes.
 fn build_model_with_unusual_values() -> Value {
-    let mut odd = build_empty_model();
+    let mut odd = build_sample_model_without_optional_fields();
     odd["containers"] =
         json!([{"name": "", "role": "other"}, {"name": "x", "role": "unknown", "probes": {"liveness": 3}}]);
     odd["maxmemory_bytes"] = json!(u64::MAX);

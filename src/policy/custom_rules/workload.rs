@@ -12,7 +12,7 @@ use crate::cel::{
     unknown_if_fact_is_unknown, unknown_if_value_equals, with_allowed_values,
 };
 use crate::kubernetes::{self, Quantity};
-use crate::yaml::format_name_suggestion_with_limit;
+use crate::yaml::format_did_you_mean_or_limited_choices;
 
 /// The CEL environment in which custom rules are compiled and evaluated.
 pub(crate) static LANGUAGE: LazyLock<CelLanguage> = LazyLock::new(|| {
@@ -20,14 +20,14 @@ pub(crate) static LANGUAGE: LazyLock<CelLanguage> = LazyLock::new(|| {
         variable: "workload",
         fields: WORKLOAD,
         example: "workload.quorum",
-        hint: |name, names| format_name_suggestion_with_limit(MAX_NAMES_IN_HINT, name, names),
+        hint: |name, names| format_did_you_mean_or_limited_choices(MAX_NAMES_IN_HINT, name, names),
         samples: samples::list_sample_models,
     })
 });
 
 /// Returns true if a field of the CEL variable `workload` comes from a related object of this kind. Admission looks up
 /// these kinds for any policy with a custom rule.
-pub(crate) fn can_rules_read_related_kind(kind: &kubernetes::Kind) -> bool {
+pub(crate) fn can_custom_rules_read_objects_of_kind(kind: &kubernetes::Kind) -> bool {
     matches!(kind.name, "Service" | "PersistentVolumeClaim")
 }
 

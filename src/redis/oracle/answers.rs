@@ -60,7 +60,7 @@ fn official_image(product: &str, version: &str) -> String {
 }
 
 /// Returns a `Server` for each image and tag that may contain the release `product_and_version`, such as `redis-8.2.3`.
-pub(super) fn list_servers_for_matching_images(product_and_version: &str) -> Vec<Server> {
+pub(super) fn list_servers_of_images_that_may_run_recorded_release(product_and_version: &str) -> Vec<Server> {
     let (product, version) = product_and_version.split_once('-').unwrap();
     let numbers: Vec<&str> = version.split('.').collect();
     let mut tags: Vec<String> = (1..=3).map(|count| numbers[..count].join(".")).collect();

@@ -65,7 +65,7 @@ impl Files for Folder {
     }
 }
 
-fn expand_dir_variable(text: &str) -> Vec<u8> {
+fn replace_dir_variable_with_test_directory(text: &str) -> Vec<u8> {
     text.replace("$DIR", DIR).into_bytes()
 }
 
@@ -81,16 +81,20 @@ fn decode_base64(base64: &Value) -> Vec<u8> {
 }
 
 /// Loads the files and arguments of a recorded case as `server` would.
-fn load_case(case: &Value, server: &Server) -> Loaded {
+fn load_config_of_recorded_case(case: &Value, server: &Server) -> Loaded {
     let mut files = HashMap::new();
     for (name, text) in case["files"].as_object().into_iter().flatten() {
-        files.insert(format!("{DIR}/{name}"), expand_dir_variable(text.as_str().unwrap()));
+        files.insert(format!("{DIR}/{name}"), replace_dir_variable_with_test_directory(text.as_str().unwrap()));
     }
     for (name, text) in case["files_base64"].as_object().into_iter().flatten() {
         files.insert(format!("{DIR}/{name}"), decode_base64(text));
     }
-    let args: Vec<Vec<u8>> =
-        case["args"].as_array().unwrap().iter().map(|word| expand_dir_variable(word.as_str().unwrap())).collect();
+    let args: Vec<Vec<u8>> = case["args"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|word| replace_dir_variable_with_test_directory(word.as_str().unwrap()))
+        .collect();
     let stdin = case["stdin"].as_str().unwrap_or_default().as_bytes();
     let argv0 = case["argv0"].as_str().unwrap_or("redis-server");
     load(&Start { server, argv0, args: &args, working_dir: DIR, stdin: Some(stdin), files: &Folder(files) })
@@ -162,7 +166,7 @@ fn matches_redis_7_0_15_in_every_recorded_case() {
     for case in cases {
         let name = case["name"].as_str().unwrap();
         let skipped = SKIPPED_CASES.iter().any(|(case, _)| *case == name);
-        let loaded = load_case(case, &Server::of_image("redis:7.0.15"));
+        let loaded = load_config_of_recorded_case(case, &Server::of_image("redis:7.0.15"));
         let expect = &case["expect"];
         match compare_startup_outcome(&loaded, expect).and_then(|()| compare_settings(&loaded, expect, defaults, None))
         {
@@ -193,7 +197,7 @@ fn matches_each_other_server_in_every_recorded_case() {
                 continue;
             }
             let expect = differing.get(case_name).unwrap_or(&case["expect"]);
-            let loaded = load_case(case, &server);
+            let loaded = load_config_of_recorded_case(case, &server);
             if loaded.mode == Mode::Sentinel {
                 continue;
             }
@@ -224,8 +228,10 @@ fn an_accepted_configuration_never_has_a_certain_problem() {
             if is_skipped || expect["outcome"] == "fatal" || (case.get("argv0").is_some() && name != "redis-7.0.15") {
                 continue;
             }
-            for server in super::answers::list_servers_for_matching_images(name) {
-                if let Some(problem) = load_case(case, &server).problems.iter().find(|problem| problem.certain) {
+            for server in super::answers::list_servers_of_images_that_may_run_recorded_release(name) {
+                if let Some(problem) =
+                    load_config_of_recorded_case(case, &server).problems.iter().find(|problem| problem.certain)
+                {
                     mismatches.push(format!("{name} {case_name} as {server:?}: {problem:?}"));
                 }
             }

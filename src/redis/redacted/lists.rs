@@ -2,26 +2,26 @@
 
 use serde_json::Value;
 
-use super::object::redact_value;
+use super::object::redact_secrets_in_json;
 use super::words::name_suggests_secret;
 
 /// Returns true if a list of arguments, directives or variables contains no password. It may refer to a variable or
 /// file that has a password.
-pub(crate) fn contains_no_password(list: &Value) -> bool {
-    let Some(list) = list.as_array() else { return redact_value(list) == *list };
+pub(crate) fn contains_no_literal_password(list: &Value) -> bool {
+    let Some(list) = list.as_array() else { return redact_secrets_in_json(list) == *list };
     let mut doubtful = Vec::new();
     for option in list.chunk_by(|_, next| next.as_str().is_some_and(|word| !word.starts_with("--"))) {
-        if !is_option_without_literal_password(option) {
-            doubtful.extend(option.iter().map(normalize_variable_references));
+        if !is_option_with_only_variable_user_or_path(option) {
+            doubtful.extend(option.iter().map(replace_variable_references_with_fixed_names));
         }
     }
     let doubtful = Value::Array(doubtful);
-    redact_value(&doubtful) == doubtful
+    redact_secrets_in_json(&doubtful) == doubtful
 }
 
 /// Returns true if the values of a command-line option are only variables, a user name or a path, even if the option's
 /// name suggests a password.
-fn is_option_without_literal_password(option: &[Value]) -> bool {
+fn is_option_with_only_variable_user_or_path(option: &[Value]) -> bool {
     let words: Vec<&str> = option.iter().filter_map(Value::as_str).flat_map(str::split_whitespace).collect();
     match words.as_slice() {
         ["--masteruser" | "--primaryuser", _] => true,
@@ -45,7 +45,7 @@ pub(super) fn is_variable_reference(word: &str) -> bool {
 
 /// Replaces each variable reference with `$(PASSWORD)` if its name suggests a secret, and else with `$(X)`. The
 /// redaction recognises these two forms as variables.
-fn normalize_variable_references(value: &Value) -> Value {
+fn replace_variable_references_with_fixed_names(value: &Value) -> Value {
     match value {
         Value::String(text) => {
             let mut plain = String::new();
@@ -60,9 +60,10 @@ fn normalize_variable_references(value: &Value) -> Value {
             }
             plain.into()
         }
-        Value::Object(members) => {
-            members.iter().map(|(key, member)| (key.clone(), normalize_variable_references(member))).collect()
-        }
+        Value::Object(members) => members
+            .iter()
+            .map(|(key, member)| (key.clone(), replace_variable_references_with_fixed_names(member)))
+            .collect(),
         other => other.clone(),
     }
 }
@@ -83,7 +84,7 @@ mod tests {
             json!(["sh", "-c", "exec redis-server --requirepass '$(PW1)' --maxmemory 768mb"]),
             json!([{"name": "REDIS_PASSWORD"}, {"name": "REDIS_ARGS", "value": "--requirepass $(pw) --maxmemory 1gb"}]),
         ] {
-            assert!(contains_no_password(&list), "{list}");
+            assert!(contains_no_literal_password(&list), "{list}");
         }
         for list in [
             json!(["--requirepass", "hunter2"]),
@@ -99,7 +100,7 @@ mod tests {
             json!(["maxmemory 1gb", "masterauth hunter2"]),
             json!([{"name": "REDIS_ARGS", "value": "--requirepass hunter2"}]),
         ] {
-            assert!(!contains_no_password(&list), "{list}");
+            assert!(!contains_no_literal_password(&list), "{list}");
         }
     }
 }

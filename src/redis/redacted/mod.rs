@@ -13,9 +13,11 @@ mod words;
 use serde::Serialize;
 use serde_json::Value;
 
-pub(crate) use self::lists::contains_no_password;
-pub(crate) use self::secret_names::{line_only_refers_to_secret, restore_secret_references};
-pub(crate) use self::source_line::{ELLIPSIS, find_showable_prefix, find_trailing_key_offset};
+pub(crate) use self::lists::contains_no_literal_password;
+pub(crate) use self::secret_names::{
+    is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables,
+};
+pub(crate) use self::source_line::{ELLIPSIS, find_offset_of_trailing_yaml_key, find_password_free_prefix};
 pub use self::words::may_hold_secret;
 pub(crate) use self::words::{HIDDEN, is_secret_directive};
 
@@ -28,7 +30,7 @@ impl Redacted {
     /// Redacts a Kubernetes object, or any part of an object.
     #[must_use]
     pub fn object(object: &Value) -> Self {
-        Self(object::redact_value(object))
+        Self(object::redact_secrets_in_json(object))
     }
 
     /// Redacts a container's probe. Variables such as `$REDIS_PASSWORD` are kept, because they only refer to a

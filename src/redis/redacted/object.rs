@@ -11,7 +11,7 @@ use super::words::{HIDDEN, PASSWORD_OPTIONS_IN_SCRIPT, SECRET_NAME_PARTS, name_s
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Returns a copy of `value` with the same structure, in which the secrets are replaced.
-pub(super) fn redact_value(value: &Value) -> Value {
+pub(super) fn redact_secrets_in_json(value: &Value) -> Value {
     match value {
         Value::Object(map) => Value::Object(redact_object_fields(map)),
         Value::Array(list) => redact_argument_list(list),
@@ -32,7 +32,7 @@ fn redact_object_fields(map: &Map<String, Value>) -> Map<String, Value> {
             Value::String(name) if key == "to" && map.contains_key("from") && !name.is_empty() => HIDDEN.into(),
             value if key == RENAME => redact_rename_command_value(value),
             Value::Object(_) if key.ends_with("Probe") => redact_probe(value),
-            value => redact_value(value),
+            value => redact_secrets_in_json(value),
         };
         shown.insert(key.clone(), value);
     }
@@ -46,7 +46,7 @@ fn redact_rename_command_value(value: &Value) -> Value {
         Value::String(words) => {
             redact_line(&format!("{RENAME} {words}")).strip_prefix(RENAME).unwrap_or(HIDDEN).trim_start().into()
         }
-        other => redact_value(other),
+        other => redact_secrets_in_json(other),
     }
 }
 
@@ -61,21 +61,21 @@ fn redact_argument_list(list: &[Value]) -> Value {
     let (mut shown, mut renames) = (Vec::new(), RenameCommandScanner::default());
     for value in list {
         let Value::String(text) = value else {
-            shown.push(redact_value(value));
+            shown.push(redact_secrets_in_json(value));
             continue;
         };
         let is_option = text.starts_with('-');
         // If `rename-command` and the new name are in the same argument, `redact_line` hides only the name.
-        let has_new_name = renames
-            .find_new_name_offset(text)
-            .is_some_and(|start| RenameCommandScanner::default().find_new_name_offset(text) != Some(start));
+        let has_new_name = renames.scan_for_offset_of_new_command_name(text).is_some_and(|start| {
+            RenameCommandScanner::default().scan_for_offset_of_new_command_name(text) != Some(start)
+        });
         if std::mem::take(&mut hides_next) || has_new_name || (hides_rest && !is_option) {
             shown.push(HIDDEN.into());
             continue;
         }
         hides_rest = is_option && option_takes_secret(text);
         hides_next = hides_rest && !text.contains([' ', '=']);
-        shown.push(redact_value(value));
+        shown.push(redact_secrets_in_json(value));
     }
     Value::Array(shown)
 }
@@ -87,8 +87,10 @@ fn redact_line(text: &str) -> String {
     if lower.trim_start().starts_with(['{', '[']) && name_suggests_secret(text) {
         return HIDDEN.to_owned();
     }
-    let password = if takes_all_passwords_from_variables_or_files(text) { None } else { find_password_offset(&lower) };
-    let start = password.into_iter().chain(RenameCommandScanner::default().find_new_name_offset(text)).min();
+    let password =
+        if takes_all_passwords_from_variables_or_files(text) { None } else { find_offset_of_possible_password(&lower) };
+    let start =
+        password.into_iter().chain(RenameCommandScanner::default().scan_for_offset_of_new_command_name(text)).min();
     match start.and_then(|start| text.split_at_checked(start)) {
         Some((shown, rest)) if !rest.trim().is_empty() => {
             format!("{} {HIDDEN}", redact_url_credentials(shown.trim_end()))
@@ -98,7 +100,7 @@ fn redact_line(text: &str) -> String {
 }
 
 /// Returns the byte offset at which the first password in `lowercase_line` may begin.
-fn find_password_offset(lowercase_line: &str) -> Option<usize> {
+fn find_offset_of_possible_password(lowercase_line: &str) -> Option<usize> {
     let mut starts = Vec::new();
     for part in SECRET_NAME_PARTS {
         starts.extend(
@@ -140,7 +142,7 @@ mod tests {
 
     #[track_caller]
     fn assert_hides_password(value: &Value) {
-        let shown = redact_value(value).to_string();
+        let shown = redact_secrets_in_json(value).to_string();
         assert!(!shown.contains("hunter2"), "{shown}");
         assert!(shown.contains(HIDDEN), "{shown}");
     }
@@ -177,7 +179,7 @@ mod tests {
             "value": "https://cart:6379/0",
             "replicas": 2,
         });
-        assert_eq!(redact_value(&plain), plain);
+        assert_eq!(redact_secrets_in_json(&plain), plain);
     }
 
     #[test]

@@ -35,11 +35,11 @@ fn redact_command_arguments(command: &mut [Value]) {
         let Some(text) = word.as_str().map(str::to_owned) else { continue };
         // Without a shell only `$(NAME)` is a variable.
         let reference = text.strip_prefix("$(").and_then(|text| text.strip_suffix(')'));
-        if !reference.is_some_and(is_variable_name) {
+        if !reference.is_some_and(has_only_alphanumerics_and_underscores) {
             *word = if text.starts_with('$') {
                 HIDDEN.into()
             } else {
-                redact_from_first_unknown_word(&text, &previous_word).into()
+                redact_from_first_possible_password(&text, &previous_word).into()
             };
         }
         previous_word = text;
@@ -48,7 +48,7 @@ fn redact_command_arguments(command: &mut [Value]) {
 
 /// Returns `text`, an argument or a shell script, up to the first word that may be a password. `previous_word` is the
 /// argument before `text`.
-fn redact_from_first_unknown_word(text: &str, previous_word: &str) -> String {
+fn redact_from_first_possible_password(text: &str, previous_word: &str) -> String {
     // `NAME=` is an assignment only in a script after `-c`. Elsewhere it may be part of a password.
     let mut begins_command = previous_word.starts_with('-') && previous_word.ends_with('c');
     let mut previous_word = previous_word;
@@ -57,7 +57,7 @@ fn redact_from_first_unknown_word(text: &str, previous_word: &str) -> String {
         let word = piece.trim_end_matches(|letter: char| SEPARATORS.contains(letter));
         let end = piece.get(word.len()..).unwrap_or_default();
         if !word.is_empty() {
-            let is_assigned = begins_command && end == "=" && is_variable_name(word);
+            let is_assigned = begins_command && end == "=" && has_only_alphanumerics_and_underscores(word);
             if !is_assigned && !is_certainly_not_password(word, previous_word) {
                 let kept = text.get(..offset).unwrap_or_default().trim_end_matches(['"', '\'']);
                 return format!("{kept}{HIDDEN}");
@@ -82,20 +82,20 @@ fn is_certainly_not_password(word: &str, previous_word: &str) -> bool {
     let expects_number = previous_word.starts_with('-')
         || previous_word.ends_with(".sh")
         || WORDS_BEFORE_NUMBER.contains(&previous_word)
-        || is_short_number(previous_word);
+        || is_number_of_up_to_five_digits(previous_word);
     let name = word.rsplit('/').next().unwrap_or_default();
     let is_path = word.starts_with('/') && (name.ends_with(".sh") || SAFE_PROBE_WORDS.contains(&name));
-    (is_short_number(word) && expects_number)
+    (is_number_of_up_to_five_digits(word) && expects_number)
         || is_path
         || SAFE_PROBE_WORDS.contains(&word)
         || PROBE_PASSWORD_OPTIONS.contains(&word)
 }
 
-fn is_short_number(word: &str) -> bool {
+fn is_number_of_up_to_five_digits(word: &str) -> bool {
     (1..=5).contains(&word.len()) && word.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-fn is_variable_name(word: &str) -> bool {
+fn has_only_alphanumerics_and_underscores(word: &str) -> bool {
     word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
 

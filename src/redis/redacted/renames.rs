@@ -12,7 +12,7 @@ pub(super) struct RenameCommandScanner {
 
 impl RenameCommandScanner {
     /// Scans `text`, the next line or argument, and returns the byte offset of the first new command name in it.
-    pub(super) fn find_new_name_offset(&mut self, text: &str) -> Option<usize> {
+    pub(super) fn scan_for_offset_of_new_command_name(&mut self, text: &str) -> Option<usize> {
         if text.is_empty() {
             self.words_before_new_name = None;
         }

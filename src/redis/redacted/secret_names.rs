@@ -7,20 +7,25 @@ use super::lists::is_variable_reference;
 use super::probe::redact_probe;
 
 /// Copies variable references and the names of Secrets and files from `original` back into its `redacted` form.
-pub(crate) fn restore_secret_references(original: &Value, redacted: &mut Value) {
+pub(crate) fn unredact_secret_names_paths_and_variables(original: &Value, redacted: &mut Value) {
     match (original, redacted) {
         (Value::Object(members), Value::Object(redacted)) => {
             for (key, member) in members {
                 let name = members.get("name").and_then(Value::as_str).filter(|_| key == "value").unwrap_or(key);
                 match redacted.get_mut(key) {
-                    Some(redacted) if only_names_secret_or_password_file(name, member) => redacted.clone_from(member),
-                    Some(redacted) => restore_secret_references(member, redacted),
+                    Some(redacted) if is_secret_reference_or_free_of_passwords(name, member) => {
+                        redacted.clone_from(member)
+                    }
+                    Some(redacted) => unredact_secret_names_paths_and_variables(member, redacted),
                     None => {}
                 }
             }
         }
         (Value::Array(items), Value::Array(redacted)) => {
-            items.iter().zip(redacted).for_each(|(item, redacted)| restore_secret_references(item, redacted));
+            items
+                .iter()
+                .zip(redacted)
+                .for_each(|(item, redacted)| unredact_secret_names_paths_and_variables(item, redacted));
         }
         (Value::String(text), redacted) if text.is_empty() || is_variable_reference(text) => {
             redacted.clone_from(original);
@@ -31,23 +36,25 @@ pub(crate) fn restore_secret_references(original: &Value, redacted: &mut Value) 
 
 /// Returns true if the `value` of the key or variable `name` is safe to show: it names a Secret or a file, allows an
 /// empty password, or is an exec probe without a literal password.
-fn only_names_secret_or_password_file(name: &str, value: &Value) -> bool {
+fn is_secret_reference_or_free_of_passwords(name: &str, value: &Value) -> bool {
     let name = name.to_ascii_lowercase();
-    let Some(text) = value.as_str() else { return name.ends_with("probe") && probe_has_no_literal_password(value) };
+    let Some(text) = value.as_str() else {
+        return name.ends_with("probe") && is_exec_probe_without_literal_password(value);
+    };
     let is_file = name.ends_with("file") && text.starts_with('/');
     is_file || ["existingsecret", "secretname", "allow_empty"].iter().any(|part| name.contains(part))
 }
 
 /// Returns true if redaction would not change the exec probe. `${NAME}` is rewritten first, because `redact_probe`
 /// recognises only `$NAME`.
-fn probe_has_no_literal_password(probe: &Value) -> bool {
+fn is_exec_probe_without_literal_password(probe: &Value) -> bool {
     let plain = serde_json::from_str::<Value>(&probe.to_string().replace("${", "$"));
     plain.is_ok_and(|plain| plain.get("exec").is_some() && redact_probe(&plain) == plain)
 }
 
 /// Returns true if a line of a Helm template names a Secret, or if its value is a variable or a `{{ }}` action without
 /// a literal.
-pub(crate) fn line_only_refers_to_secret(line: &str) -> bool {
+pub(crate) fn is_template_line_without_literal_secret(line: &str) -> bool {
     let entry = line.trim().trim_start_matches("- ");
     let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_alphabetic());
     let (key, value) = entry.split_once(':').filter(|(key, _)| is_key(key)).unwrap_or(("", entry));
@@ -62,12 +69,12 @@ pub(crate) fn line_only_refers_to_secret(line: &str) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{line_only_refers_to_secret, restore_secret_references};
+    use super::{is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables};
     use crate::redis::Redacted;
 
     fn redact_and_restore(written: &Value) -> Value {
         let mut shown = Redacted::object(written).into_value();
-        restore_secret_references(written, &mut shown);
+        unredact_secret_names_paths_and_variables(written, &mut shown);
         shown
     }
 
@@ -88,7 +95,7 @@ mod tests {
         }
         for line in ["  valueFrom:", "- name: REDIS_PASSWORD", "key: password", "value: {{ .Values.password | quote }}"]
         {
-            assert!(line_only_refers_to_secret(line), "{line}");
+            assert!(is_template_line_without_literal_secret(line), "{line}");
         }
     }
 
@@ -106,7 +113,7 @@ mod tests {
         for line in
             ["value: hunter2", "- hunter2", "value: {{ .Values.a | default \"hunter2\" }}", "name: a, value: hunter2"]
         {
-            assert!(!line_only_refers_to_secret(line), "{line}");
+            assert!(!is_template_line_without_literal_secret(line), "{line}");
         }
     }
 }

@@ -42,7 +42,7 @@ pub(crate) struct ShowablePrefix {
 
 /// The kind of word that comes next in a source line, which decides whether that word may be a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ExpectedWord {
+enum NextWordKind {
     Anything,
     /// The next word is the `value` of an environment variable, whose `name` may come later and reveal it as a
     /// password.
@@ -62,42 +62,42 @@ enum ExpectedWord {
 
 /// Returns the prefix of `text`, a part of one line, that is safe to show. `preceding_text` is the text before it in
 /// the file, and `word_known_to_be_safe` is a word that the finding's message shows anyway.
-pub(crate) fn find_showable_prefix(
+pub(crate) fn find_password_free_prefix(
     preceding_text: &str,
     text: &str,
     word_known_to_be_safe: Option<&str>,
 ) -> ShowablePrefix {
-    let mut expected = expected_word_after_text(preceding_text);
+    let mut expected = predict_word_kind_after_text(preceding_text);
     let mut length = text.len() - text.trim_start_matches([' ', '\t']).len();
     for range in split_into_word_ranges(text) {
         let word = &text[range.clone()];
-        let key = parse_mapping_key(text, &range);
-        if expected == ExpectedWord::Rename(0)
+        let key = parse_yaml_key_and_offset_after_colon(text, &range);
+        if expected == NextWordKind::Rename(0)
             && contains_empty_quotes(text.get(length..range.start).unwrap_or_default())
         {
-            expected = ExpectedWord::Anything;
+            expected = NextWordKind::Anything;
         }
         let after = match (&key, expected) {
-            (None, ExpectedWord::Password | ExpectedWord::MaybePassword) if is_kubelet_variable_reference(word) => {
-                Some(ExpectedWord::Anything)
+            (None, NextWordKind::Password | NextWordKind::MaybePassword) if is_kubelet_variable_reference(word) => {
+                Some(NextWordKind::Anything)
             }
-            (_, ExpectedWord::Password | ExpectedWord::Comment | ExpectedWord::Rename(0)) => None,
-            (Some((key, _)), _) => Some(expected_word_after_key(key, expected)),
+            (_, NextWordKind::Password | NextWordKind::Comment | NextWordKind::Rename(0)) => None,
+            (Some((key, _)), _) => Some(predict_word_kind_after_yaml_key(key, expected)),
             (None, _) if word_known_to_be_safe.is_some_and(|shown| shown.eq_ignore_ascii_case(word)) => {
-                Some(ExpectedWord::Comment)
+                Some(NextWordKind::Comment)
             }
-            (None, _) => expected_word_after_safe_word(word, expected),
+            (None, _) => predict_next_word_kind_if_safe_to_show(word, expected),
         };
         let Some(after) = after else {
             let is_password =
-                matches!(expected, ExpectedWord::Password | ExpectedWord::MaybePassword | ExpectedWord::Rename(0));
+                matches!(expected, NextWordKind::Password | NextWordKind::MaybePassword | NextWordKind::Rename(0));
             return ShowablePrefix { length, rest_marker: Some(if is_password { HIDDEN } else { ELLIPSIS }) };
         };
         expected = after;
         length = key.map_or(range.end, |(_, end)| end);
     }
     // A password may consist only of separator characters, which `split_into_word_ranges` skips.
-    let has_rest = expected == ExpectedWord::Password && !text[length..].trim().is_empty();
+    let has_rest = expected == NextWordKind::Password && !text[length..].trim().is_empty();
     if has_rest {
         ShowablePrefix { length, rest_marker: Some(HIDDEN) }
     } else {
@@ -111,98 +111,105 @@ fn contains_empty_quotes(gap: &str) -> bool {
 }
 
 /// Returns the byte offset of the mapping key at the end of `text`; `None` if `text` does not end in a key.
-pub(crate) fn find_trailing_key_offset(text: &str) -> Option<usize> {
+pub(crate) fn find_offset_of_trailing_yaml_key(text: &str) -> Option<usize> {
     let range = split_into_word_ranges(text).pop()?;
-    parse_mapping_key(text, &range)?;
+    parse_yaml_key_and_offset_after_colon(text, &range)?;
     Some(range.start - usize::from(text[..range.start].ends_with(['"', '\''])))
 }
 
 /// Returns the kind of word that follows `text`, from its last word other than punctuation. For example, a password
 /// follows `- --requirepass`.
-fn expected_word_after_text(text: &str) -> ExpectedWord {
+fn predict_word_kind_after_text(text: &str) -> NextWordKind {
     let words = split_into_word_ranges(text);
     let Some(range) = words.iter().rfind(|range| !is_in_space_separated_list(PUNCTUATION, &text[(*range).clone()]))
     else {
-        return ExpectedWord::Anything;
+        return NextWordKind::Anything;
     };
     let word = &text[range.clone()];
-    if indicates_password(word) {
-        return ExpectedWord::MaybePassword;
+    if suggests_that_password_follows(word) {
+        return NextWordKind::MaybePassword;
     }
-    match word.strip_prefix("--").and_then(expected_word_after_directive) {
-        Some(ExpectedWord::Arguments(_)) => ExpectedWord::Arguments(1),
-        Some(expected @ ExpectedWord::Rename(_)) => expected,
-        _ => ExpectedWord::Anything,
+    match word.strip_prefix("--").and_then(predict_next_word_kind_if_directive) {
+        Some(NextWordKind::Arguments(_)) => NextWordKind::Arguments(1),
+        Some(expected @ NextWordKind::Rename(_)) => expected,
+        _ => NextWordKind::Anything,
     }
 }
 
-fn expected_word_after_key(key: &str, current_kind: ExpectedWord) -> ExpectedWord {
-    if indicates_password(key) && key != "a" {
-        ExpectedWord::Password
+fn predict_word_kind_after_yaml_key(key: &str, current_kind: NextWordKind) -> NextWordKind {
+    if suggests_that_password_follows(key) && key != "a" {
+        NextWordKind::Password
     } else if is_in_space_separated_list(SAFE_FIELDS, key)
         || SAFE_FIELD_SUFFIXES.split(' ').any(|end| key.ends_with(end))
         || key.starts_with("app.kubernetes.io/")
     {
-        ExpectedWord::Field
+        NextWordKind::Field
     } else if key == "value" {
-        if current_kind == ExpectedWord::MaybePassword { ExpectedWord::Password } else { ExpectedWord::Variable }
+        if current_kind == NextWordKind::MaybePassword { NextWordKind::Password } else { NextWordKind::Variable }
     } else {
-        expected_word_after_directive(key).unwrap_or(ExpectedWord::Anything)
+        predict_next_word_kind_if_directive(key).unwrap_or(NextWordKind::Anything)
     }
 }
 
 /// Returns the kind of word that follows `word`; `None` if `word` itself is not safe to show.
-fn expected_word_after_safe_word(word: &str, current_kind: ExpectedWord) -> Option<ExpectedWord> {
+fn predict_next_word_kind_if_safe_to_show(word: &str, current_kind: NextWordKind) -> Option<NextWordKind> {
     if is_in_space_separated_list(PUNCTUATION, word) {
         return Some(current_kind);
     }
     if word == "#" {
-        return Some(ExpectedWord::Comment);
+        return Some(NextWordKind::Comment);
     }
     match current_kind {
         _ if word.contains("://") => None,
-        ExpectedWord::Field if indicates_password(word) => Some(ExpectedWord::MaybePassword),
-        ExpectedWord::Field => Some(ExpectedWord::Anything),
-        ExpectedWord::Arguments(3) if word.eq_ignore_ascii_case(RENAME) => Some(ExpectedWord::Rename(2)),
-        ExpectedWord::Rename(remaining) => remaining.checked_sub(1).map(ExpectedWord::Rename),
-        ExpectedWord::Arguments(remaining @ 1..) if !word.starts_with("--") && !word.contains('=') => {
-            Some(if indicates_password(word) { ExpectedWord::Password } else { ExpectedWord::Arguments(remaining - 1) })
+        NextWordKind::Field if suggests_that_password_follows(word) => Some(NextWordKind::MaybePassword),
+        NextWordKind::Field => Some(NextWordKind::Anything),
+        NextWordKind::Arguments(3) if word.eq_ignore_ascii_case(RENAME) => Some(NextWordKind::Rename(2)),
+        NextWordKind::Rename(remaining) => remaining.checked_sub(1).map(NextWordKind::Rename),
+        NextWordKind::Arguments(remaining @ 1..) if !word.starts_with("--") && !word.contains('=') => {
+            Some(if suggests_that_password_follows(word) {
+                NextWordKind::Password
+            } else {
+                NextWordKind::Arguments(remaining - 1)
+            })
         }
-        ExpectedWord::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => {
+        NextWordKind::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => {
             Some(current_kind)
         }
-        ExpectedWord::Arguments(0) if looks_like_ip_address(word) => Some(current_kind),
-        ExpectedWord::MaybePassword if !word.starts_with("--") => None,
-        ExpectedWord::Variable if !word.starts_with("--") && !is_size_with_unit(word) => None,
+        NextWordKind::Arguments(0) if looks_like_ip_address(word) => Some(current_kind),
+        NextWordKind::MaybePassword if !word.starts_with("--") => None,
+        NextWordKind::Variable if !word.starts_with("--") && !is_size_with_unit(word) => None,
         _ if is_size_with_unit(word)
-            || is_known_program_or_script_path(word)
-            || is_boolean_or_short_number(word)
+            || is_known_program_or_sh_or_conf_path(word)
+            || is_boolean_null_or_up_to_three_digits(word)
             || is_variable_reference(word) =>
         {
-            Some(ExpectedWord::Anything)
+            Some(NextWordKind::Anything)
         }
-        _ if word.split_once('=').is_some_and(|(option, value)| is_option_with_safe_value(option, value)) => {
-            Some(ExpectedWord::Anything)
+        _ if word
+            .split_once('=')
+            .is_some_and(|(option, value)| is_option_set_to_size_boolean_or_small_number(option, value)) =>
+        {
+            Some(NextWordKind::Anything)
         }
-        _ => expected_word_after_directive(word.strip_prefix("--").unwrap_or(word)),
+        _ => predict_next_word_kind_if_directive(word.strip_prefix("--").unwrap_or(word)),
     }
 }
 
 /// Returns the kind of word that follows the directive name `word`; `None` if `word` is not a directive.
-fn expected_word_after_directive(word: &str) -> Option<ExpectedWord> {
+fn predict_next_word_kind_if_directive(word: &str) -> Option<NextWordKind> {
     let name = word.to_ascii_lowercase();
     if !is_directive(&name) && !is_in_space_separated_list(STATEMENTS, &name) {
         return None;
     }
     Some(match name.as_str() {
-        _ if indicates_password(&name) => ExpectedWord::Password,
-        "sentinel" => ExpectedWord::Arguments(3),
-        RENAME => ExpectedWord::Rename(1),
-        _ => ExpectedWord::Arguments(1),
+        _ if suggests_that_password_follows(&name) => NextWordKind::Password,
+        "sentinel" => NextWordKind::Arguments(3),
+        RENAME => NextWordKind::Rename(1),
+        _ => NextWordKind::Arguments(1),
     })
 }
 
-fn indicates_password(word: &str) -> bool {
+fn suggests_that_password_follows(word: &str) -> bool {
     let name = word.trim_start_matches('-').to_ascii_lowercase();
     name_suggests_secret(word)
         || is_secret_directive(&name)
@@ -217,7 +224,7 @@ fn is_size_with_unit(word: &str) -> bool {
 }
 
 /// Returns true for a boolean, `null`, or a number that is too short for a password: `50`, `250m`, `30s`, `75%`.
-fn is_boolean_or_short_number(word: &str) -> bool {
+fn is_boolean_null_or_up_to_three_digits(word: &str) -> bool {
     let number = word.strip_suffix(['m', 's', '%']).unwrap_or(word);
     matches!(word, "yes" | "no" | "true" | "false" | "null")
         || ((1..=3).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_digit()))
@@ -230,43 +237,45 @@ fn looks_like_ip_address(word: &str) -> bool {
 
 /// Returns true for `$(NAME)`, which the kubelet replaces.
 fn is_kubelet_variable_reference(word: &str) -> bool {
-    word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')')).is_some_and(is_variable_name)
+    word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')')).is_some_and(is_uppercase_variable_name)
 }
 
 /// Returns true for a reference to a variable: Kubernetes' `$(NAME)`, or the shell's `$NAME`, `$@` or `$1`.
 fn is_variable_reference(word: &str) -> bool {
     let name = word.strip_prefix('$').unwrap_or_default();
-    is_kubelet_variable_reference(word) || is_variable_name(name) || matches!(name.as_bytes(), [b'@' | b'0'..=b'9'])
+    is_kubelet_variable_reference(word)
+        || is_uppercase_variable_name(name)
+        || matches!(name.as_bytes(), [b'@' | b'0'..=b'9'])
 }
 
-fn is_variable_name(name: &str) -> bool {
+fn is_uppercase_variable_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')
 }
 
 /// Returns true if `option=value` sets a directive to a size, a boolean or a short number, as `--maxmemory=1gb` does.
-fn is_option_with_safe_value(option: &str, value: &str) -> bool {
-    option.strip_prefix("--").and_then(expected_word_after_directive) == Some(ExpectedWord::Arguments(1))
-        && (is_size_with_unit(value) || is_boolean_or_short_number(value))
+fn is_option_set_to_size_boolean_or_small_number(option: &str, value: &str) -> bool {
+    option.strip_prefix("--").and_then(predict_next_word_kind_if_directive) == Some(NextWordKind::Arguments(1))
+        && (is_size_with_unit(value) || is_boolean_null_or_up_to_three_digits(value))
 }
 
 /// Returns true for a known program, or for the path of a `.sh` or `.conf` file.
-fn is_known_program_or_script_path(word: &str) -> bool {
+fn is_known_program_or_sh_or_conf_path(word: &str) -> bool {
     let name = word.rsplit('/').next().unwrap_or(word);
     let is_file = matches!(name.rsplit_once('.'), Some((_, "conf" | "sh")));
-    word.bytes().all(is_key_or_path_byte) && (is_file || is_in_space_separated_list(PROGRAMS, name))
+    word.bytes().all(is_valid_in_yaml_key_or_file_path) && (is_file || is_in_space_separated_list(PROGRAMS, name))
 }
 
 fn is_in_space_separated_list(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
 }
 
-fn is_key_or_path_byte(byte: u8) -> bool {
+fn is_valid_in_yaml_key_or_file_path(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"._/-".contains(&byte)
 }
 
 /// Parses the word at `word_range` in `text` as `key:` or `"key":`. Returns the key and the byte offset after its
 /// colon; `None` if the word is no key.
-fn parse_mapping_key<'a>(text: &'a str, word_range: &Range<usize>) -> Option<(&'a str, usize)> {
+fn parse_yaml_key_and_offset_after_colon<'a>(text: &'a str, word_range: &Range<usize>) -> Option<(&'a str, usize)> {
     let written = &text[word_range.clone()];
     let (key, end) = if text[..word_range.start].ends_with(['"', '\'']) {
         let rest = text[word_range.end..].strip_prefix(['"', '\''])?.trim_start_matches(' ').strip_prefix(':')?;
@@ -276,7 +285,7 @@ fn parse_mapping_key<'a>(text: &'a str, word_range: &Range<usize>) -> Option<(&'
     } else {
         (written.strip_suffix(':')?, word_range.end)
     };
-    (!key.is_empty() && key.bytes().all(is_key_or_path_byte)).then_some((key, end))
+    (!key.is_empty() && key.bytes().all(is_valid_in_yaml_key_or_file_path)).then_some((key, end))
 }
 
 /// Returns the byte ranges of the words in `text`. Words are separated by whitespace, the punctuation of YAML's flow
@@ -311,7 +320,7 @@ mod tests {
     use super::*;
 
     fn redact_excerpt(before: &str, text: &str) -> String {
-        let ShowablePrefix { length, rest_marker: rest } = find_showable_prefix(before, text, None);
+        let ShowablePrefix { length, rest_marker: rest } = find_password_free_prefix(before, text, None);
         format!("{}{}", &text[..length], rest.map_or(String::new(), |rest| format!(" {rest}")))
     }
 

@@ -42,8 +42,8 @@ fn workload_impact_to_json(workload: &WorkloadImpact) -> Value {
         "policy": {"old": workload.policy.old, "new": workload.policy.new},
         "create": old_and_new_outcome_to_json(&workload.create),
         "rollout": workload.rollout.as_ref().map(old_and_new_outcome_to_json),
-        "changes": workload.list_spec_pointers_changed_at_rollout(),
-        "sideEffects": workload.rollout_side_effects(),
+        "changes": workload.list_spec_pointers_new_policy_changes_at_rollout(),
+        "sideEffects": workload.owned_values_lost_or_moved_at_rollout(),
     })
 }
 

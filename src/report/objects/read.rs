@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::{PolicyReportObject, PolicyReportResult, Reference, SOURCE};
-use crate::kubernetes::{ObjectRef, Pointer, parse_object};
+use crate::kubernetes::{ObjectRef, Pointer, parse_json_without_managed_fields};
 use crate::policy::Action;
 use crate::report::saved::{Inner, SavedFinding, SavedFix, SavedReport, SavedServer, SavedWorkload};
 use crate::rules::{Applicability, Severity, UNKNOWN_FACT};
@@ -21,7 +21,7 @@ type UnversionedWorkloadKey = (String, String, String, String);
 impl PolicyReportObject {
     /// Parses the JSON of a report object, whatever tool wrote it; `None` if the JSON is not a report.
     pub(crate) fn parse_json(json_text: &str) -> Option<Self> {
-        let object = parse_object(json_text).ok()?;
+        let object = parse_json_without_managed_fields(json_text).ok()?;
         let namespace = object.pointer("/metadata/namespace").and_then(Value::as_str).unwrap_or_default().to_owned();
         let mut report: Self = serde_json::from_value(object).ok()?;
         let references = report.results.iter_mut().flat_map(|result| &mut result.resources).chain(&mut report.scope);

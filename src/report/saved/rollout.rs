@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::impact::{MemoryQuota, NamespaceMemory, QuotaRemainder, SideEffects};
+use crate::impact::{MemoryQuota, NamespaceMemoryImpact, OwnedValueSideEffects, QuotaRemainder};
 use crate::kubernetes::ObjectRef;
 use crate::report::RunReport;
 
@@ -35,7 +35,7 @@ pub(crate) struct SavedAdoptable {
 pub(crate) struct SavedSideEffects {
     pub(super) workload: ObjectRef,
     #[serde(flatten)]
-    pub(super) effects: SideEffects,
+    pub(super) effects: OwnedValueSideEffects,
 }
 
 /// A namespace for which the webhook is never called.
@@ -91,7 +91,7 @@ impl SavedRollout {
 }
 
 impl SavedNamespace {
-    pub(crate) fn new(memory: &NamespaceMemory) -> Self {
+    pub(crate) fn new(memory: &NamespaceMemoryImpact) -> Self {
         Self {
             namespace: memory.namespace.clone(),
             added_bytes: memory.added.bytes,

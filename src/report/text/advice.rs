@@ -10,7 +10,7 @@ use crate::report::page::{BOLD, Page, format_count_with_noun};
 use crate::report::run::FixDryRun;
 use crate::report::{RunReport, Strictness};
 use crate::rules::{Applicability, Finding};
-use crate::workload::{FactName, Needs, Workload, is_known_image};
+use crate::workload::{FactName, Needs, Workload, is_known_server_or_sentinel_image};
 
 impl Page<'_> {
     /// Writes advice on how to resolve the unknown facts in files, once for each kind of cause.
@@ -83,7 +83,7 @@ fn find_advice_for_unknown_fact(finding: &Finding, workload: &Workload) -> Optio
         }
         (_, Some(FactName::Memory)) => return None,
         (_, None) => "An image with a full version, and lines without placeholders, show what the server accepts.",
-        _ if container.is_some_and(|container| !is_known_image(&container.image)) => {
+        _ if container.is_some_and(|container| !is_known_server_or_sentinel_image(&container.image)) => {
             "If a private image is a copy of a public one, add `[[image]]` with `match = \"IMAGE\"` and `like = \"redis\"` to \
              plimsoll.toml, as `plimsoll init` offers, or pass `--image-like IMAGE=redis`."
         }

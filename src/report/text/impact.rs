@@ -3,8 +3,8 @@
 use std::io;
 
 use crate::impact::{
-    ImpactSummary, MemoryQuota, NamespaceMemory, PolicyImpact, QuotaRemainder, RuleChanges, SideEffects,
-    UnderBothPolicies, WorkloadImpact,
+    ImpactSummary, MemoryQuota, NamespaceMemoryImpact, OwnedValueSideEffects, PolicyImpact, QuotaRemainder,
+    RuleChanges, UnderBothPolicies, WorkloadImpact,
 };
 use crate::kubernetes::to_printable_line;
 use crate::report::format::ToText;
@@ -64,8 +64,8 @@ impl WorkloadImpactLines {
     fn new(workload: &WorkloadImpact) -> Self {
         let rollout = workload.rollout.as_ref().map(RuleChanges::from_old_and_new_outcome);
         let mut rollout = rollout.as_ref().map(format_rule_changes).unwrap_or_default();
-        rollout.extend(format_side_effects(&workload.rollout_side_effects()));
-        let changes = workload.list_spec_pointers_changed_at_rollout();
+        rollout.extend(format_side_effects(&workload.owned_values_lost_or_moved_at_rollout()));
+        let changes = workload.list_spec_pointers_new_policy_changes_at_rollout();
         Self {
             create: format_rule_changes(&RuleChanges::from_old_and_new_outcome(&workload.create)),
             rollout,
@@ -110,7 +110,7 @@ fn format_rule_changes(changes: &RuleChanges) -> Vec<String> {
     lines
 }
 
-pub(super) fn format_side_effects(effects: &SideEffects) -> Vec<String> {
+pub(super) fn format_side_effects(effects: &OwnedValueSideEffects) -> Vec<String> {
     let mut lines = Vec::new();
     if effects.drifts {
         lines.push("drifts from its manifest: Plimsoll's values move from the plan into the Pod template".to_owned());
@@ -154,7 +154,7 @@ fn write_summary(page: &mut Page<'_>, summary: &ImpactSummary) -> io::Result<()>
     )
 }
 
-pub(super) fn write_added_memory_requests(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) -> io::Result<()> {
+pub(super) fn write_added_memory_requests(page: &mut Page<'_>, namespaces: &[NamespaceMemoryImpact]) -> io::Result<()> {
     if namespaces.is_empty() {
         return Ok(());
     }

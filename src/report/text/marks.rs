@@ -26,7 +26,7 @@ fn write_owned_values(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Res
         return writeln!(page.out, "{name}: Plimsoll wrote nothing into it{hint}");
     }
     writeln!(page.out, "{name}: Plimsoll wrote:")?;
-    let holder = if Kind::of(name).is_some_and(Kind::is_operator_resource) { "" } else { "container " };
+    let holder = if Kind::of(name).is_some_and(Kind::is_redis_operator_custom_resource) { "" } else { "container " };
     for value in &workload.values {
         writeln!(page.out, "  {holder}{}: {} = {}", value.container, value.path, value.set)?;
         writeln!(page.out, "    before: {}", value.was.as_deref().unwrap_or("nothing; it was added"))?;

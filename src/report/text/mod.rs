@@ -131,7 +131,7 @@ impl Page<'_> {
         if !workload.unknown.is_empty() {
             self.write_section_heading("unknown", "", "")?;
             for unknown in &workload.unknown {
-                self.write_key_value_line(2, unknown.fact.field(), &unknown.needs.format_reason_clause())?;
+                self.write_key_value_line(2, unknown.fact.field(), &unknown.needs.format_reason_for_unknown_fact())?;
             }
         }
         let assumptions = workload.list_assumptions_by_field();
@@ -161,9 +161,10 @@ impl Page<'_> {
         self.write_section_heading(
             "container",
             &container.name,
-            &format!("  {}, {}", container.role_for_display().name(), container.image),
+            &format!("  {}, {}", container.role_with_dragonfly_as_server().name(), container.image),
         )?;
-        let is_redis = matches!(container.role_for_display(), Role::Server | Role::Sentinel | Role::Unknown);
+        let is_redis =
+            matches!(container.role_with_dragonfly_as_server(), Role::Server | Role::Sentinel | Role::Unknown);
         if !is_redis {
             return Ok(());
         }
@@ -211,7 +212,7 @@ impl Page<'_> {
         let persistence = match &config.persistence {
             Fact::Set(persistence) => persistence.name().to_owned(),
             Fact::Unset => Persistence::None.name().to_owned(),
-            Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
+            Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_for_unknown_fact()),
         };
         self.write_key_value_line(2, "persistence", &persistence)?;
         if let Some(data_storage) = data_storage {
@@ -231,7 +232,7 @@ fn format_maxmemory(config: &Config, bytes: u64) -> String {
     if bytes == 0 {
         return "0, which means no limit".to_owned();
     }
-    config.maxmemory_as_written(bytes).map_or_else(|| format_bytes(bytes), str::to_owned)
+    config.find_user_spelling_of_maxmemory(bytes).map_or_else(|| format_bytes(bytes), str::to_owned)
 }
 
 impl Model {
@@ -242,7 +243,7 @@ impl Model {
                 format!("{}, from {}", format_value(&setting.value), self.format_origin(&setting.origin))
             }
             Fact::Unset => unset_text.to_owned(),
-            Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
+            Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_for_unknown_fact()),
         }
     }
 
@@ -264,7 +265,7 @@ fn describe_service(governing: &GoverningService) -> String {
         Fact::Set(service) if service.headless => "headless".to_owned(),
         Fact::Set(_) => "not headless".to_owned(),
         Fact::Unset => "not found".to_owned(),
-        Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
+        Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_for_unknown_fact()),
     };
     format!("{}, {state}", governing.name)
 }
@@ -327,7 +328,7 @@ fn describe_maxmemory_delivery(server: &Container) -> String {
             )
         }
         Delivery::Display(why) => format!("by hand: {why}"),
-        Delivery::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
+        Delivery::Unknown(needs) => format!("unknown: {}", needs.format_reason_for_unknown_fact()),
     }
 }
 

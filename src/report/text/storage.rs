@@ -6,7 +6,7 @@ use crate::workload::{Claim, Fact, Storage, VolumeSource};
 pub(crate) fn describe_storage(storage: &Storage) -> String {
     let directory = storage.directory.value().map_or("directory unknown", String::as_str);
     match &storage.volume {
-        Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_clause()),
+        Fact::Unknown(needs) => format!("unknown: {}", needs.format_reason_for_unknown_fact()),
         Fact::Unset => format!("{directory}, on no volume: lost when the container restarts"),
         Fact::Set(volume) => {
             format!("{directory}, in volume {}: {}", volume.name, describe_volume_source(&volume.source))
@@ -22,7 +22,7 @@ fn describe_volume_source(source: &VolumeSource) -> String {
         VolumeSource::ClaimTemplate(claim) => format!("a claim for each Pod, of {}", describe_claim(claim)),
         VolumeSource::Claim(name, Fact::Set(claim)) => format!("claim {name}, of {}", describe_claim(claim)),
         VolumeSource::Claim(name, Fact::Unknown(needs)) => {
-            format!("claim {name}, unknown: {}", needs.format_reason_clause())
+            format!("claim {name}, unknown: {}", needs.format_reason_for_unknown_fact())
         }
         VolumeSource::Claim(name, Fact::Unset) => format!("claim {name}, not found"),
         VolumeSource::EphemeralClaim(claim) => {

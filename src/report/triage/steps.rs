@@ -218,7 +218,7 @@ fn describe_recovery(cure: &RecoveryStep, commands: &SuggestedCommandBuilder) ->
             commands.format_actions_as_shell_line(&cure.undo)
         );
     }
-    if cure.changes_field_set_by_manifest() {
+    if cure.makes_change_that_next_deploy_overwrites() {
         format!("{advice}; make the same change in Git, and {HELM_CONFLICT_ADVICE}")
     } else {
         advice

@@ -175,7 +175,7 @@ fn check_new_password_or_tls_requirement<'a>(scene: &Scene<'a>, old_scene: &Scen
     let new_auth = scene.ports_and_auth(server);
     let requirement = if old_auth.password == Tristate::No && new_auth.password == Tristate::Yes {
         "a password"
-    } else if matches!(passwords, [Some(old), Some(new)] if old.has_other_password_than(new)) {
+    } else if matches!(passwords, [Some(old), Some(new)] if old.has_different_literal_password_than(new)) {
         "another password"
     } else if old_auth.tls == Tristate::No && new_auth.tls == Tristate::Yes && new_auth.port == Port::Closed {
         "TLS"

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ClientRole, DataKeys, Kind, Place, Seen, array_at, json, text_at};
+use crate::kubernetes::{ClientRole, ConfigMapOrSecretKeys, Kind, Place, Seen, array_at, json, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Door, Doors, FixSafety};
@@ -204,7 +204,14 @@ fn check_password_secret_key_exists(
             continue;
         }
         // One password variable whose Secret key exists may be enough for the client, so report nothing then.
-        if !DataKeys::look_up(scene.inventory(), "Secret", &client.namespace, secret)?.is_key_missing(key) {
+        if !ConfigMapOrSecretKeys::look_up_if_all_keys_are_known(
+            scene.inventory(),
+            "Secret",
+            &client.namespace,
+            secret,
+        )?
+        .is_key_certainly_missing(key)
+        {
             return None;
         }
         let outcome = if source["optional"] != true {

@@ -13,7 +13,7 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, is_known_image};
+use crate::workload::{Container, is_known_server_or_sentinel_image};
 
 rule! {
     /// A mounted redis.conf is never read
@@ -94,7 +94,8 @@ fn starts_without_config_file(scene: &Scene, server: &Container) -> bool {
         && scene.custom_resource_kind().is_none()
         && StartVariant::list_for_container(server).all(|variant| {
             variant.config_file_paths().is_some_and(<[String]>::is_empty)
-                && (!variant.is_started_by_image_script(scene.container_json(server)) || is_known_image(&server.image))
+                && (!variant.is_started_by_image_script(scene.container_json(server))
+                    || is_known_server_or_sentinel_image(&server.image))
         })
 }
 

@@ -9,7 +9,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{AbsenceReason, MissingFile, NeededBy, find_missing_files};
+use crate::workload::{AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container};
 
 rule! {
     /// A program, file or folder that the server needs is not there
@@ -72,7 +72,7 @@ impl SceneRule for FileMissing {
             return;
         }
         let workload = scene.workload();
-        for file in find_missing_files(workload, scene.object(), scene.inventory()) {
+        for file in find_first_missing_file_per_container(workload, scene.object(), scene.inventory()) {
             let message = ViolationMessage::with_container_label(&file.container, format_missing_file_message(&file));
             let fix = Fix::display(advice_for_missing_file(&file));
             let quoted = Some(file.path).filter(|path| path.starts_with('/'));

@@ -150,7 +150,7 @@ fn check_volume_items_reference_existing_keys(scene: &Scene) -> Option<Violation
 
 fn describe_missing_secret_or_config_map_key(scene: &Scene, kind: &str, source: &Value, key: &str) -> Option<String> {
     let name = source["name"].as_str().or(source["secretName"].as_str())?;
-    if source["optional"] == true || !scene.find_config_map_or_secret_keys(kind, name)?.is_key_missing(key) {
+    if source["optional"] == true || !scene.find_config_map_or_secret_keys(kind, name)?.is_key_certainly_missing(key) {
         return None;
     }
     Some(format!("{kind} {name} has no key {key}"))

@@ -13,7 +13,7 @@ use crate::rules::scene::{Scene, find_mount_containing_path};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{
-    Container, entrypoint_switches_user_unchecked, image_starts_as_root, is_busybox_or_alpine_image,
+    Container, entrypoint_drops_root_without_capability_check, image_starts_as_root, is_busybox_or_alpine_image,
     keeps_default_capability,
 };
 
@@ -105,7 +105,8 @@ fn explain_why_start_as_root_fails(scene: &Scene, redis: &Container) -> Option<S
     if *scene.effective_security_context_field(container, "runAsNonRoot") == true {
         return Some("runAsNonRoot forbids that".to_owned());
     }
-    if !entrypoint_switches_user_unchecked(container) || container["securityContext"]["privileged"] == true {
+    if !entrypoint_drops_root_without_capability_check(container) || container["securityContext"]["privileged"] == true
+    {
         return None;
     }
     // A new volume belongs to root, so the entrypoint must `chown` it, unless an init container does that.

@@ -75,7 +75,7 @@ impl SceneRule for DragonflyPasswordInPlainText {
 }
 
 fn find_plain_text_password(server: &DragonflyServer) -> Option<Place> {
-    for (name, value, at) in server.flags.list_explicit_flags() {
+    for (name, value, at) in server.flags.list_command_line_and_flagfile_flags() {
         if PASSWORD_SETTINGS.contains(&name) && value.is_some_and(is_literal_password) {
             return Some(at.clone());
         }

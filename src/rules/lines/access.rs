@@ -11,7 +11,7 @@ use crate::kubernetes::{ObjectRef, iter_strings_at, quote_for_shell};
 use crate::rules::info::Door;
 use crate::rules::ruleset::should_omit_warnings_from_denials;
 use crate::rules::scene::{EnvValue, Scene, StartupRole};
-use crate::shell::{base_name, is_server_program_name};
+use crate::shell::{base_name, is_server_or_sentinel_program_name};
 use crate::workload::{Container, Topology, parse_tag_version_numbers};
 
 pub(super) const PASSWORD: &str = "REDIS_PASSWORD";
@@ -23,7 +23,7 @@ fn is_started_by_script(scene: &Scene, redis: &Container) -> bool {
         match base_name(&word) {
             "sh" | "bash" | "ash" | "dash" => return true,
             "docker-entrypoint.sh" => {}
-            program if is_server_program_name(program) => return false,
+            program if is_server_or_sentinel_program_name(program) => return false,
             program if program.rsplit('.').next() == Some("sh") => return true,
             _ => {}
         }

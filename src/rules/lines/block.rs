@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::rules::info::Door;
 use crate::rules::scene::{Scene, has_persistence_disabled};
-use crate::workload::{Container, ValueEdit};
+use crate::workload::{Container, HelmValueEdit};
 
 /// A piece of YAML or of a shell script for the user to copy, with a heading that explains where to put it.
 #[derive(Debug, Clone, PartialEq)]
@@ -52,11 +52,11 @@ impl AdviceSnippet {
 /// snippets that create a new object, which can be added beside the release.
 pub(crate) fn replace_manifest_snippets_with_helm_values(
     mut snippets: Vec<AdviceSnippet>,
-    edits: Vec<ValueEdit>,
+    edits: Vec<HelmValueEdit>,
 ) -> Vec<AdviceSnippet> {
     let mut values = Value::Null;
     for edit in edits {
-        if let ValueEdit::Set { key, value } = edit {
+        if let HelmValueEdit::Set { key, value } = edit {
             json_patch::merge(&mut values, &key.rsplit('.').fold(value, |inner, name| json!({name: inner})));
         }
     }

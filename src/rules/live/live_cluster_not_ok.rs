@@ -60,7 +60,7 @@ impl ModelRule for LiveClusterNotOk {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let cluster = &server.answers.cluster;
-            if server.answers.has_just_started()
+            if server.answers.has_uptime_under_ten_seconds()
                 || cluster.text("cluster_state")? != "fail"
                 || count_uncovered_slots(server)? > 0
             {

@@ -96,7 +96,7 @@ fn check_queue_memory_use(workload: &Workload, server: &LiveServer, purpose: &Kn
         gap: fraction_of(used, maxmemory),
         message: format!(
             "{} uses {used_percent}% of maxmemory {}; when it is full, {harm}",
-            purpose.describe_server_for_message(),
+            purpose.describe_as_purpose_with_evidence(),
             size::format_redis_size(maxmemory)
         ),
         fix: if is_full {

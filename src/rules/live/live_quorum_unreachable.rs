@@ -55,7 +55,7 @@ rule! {
 impl ModelRule for LiveQuorumUnreachable {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
-            if server.answers.has_just_started() {
+            if server.answers.has_uptime_under_ten_seconds() {
                 return None;
             }
             let masters = server.answers.masters.iter();

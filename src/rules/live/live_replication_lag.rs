@@ -62,7 +62,7 @@ const MAX_DOWN_SECONDS: u64 = 10;
 impl ModelRule for LiveReplicationLag {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
-            if server.answers.has_just_started() {
+            if server.answers.has_uptime_under_ten_seconds() {
                 return None;
             }
             report_master_link_down(workload, &server.answers).or_else(|| report_most_lagging_replica(&server.answers))
@@ -72,7 +72,7 @@ impl ModelRule for LiveReplicationLag {
 
 /// Reports a replica whose master does not answer.
 fn report_master_link_down(workload: &Workload, answers: &Answers) -> Option<ServerProblem> {
-    if !answers.is_master_link_down() {
+    if !answers.is_master_link_down_and_not_syncing() {
         return None;
     }
     let message = match answers.info.number("master_link_down_since_seconds") {

@@ -65,8 +65,8 @@ impl ModelRule for LiveSlotsUncovered {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let all = u64::from(SLOTS);
-            let missing =
-                count_uncovered_slots(server).filter(|missing| *missing > 0 && !server.answers.has_just_started())?;
+            let missing = count_uncovered_slots(server)
+                .filter(|missing| *missing > 0 && !server.answers.has_uptime_under_ten_seconds())?;
             Some(ServerProblem {
                 severity: Severity::High,
                 gap: fraction_of(missing, all),

@@ -30,7 +30,7 @@ pub(crate) fn format_redis_size(bytes: u64) -> String {
 
 /// Formats a server's maxmemory as its configuration spells it, for messages.
 pub(crate) fn format_maxmemory_as_configured(server: &Container, bytes: u64) -> String {
-    let written = server.config.as_ref().and_then(|config| config.maxmemory_as_written(bytes));
+    let written = server.config.as_ref().and_then(|config| config.find_user_spelling_of_maxmemory(bytes));
     written.map_or_else(|| format_redis_size(bytes), str::to_owned)
 }
 

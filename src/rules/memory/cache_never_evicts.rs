@@ -63,7 +63,9 @@ rule! {
 
 impl SceneRule for CacheNeverEvicts {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let Some(purpose) = scene.purpose().filter(|purpose| purpose.is_known_to_tolerate_eviction()) else { return };
+        let Some(purpose) = scene.purpose().filter(|purpose| purpose.is_cache_by_declaration_or_labels()) else {
+            return;
+        };
         let workload = scene.workload();
         for server in workload.servers() {
             if server.config.as_ref().is_none_or(|config| !config.directive(MAXMEMORY_POLICY).is_unset()) {
@@ -71,7 +73,7 @@ impl SceneRule for CacheNeverEvicts {
             }
             let text = format!(
                 "{} has no maxmemory-policy, and refuses writes when it is full",
-                purpose.describe_server_for_message()
+                purpose.describe_as_purpose_with_evidence()
             );
             let mut advice = scene.advise_eviction_policy(server, purpose.value.recommended_eviction_policy());
             if let Some(risk) = purpose.eviction_risk

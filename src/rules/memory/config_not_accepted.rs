@@ -137,7 +137,8 @@ fn report_misspelt_directives(workload: &Workload, redis: &Container) -> Vec<Vio
     let mut findings: Vec<Violation> = Vec::new();
     let Some(config) = &redis.config else { return findings };
     for problem in &config.problems {
-        let Some((meant, name)) = config.find_intended_directive_for_typo(problem).zip(problem.directive.as_deref())
+        let Some((meant, name)) =
+            config.find_intended_directive_for_fatal_typo(problem).zip(problem.directive.as_deref())
         else {
             continue;
         };
@@ -245,7 +246,7 @@ fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
         chart.note_referring_to_key(
             &chart
                 .find_helm_key_of_directive_at(&chart.finding.at)?
-                .values_key_containing_directive(directive.unwrap_or_default()),
+                .values_key_without_map_entry(directive.unwrap_or_default()),
         ),
     )
 }

@@ -80,7 +80,7 @@ impl SceneRule for EvictionDropsData {
             {
                 let sentence = format!(
                     "{} evicts {lost} by the policy that its application ships",
-                    purpose.describe_server_for_message()
+                    purpose.describe_as_purpose_with_evidence()
                 );
                 let violation = Self::finding(
                     workload,
@@ -94,7 +94,7 @@ impl SceneRule for EvictionDropsData {
             let when = if has_no_maxmemory(server) { "once it has a maxmemory" } else { "when it is full" };
             let message = ViolationMessage::with_container_label(
                 &server.name,
-                format!("{} evicts {lost} {when}", purpose.describe_server_for_message()),
+                format!("{} evicts {lost} {when}", purpose.describe_as_purpose_with_evidence()),
             );
             let context = scene.context();
             let mut suggestion = ProposedFix::for_setting_directive(

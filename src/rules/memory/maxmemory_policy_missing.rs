@@ -164,7 +164,7 @@ impl MaxmemoryPolicyMissing {
         server: &Container,
         purpose: &KnownPurpose,
     ) -> Violation {
-        if !purpose.is_queue_or_store() && !purpose.is_known_to_tolerate_eviction() {
+        if !purpose.is_queue_or_store() && !purpose.is_cache_by_declaration_or_labels() {
             return violation;
         }
         let fitting = purpose.value.recommended_eviction_policy();
@@ -181,12 +181,15 @@ impl MaxmemoryPolicyMissing {
         }
         // The webhook may lack the evidence from which the purpose was inferred, and would then write the default
         // policy.
-        let reason =
-            format!("the webhook may otherwise give {} {}", purpose.describe_server_for_message(), default.name());
+        let reason = format!(
+            "the webhook may otherwise give {} {}",
+            purpose.describe_as_purpose_with_evidence(),
+            default.name()
+        );
         violation
             .with_fix(AdviceStep::Purpose(purpose.value).suggest_with_note(reason))
             .depending_on_purpose(purpose)
-            .waived_if(purpose.is_known_to_tolerate_eviction())
+            .waived_if(purpose.is_cache_by_declaration_or_labels())
     }
 }
 

@@ -135,9 +135,9 @@ impl SceneRule for MaxmemoryPolicyUnfit {
                 Some(inferred) if inferred.is_queue_or_store() && purpose == Some(DefaultPurpose::Cache) => {
                     finding.with_fix(advise_declaring_purpose(inferred))
                 }
-                Some(known) if purpose != Some(DefaultPurpose::Cache) => {
-                    finding.with_fix(fix).waived_if(known.is_queue_or_store() || known.is_known_to_tolerate_eviction())
-                }
+                Some(known) if purpose != Some(DefaultPurpose::Cache) => finding
+                    .with_fix(fix)
+                    .waived_if(known.is_queue_or_store() || known.is_cache_by_declaration_or_labels()),
                 _ => finding.with_fix(fix),
             });
         }
@@ -152,7 +152,7 @@ fn suggest_allkeys_lru() -> ProposedFix {
 
 fn advise_declaring_purpose(inferred: &KnownPurpose) -> ProposedFix {
     let declare = AdviceStep::Purpose(inferred.value)
-        .suggest_with_note(format!("it is {}", inferred.describe_server_for_message()));
+        .suggest_with_note(format!("it is {}", inferred.describe_as_purpose_with_evidence()));
     ProposedFix::manual_from_options(vec![declare.into(), AdviceOption::from_decision_text("use another profile")])
 }
 

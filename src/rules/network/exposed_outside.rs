@@ -13,7 +13,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Auth, Scene, Tristate, is_internal_load_balancer};
 use crate::rules::violation::Violation;
-use crate::workload::{Container, Role, guess_public_original_of_image};
+use crate::workload::{Container, Role, guess_public_image_behind_private_copy};
 
 /// The profile setting that denies, except for an info finding, such as a private load balancer in front of a server
 /// with a password. That finding is only reported.
@@ -151,7 +151,7 @@ fn check_exposed_copies_of_redis_images(scene: &Scene, services: &[&Value]) -> O
     }
     let workload = scene.workload();
     workload.containers.iter().find_map(|redis| {
-        let original = guess_public_original_of_image(redis, scene.object())?;
+        let original = guess_public_image_behind_private_copy(redis, scene.object())?;
         let auth = Some(scene.ports_and_auth(redis)).filter(|auth| auth.password == Tristate::Unknown)?;
         let port = auth.port.number().unwrap_or(if redis.role == Role::Sentinel { 26379 } else { 6379 });
         let exposure = find_port_exposures(scene, services, redis, port).into_iter().next()?;

@@ -176,8 +176,9 @@ fn advise_values_for_same_namespace_policy(chart: &ChartFix) -> Option<HelmAdvic
     let mut steps = Vec::new();
     for setting in chart.keys.chart.namespace_policy {
         // Only keys under `networkPolicy.` are set: another key, such as a list of extra objects, may hold user values.
-        let (key, value) =
-            setting.to_key_and_json_value(&Value::Null).filter(|(key, _)| key.starts_with("networkPolicy."))?;
+        let (key, value) = setting
+            .to_key_and_json_unless_user_supplied(&Value::Null)
+            .filter(|(key, _)| key.starts_with("networkPolicy."))?;
         steps.push(chart.build_step_setting_helm_value(key, value));
     }
     if steps.is_empty() || chart.finding.at.object.kind == "NetworkPolicy" {

@@ -141,7 +141,7 @@ fn service_selects_master_and_replicas(scene: &Scene, server: &Container, servic
     // If a start script writes `replicaof` on only some Pods, the master's host is unknown. The workload then has its
     // own master if the script names the workload's first Pod.
     let has_own_master = workload.topology == Topology::Sentinel
-        || (workload.may_be_replica(server)
+        || (workload.may_start_as_or_become_replica(server)
             && (!workload.is_permanent_replica_of_other_workload(server) || mentions_dns_name_of_first_pod(scene)));
     let has_both = has_own_master && workload.replicas.value().is_some_and(|pods| *pods > 1);
     has_both && !selects_by_master_role_label(service) && !has_separate_service_for_master(scene, service)

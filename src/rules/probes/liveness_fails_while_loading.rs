@@ -178,7 +178,7 @@ fn required_aof_replay_seconds(scene: &Scene, server: &Container, startup: &Star
 
 fn may_load_data_at_startup(scene: &Scene, server: &Container) -> bool {
     Scene::intended_persistence(server).is_some_and(|persistence| persistence != Persistence::None)
-        || scene.workload().may_be_replica(server)
+        || scene.workload().may_start_as_or_become_replica(server)
 }
 
 /// Returns the seconds from the container's start until a probe that never passes has failed.

@@ -12,7 +12,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{EnvValue, HostKind, Scene, StartVariant, runs_bitnami_probe_script};
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, Probe, Workload, is_known_image};
+use crate::workload::{Container, Probe, Workload, is_known_server_or_sentinel_image};
 
 rule! {
     /// The server gets another password than its probe sends
@@ -113,7 +113,7 @@ fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Violation>
     // password only in a ConfigMap's line or in a container argument.
     let is_verbatim = (place.object.kind == "ConfigMap" && place.line.is_some())
         || is_password_literal_in_container_args(line, container);
-    let is_filled_by_flux = line.password_form() == Some(PasswordForm::Variable)
+    let is_filled_by_flux = line.classify_password() == Some(PasswordForm::Variable)
         && scene.rendering_facts().is_some_and(|facts| facts.has_hidden_variables);
     let unexpanded = if is_verbatim && !is_filled_by_flux {
         find_unexpanded_variable_used_as_password(line, container)
@@ -124,7 +124,7 @@ fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Violation>
         let Some(sent) = read_password_sent_by_probe(scene, redis, probe) else { continue };
         let fault = match (sent, unexpanded) {
             (ProbePassword::NotExpanded, _) => Some(PasswordFault::NotExpandedInProbe),
-            (ProbePassword::Literal(password), _) if line.has_password(&password) => None,
+            (ProbePassword::Literal(password), _) if line.password_equals(&password) => None,
             (_, Some(variable)) => Some(PasswordFault::NotExpandedInServer(variable)),
             _ if is_password_an_undeclared_variable_reference(line, container) => {
                 Some(PasswordFault::UndeclaredVariable)
@@ -132,7 +132,7 @@ fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Violation>
             // If the model assumes any fact, its password may be a dummy value, so the comparison would prove nothing.
             (ProbePassword::Literal(_), None) if scene.workload().list_assumed_facts().next().is_some() => None,
             (ProbePassword::Literal(_), None) => {
-                (line.password_form() == Some(PasswordForm::Literal)).then_some(PasswordFault::DifferentLiteral)
+                (line.classify_password() == Some(PasswordForm::Literal)).then_some(PasswordFault::DifferentLiteral)
             }
             (ProbePassword::Variable { name, keeps_line_break }, None) => {
                 keeps_line_break.and_then(|is_kept| find_trailing_line_break_mismatch(scene, redis, &name, is_kept))
@@ -157,7 +157,7 @@ fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Violation>
 /// Returns the `requirepass` line and its place, if that line alone sets the password on every execution path of the
 /// container's start script.
 fn find_effective_requirepass_line<'a>(redis: &'a Container, container: &Value) -> Option<(&'a Applied, Place)> {
-    if !is_known_image(&redis.image) && array_at(container, "/command").is_empty() {
+    if !is_known_server_or_sentinel_image(&redis.image) && array_at(container, "/command").is_empty() {
         return None;
     }
     let first = StartVariant::list_for_container(redis).next()?;
@@ -171,19 +171,19 @@ fn find_effective_requirepass_line<'a>(redis: &'a Container, container: &Value) 
             return None;
         }
     }
-    (line.password_form()? != PasswordForm::Empty).then_some((line, first.place_of_line(line)))
+    (line.classify_password()? != PasswordForm::Empty).then_some((line, first.place_of_line(line)))
 }
 
 /// Returns true if an item of the container's `command` or `args` is literally the password of the `requirepass` line.
 fn is_password_literal_in_container_args(requirepass: &Applied, container: &Value) -> bool {
     let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
-    words.any(|word| requirepass.has_password(word.trim_start_matches("--requirepass ").trim_matches('"')))
+    words.any(|word| requirepass.password_equals(word.trim_start_matches("--requirepass ").trim_matches('"')))
 }
 
 /// Returns true if the password is a `$(NAME)` in `command` or `args` that the kubelet leaves unexpanded.
 fn is_password_an_undeclared_variable_reference(requirepass: &Applied, container: &Value) -> bool {
     let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
-    words.any(|word| word.starts_with("$(") && word.ends_with(')') && requirepass.has_password(&word))
+    words.any(|word| word.starts_with("$(") && word.ends_with(')') && requirepass.password_equals(&word))
 }
 
 /// Returns the name of the container's environment variable whose unexpanded reference, such as `${NAME}`, is the
@@ -195,7 +195,7 @@ fn find_unexpanded_variable_used_as_password<'a>(requirepass: &Applied, containe
     entries.map(|entry| text_at(entry, "/name")).find(|name| {
         [format!("${name}"), format!("${{{name}}}"), format!("$({name})")]
             .iter()
-            .any(|form| requirepass.has_password(form))
+            .any(|form| requirepass.password_equals(form))
     })
 }
 
@@ -298,7 +298,7 @@ fn find_trailing_line_break_mismatch(
     let workload = Workload::read(&object, scene.inventory())?;
     let started = workload.containers.iter().find(|container| container.name == redis.name)?;
     let (line, _) = find_effective_requirepass_line(started, scene.container_json(redis))?;
-    line.has_password(if is_kept_by_probe { STAND_IN } else { &with_break })
+    line.password_equals(if is_kept_by_probe { STAND_IN } else { &with_break })
         .then_some(PasswordFault::LineBreak { is_kept_by_probe })
 }
 

@@ -192,7 +192,7 @@ fn find_tcp_or_http_probe_fault(
     target: &Value,
     is_http: bool,
 ) -> Option<ProbeFault> {
-    if !text_at(target, "/host").is_empty() || probe.find_rewriting_mesh().is_some() {
+    if !text_at(target, "/host").is_empty() || probe.find_service_mesh_that_rewrote_probe().is_some() {
         return None;
     }
     let number = match json_member(target, "port")? {

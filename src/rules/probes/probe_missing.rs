@@ -89,7 +89,7 @@ impl SceneRule for ProbeMissing {
                 "has no readinessProbe: it gets clients before it can answer them",
             );
             let section = ChartRelease::recognise_from_workload(scene.object(), &redis.name)
-                .and_then(|release| release.section_for_container(false));
+                .and_then(|release| release.values_section_of_server_or_sentinel(false));
             let severity =
                 if section.is_some_and(|keys| keys.probes.is_none()) { Severity::Info } else { Severity::Low };
             let finding = Self::finding(workload, &redis.name, workload.place(redis.at.clone()), message);

@@ -108,7 +108,7 @@ impl ModelRule for ProbeTimeoutShort {
                 if effective >= minimum {
                     continue;
                 }
-                let timeout_source = match probe.find_rewriting_mesh() {
+                let timeout_source = match probe.find_service_mesh_that_rewrote_probe() {
                     _ if inner >= probe.timeout_seconds => String::new(),
                     Some(mesh) => format!(" in the sidecar of {mesh}"),
                     None => " in its own command".to_owned(),
@@ -150,7 +150,7 @@ fn choose_severity(probe_kind: &str, probe: &Probe, timeout_seconds: i64) -> Sev
 }
 
 fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> ProposedFix {
-    if let Some(mesh) = probe.find_rewriting_mesh() {
+    if let Some(mesh) = probe.find_service_mesh_that_rewrote_probe() {
         return Fix::display(&format!(
             "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum_seconds} before the sidecar is \
              injected"

@@ -84,7 +84,7 @@ impl SceneRule for HelmValueIgnored {
         let Some(release) = values.recognise_chart(scene.object(), &server.name) else { return };
         let mut ignored: Vec<MisplacedValue> = Vec::new();
         let mut effects = Vec::new();
-        for value in release.list_misplaced_values(values) {
+        for value in release.list_values_under_keys_the_chart_ignores(values) {
             let Some(effect) = find_unmet_helm_value_intent(scene, server, values, &value.intent) else { continue };
             if ignored.iter().all(|earlier| earlier.key != value.key) {
                 ignored.push(value);

@@ -47,7 +47,7 @@ impl<'a> Scene<'a> {
         let object = self.inventory().object(&client.name).found()?;
         let at = client.place_of_host_mention(mention);
         let service = mention.host.service.clone();
-        if ClientFacts::is_summary_object(object) {
+        if ClientFacts::is_stub_object_with_client_facts(object) {
             // A low number may be an image tag, as in `redis:7`, rather than a port.
             let port = mention.host.port.filter(|port| *port > 1024 && *port != 26379)?;
             let address =

@@ -7,7 +7,7 @@ use super::auth_variables::ImageEnvironment;
 use super::lists::Scene;
 use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::json;
-use crate::redis::{AnonymousAccess, Applied, PasswordForm, evaluate_anonymous_access, parse_acl_file};
+use crate::redis::{AnonymousAccess, Applied, PasswordForm, evaluate_anonymous_access, parse_user_lines_of_acl_file};
 use crate::workload::{Container, Role};
 
 impl<'a> Scene<'a> {
@@ -71,7 +71,7 @@ impl<'a> Scene<'a> {
     /// Reads the ACL file that is mounted at `path` as `user` directives; `None` if its text is unknown.
     pub(super) fn read_mounted_acl_file(&self, container: &'a Value, path: &str) -> Option<Vec<Applied>> {
         let file = self.list_mounted_files(container).into_iter().rfind(|file| file.path == path)?;
-        Some(parse_acl_file(path, file.contents()?))
+        Some(parse_user_lines_of_acl_file(path, file.contents()?))
     }
 
     fn requires_client_password(&self, container: &'a Value, variant: StartVariant) -> Tristate {
@@ -123,7 +123,7 @@ impl<'a> Scene<'a> {
     }
 
     fn line_sets_nonempty_password(&self, line: Option<&Applied>) -> Tristate {
-        match line.and_then(Applied::password_form) {
+        match line.and_then(Applied::classify_password) {
             None | Some(PasswordForm::Empty) => Tristate::No,
             Some(PasswordForm::Literal | PasswordForm::Template) => Tristate::Yes,
             Some(PasswordForm::Variable) if self.uses_required_secret() => Tristate::Yes,

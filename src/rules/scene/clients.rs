@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{
-    ClientRole, HostMention, Kind, NamedClient, ProxiedClient, find_proxied_clients, format_service_key, text_at,
+    ClientRole, HostMention, Kind, NamedClient, ProxiedClient, find_queue_and_store_clients_behind_proxies,
+    format_namespace_slash_service_key, text_at,
 };
 
 /// A client workload, with the settings in which the client names the address of this Redis.
@@ -51,10 +52,11 @@ impl<'a> Scene<'a> {
     pub(crate) fn list_connections_to_service(&self, service_name: &str) -> Vec<ClientConnection> {
         let namespace = &self.workload().object.namespace;
         let mut connections = Vec::new();
-        for summary in
-            self.list_in_namespace(&Kind::CLIENTS, &format_service_key(namespace, service_name)).unwrap_or_default()
+        for summary in self
+            .list_in_namespace(&Kind::CLIENTS, &format_namespace_slash_service_key(namespace, service_name))
+            .unwrap_or_default()
         {
-            let from = NamedClient::from_workload_or_summary(summary);
+            let from = NamedClient::from_workload_or_stub_object(summary);
             let mut mentions = from.client.mentions.clone();
             mentions.retain(|HostMention { host, role, .. }| {
                 *role == ClientRole::Application && host.namespace == *namespace && host.service == service_name
@@ -73,7 +75,7 @@ impl<'a> Scene<'a> {
     pub(super) fn list_client_summaries(&self) -> Vec<&'a Arc<Value>> {
         let mut summaries = Vec::new();
         for service in self.selecting_service_names() {
-            let key = format_service_key(&self.workload().object.namespace, service);
+            let key = format_namespace_slash_service_key(&self.workload().object.namespace, service);
             summaries.extend(self.list_in_namespace(&Kind::CLIENTS, &key).unwrap_or_default());
         }
         summaries
@@ -89,11 +91,11 @@ impl<'a> Scene<'a> {
 
     /// Lists the clients that reach this Redis through a proxy and use it as a queue or a store.
     pub(super) fn list_proxied_clients(&self) -> Vec<ProxiedClient> {
-        find_proxied_clients(
+        find_queue_and_store_clients_behind_proxies(
             &self.workload().object.namespace,
             &self.service_names_including_single_pod(),
             |namespace, service| {
-                self.list_in_namespace(&Kind::CLIENTS, &format_service_key(namespace, service))
+                self.list_in_namespace(&Kind::CLIENTS, &format_namespace_slash_service_key(namespace, service))
                     .unwrap_or_default()
                     .iter()
                     .collect()
@@ -111,7 +113,7 @@ impl<'a> Scene<'a> {
         let services = self.selecting_service_names();
         let mut connections: Vec<ClientConnection> = Vec::new();
         for summary in client_summaries {
-            let from = NamedClient::from_workload_or_summary(summary);
+            let from = NamedClient::from_workload_or_stub_object(summary);
             let mut mentions = from.client.mentions.clone();
             mentions.retain(|HostMention { host, role, .. }| {
                 roles.contains(role)

@@ -128,9 +128,10 @@ impl<'a> Scene<'a> {
 
 /// Lists the containers that are Redis servers. If there is none, lists the containers whose role is unknown.
 fn list_data_containers(workload: &Workload) -> Vec<&Container> {
-    let has_known = workload.containers.iter().any(|container| container.role_for_display() == Role::Server);
+    let has_known =
+        workload.containers.iter().any(|container| container.role_with_dragonfly_as_server() == Role::Server);
     let role = if has_known { Role::Server } else { Role::Unknown };
-    workload.containers.iter().filter(|container| container.role_for_display() == role).collect()
+    workload.containers.iter().filter(|container| container.role_with_dragonfly_as_server() == role).collect()
 }
 
 fn configured_persistence(server: &Container) -> Option<Persistence> {

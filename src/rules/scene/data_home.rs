@@ -5,7 +5,9 @@ use std::fmt;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{ObjectRef, array_at, json, may_be_same_namespace, strip_api_server_defaults, text_at};
+use crate::kubernetes::{
+    ObjectRef, array_at, json, may_be_same_namespace, strip_defaults_and_normalize_for_comparison, text_at,
+};
 use crate::rules::transition::Relocation;
 use crate::workload::{Container, Fact};
 
@@ -128,7 +130,10 @@ impl Scene<'_> {
                 DurableVolume::Claim { claim, bound_to: bound_to.to_owned() }
             }
             "hostPath" => DurableVolume::HostPath(text_at(source, "/path").trim_end_matches('/').to_owned()),
-            _ => DurableVolume::Inline { name: volume_name.to_owned(), source: strip_api_server_defaults(source) },
+            _ => DurableVolume::Inline {
+                name: volume_name.to_owned(),
+                source: strip_defaults_and_normalize_for_comparison(source),
+            },
         })
     }
 

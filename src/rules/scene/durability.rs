@@ -39,7 +39,7 @@ impl Scene<'_> {
     ) -> ProposedFix {
         let Some(stop_saving) = self.suggest_disabling_persistence(server) else { return keep_data_advice.into() };
         ProposedFix::manual_from_options(match self.purpose_unless_ruleset_too_old() {
-            Some(purpose) if purpose.is_known_to_tolerate_eviction() => vec![stop_saving.into()],
+            Some(purpose) if purpose.is_cache_by_declaration_or_labels() => vec![stop_saving.into()],
             _ if Self::has_disposable_data(self.workload(), server) && self.loses_files_with_pod(server) => {
                 vec![stop_saving.into(), keep_data_advice]
             }
@@ -114,7 +114,10 @@ impl Scene<'_> {
         }
         match self.find_purpose_requiring_durability() {
             Some(purpose) if purpose.only_copy_of.is_none() => Some(Precaution::DrainQueue),
-            None if self.purpose_unless_ruleset_too_old().is_some_and(KnownPurpose::is_known_to_tolerate_eviction) => {
+            None if self
+                .purpose_unless_ruleset_too_old()
+                .is_some_and(KnownPurpose::is_cache_by_declaration_or_labels) =>
+            {
                 None
             }
             _ if self.is_watched_by_sentinels() => Some(Precaution::AcceptKeyLoss),
@@ -156,7 +159,7 @@ impl Scene<'_> {
         let is_disputed = keeps_keys
             && self
                 .purpose_unless_ruleset_too_old()
-                .is_some_and(|purpose| purpose.is_declared() && purpose.is_known_to_tolerate_eviction());
+                .is_some_and(|purpose| purpose.is_declared() && purpose.is_cache_by_declaration_or_labels());
         if (keeps_keys && !is_disputed) || self.workload().topology != Topology::Standalone || may_be_followed {
             return None;
         }

@@ -7,8 +7,10 @@ use super::auth_variables::ImageEnvironment;
 use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::ways::{ConfiguredValue, StartVariant};
-use crate::redis::{AclDenial, Applied, Product, RedisClientTask, find_acl_denial, parse_image_version};
-use crate::workload::{Config, Container, Role, is_known_image};
+use crate::redis::{
+    AclDenial, Applied, Product, RedisClientTask, find_acl_denial, parse_image_version_if_publisher_is_known,
+};
+use crate::workload::{Config, Container, Role, is_known_server_or_sentinel_image};
 
 /// The ACL user of a client that sends no user name.
 pub(super) const DEFAULT_USER: &[u8] = b"default";
@@ -111,7 +113,7 @@ impl<'a> Scene<'a> {
             .iter()
             .filter(|container| !container.role.is_redis() && container.role != Role::Exporter);
         // Redis' own images contain no proxy, and charts use these images to run helper scripts.
-        others.any(|other| !is_known_image(&other.image))
+        others.any(|other| !is_known_server_or_sentinel_image(&other.image))
     }
 
     /// Returns the `user` lines that the server starts with, from its ACL file or its configuration.
@@ -141,7 +143,7 @@ impl<'a> Scene<'a> {
 /// Returns false if a declared ACL user is known to get no Pub/Sub channels by default, as in Redis 7.0 and later.
 fn may_grant_channels_by_default(redis: &Container, variant: StartVariant) -> bool {
     match variant.directive_value("acl-pubsub-default") {
-        ConfiguredValue::Unset => parse_image_version(&redis.image)
+        ConfiguredValue::Unset => parse_image_version_if_publisher_is_known(&redis.image)
             .is_none_or(|(product, numbers)| product == Product::KeyDb || numbers.major < 7),
         written => !written.equals_ignoring_case("resetchannels"),
     }

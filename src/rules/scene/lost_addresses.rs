@@ -8,8 +8,8 @@ use super::hosts::pod_labels_of;
 use super::lists::Scene;
 use super::services::is_headless;
 use crate::kubernetes::{
-    ClientRole, HostMention, Kind, NamedClient, ObjectRef, array_at, format_service_key, may_be_same_namespace,
-    service_selects_labels, text_at,
+    ClientRole, HostMention, Kind, NamedClient, ObjectRef, array_at, format_namespace_slash_service_key,
+    may_be_same_namespace, service_selects_labels, text_at,
 };
 
 /// A Service address that reached the workload before a change, and no longer does.
@@ -148,11 +148,12 @@ impl<'a> Scene<'a> {
             };
             has_port && mention.host.service == service.name && mention.role != ClientRole::Exporter
         };
-        let own =
-            self.list_in_namespace(&Kind::CLIENTS, &format_service_key(namespace, &service.name)).unwrap_or_default();
+        let own = self
+            .list_in_namespace(&Kind::CLIENTS, &format_namespace_slash_service_key(namespace, &service.name))
+            .unwrap_or_default();
         let mut clients = Vec::new();
         for summary in own.iter().chain(other_clients) {
-            let NamedClient { name, client } = NamedClient::from_workload_or_summary(summary);
+            let NamedClient { name, client } = NamedClient::from_workload_or_stub_object(summary);
             if client.mentions.iter().any(is_use) && name != self.workload().object && !clients.contains(&name) {
                 clients.push(name);
             }

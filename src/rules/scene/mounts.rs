@@ -3,7 +3,9 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{DataKeys, Lookup, ObjectRef, Place, Pointer, array_at, json, string_in_map, text_at};
+use crate::kubernetes::{
+    ConfigMapOrSecretKeys, Lookup, ObjectRef, Place, Pointer, array_at, json, string_in_map, text_at,
+};
 use crate::rules::info::Door;
 
 /// A file that is mounted from a ConfigMap or a Secret.
@@ -41,8 +43,13 @@ impl<'a> Scene<'a> {
 
     /// Returns the keys of a `ConfigMap` or `Secret` in the workload's namespace. Rules that run at admission must not
     /// call this method.
-    pub(crate) fn find_config_map_or_secret_keys(&self, kind: &str, name: &str) -> Option<DataKeys<'a>> {
-        DataKeys::look_up(self.inventory(), kind, &self.workload().object.namespace, name)
+    pub(crate) fn find_config_map_or_secret_keys(&self, kind: &str, name: &str) -> Option<ConfigMapOrSecretKeys<'a>> {
+        ConfigMapOrSecretKeys::look_up_if_all_keys_are_known(
+            self.inventory(),
+            kind,
+            &self.workload().object.namespace,
+            name,
+        )
     }
 
     pub(super) fn find_config_map_in_namespace(&self, namespace: &str, name: &str) -> Option<&'a Value> {

@@ -357,7 +357,7 @@ impl<'a> Scene<'a> {
     /// Returns true if a workload's Pod spec, or a ConfigMap that the spec refers to, may contain one of `texts`.
     fn spec_or_config_maps_may_contain_any(&self, workload: &Value, texts: &[&str]) -> bool {
         let spec = &pod_template_of(workload)["spec"];
-        if json::contains_any_substring(spec, texts) {
+        if json::any_string_value_contains_any(spec, texts) {
             return true;
         }
         let mut names = Vec::new();

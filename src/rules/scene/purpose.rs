@@ -6,7 +6,7 @@ use crate::kubernetes::{
     ClientRole, ObjectRef, Pointer, array_at, json_member, lowercase_command_line, string_in_map, text_at,
 };
 use crate::purpose::{
-    ClientEvidence, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingUse,
+    ClientEvidence, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingNameHint,
     infer_purpose_from_server_labels,
 };
 use crate::rules::cost::MAXMEMORY_POLICY;
@@ -47,7 +47,7 @@ impl Scene<'_> {
     /// fix even if the server already has data.
     pub(crate) fn advise_eviction_policy(&self, server: &Container, eviction_policy: &str) -> ProposedFix {
         let is_declared =
-            self.purpose().is_some_and(|purpose| purpose.is_declared() && purpose.is_known_to_tolerate_eviction());
+            self.purpose().is_some_and(|purpose| purpose.is_declared() && purpose.is_cache_by_declaration_or_labels());
         if is_declared && !has_no_maxmemory(server) {
             return self.propose_directive_as_for_new_server(server, MAXMEMORY_POLICY, eviction_policy.into());
         }
@@ -139,14 +139,14 @@ impl Scene<'_> {
             let heuristics = connection
                 .mentions
                 .iter()
-                .filter_map(|mention| client.client.signs.strictest_evidence_for_setting(&mention.usage));
+                .filter_map(|mention| client.client.signs.strictest_evidence_for_server_in_setting(&mention.usage));
             let Some(heuristic) = heuristics.max_by_key(|heuristic| heuristic.purpose) else {
                 may_be_shared = true;
                 others.extend((!self.must_hide_name_in_report(&client.name)).then(|| client.name.to_string()));
                 continue;
             };
-            may_be_shared |= !heuristic.is_application_mentioned_in(&server.name)
-                && !heuristic.is_application_mentioned_in(&server.namespace);
+            may_be_shared |= !heuristic.is_application_name_a_word_of(&server.name)
+                && !heuristic.is_application_name_a_word_of(&server.namespace);
             if self.must_hide_name_in_report(&client.name) {
                 purposes.push(heuristic.to_inferred_purpose(HIDDEN_CLIENT));
             } else {
@@ -171,7 +171,7 @@ impl Scene<'_> {
             if self.must_hide_name_in_report(&client.name) || self.must_hide_name_in_report(&client.proxy) {
                 purposes.push(client.sign.to_inferred_purpose(HIDDEN_CLIENT));
             } else {
-                purposes.push(client.to_known_purpose());
+                purposes.push(client.to_inferred_server_purpose());
             }
         }
         purposes
@@ -191,7 +191,7 @@ impl Scene<'_> {
                     .try_add_evidence_from_container(text_at(container, "/image"), &lowercase_command_line(container));
             }
         }
-        let heuristic = heuristics.strictest_evidence_for_setting(&SettingUse::General)?;
+        let heuristic = heuristics.strictest_evidence_for_server_in_setting(&SettingNameHint::General)?;
         Some(heuristic.to_inferred_purpose("its own Pod")).filter(KnownPurpose::is_queue_or_store)
     }
 }

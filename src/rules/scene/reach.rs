@@ -8,7 +8,7 @@ use super::answers::{Port, Tristate};
 use super::lists::Scene;
 use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::{Place, array_at, text_at};
-use crate::redis::{Product, parse_image_version};
+use crate::redis::{Product, parse_image_version_if_publisher_is_known};
 use crate::workload::Container;
 
 /// The reason why a server accepts only connections from its own Pod.
@@ -121,7 +121,7 @@ fn is_protected_mode_active(redis: &Container, variant: StartVariant) -> bool {
     if !variant.directive_value("protected-mode").equals_ignoring_case("yes") {
         return false;
     }
-    let ignores_bind = parse_image_version(&redis.image)
+    let ignores_bind = parse_image_version_if_publisher_is_known(&redis.image)
         .is_some_and(|(product, numbers)| product != Product::KeyDb && numbers.major >= 7);
     ignores_bind || variant.directive_value("bind") == ConfiguredValue::Unset
 }

@@ -4,7 +4,7 @@ use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::array_at;
-use crate::redis::{Product, TagVersion, parse_image_version};
+use crate::redis::{Product, TagVersion, parse_image_version_if_publisher_is_known};
 use crate::rules::info::Door;
 use crate::workload::{Container, Persistence, split_repository_and_tag};
 
@@ -135,8 +135,8 @@ fn count_loadmodule_lines(server: &Container) -> Option<usize> {
 /// with a digest is trusted only in files, and never causes a denial.
 fn release_from_trusted_tag(scene: &Scene, server: &Container) -> Option<Release> {
     match server.image.split_once('@') {
-        None => parse_image_version(&server.image),
-        Some((tagged, _)) if scene.context().door == Door::Files => parse_image_version(tagged),
+        None => parse_image_version_if_publisher_is_known(&server.image),
+        Some((tagged, _)) if scene.context().door == Door::Files => parse_image_version_if_publisher_is_known(tagged),
         Some(_) => None,
     }
 }

@@ -6,7 +6,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{RefusalCause, RefusedChange, list_refused_changes};
+use crate::kubernetes::{RefusalCause, RefusedChange, list_changes_api_server_would_reject};
 use crate::rules::transition::{
     ApplyMode, DeployOptions, DeployTool, RefusedUpdateAction, Relocation, Teardown, TeardownCause, Transition,
 };
@@ -112,7 +112,7 @@ impl<'a> Scene<'a> {
     /// Lists the changes from `old` to `new` that the API server may refuse, given the deployment tool's apply mode.
     pub(crate) fn list_api_server_refusals(&self, old: &Value, new: &Value) -> Vec<RefusedChange> {
         let mode = self.deployer_settings_for_object(new).mode;
-        let mut refusals = list_refused_changes(old, new);
+        let mut refusals = list_changes_api_server_would_reject(old, new);
         refusals.retain(|refusal| match refusal.cause {
             RefusalCause::StoredDefault => mode != ApplyMode::Replace,
             RefusalCause::StoredDefaultOnServerSide => matches!(mode, ApplyMode::ServerSide | ApplyMode::Unknown),

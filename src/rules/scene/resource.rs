@@ -31,7 +31,7 @@ impl Scene<'_> {
     /// Returns true if the operator may copy an annotation of its resource into the Pod template.
     pub(crate) fn operator_may_copy_annotations_to_pods(&self) -> bool {
         let operator = self.component.and_then(|component| find_operator_of_resource(&component.resource));
-        operator.is_some_and(|operator| operator.pointer_to_ignored_annotations_list().is_some())
+        operator.is_some_and(|operator| operator.pointer_to_annotations_not_copied_to_pods().is_some())
     }
 
     /// Returns the number of shards of a `ValkeyCluster`; `None` unless this component is the resource's first node.

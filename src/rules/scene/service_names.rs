@@ -39,7 +39,7 @@ impl Scene<'_> {
     /// Returns true if a known custom resource or Flux `HelmRelease` may create a Service of this name, or the Pods
     /// behind it.
     pub(crate) fn operator_or_flux_may_create_service(&self, service_name: &str) -> bool {
-        let kinds = Kind::all().iter().filter(|kind| kind.is_operator_resource());
+        let kinds = Kind::all().iter().filter(|kind| kind.is_redis_operator_custom_resource());
         let mut resources = kinds.flat_map(|kind| self.list_in_own_namespace(kind).unwrap_or_default());
         if resources.any(|resource| service_name.contains(text_at(resource, "/metadata/name"))) {
             return true;

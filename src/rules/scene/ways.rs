@@ -107,7 +107,7 @@ impl<'a> StartVariant<'a> {
 
     /// Returns true if a script runs the server in the foreground, and has no fallback if the server fails.
     pub(crate) fn runs_in_script_foreground(self) -> bool {
-        self.loaded_path.runs_server_in_script_foreground()
+        self.loaded_path.script_waits_for_server_then_exits()
     }
 
     /// Returns true if a script in the image builds the server's command line, and so may add directives that the model

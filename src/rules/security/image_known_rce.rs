@@ -2,7 +2,9 @@
 
 use super::image_gone::find_discontinued_registry_folder;
 use crate::kubernetes::array_at;
-use crate::redis::{DATED_FACTS, Product, TagVersion, parse_image_version, parse_official_image_version};
+use crate::redis::{
+    DATED_FACTS, Product, TagVersion, parse_image_version_if_publisher_is_known, parse_official_image_version,
+};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -128,7 +130,7 @@ fn find_bitnami_image_vulnerabilities(image: &str, topology: Topology) -> Option
     if image.contains('@') || !split_repository_and_tag(image).0.split('/').any(|folder| folder == "bitnami") {
         return None;
     }
-    let (product, numbers) = parse_image_version(image)?;
+    let (product, numbers) = parse_image_version_if_publisher_is_known(image)?;
     let exposure = if numbers.patch.is_none()
         && find_discontinued_registry_folder(image).is_some_and(|folder| folder.keeps_latest)
     {
@@ -153,7 +155,7 @@ fn find_release_vulnerabilities(
     let mut unfixed = Vec::new();
     let mut first_safe = None;
     for flaw in DATED_FACTS.flaws.iter().filter(|flaw| !flaw.cluster_only || topology == Topology::Cluster) {
-        if let Some(fixed_in) = flaw.find_fixed_release(product, numbers) {
+        if let Some(fixed_in) = flaw.find_fixed_release_if_tag_is_vulnerable(product, numbers) {
             unfixed.push(flaw);
             first_safe = first_safe.max(Some(fixed_in));
         }
@@ -185,7 +187,7 @@ fn find_release_vulnerabilities(
 }
 
 fn find_archived_image_vulnerabilities(image: &str) -> Option<ImageVulnerabilities> {
-    let archive = DATED_FACTS.find_archive_of_image(image)?;
+    let archive = DATED_FACTS.find_archived_namespace_of_image(image)?;
     let product = match split_repository_and_tag(image).0.rsplit('/').next()? {
         "redis" | "redis-cluster" => Product::Redis,
         "valkey" | "valkey-cluster" => Product::Valkey,

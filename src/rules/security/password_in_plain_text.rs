@@ -141,7 +141,7 @@ fn collect_passwords_in_directives(
 ) {
     for variant in StartVariant::list_for_container(redis) {
         for line in variant.known_config_lines().iter().filter(|line| has_literal_password(line)) {
-            if line.has_password(ASSUMED_PASSWORD) && scene.uses_required_secret() {
+            if line.password_equals(ASSUMED_PASSWORD) && scene.uses_required_secret() {
                 continue;
             }
             let place = variant.place_of_line(line);
@@ -180,7 +180,7 @@ impl MountedLine {
     /// Returns true if this ConfigMap line contains the directive name of `line`, followed by the same password.
     fn sets_same_password_as(&self, line: &Applied) -> bool {
         let mut words = self.words.iter().skip_while(|word| directive_name(&word.to_ascii_lowercase()) != line.name);
-        words.next().is_some() && words.any(|word| line.has_password(word.strip_prefix('>').unwrap_or(word)))
+        words.next().is_some() && words.any(|word| line.password_equals(word.strip_prefix('>').unwrap_or(word)))
     }
 }
 
@@ -283,7 +283,7 @@ fn password_in_url(url: &str) -> &str {
 }
 
 fn has_literal_password(line: &Applied) -> bool {
-    line.password_form() == Some(PasswordForm::Literal)
+    line.classify_password() == Some(PasswordForm::Literal)
 }
 
 fn place_of_config_map_key(config_map: &Value, key: &str) -> Place {

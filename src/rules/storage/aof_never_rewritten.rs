@@ -111,8 +111,8 @@ fn may_script_or_cron_job_rewrite_aof(scene: &Scene) -> bool {
 
 fn may_cron_job_rewrite_aof(scene: &Scene, cron_job: &Value) -> bool {
     // An audit keeps only a summary of each CronJob, with the hosts that it connects to but without its commands.
-    if ClientFacts::is_summary_object(cron_job) {
-        let client = NamedClient::from_workload_or_summary(cron_job).client;
+    if ClientFacts::is_stub_object_with_client_facts(cron_job) {
+        let client = NamedClient::from_workload_or_stub_object(cron_job).client;
         return !client.is_backup && !client.mentions.is_empty();
     }
     let volumes = array_at(cron_job, "/spec/jobTemplate/spec/template/spec/volumes").iter();

@@ -110,7 +110,7 @@ impl SceneRule for BackupMissing {
             return;
         }
         let mut sidecars = workload.containers.iter().filter(|container| !container.role.is_redis());
-        let mut jobs = jobs.iter().map(|job| NamedClient::from_workload_or_summary(job).client);
+        let mut jobs = jobs.iter().map(|job| NamedClient::from_workload_or_stub_object(job).client);
         if sidecars.any(|sidecar| guess_client_role(scene.container_json(sidecar)) == ClientRole::Backup)
             // A backup job that names no host may get the host from a Secret, or copy the files through kubectl.
             || jobs.any(|job| job.claims.iter().any(|name| name.starts_with(&claim_prefix)) || (job.is_backup && job.mentions.is_empty()))

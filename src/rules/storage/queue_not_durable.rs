@@ -95,7 +95,7 @@ impl SceneRule for QueueNotDurable {
             };
             let message = ViolationMessage::with_container_label(
                 &server.name,
-                format!("{} loses {loss}", purpose.describe_server_for_message()),
+                format!("{} loses {loss}", purpose.describe_as_purpose_with_evidence()),
             );
             let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
             let gap = if loses_all { 1.0 } else { 0.0 };

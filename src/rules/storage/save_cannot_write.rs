@@ -95,7 +95,7 @@ const RISK: &str = "a restart loses any keys that it could not save";
 impl ModelRule for SaveCannotWrite {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
-            let writes_sync_file = workload.may_be_replica(server) && writes_full_sync_to_disk(server);
+            let writes_sync_file = workload.may_start_as_or_become_replica(server) && writes_full_sync_to_disk(server);
             let Some(what_follows) =
                 describe_effect_of_failed_save(server).or(writes_sync_file.then_some(FULL_SYNC_NEEDS_FILE))
             else {

@@ -9,7 +9,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
-use crate::workload::{Sentinels, Topology, ValueSetting, Workload};
+use crate::workload::{RequiredHelmValue, Sentinels, Topology, Workload};
 
 rule! {
     /// A PodDisruptionBudget allows more evictions than Redis survives
@@ -132,7 +132,7 @@ fn loses_sentinel_quorum_after_evictions(sentinels: &Sentinels, evicted_pods: u6
 /// Returns the advice as Helm values, if the budget is the chart's own and has a `minAvailable` by default.
 fn advise_pdb_in_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let settings = chart.keys.section.disruption_budget?;
-    let resets_minimum = settings.iter().any(|setting| matches!(setting, ValueSetting::To("pdb.minAvailable", _)));
+    let resets_minimum = settings.iter().any(|setting| matches!(setting, RequiredHelmValue::To("pdb.minAvailable", _)));
     if !resets_minimum || !chart.workload.object.name.starts_with(&chart.finding.at.object.name) {
         return None;
     }

@@ -12,10 +12,10 @@ impl Parser<'_> {
         let missing = || ShellSyntaxError::invalid_syntax(line, "`$'` without a second quote");
         let mut bytes = Vec::new();
         loop {
-            match self.reader.next_raw_char().ok_or_else(missing)? {
+            match self.reader.next_char_keeping_line_continuations().ok_or_else(missing)? {
                 '\'' => break,
                 '\\' => {
-                    let escaped = self.reader.next_raw_char().ok_or_else(missing)?;
+                    let escaped = self.reader.next_char_keeping_line_continuations().ok_or_else(missing)?;
                     self.decode_ansi_c_escape(escaped, &mut bytes)?;
                 }
                 plain => push_utf8(&mut bytes, plain),

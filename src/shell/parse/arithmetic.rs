@@ -20,7 +20,7 @@ impl Parser<'_> {
         if self.reader.consume_if_next("))") {
             return Ok(Some(ShellWord { parts }));
         }
-        self.count_reread_bytes(self.reader.text_since(start).len())?;
+        self.charge_bytes_to_reparse_limit(self.reader.text_since(start).len())?;
         self.reader.rewind_to(start);
         self.bash_only = bash_only;
         Ok(None)
@@ -35,13 +35,17 @@ impl Parser<'_> {
         self.parse_with_depth_limit(|parser| parser.parse_arithmetic_until(opening, &mut Vec::new(), |_| false))?;
         self.reader.next_char();
         let end = self.reader.offset();
-        self.count_reread_bytes(end - start)?;
+        self.charge_bytes_to_reparse_limit(end - start)?;
         self.reader.rewind_to(start);
         Ok(end)
     }
 
     /// Parses one clause of `for ((…; …; …))`, and consumes its `terminator`.
-    pub(super) fn parse_arithmetic_for_clause(&mut self, opening: OpeningToken, terminator: &str) -> Result<ShellWord> {
+    pub(super) fn parse_clause_of_arithmetic_for_loop(
+        &mut self,
+        opening: OpeningToken,
+        terminator: &str,
+    ) -> Result<ShellWord> {
         let mut parts = Vec::new();
         self.parse_arithmetic_until(opening, &mut parts, |next| next == ';')?;
         if self.reader.consume_if_next(terminator) {
@@ -66,7 +70,7 @@ impl Parser<'_> {
                     ']' => open -= 1,
                     _ => {}
                 }
-                parser.parse_arithmetic_piece(&mut expression)?;
+                parser.parse_next_arithmetic_word_part(&mut expression)?;
             }
         })?;
         if self.reader.text_since(start).contains("${") {
@@ -115,7 +119,7 @@ impl Parser<'_> {
                 ')' => open -= 1,
                 _ => {}
             }
-            self.parse_arithmetic_piece(parts)?;
+            self.parse_next_arithmetic_word_part(parts)?;
         }
     }
 
@@ -126,14 +130,14 @@ impl Parser<'_> {
     }
 
     /// Parses the next piece of an arithmetic expression. Bash matches single quotes there, and keeps them in the text.
-    fn parse_arithmetic_piece(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+    fn parse_next_arithmetic_word_part(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
         if self.reader.peek_char() != Some('\'') {
-            return self.parse_arithmetic_piece_checking_parentheses(parts);
+            return self.parse_arithmetic_part_outside_single_quotes(parts);
         }
         self.mark_current_line_bash_only();
         let start = self.reader.offset();
         let mut skipped = Vec::new();
-        self.parse_word_piece(QuotingContext::Bare, &mut skipped)?;
+        self.parse_next_word_part(QuotingContext::Bare, &mut skipped)?;
         for character in self.reader.text_since(start).chars() {
             push_quoted_char(parts, character);
         }
@@ -143,14 +147,14 @@ impl Parser<'_> {
     /// Parses the next part of an arithmetic expression, which is not in single quotes. Bash at first only matches the
     /// parentheses, also inside `${…}`, and parses the part when it runs the command. So bash may accept a script with
     /// an error here.
-    fn parse_arithmetic_piece_checking_parentheses(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
+    fn parse_arithmetic_part_outside_single_quotes(&mut self, parts: &mut Vec<WordPart>) -> Result<()> {
         let start = self.reader.offset();
-        let result = self.parse_word_piece(QuotingContext::Arithmetic, parts);
+        let result = self.parse_next_word_part(QuotingContext::Arithmetic, parts);
         result.map_err(|error| ShellSyntaxError { is_certain: false, ..error })?;
         let source = self.reader.text_since(start);
         let is_escaped = source.starts_with('\\') && matches!(self.reader.peek_char(), Some('(' | ')'));
         if is_escaped || source.starts_with("${") && !has_balanced_parentheses(source) {
-            self.mark_bash_only_and_fail_if_bash("unbalanced parentheses in arithmetic")?;
+            self.mark_bash_only_and_fail_as_unsupported_in_bash("unbalanced parentheses in arithmetic")?;
         }
         Ok(())
     }

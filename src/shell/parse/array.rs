@@ -21,7 +21,7 @@ impl Parser<'_> {
                 // Bash discards the command and continues, so this error is not certain to end the script.
                 return Err(self.unsupported_syntax_error("an operator inside an array"));
             }
-            elements.push(self.parse_array_element()?);
+            elements.push(self.parse_array_element_with_optional_index()?);
         }
         if self.is_at_word() {
             return Err(self.unsupported_syntax_error("a word right after an array"));
@@ -43,7 +43,7 @@ impl Parser<'_> {
     }
 
     /// Parses an array element: `value` or `[index]=value`.
-    fn parse_array_element(&mut self) -> Result<(Option<ShellWord>, ShellWord)> {
+    fn parse_array_element_with_optional_index(&mut self) -> Result<(Option<ShellWord>, ShellWord)> {
         if self.reader.peek_char() != Some('[') {
             return Ok((None, self.parse_word()?));
         }
@@ -56,6 +56,6 @@ impl Parser<'_> {
         if self.reader.is_next("+=") || self.reader.text_since(start).contains(super::name::is_word_delimiter) {
             return Err(self.unsupported_syntax_error("an element of an array that begins with `[`"));
         }
-        Ok((None, self.parse_word_after_brackets("[", index)?))
+        Ok((None, self.parse_rest_of_word_after_subscript("[", index)?))
     }
 }

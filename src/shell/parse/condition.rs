@@ -33,23 +33,23 @@ impl Parser<'_> {
             else {
                 return Ok(());
             };
-            words.push(make_bare_word(connector));
+            words.push(make_unquoted_word(connector));
         }
     }
 
     fn parse_test_term(&mut self, words: &mut Vec<ShellWord>, opening: OpeningToken) -> Result<()> {
         self.skip_blank_lines_and_read_here_documents()?;
         while self.consume_negation_if_next() {
-            words.push(make_bare_word("!"));
+            words.push(make_unquoted_word("!"));
             self.skip_blank_lines_and_read_here_documents()?;
         }
         if self.reader.consume_if_next("(") {
-            words.push(make_bare_word("("));
+            words.push(make_unquoted_word("("));
             self.parse_with_depth_limit(|parser| parser.parse_test_expression(words, opening))?;
             if !self.reader.consume_if_next(")") {
                 return Err(self.malformed_test_error(opening));
             }
-            words.push(make_bare_word(")"));
+            words.push(make_unquoted_word(")"));
             return Ok(());
         }
         let first = self.parse_test_operand(WordSyntax::Plain, opening)?;
@@ -68,7 +68,7 @@ impl Parser<'_> {
     fn parse_binary_operator_and_operand(&mut self, words: &mut Vec<ShellWord>, opening: OpeningToken) -> Result<()> {
         if let Some(operator @ ('<' | '>')) = self.reader.peek_char() {
             self.reader.next_char();
-            words.push(make_bare_word(operator.encode_utf8(&mut [0; 4])));
+            words.push(make_unquoted_word(operator.encode_utf8(&mut [0; 4])));
             self.skip_blanks_and_comment();
             words.push(self.parse_test_operand(WordSyntax::Plain, opening)?);
             return Ok(());
@@ -117,6 +117,6 @@ fn is_unary_operator_letter(letter: &str) -> bool {
     letter.len() == 1 && UNARY_OPERATOR_LETTERS.contains(letter)
 }
 
-fn make_bare_word(text: &str) -> ShellWord {
+fn make_unquoted_word(text: &str) -> ShellWord {
     ShellWord { parts: vec![WordPart::Bare(text.to_owned())] }
 }

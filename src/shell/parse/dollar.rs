@@ -3,7 +3,7 @@
 use super::name::can_start_variable_name;
 use super::quotes::QuotingContext;
 use super::{Parser, Result, ShellSyntaxError};
-use crate::shell::syntax::{CommandList, Parameter, ParameterOperation, WordPart};
+use crate::shell::syntax::{CommandList, ParameterExpansion, ParameterOperation, WordPart};
 use std::sync::Arc;
 
 impl Parser<'_> {
@@ -19,7 +19,7 @@ impl Parser<'_> {
             Some('[') => self.parse_bracket_arithmetic(parts),
             Some('\'') if quoting.acts_as_unquoted() => self.parse_ansi_c_string(parts),
             Some('\'') if quoting == QuotingContext::DoubleWord => {
-                self.mark_bash_only_and_fail_if_bash("`$'` inside quotes")?;
+                self.mark_bash_only_and_fail_as_unsupported_in_bash("`$'` inside quotes")?;
                 self.parse_literal_dollar(quoting, parts);
                 Ok(())
             }
@@ -99,7 +99,7 @@ impl Parser<'_> {
             return Err(self.unsupported_syntax_error("a here-document without its text inside a substitution"));
         }
         self.reader.next_char();
-        self.attach_here_documents_to_list(&mut list);
+        self.attach_here_document_bodies_to_list(&mut list);
         self.pending_here_documents = pending;
         self.here_texts = here_texts;
         Ok(Arc::new(list))
@@ -125,10 +125,13 @@ impl Parser<'_> {
                 Some(next) => text.push(next),
             }
         }
-        if quoting == QuotingContext::Double && has_quoted_brace_list(self.reader.text_since(start)) {
-            self.mark_bash_only_and_fail_if_bash("a list in braces between quotes in quoted backquotes")?;
+        if quoting == QuotingContext::Double && has_brace_expansion_inside_double_quotes(self.reader.text_since(start))
+        {
+            self.mark_bash_only_and_fail_as_unsupported_in_bash(
+                "a list in braces between quotes in quoted backquotes",
+            )?;
         }
-        let list = self.parse_embedded_text(&text, line, |parser| {
+        let list = self.parse_text_with_nested_parser(&text, line, |parser| {
             let mut list = parser.parse_command_list()?;
             if parser.reader.peek_char().is_some() {
                 return Err(parser.unexpected_token_error());
@@ -136,7 +139,7 @@ impl Parser<'_> {
             if !parser.pending_here_documents.is_empty() {
                 return Err(parser.unsupported_syntax_error("a here-document without its text inside a substitution"));
             }
-            parser.attach_here_documents_to_list(&mut list);
+            parser.attach_here_document_bodies_to_list(&mut list);
             Ok(list)
         })?;
         parts.push(WordPart::Substitution(Arc::new(list)));
@@ -155,14 +158,14 @@ impl Parser<'_> {
                     text.push('\\');
                 }
                 QuotingContext::Pattern | QuotingContext::HerePattern | QuotingContext::Arithmetic => {
-                    self.mark_bash_only_and_fail_if_bash("a backslash before a quote in backquotes")?;
+                    self.mark_bash_only_and_fail_as_unsupported_in_bash("a backslash before a quote in backquotes")?;
                     text.push('\\');
                 }
             }
         } else if !matches!(next, Some('$' | '`' | '\\')) {
             text.push('\\');
         }
-        if let Some(next) = self.reader.next_raw_char() {
+        if let Some(next) = self.reader.next_char_keeping_line_continuations() {
             text.push(next);
         }
         Ok(())
@@ -171,7 +174,7 @@ impl Parser<'_> {
 
 /// Returns true if text in backquotes has a quoted brace list such as `"{a,b}"`. If the backquotes are inside double
 /// quotes, bash treats the list's first quote as their end, and expands the list.
-fn has_quoted_brace_list(source: &str) -> bool {
+fn has_brace_expansion_inside_double_quotes(source: &str) -> bool {
     let plain = source.replace("\\\\", "").replace("\\\"", "").replace("\\$", "").replace("${", "");
     for quoted in plain.split('"').skip(1).step_by(2) {
         let braced = quoted.split_once('{').and_then(|(_, rest)| rest.rsplit_once('}'));
@@ -188,5 +191,9 @@ pub(super) fn is_special_parameter(character: char) -> bool {
 }
 
 fn make_parameter_expansion(parameter_name: String) -> WordPart {
-    WordPart::Parameter(Box::new(Parameter { name: parameter_name, index: None, operation: ParameterOperation::Value }))
+    WordPart::Parameter(Box::new(ParameterExpansion {
+        name: parameter_name,
+        index: None,
+        operation: ParameterOperation::Value,
+    }))
 }

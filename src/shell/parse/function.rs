@@ -19,7 +19,7 @@ impl Parser<'_> {
         if !self.reader.consume_if_next(")") {
             return Err(self.unexpected_token_error());
         }
-        let name = self.validate_function_name(name)?;
+        let name = self.require_literal_function_name(name)?;
         self.parse_function_body(name, false, line)
     }
 
@@ -28,7 +28,7 @@ impl Parser<'_> {
         self.consume_reserved_word_if_next("function");
         self.skip_blanks_and_comment();
         let name = self.parse_required_word()?;
-        let name = self.validate_function_name(&name)?;
+        let name = self.require_literal_function_name(&name)?;
         self.skip_blanks_and_comment();
         if self.reader.peek_char() == Some('(') {
             let mut ahead = self.reader.lookahead().skip(1).skip_while(|next| matches!(next, ' ' | '\t'));
@@ -41,7 +41,7 @@ impl Parser<'_> {
         self.parse_function_body(name, true, line)
     }
 
-    fn validate_function_name(&mut self, name: &ShellWord) -> Result<String> {
+    fn require_literal_function_name(&mut self, name: &ShellWord) -> Result<String> {
         let Some(name) = name.as_unquoted_literal() else {
             return Err(self.unsupported_syntax_error("a function's name with quotes or expansions"));
         };

@@ -17,12 +17,15 @@ pub(super) struct PendingHereDocument {
 
 impl<'a> Parser<'a> {
     /// Parses the delimiter after `<<` or `<<-`, and returns a redirection whose body is attached later.
-    pub(super) fn parse_here_document_start(&mut self, strips_leading_tabs: bool) -> Result<RedirectKind> {
+    pub(super) fn parse_delimiter_and_queue_here_document(
+        &mut self,
+        strips_leading_tabs: bool,
+    ) -> Result<RedirectKind> {
         self.skip_blanks_and_comment();
         if !self.is_at_word() {
             return Err(self.unexpected_token_error());
         }
-        let (end, is_quoted) = self.parse_here_document_delimiter()?;
+        let (end, is_quoted) = self.parse_here_document_delimiter_and_is_quoted()?;
         if self.pending_here_documents.len() >= MAX_HERE_DOCUMENTS_PER_LINE {
             return Err(self.unsupported_syntax_error(format!(
                 "more than {MAX_HERE_DOCUMENTS_PER_LINE} here-documents on one line"
@@ -38,7 +41,7 @@ impl<'a> Parser<'a> {
 
     /// Returns the delimiter of a here-document without quotes, and true if it was quoted. The delimiter is not
     /// expanded.
-    fn parse_here_document_delimiter(&mut self) -> Result<(String, bool)> {
+    fn parse_here_document_delimiter_and_is_quoted(&mut self) -> Result<(String, bool)> {
         let mut end = String::new();
         let word = self.parse_word()?;
         let mut is_quoted = false;
@@ -90,10 +93,12 @@ impl<'a> Parser<'a> {
             }
             text.push_str(content);
             if pending.drops_tabs && !pending.is_quoted && content.starts_with("\\\n") {
-                self.mark_bash_only_and_fail_if_bash("nothing but tabs before a backslash at the end of a line")?;
+                self.mark_bash_only_and_fail_as_unsupported_in_bash(
+                    "nothing but tabs before a backslash at the end of a line",
+                )?;
             }
             if self.is_in_substitution && after_delimiter.is_some_and(|after_delimiter| after_delimiter.contains(')')) {
-                self.mark_bash_only_and_fail_if_bash(
+                self.mark_bash_only_and_fail_as_unsupported_in_bash(
                     "a line that bash takes for the end of a here-document and of its substitution",
                 )?;
             }
@@ -104,10 +109,10 @@ impl<'a> Parser<'a> {
         if pending.is_quoted {
             return Ok(ShellWord { parts: vec![WordPart::Quoted(text)] });
         }
-        self.parse_embedded_text(&text, first_line, |parser| {
+        self.parse_text_with_nested_parser(&text, first_line, |parser| {
             let mut parts = Vec::new();
             while parser.reader.peek_char().is_some() {
-                parser.parse_word_piece(super::quotes::QuotingContext::Here, &mut parts)?;
+                parser.parse_next_word_part(super::quotes::QuotingContext::Here, &mut parts)?;
             }
             Ok(ShellWord { parts })
         })
@@ -130,13 +135,13 @@ impl<'a> Parser<'a> {
             is_joined = true;
         }
         if is_joined && is_delimiter_after_joining_lines(self.reader.text_since(start), pending) {
-            self.mark_bash_only_and_fail_if_bash("the end of a here-document over several lines")?;
+            self.mark_bash_only_and_fail_as_unsupported_in_bash("the end of a here-document over several lines")?;
         }
         Ok(self.reader.text_since(start))
     }
 
     /// Attaches the parsed here-document bodies to the redirections in `list`, which are in the same order.
-    pub(super) fn attach_here_documents_to_list(&mut self, list: &mut CommandList) {
+    pub(super) fn attach_here_document_bodies_to_list(&mut self, list: &mut CommandList) {
         if self.here_texts.is_empty() {
             return;
         }
@@ -144,41 +149,41 @@ impl<'a> Parser<'a> {
             let rest = item.rest.iter_mut().map(|(_, pipeline)| pipeline);
             for pipeline in std::iter::once(&mut item.first).chain(rest) {
                 for command in &mut pipeline.commands {
-                    self.attach_here_documents_to_command(command);
+                    self.attach_here_document_bodies_to_command(command);
                 }
             }
         }
     }
 
-    fn attach_here_documents_to_command(&mut self, command: &mut ShellCommand) {
+    fn attach_here_document_bodies_to_command(&mut self, command: &mut ShellCommand) {
         match &mut command.kind {
             CommandKind::Simple { .. }
             | CommandKind::Declare { .. }
             | CommandKind::Condition(_)
             | CommandKind::Arithmetic(_) => {}
-            CommandKind::Group(list) | CommandKind::Subshell(list) => self.attach_here_documents_to_list(list),
+            CommandKind::Group(list) | CommandKind::Subshell(list) => self.attach_here_document_bodies_to_list(list),
             CommandKind::If { branches, otherwise } => {
                 for (condition, body) in branches {
-                    self.attach_here_documents_to_list(condition);
-                    self.attach_here_documents_to_list(body);
+                    self.attach_here_document_bodies_to_list(condition);
+                    self.attach_here_document_bodies_to_list(body);
                 }
-                self.attach_here_documents_to_list(otherwise.as_mut().unwrap_or(&mut CommandList::new()));
+                self.attach_here_document_bodies_to_list(otherwise.as_mut().unwrap_or(&mut CommandList::new()));
             }
             CommandKind::Loop { condition, body, .. } => {
-                self.attach_here_documents_to_list(condition);
-                self.attach_here_documents_to_list(body);
+                self.attach_here_document_bodies_to_list(condition);
+                self.attach_here_document_bodies_to_list(body);
             }
             CommandKind::For { body, .. } | CommandKind::ArithmeticFor { body, .. } => {
-                self.attach_here_documents_to_list(body);
+                self.attach_here_document_bodies_to_list(body);
             }
             CommandKind::Case { arms, .. } => {
                 for arm in arms {
-                    self.attach_here_documents_to_list(&mut arm.body);
+                    self.attach_here_document_bodies_to_list(&mut arm.body);
                 }
             }
             CommandKind::Function { body, .. } => {
                 if let Some(body) = std::sync::Arc::get_mut(body) {
-                    self.attach_here_documents_to_command(body);
+                    self.attach_here_document_bodies_to_command(body);
                 }
             }
         }

@@ -15,7 +15,7 @@ impl Parser<'_> {
         }
         let mut list = CommandList::with_capacity(1);
         loop {
-            let (item, is_separated) = self.parse_and_or_list()?;
+            let (item, is_separated) = self.parse_and_or_list_and_has_separator()?;
             list.push(item);
             self.skip_blanks_and_comment();
             match self.reader.peek_char() {
@@ -26,7 +26,7 @@ impl Parser<'_> {
         }
         self.reader.next_char();
         self.parse_pending_here_documents()?;
-        self.attach_here_documents_to_list(&mut list);
+        self.attach_here_document_bodies_to_list(&mut list);
         self.has_extended_patterns |= list.iter().any(is_shopt_enabling_extglob);
         Ok(Some(list))
     }
@@ -37,10 +37,10 @@ impl Parser<'_> {
         let mut list = CommandList::new();
         loop {
             self.skip_blank_lines_and_read_here_documents()?;
-            if self.is_at_end_of_list() {
+            if self.is_at_end_of_command_list() {
                 return Ok(list);
             }
-            let (item, is_separated) = self.parse_and_or_list()?;
+            let (item, is_separated) = self.parse_and_or_list_and_has_separator()?;
             list.push(item);
             self.skip_blanks_and_comment();
             if !is_separated && self.reader.peek_char() != Some('\n') {
@@ -58,7 +58,7 @@ impl Parser<'_> {
         Ok(list)
     }
 
-    fn is_at_end_of_list(&mut self) -> bool {
+    fn is_at_end_of_command_list(&mut self) -> bool {
         match self.reader.peek_char() {
             None | Some(')' | ';') => true,
             Some(_) => matches!(
@@ -69,7 +69,7 @@ impl Parser<'_> {
     }
 
     /// Parses pipelines that are joined by `&&` and `||`. The flag is true if `;` or `&` follows them.
-    fn parse_and_or_list(&mut self) -> Result<(AndOrList, bool)> {
+    fn parse_and_or_list_and_has_separator(&mut self) -> Result<(AndOrList, bool)> {
         let first = self.parse_pipeline()?;
         let mut rest = Vec::new();
         loop {
@@ -135,7 +135,7 @@ impl Parser<'_> {
                 self.mark_current_line_bash_only();
                 self.consume_reserved_word_if_next("time");
                 pipeline.is_timed = true;
-                self.skip_time_option();
+                self.skip_p_option_of_time_keyword();
             } else {
                 return Ok(());
             }
@@ -153,7 +153,7 @@ impl Parser<'_> {
         }
     }
 
-    fn skip_time_option(&mut self) {
+    fn skip_p_option_of_time_keyword(&mut self) {
         self.skip_blanks_and_comment();
         let mut ahead = self.reader.lookahead().skip(2);
         if self.reader.is_next("-p") && ahead.next().is_none_or(super::name::is_word_delimiter) {

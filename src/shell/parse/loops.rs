@@ -70,9 +70,9 @@ impl Parser<'_> {
     fn parse_arithmetic_for_loop(&mut self, opening: OpeningToken) -> Result<CommandKind> {
         self.mark_current_line_bash_only();
         self.reader.consume_if_next("((");
-        let init = self.parse_arithmetic_for_clause(opening, ";")?;
-        let condition = self.parse_arithmetic_for_clause(opening, ";")?;
-        let step = self.parse_arithmetic_for_clause(opening, "))")?;
+        let init = self.parse_clause_of_arithmetic_for_loop(opening, ";")?;
+        let condition = self.parse_clause_of_arithmetic_for_loop(opening, ";")?;
+        let step = self.parse_clause_of_arithmetic_for_loop(opening, "))")?;
         self.skip_blanks_and_comment();
         let _ = self.reader.peek_char() == Some(';')
             && self.reader.peek_nth_char(1) != Some(';')

@@ -119,7 +119,7 @@ pub(crate) fn parse_with_memory_limit(max_tree_bytes: usize, script: &str, diale
 
 /// Returns the byte range, up to the end of the last word, of each simple command whose words `is_wanted` accepts.
 /// Commands in substitutions and here-documents are omitted. Returns `None` if the script can't be parsed to its end.
-pub(crate) fn find_command_ranges(
+pub(crate) fn find_byte_ranges_of_matching_commands(
     script: &str,
     dialect: Dialect,
     is_wanted: fn(&[ShellWord]) -> bool,
@@ -201,13 +201,13 @@ impl<'a> Parser<'a> {
 
     /// Parses an embedded text, such as the body of a here-document, with a new parser. An error in the text may not
     /// end the real script: bash parses the text only when it runs the command, and continues after an error.
-    fn parse_embedded_text<T>(
+    fn parse_text_with_nested_parser<T>(
         &mut self,
         text: &str,
         first_line: u32,
         parse_inner: impl FnOnce(&mut Parser<'_>) -> Result<T>,
     ) -> Result<T> {
-        self.count_reread_bytes(text.len())?;
+        self.charge_bytes_to_reparse_limit(text.len())?;
         let mut inner_parser = Parser::new(text, first_line, self.dialect, self.depth);
         inner_parser.has_extended_patterns = self.has_extended_patterns;
         (inner_parser.reread, inner_parser.tree_bytes, inner_parser.max_tree_bytes) =
@@ -222,7 +222,7 @@ impl<'a> Parser<'a> {
 
     /// Counts bytes that are parsed again, and fails above the limit. Without a limit, nested texts could take
     /// unbounded time.
-    fn count_reread_bytes(&mut self, bytes: usize) -> Result<()> {
+    fn charge_bytes_to_reparse_limit(&mut self, bytes: usize) -> Result<()> {
         self.reread += bytes;
         if self.reread > MAX_REREAD_BYTES {
             return Err(self.unsupported_syntax_error("holds too many texts inside texts"));
@@ -235,7 +235,7 @@ impl<'a> Parser<'a> {
         if self.depth >= MAX_DEPTH {
             return Err(self.unsupported_syntax_error(format!("nested deeper than {MAX_DEPTH}")));
         }
-        self.count_tree_bytes(NESTED_NODE_BYTES)?;
+        self.charge_bytes_to_syntax_tree_limit(NESTED_NODE_BYTES)?;
         self.depth += 1;
         let result = parse_inner(self);
         self.depth -= 1;
@@ -243,7 +243,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Adds `bytes` to the estimated memory of the syntax tree, and fails above the limit.
-    fn count_tree_bytes(&mut self, bytes: usize) -> Result<()> {
+    fn charge_bytes_to_syntax_tree_limit(&mut self, bytes: usize) -> Result<()> {
         self.tree_bytes += bytes;
         if self.tree_bytes > self.max_tree_bytes {
             Err(self.unsupported_syntax_error("longer than what is read"))
@@ -264,7 +264,7 @@ impl<'a> Parser<'a> {
 
     /// Records a construct on which the shells differ, and for which this parser does not implement bash's behaviour.
     /// Returns an error if the script is run by bash.
-    fn mark_bash_only_and_fail_if_bash(&mut self, construct_description: &str) -> Result<()> {
+    fn mark_bash_only_and_fail_as_unsupported_in_bash(&mut self, construct_description: &str) -> Result<()> {
         self.mark_current_line_bash_only();
         match self.dialect {
             Dialect::Posix => Ok(()),

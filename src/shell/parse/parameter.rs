@@ -5,11 +5,11 @@ use super::dollar::is_special_parameter;
 use super::name::can_start_variable_name;
 use super::quotes::QuotingContext;
 use super::{Parser, Result, ShellSyntaxError};
-use crate::shell::syntax::{ArrayIndex, Parameter, ParameterOperation, ReplaceScope, ShellWord, WordPart};
+use crate::shell::syntax::{ArrayIndex, ParameterExpansion, ParameterOperation, ReplaceScope, ShellWord, WordPart};
 
 impl Parser<'_> {
     /// Parses `${…}`, starting at the `$`.
-    pub(super) fn parse_braced_parameter(&mut self, quoting: QuotingContext) -> Result<Parameter> {
+    pub(super) fn parse_braced_parameter(&mut self, quoting: QuotingContext) -> Result<ParameterExpansion> {
         let opening = OpeningToken { word: "${", line: self.reader.line_number() };
         self.reader.consume_if_next("${");
         let parameter = self.parse_parameter_inside_braces(opening, quoting)?;
@@ -17,7 +17,11 @@ impl Parser<'_> {
         Ok(parameter)
     }
 
-    fn parse_parameter_inside_braces(&mut self, opening: OpeningToken, quoting: QuotingContext) -> Result<Parameter> {
+    fn parse_parameter_inside_braces(
+        &mut self,
+        opening: OpeningToken,
+        quoting: QuotingContext,
+    ) -> Result<ParameterExpansion> {
         let is_length = self.reader.peek_char() == Some('#') && self.is_at_length_operator();
         if is_length {
             self.reader.next_char();
@@ -44,7 +48,7 @@ impl Parser<'_> {
             }
             ParameterOperation::Length
         } else if is_indirect {
-            self.parse_indirect_operation(index.as_ref())
+            self.parse_keys_names_or_indirect_operation(index.as_ref())
         } else {
             let is_all_arguments = matches!(name.as_str(), "@" | "*");
             self.parse_parameter_operation(opening, quoting, is_all_arguments)?
@@ -52,9 +56,9 @@ impl Parser<'_> {
         let operation = if self.reader.peek_char() == Some('}') { operation } else { ParameterOperation::Other };
         if operation == ParameterOperation::Other {
             self.mark_current_line_bash_only();
-            self.parse_parameter_operand(opening, quoting.for_parameter_word(), None)?;
+            self.parse_parameter_operand(opening, quoting.context_for_default_value_word(), None)?;
         }
-        Ok(Parameter { name, index, operation })
+        Ok(ParameterExpansion { name, index, operation })
     }
 
     /// Returns true if the `#` after `${` is the length operator, as in `${#NAME}`, and not the parameter `#`.
@@ -123,7 +127,7 @@ impl Parser<'_> {
                     Some(']') => open -= 1,
                     Some(_) => {}
                 }
-                parser.parse_word_piece(QuotingContext::Bare, &mut parts)?;
+                parser.parse_next_word_part(QuotingContext::Bare, &mut parts)?;
             }
             parser.reader.next_char();
             Ok(ShellWord { parts })
@@ -131,7 +135,7 @@ impl Parser<'_> {
     }
 
     /// Parses the operation after `${!NAME`: the keys of an array, the names with a prefix, or an indirect expansion.
-    fn parse_indirect_operation(&mut self, index: Option<&ArrayIndex>) -> ParameterOperation {
+    fn parse_keys_names_or_indirect_operation(&mut self, index: Option<&ArrayIndex>) -> ParameterOperation {
         match index {
             Some(ArrayIndex::Each | ArrayIndex::Joined) => ParameterOperation::Keys,
             None if self.reader.is_next("*}") || self.reader.is_next("@}") => {
@@ -153,7 +157,7 @@ impl Parser<'_> {
         let operator = self.reader.peek_nth_char(usize::from(with_colon));
         if matches!(operator, Some('-' | '=' | '?' | '+')) {
             self.reader.skip_chars(1 + usize::from(with_colon));
-            let word = self.parse_parameter_operand(opening, quoting.for_parameter_word(), None)?;
+            let word = self.parse_parameter_operand(opening, quoting.context_for_default_value_word(), None)?;
             return Ok(match operator {
                 Some('-') => ParameterOperation::Default { with_colon, word },
                 Some('=') => ParameterOperation::Assign { with_colon, word },
@@ -171,7 +175,7 @@ impl Parser<'_> {
                 self.reader.next_char();
                 let is_longest = self.reader.peek_char() == Some(operator);
                 self.reader.skip_chars(usize::from(is_longest));
-                let pattern = self.parse_parameter_operand(opening, quoting.for_parameter_pattern(), None)?;
+                let pattern = self.parse_parameter_operand(opening, quoting.context_for_parameter_pattern(), None)?;
                 Ok(if operator == '#' {
                     ParameterOperation::RemovePrefix { is_longest, pattern }
                 } else {
@@ -225,9 +229,9 @@ impl Parser<'_> {
             _ => ReplaceScope::First,
         };
         self.reader.skip_chars(usize::from(place != ReplaceScope::First));
-        let pattern = self.parse_parameter_operand(opening, quoting.for_parameter_pattern(), Some('/'))?;
+        let pattern = self.parse_parameter_operand(opening, quoting.context_for_parameter_pattern(), Some('/'))?;
         let with = if self.reader.consume_if_next("/") {
-            self.parse_parameter_operand(opening, quoting.for_parameter_pattern(), None)?
+            self.parse_parameter_operand(opening, quoting.context_for_parameter_pattern(), None)?
         } else {
             ShellWord::default()
         };
@@ -242,16 +246,16 @@ impl Parser<'_> {
         terminator: Option<char>,
     ) -> Result<ShellWord> {
         let start = self.reader.offset();
-        let word = self.parse_operand_checking_single_quotes(opening, quoting, terminator)?;
+        let word = self.parse_operand_and_flag_unportable_single_quotes(opening, quoting, terminator)?;
         if quoting == QuotingContext::HerePattern && self.reader.text_since(start).contains(['(', '`']) {
-            self.mark_bash_only_and_fail_if_bash(
+            self.mark_bash_only_and_fail_as_unsupported_in_bash(
                 "a substitution in a pattern in a here-document, at which bash fails",
             )?;
         }
         Ok(word)
     }
 
-    fn parse_operand_checking_single_quotes(
+    fn parse_operand_and_flag_unportable_single_quotes(
         &mut self,
         opening: OpeningToken,
         quoting: QuotingContext,
@@ -262,7 +266,7 @@ impl Parser<'_> {
         loop {
             let next = self.reader.peek_char();
             if !is_paired && matches!(next, Some('}' | '"')) {
-                self.mark_bash_only_and_fail_if_bash(
+                self.mark_bash_only_and_fail_as_unsupported_in_bash(
                     "a single quote inside double quotes that bash pairs and other shells don't",
                 )?;
             }
@@ -277,12 +281,12 @@ impl Parser<'_> {
                     let start = self.reader.offset();
                     // After an unmatched single quote, bash may treat this text as quoted, and so may accept it despite
                     // an error here.
-                    let result = self.parse_word_piece(quoting, &mut parts);
+                    let result = self.parse_next_word_part(quoting, &mut parts);
                     result.map_err(|error| ShellSyntaxError { is_certain: error.is_certain && is_paired, ..error })?;
                     if next == '\'' && !quoting.acts_as_unquoted() {
                         is_paired = !is_paired;
                     } else if !is_paired && self.reader.text_since(start).contains('\'') {
-                        self.mark_bash_only_and_fail_if_bash(
+                        self.mark_bash_only_and_fail_as_unsupported_in_bash(
                             "single quotes inside double quotes that bash pairs in another way",
                         )?;
                     }

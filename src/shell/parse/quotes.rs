@@ -35,7 +35,7 @@ impl QuotingContext {
     }
 
     /// Returns the quoting context for the `word` of a `${NAME-word}` that appears in this context.
-    pub(super) fn for_parameter_word(self) -> Self {
+    pub(super) fn context_for_default_value_word(self) -> Self {
         match self {
             Self::Bare | Self::Pattern | Self::HerePattern => self,
             Self::Double | Self::DoubleWord | Self::Inner | Self::Arithmetic => Self::DoubleWord,
@@ -44,7 +44,7 @@ impl QuotingContext {
     }
 
     /// Returns the quoting context for the pattern of a `${NAME#pattern}` that appears in this context.
-    pub(super) fn for_parameter_pattern(self) -> Self {
+    pub(super) fn context_for_parameter_pattern(self) -> Self {
         match self {
             Self::Bare => Self::Bare,
             Self::Here | Self::HereWord | Self::HerePattern => Self::HerePattern,
@@ -75,7 +75,7 @@ impl QuotingContext {
 impl Parser<'_> {
     /// Parses the next piece of a word: a quoted string, an expansion, a run of letters and digits, or one other
     /// character. The caller must have checked that the next character does not end the enclosing construct.
-    pub(super) fn parse_word_piece(&mut self, quoting: QuotingContext, parts: &mut Vec<WordPart>) -> Result<()> {
+    pub(super) fn parse_next_word_part(&mut self, quoting: QuotingContext, parts: &mut Vec<WordPart>) -> Result<()> {
         let Some(next) = self.reader.peek_char() else {
             return Ok(());
         };
@@ -107,7 +107,7 @@ impl Parser<'_> {
     fn parse_backslash_escape(&mut self, quoting: QuotingContext, parts: &mut Vec<WordPart>) -> Result<()> {
         self.reader.next_char();
         let Some(next) = self.reader.remaining_text().chars().next() else {
-            self.mark_bash_only_and_fail_if_bash("a backslash at the end of the script")?;
+            self.mark_bash_only_and_fail_as_unsupported_in_bash("a backslash at the end of the script")?;
             push_quoted_char(parts, '\\');
             return Ok(());
         };
@@ -115,12 +115,14 @@ impl Parser<'_> {
             if self.loses_backslashes && quoting == QuotingContext::Bare && !next.is_alphanumeric() {
                 return Err(self.unsupported_syntax_error("a backslash outside of quotes in an array inside `$(…)`"));
             }
-            self.reader.next_raw_char();
+            self.reader.next_char_keeping_line_continuations();
             push_quoted_char(parts, next);
             return Ok(());
         }
         if quoting == QuotingContext::Inner {
-            self.mark_bash_only_and_fail_if_bash("a backslash before a plain character in quotes inside quotes")?;
+            self.mark_bash_only_and_fail_as_unsupported_in_bash(
+                "a backslash before a plain character in quotes inside quotes",
+            )?;
         }
         push_quoted_char(parts, '\\');
         Ok(())
@@ -149,7 +151,7 @@ impl Parser<'_> {
                 match parser.reader.peek_char() {
                     None => return Err(ShellSyntaxError::invalid_syntax(line, "`\"` without a second one")),
                     Some('"') => break,
-                    Some(_) => parser.parse_word_piece(quoting.inside_double_quotes(), &mut parts)?,
+                    Some(_) => parser.parse_next_word_part(quoting.inside_double_quotes(), &mut parts)?,
                 }
             }
             parser.reader.next_char();

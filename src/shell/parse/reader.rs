@@ -43,7 +43,7 @@ impl<'a> ScriptCursor<'a> {
     }
 
     /// Consumes the next character, even if it is the backslash of a line continuation.
-    pub(super) fn next_raw_char(&mut self) -> Option<char> {
+    pub(super) fn next_char_keeping_line_continuations(&mut self) -> Option<char> {
         let next = self.remaining_text().chars().next()?;
         self.offset += next.len_utf8();
         Some(next)

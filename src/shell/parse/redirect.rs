@@ -37,7 +37,7 @@ impl Parser<'_> {
         if self.reader.is_next("&>") {
             return self.parse_stdout_and_stderr_redirect().map(Some);
         }
-        let Some(prefix) = self.peek_descriptor_prefix() else {
+        let Some(prefix) = self.peek_descriptor_if_redirect_is_next() else {
             return Ok(None);
         };
         let descriptor = match prefix {
@@ -56,12 +56,12 @@ impl Parser<'_> {
                 Some(number)
             }
             DescriptorPrefix::Variable(count) => {
-                self.mark_bash_only_and_fail_if_bash("a redirection that sets a variable")?;
+                self.mark_bash_only_and_fail_as_unsupported_in_bash("a redirection that sets a variable")?;
                 self.reader.skip_chars(count);
                 None
             }
         };
-        let (kind, is_input) = self.parse_redirect_operator_and_target(prefix)?;
+        let (kind, is_input) = self.parse_redirect_kind_and_is_input(prefix)?;
         let descriptor = match (&kind, descriptor) {
             (RedirectKind::Duplicate(_), None) => Some(u32::from(!is_input)),
             (_, descriptor) => descriptor,
@@ -71,7 +71,7 @@ impl Parser<'_> {
 
     /// Returns the descriptor prefix of the next redirection without consuming it; `None` if no redirection comes next.
     /// Bash's `<(` and `>(` are words, not redirections.
-    fn peek_descriptor_prefix(&self) -> Option<DescriptorPrefix> {
+    fn peek_descriptor_if_redirect_is_next(&self) -> Option<DescriptorPrefix> {
         let mut ahead = self.reader.lookahead();
         let mut count = 0;
         let mut next = ahead.next();
@@ -101,17 +101,17 @@ impl Parser<'_> {
     }
 
     /// Parses a redirection operator and its target. The flag is true if the operator redirects input.
-    fn parse_redirect_operator_and_target(&mut self, prefix: DescriptorPrefix) -> Result<(RedirectKind, bool)> {
+    fn parse_redirect_kind_and_is_input(&mut self, prefix: DescriptorPrefix) -> Result<(RedirectKind, bool)> {
         if self.reader.is_next("<<<") {
             self.mark_current_line_bash_only();
             self.reader.skip_chars(3);
             return Ok((RedirectKind::HereString(self.parse_redirect_target()?), true));
         }
         if self.reader.consume_if_next("<<-") {
-            return Ok((self.parse_here_document_start(true)?, true));
+            return Ok((self.parse_delimiter_and_queue_here_document(true)?, true));
         }
         if self.reader.consume_if_next("<<") {
-            return Ok((self.parse_here_document_start(false)?, true));
+            return Ok((self.parse_delimiter_and_queue_here_document(false)?, true));
         }
         for (operator, kind, is_input) in OPERATORS {
             if !self.reader.consume_if_next(operator) {
@@ -126,7 +126,7 @@ impl Parser<'_> {
                 self.mark_current_line_bash_only();
                 return Ok((RedirectKind::WriteBoth(word), false));
             }
-            if operator.ends_with('&') && !is_portable_descriptor(&word) {
+            if operator.ends_with('&') && !is_single_digit_dash_or_expansion(&word) {
                 self.mark_current_line_bash_only();
             }
             return Ok((kind(word), is_input));
@@ -138,7 +138,10 @@ impl Parser<'_> {
     /// redirection.
     fn parse_duplicated_descriptor(&mut self) -> Result<ShellWord> {
         self.skip_blanks_and_comment();
-        if matches!(self.peek_descriptor_prefix(), Some(DescriptorPrefix::Digits(_) | DescriptorPrefix::Variable(_))) {
+        if matches!(
+            self.peek_descriptor_if_redirect_is_next(),
+            Some(DescriptorPrefix::Digits(_) | DescriptorPrefix::Variable(_))
+        ) {
             self.mark_current_line_bash_only();
         }
         self.parse_required_word()
@@ -159,12 +162,15 @@ impl Parser<'_> {
     /// Parses the word after a redirection operator, such as a file name.
     fn parse_redirect_target(&mut self) -> Result<ShellWord> {
         self.skip_blanks_and_comment();
-        if matches!(self.peek_descriptor_prefix(), Some(DescriptorPrefix::Digits(_) | DescriptorPrefix::Variable(_))) {
+        if matches!(
+            self.peek_descriptor_if_redirect_is_next(),
+            Some(DescriptorPrefix::Digits(_) | DescriptorPrefix::Variable(_))
+        ) {
             return Err(self.unexpected_token_error());
         }
         let start = self.reader.offset();
         let word = self.parse_required_word()?;
-        self.check_word_splitting_is_portable(&word, start)?;
+        self.mark_or_reject_word_that_bash_splits_differently(&word, start)?;
         Ok(word)
     }
 }
@@ -180,7 +186,7 @@ fn is_certainly_file_name(word: &ShellWord) -> bool {
 }
 
 /// Returns true if all shells parse `word` as the same file descriptor, or if the descriptor comes from an expansion.
-fn is_portable_descriptor(word: &ShellWord) -> bool {
+fn is_single_digit_dash_or_expansion(word: &ShellWord) -> bool {
     match word.as_unquoted_literal() {
         Some(text) => text == "-" || text.len() == 1 && text.starts_with(|digit: char| digit.is_ascii_digit()),
         None => matches!(word.parts.as_slice(), [WordPart::Parameter(_) | WordPart::DoubleQuoted(_)]),

@@ -42,7 +42,7 @@ impl SimpleCommandParts {
 
 impl Parser<'_> {
     pub(super) fn parse_simple_command(&mut self, line: u32) -> Result<ShellCommand> {
-        self.count_tree_bytes(super::COMMAND_NODE_BYTES)?;
+        self.charge_bytes_to_syntax_tree_limit(super::COMMAND_NODE_BYTES)?;
         let mut simple = SimpleCommandParts::default();
         let mut range = self.reader.offset()..self.reader.offset();
         loop {
@@ -94,13 +94,13 @@ impl Parser<'_> {
             DeclareArgument::Assignment(assignment) if is_declaring => {
                 let argument = self.convert_declared_assignment_to_argument(assignment);
                 if let DeclareArgument::Word(word) = &argument {
-                    self.check_word_splitting_is_portable(word, start)?;
+                    self.mark_or_reject_word_that_bash_splits_differently(word, start)?;
                 }
                 command.arguments.push(argument);
             }
             DeclareArgument::Assignment(assignment) => command.assignments.push(assignment),
             DeclareArgument::Word(word) => {
-                self.check_word_splitting_is_portable(&word, start)?;
+                self.mark_or_reject_word_that_bash_splits_differently(&word, start)?;
                 if is_declaring {
                     command.arguments.push(DeclareArgument::Word(word));
                 } else {
@@ -171,9 +171,9 @@ impl Parser<'_> {
             return Ok(DeclareArgument::Assignment(self.parse_assignment_after_name(name, Some(index))?));
         }
         if self.reader.text_since(start).contains(super::name::is_word_delimiter) {
-            self.mark_bash_only_and_fail_if_bash("a word with blanks or operators in brackets")?;
+            self.mark_bash_only_and_fail_as_unsupported_in_bash("a word with blanks or operators in brackets")?;
         }
-        Ok(DeclareArgument::Word(self.parse_word_after_brackets(&format!("{name}["), index)?))
+        Ok(DeclareArgument::Word(self.parse_rest_of_word_after_subscript(&format!("{name}["), index)?))
     }
 
     /// Parses the `=` or `+=` and the value of an assignment whose name has been read.

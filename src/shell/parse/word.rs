@@ -41,24 +41,30 @@ impl Parser<'_> {
     pub(super) fn parse_word_subject_to_splitting(&mut self) -> Result<ShellWord> {
         let start = self.reader.offset();
         let word = self.parse_word()?;
-        self.check_word_splitting_is_portable(&word, start)?;
+        self.mark_or_reject_word_that_bash_splits_differently(&word, start)?;
         Ok(word)
     }
 
     /// Marks the line as bash-only if bash splits `word` into other fields than other shells do: bash expands braces,
     /// and does not split a word that contains a literal `$`. Fails if the script runs in bash and that behaviour is
     /// not implemented.
-    pub(super) fn check_word_splitting_is_portable(&mut self, word: &ShellWord, start_offset: usize) -> Result<()> {
+    pub(super) fn mark_or_reject_word_that_bash_splits_differently(
+        &mut self,
+        word: &ShellWord,
+        start_offset: usize,
+    ) -> Result<()> {
         if may_have_brace_expansion(word) {
             self.mark_current_line_bash_only();
             if braces_may_extend_variable_name(self.reader.text_since(start_offset)) {
-                self.mark_bash_only_and_fail_if_bash("`$NAME` in a word with braces, to which bash may add letters")?;
+                self.mark_bash_only_and_fail_as_unsupported_in_bash(
+                    "`$NAME` in a word with braces, to which bash may add letters",
+                )?;
             }
         }
         let has_expansion =
             word.parts.iter().any(|part| matches!(part, WordPart::Parameter(_) | WordPart::Substitution(_)));
         if has_expansion && word.parts.iter().any(|part| matches!(part, WordPart::Bare(text) if text.contains('$'))) {
-            self.mark_bash_only_and_fail_if_bash(
+            self.mark_bash_only_and_fail_as_unsupported_in_bash(
                 "a plain dollar in a word with expansions, which bash does not split then",
             )?;
         }
@@ -66,7 +72,7 @@ impl Parser<'_> {
     }
 
     pub(super) fn parse_word_with_syntax(&mut self, syntax: WordSyntax) -> Result<ShellWord> {
-        self.count_tree_bytes(super::WORD_NODE_BYTES)?;
+        self.charge_bytes_to_syntax_tree_limit(super::WORD_NODE_BYTES)?;
         // Most words are a single part.
         let mut parts = Vec::with_capacity(1);
         self.parse_rest_of_word(syntax, &mut parts)?;
@@ -74,7 +80,7 @@ impl Parser<'_> {
     }
 
     /// Parses the rest of a word whose beginning, `prefix` (such as `NAME[`), `index` and `]`, has already been read.
-    pub(super) fn parse_word_after_brackets(&mut self, prefix: &str, index: ShellWord) -> Result<ShellWord> {
+    pub(super) fn parse_rest_of_word_after_subscript(&mut self, prefix: &str, index: ShellWord) -> Result<ShellWord> {
         let mut parts = vec![WordPart::Bare(prefix.to_owned())];
         for part in index.parts {
             super::parts::push_merging_literals(&mut parts, part);
@@ -101,7 +107,7 @@ impl Parser<'_> {
                 }
                 '<' | '>' if self.is_at_process_substitution() => self.parse_process_substitution(parts)?,
                 next if is_word_delimiter(next) => break,
-                _ => self.parse_word_piece(QuotingContext::Bare, parts)?,
+                _ => self.parse_next_word_part(QuotingContext::Bare, parts)?,
             }
         }
         Ok(())
@@ -118,7 +124,7 @@ impl Parser<'_> {
                     None => return Err(super::ShellSyntaxError::invalid_syntax(line, "`(` of a pattern without `)`")),
                     Some(')') => break,
                     Some('(') => parser.parse_parenthesized_pattern(parts)?,
-                    Some(_) => parser.parse_word_piece(QuotingContext::Bare, parts)?,
+                    Some(_) => parser.parse_next_word_part(QuotingContext::Bare, parts)?,
                 }
             }
             push_unquoted_char(parts, ')');

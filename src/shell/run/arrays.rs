@@ -13,13 +13,13 @@ pub(crate) enum ArrayElement {
 }
 
 /// Returns the values of the elements; `None` if any element is optional.
-pub(super) fn list_elements_if_all_certain(array: &[ArrayElement]) -> Option<Vec<PartialText>> {
-    let leading = list_leading_certain_elements(array);
+pub(super) fn list_values_if_no_element_is_optional(array: &[ArrayElement]) -> Option<Vec<PartialText>> {
+    let leading = list_values_before_first_optional_element(array);
     (leading.len() == array.len()).then_some(leading)
 }
 
 /// Returns the values of the elements before the first optional element.
-pub(super) fn list_leading_certain_elements(array: &[ArrayElement]) -> Vec<PartialText> {
+pub(super) fn list_values_before_first_optional_element(array: &[ArrayElement]) -> Vec<PartialText> {
     let mut leading = Vec::new();
     for element in array {
         let ArrayElement::Certain(text) = element else { break };
@@ -29,7 +29,7 @@ pub(super) fn list_leading_certain_elements(array: &[ArrayElement]) -> Vec<Parti
 }
 
 /// Joins the arrays of two branches. The common prefix and suffix stay, and the elements between them become optional.
-pub(super) fn join_branch_arrays(first: &[ArrayElement], second: &[ArrayElement]) -> Vec<ArrayElement> {
+pub(super) fn merge_arrays_of_two_branches(first: &[ArrayElement], second: &[ArrayElement]) -> Vec<ArrayElement> {
     let start = first.iter().zip(second).take_while(|(first, second)| first == second).count();
     let (first_rest, second_rest) = (first.get(start..).unwrap_or_default(), second.get(start..).unwrap_or_default());
     let end =
@@ -68,7 +68,7 @@ mod tests {
     #[test]
     fn elements_added_by_one_branch_are_optional() {
         let element = |text: &str| ArrayElement::Certain(PartialText::from(text));
-        let joined = join_branch_arrays(
+        let joined = merge_arrays_of_two_branches(
             &[element("--port"), element("1"), element("--tls")],
             &[element("--port"), element("1")],
         );
@@ -76,7 +76,7 @@ mod tests {
             joined,
             [element("--port"), element("1"), ArrayElement::Optional([PartialText::from("--tls")].into())]
         );
-        assert_eq!(list_leading_certain_elements(&joined).len(), 2);
-        assert_eq!(list_elements_if_all_certain(&joined), None);
+        assert_eq!(list_values_before_first_optional_element(&joined).len(), 2);
+        assert_eq!(list_values_if_no_element_is_optional(&joined), None);
     }
 }

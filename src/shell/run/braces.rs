@@ -1,14 +1,16 @@
 //! The operations of `${…}` on a single value, such as defaults, substrings and pattern replacement.
 
 use super::interpreter::Interpreter;
-use super::parameters::{counts_as_set, make_expansion_fragment, read_array_element, read_special_parameter};
+use super::parameters::{
+    counts_as_set, make_fragment_splittable_unless_quoted, read_array_element, read_special_or_positional_parameter,
+};
 use super::splitting::WordFragment;
 use super::state::{ExitStatus, ShellState, VariableValue};
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::syntax::{Parameter, ParameterOperation, ReplaceScope, ShellWord};
+use crate::shell::syntax::{ParameterExpansion, ParameterOperation, ReplaceScope, ShellWord};
 use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
-use crate::shell::tools::pattern::{MatchLength, Pattern, RemovalSide};
+use crate::shell::tools::pattern::{Pattern, RemovalSide, ShortestOrLongest};
 use crate::shell::tools::unseen::MAX_OUTPUT;
 
 impl Interpreter<'_> {
@@ -24,33 +26,33 @@ impl Interpreter<'_> {
         let (word, with_colon, is_alternative) = match operation {
             ParameterOperation::Default { word, with_colon } => (word, *with_colon, false),
             ParameterOperation::Alternative { word, with_colon } => (word, *with_colon, true),
-            _ => return Some(vec![make_expansion_fragment(value.unwrap_or_default(), is_quoted)]),
+            _ => return Some(vec![make_fragment_splittable_unless_quoted(value.unwrap_or_default(), is_quoted)]),
         };
         let is_given = counts_as_set(value.as_ref(), with_colon);
         let mut fragments = Vec::new();
         if is_given == Some(is_alternative) {
-            self.expand_word_in_braces(word, is_quoted, state, &mut fragments)?;
+            self.expand_default_or_alternative_word_into(word, is_quoted, state, &mut fragments)?;
             return Some(fragments);
         }
         let value = value.unwrap_or_default();
-        let needs = value.missing_input();
+        let needs = value.missing_input_of_first_unknown_piece();
         let mut text = if is_alternative { PartialText::default() } else { value };
         if is_given.is_none() {
-            let mut other = self.fork_state(state);
+            let mut other = self.clone_state_and_charge_budget(state);
             let word = self.expand_parts_to_fragments(&word.parts, &mut other)?;
             // A command substitution in the word may or may not run, so both states are joined.
-            *state = state.clone().merge_with_other_path(other, self.world);
-            if !is_quoted && word.iter().any(WordFragment::may_contain_unsplit_whitespace) {
+            *state = state.clone().merge_with_other_execution_path(other, self.world);
+            if !is_quoted && word.iter().any(WordFragment::may_keep_whitespace_after_field_splitting) {
                 return Some(vec![WordFragment::UnknownWords(UnknownPiece::new(TextShape::Any, needs))]);
             }
-            text = text.merge_alternatives(&self.concatenate_fragments(word)?, &needs);
+            text = text.merge_keeping_common_prefix_and_suffix(&self.concatenate_fragments(word)?, &needs);
         }
-        fragments.push(make_expansion_fragment(text, is_quoted));
+        fragments.push(make_fragment_splittable_unless_quoted(text, is_quoted));
         Some(fragments)
     }
 
     /// Expands the word after `:-` or `:+`, which is split and quoted as if it stood outside the braces.
-    pub(super) fn expand_word_in_braces(
+    pub(super) fn expand_default_or_alternative_word_into(
         &mut self,
         word: &ShellWord,
         is_quoted: bool,
@@ -75,7 +77,7 @@ impl Interpreter<'_> {
     /// Applies the operation in `${…}` to a value; `None` if the execution path ends.
     pub(super) fn apply_parameter_operation(
         &mut self,
-        parameter: &Parameter,
+        parameter: &ParameterExpansion,
         value: Option<PartialText>,
         state: &mut ShellState,
     ) -> Option<PartialText> {
@@ -93,36 +95,36 @@ impl Interpreter<'_> {
             }
             ParameterOperation::Require { with_colon, .. } => match counts_as_set(value.as_ref(), *with_colon) {
                 Some(false) => {
-                    let ended = self.fork_state(state);
+                    let ended = self.clone_state_and_charge_budget(state);
                     self.exit_current_shell(ShellState { status: ExitStatus::Failure, ..ended })?;
                     None
                 }
                 is_given => {
                     if is_given.is_none() {
-                        self.record_possible_failure_exit(state);
+                        self.record_that_child_shell_may_exit_with_failure(state);
                     }
                     Some(value.unwrap_or_default())
                 }
             },
             ParameterOperation::RemovePrefix { pattern, is_longest } => {
                 let value = value.unwrap_or_default();
-                let pattern = self.expand_pattern_and_charge_budget(&value, pattern, state)?;
+                let pattern = self.expand_glob_and_charge_budget_for_matching(&value, pattern, state)?;
                 Some(pattern.remove_prefix_or_suffix(&value, RemovalSide::Prefix, to_match_length(*is_longest)))
             }
             ParameterOperation::RemoveSuffix { pattern, is_longest } => {
                 let value = value.unwrap_or_default();
-                let pattern = self.expand_pattern_and_charge_budget(&value, pattern, state)?;
+                let pattern = self.expand_glob_and_charge_budget_for_matching(&value, pattern, state)?;
                 Some(pattern.remove_prefix_or_suffix(&value, RemovalSide::Suffix, to_match_length(*is_longest)))
             }
             ParameterOperation::Replace { place, pattern, with } if is_bash => {
                 let value = value.unwrap_or_default();
-                let pattern = self.expand_pattern_and_charge_budget(&value, pattern, state)?;
+                let pattern = self.expand_glob_and_charge_budget_for_matching(&value, pattern, state)?;
                 let with = self.expand_word_without_splitting(with, state)?;
                 self.world
                     .budget_meter()
                     .lend((value.size_in_bytes() * (1 + with.size_in_bytes())).min(MAX_OUTPUT))
                     .then_some(())?;
-                Some(replace_pattern(&pattern, &value, *place, &with))
+                Some(replace_pattern_in_partly_unknown_value(&pattern, &value, *place, &with))
             }
             ParameterOperation::Substring { offset, length } if is_bash => {
                 self.expand_substring(&parameter.name, value.unwrap_or_default(), offset, length.as_ref(), state)
@@ -146,9 +148,9 @@ impl Interpreter<'_> {
     ) -> PartialText {
         let Some(name) = target_name.as_known_str().filter(|name| !name.is_empty()) else {
             let needs = Needs::thing("the variable that {} names").with(parameter_name);
-            return UnknownPiece::new(infer_value_shape_from_variable_name(target_name), needs).into();
+            return UnknownPiece::new(value_shape_if_service_variable_else_any(target_name), needs).into();
         };
-        if let Some(text) = read_special_parameter(name, state, self.dialect) {
+        if let Some(text) = read_special_or_positional_parameter(name, state, self.dialect) {
             return text.unwrap_or_default();
         }
         match state.read_variable(name, self.world) {
@@ -173,7 +175,7 @@ impl Interpreter<'_> {
             None => {
                 let value = value.unwrap_or_default();
                 let default = self.expand_word_without_splitting(default_word, state)?;
-                value.merge_alternatives(&default, &value.missing_input())
+                value.merge_keeping_common_prefix_and_suffix(&default, &value.missing_input_of_first_unknown_piece())
             }
         };
         state.set_variable(name, VariableValue::Text(text.clone()), self.world);
@@ -197,13 +199,13 @@ impl Interpreter<'_> {
             }
             None => None,
         };
-        Some(edit_value_if_known(name, Some(value), |text| take_substring(text, offset?, length)))
+        Some(edit_value_if_known(name, Some(value), |text| take_bash_substring_if_ascii(text, offset?, length)))
     }
 }
 
 /// Expands `${NAME/pattern/replacement}`. A single character that cannot occur in the unknown pieces of `value` is
 /// replaced in the known pieces only.
-fn replace_pattern(
+fn replace_pattern_in_partly_unknown_value(
     pattern: &Pattern,
     value: &PartialText,
     scope: ReplaceScope,
@@ -236,17 +238,17 @@ fn unknown_piece_may_contain(piece: &TextPiece, character: char) -> bool {
     matches!(piece, TextPiece::Unknown(unknown) if unknown.shape.may_contain(character))
 }
 
-fn to_match_length(is_longest: bool) -> MatchLength {
-    if is_longest { MatchLength::Longest } else { MatchLength::Shortest }
+fn to_match_length(is_longest: bool) -> ShortestOrLongest {
+    if is_longest { ShortestOrLongest::Longest } else { ShortestOrLongest::Shortest }
 }
 
 /// Returns the characters that the value of a variable with a partly known name may contain. A Service's host or port
 /// variable has no white space, because the kubelet sets it. Any other variable may contain anything.
-fn infer_value_shape_from_variable_name(name: &PartialText) -> TextShape {
-    if name.pieces().iter().any(has_service_variable_suffix) { TextShape::Field } else { TextShape::Any }
+fn value_shape_if_service_variable_else_any(name: &PartialText) -> TextShape {
+    if name.pieces().iter().any(contains_service_host_or_port_suffix) { TextShape::Field } else { TextShape::Any }
 }
 
-fn has_service_variable_suffix(piece: &TextPiece) -> bool {
+fn contains_service_host_or_port_suffix(piece: &TextPiece) -> bool {
     matches!(piece, TextPiece::Known(known) if known.contains("_SERVICE_PORT") || known.contains("_SERVICE_HOST"))
 }
 
@@ -264,7 +266,11 @@ fn edit_value_if_known(
     UnknownPiece::new(shape, Needs::thing("a part of the value of {}").with(variable_name)).into()
 }
 
-fn take_substring(text: &str, offset: i64, length_if_given_and_known: Option<Option<i64>>) -> Option<String> {
+fn take_bash_substring_if_ascii(
+    text: &str,
+    offset: i64,
+    length_if_given_and_known: Option<Option<i64>>,
+) -> Option<String> {
     if !text.is_ascii() {
         return None;
     }

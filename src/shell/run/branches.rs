@@ -24,7 +24,7 @@ impl Interpreter<'_> {
     }
 
     /// Joins the execution paths that have the same variables, files, positional parameters and working directory.
-    pub(super) fn merge_equivalent_states(&self, states: Vec<ShellState>) -> Vec<ShellState> {
+    pub(super) fn merge_states_with_same_variables_and_files(&self, states: Vec<ShellState>) -> Vec<ShellState> {
         if states.len() < 2 {
             return states;
         }
@@ -51,10 +51,10 @@ impl Interpreter<'_> {
         self.path_limit.split_each_path_into(path_states.len());
         let mut ends = Vec::new();
         for state in path_states {
-            ends.extend(self.run_list_items(items, state));
+            ends.extend(self.run_list_keeping_execution_paths_separate(items, state));
         }
         self.path_limit = before;
-        let merged = self.merge_equivalent_states(ends);
+        let merged = self.merge_states_with_same_variables_and_files(ends);
         self.join_states_if_over_path_limit(merged)
     }
 
@@ -78,23 +78,23 @@ impl Interpreter<'_> {
     ) -> Vec<ShellState> {
         let mut ends = Vec::new();
         for (condition, body) in branches {
-            let Some(tested) = self.run_list_as_condition(condition, state) else {
+            let Some(tested) = self.run_list_as_condition_ignoring_errexit(condition, state) else {
                 return self.join_states_if_over_path_limit(ends);
             };
             match tested.status {
                 ExitStatus::Success => {
-                    ends.extend(self.run_list_items(body, tested));
+                    ends.extend(self.run_list_keeping_execution_paths_separate(body, tested));
                     return self.join_states_if_over_path_limit(ends);
                 }
                 ExitStatus::Failure => state = tested,
                 ExitStatus::Unknown => {
-                    state = self.fork_state(&tested);
-                    ends.extend(self.run_list_items(body, tested));
+                    state = self.clone_state_and_charge_budget(&tested);
+                    ends.extend(self.run_list_keeping_execution_paths_separate(body, tested));
                 }
             }
         }
         match otherwise {
-            Some(body) => ends.extend(self.run_list_items(body, state)),
+            Some(body) => ends.extend(self.run_list_keeping_execution_paths_separate(body, state)),
             None => ends.push(ShellState { status: ExitStatus::Success, ..state }),
         }
         self.join_states_if_over_path_limit(ends)

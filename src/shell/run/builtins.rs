@@ -1,12 +1,12 @@
 //! The shell's builtin commands.
 
 use super::call::ExpandedCommand;
-use super::conditions::StateFiles;
+use super::conditions::FileTestsOnShellState;
 use super::interpreter::Interpreter;
 use super::names::mentions_server_program;
 use super::paths::{ResolvedPath, resolve_absolute_path};
 use super::state::{ExitStatus, ShellState, VariableValue};
-use super::world::{KnownCommand, PathEntry};
+use super::world::{ImageCommandBehaviour, PathEntry};
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
 use crate::shell::text::{PartialText, TextShape, UnknownPiece};
@@ -28,28 +28,28 @@ const PORTABLE_SET_OPTIONS: [&str; 11] = [
 ];
 
 /// The command and the state, which are returned to the caller if the command is not a builtin.
-pub(super) type NotBuiltin = Box<(ExpandedCommand, ShellState)>;
+pub(super) type CommandAndStateIfNotBuiltin = Box<(ExpandedCommand, ShellState)>;
 
 impl Interpreter<'_> {
-    pub(super) fn run_builtin(
+    pub(super) fn run_builtin_that_shell_may_lack(
         &mut self,
         name: &str,
         call: ExpandedCommand,
         state: ShellState,
-    ) -> Result<Option<ShellState>, NotBuiltin> {
-        if self.may_lack_builtin(name) {
-            let run = |runner: &mut Self, state| runner.dispatch_builtin(name, call, state).unwrap_or_default();
-            return Ok(self.run_possibly_missing_command(state, run));
+    ) -> Result<Option<ShellState>, CommandAndStateIfNotBuiltin> {
+        if self.is_bash_builtin_in_posix_shell(name) {
+            let run = |runner: &mut Self, state| runner.run_builtin_by_name(name, call, state).unwrap_or_default();
+            return Ok(self.run_and_join_with_command_not_found_state(state, run));
         }
-        self.dispatch_builtin(name, call, state)
+        self.run_builtin_by_name(name, call, state)
     }
 
-    fn dispatch_builtin(
+    fn run_builtin_by_name(
         &mut self,
         name: &str,
         call: ExpandedCommand,
         state: ShellState,
-    ) -> Result<Option<ShellState>, NotBuiltin> {
+    ) -> Result<Option<ShellState>, CommandAndStateIfNotBuiltin> {
         match name {
             ":" | "true" | "wait" | "umask" | "ulimit" | "hash" | "bg" | "jobs" | "times" => {
                 Ok(Some(ShellState { status: ExitStatus::Success, ..state }))
@@ -57,16 +57,18 @@ impl Interpreter<'_> {
             "false" => Ok(Some(ShellState { status: ExitStatus::Failure, ..state })),
             "exit" => Ok(self.run_exit(&call, state)),
             "return" => {
-                let state = Self::set_status_from_argument(&call, state);
-                Ok(self.jump_out_of_function(state))
+                let state = Self::set_exit_status_from_first_argument(&call, state);
+                Ok(self.run_return(state))
             }
             "break" | "continue" => {
                 let levels = call.known_word_at(1).and_then(|word| word.parse().ok()).unwrap_or(1);
-                Ok(self.jump_out_of_loop(levels, name == "break", state))
+                Ok(self.run_break_or_continue(levels, name == "break", state))
             }
             "exec" => Ok(self.run_exec(&call, state)),
             "command" => Ok(self.run_command_builtin(&call, state)),
-            "builtin" => Ok(self.run_nested_command(call.skip_words(1), state)),
+            "builtin" => {
+                Ok(self.run_expanded_command_within_depth_limit(call.without_first_words_bypassing_functions(1), state))
+            }
             "eval" => Ok(self.run_eval(&call, state)),
             "." | "source" => Ok(self.run_source(&call, state)),
             "cd" | "pushd" | "popd" => Ok(Some(self.run_cd(&call, state))),
@@ -79,7 +81,7 @@ impl Interpreter<'_> {
             "trap" => Ok(Some(self.run_trap(&call, state))),
             "read" => Ok(Some(self.run_read(&call, state))),
             "mapfile" | "readarray" => Ok(Some(self.run_mapfile(&call, state))),
-            "getopts" | "let" => Ok(Some(self.mark_named_variables_unknown(&call, state))),
+            "getopts" | "let" => Ok(Some(self.mark_variables_that_builtin_may_set_unknown(&call, state))),
             "echo" => Ok(Some(self.run_echo(&call, state))),
             "printf" => Ok(Some(self.run_printf(&call, state))),
             "test" | "[" => Ok(Some(self.run_test_command(&call, state))),
@@ -98,7 +100,7 @@ impl Interpreter<'_> {
         }
     }
 
-    fn set_status_from_argument(call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+    fn set_exit_status_from_first_argument(call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         match call.words.get(1).map(PartialText::as_known_str) {
             None if call.unknown_tail.is_none() => {}
             Some(Some("0")) => state.status = ExitStatus::Success,
@@ -109,7 +111,7 @@ impl Interpreter<'_> {
     }
 
     fn run_exit(&mut self, call: &ExpandedCommand, state: ShellState) -> Option<ShellState> {
-        let state = Self::set_status_from_argument(call, state);
+        let state = Self::set_exit_status_from_first_argument(call, state);
         self.exit_current_shell(state)
     }
 
@@ -130,8 +132,8 @@ impl Interpreter<'_> {
         if call.words.len() <= skipped && call.unknown_tail.is_none() {
             return Some(ShellState { status: ExitStatus::Success, ..state });
         }
-        let inner = ExpandedCommand { is_exec: true, ..call.skip_words(skipped) };
-        let end = self.run_nested_command(inner, state)?;
+        let inner = ExpandedCommand { is_exec: true, ..call.without_first_words_bypassing_functions(skipped) };
+        let end = self.run_expanded_command_within_depth_limit(inner, state)?;
         self.exit_current_shell(end)
     }
 
@@ -140,21 +142,23 @@ impl Interpreter<'_> {
         match call.known_word_at(1) {
             Some("-v") if call.unknown_tail.is_none() => {
                 match self.world.find_known_image_command("which", call.arguments().get(1..)?) {
-                    Some(KnownCommand::Prints(path)) => Some(self.print_and_succeed(&path, state)),
+                    Some(ImageCommandBehaviour::Prints(path)) => Some(self.print_and_succeed(&path, state)),
                     _ => Some(self.finish_with_unknown_output_and_status("command -v", state)),
                 }
             }
             Some("-v" | "-V") => Some(self.finish_with_unknown_output_and_status("command -v", state)),
-            Some("-p") => self.run_nested_command(call.skip_words(2), state),
+            Some("-p") => {
+                self.run_expanded_command_within_depth_limit(call.without_first_words_bypassing_functions(2), state)
+            }
             _ if call.words.len() == 1 && call.unknown_tail.is_none() => {
                 Some(ShellState { status: ExitStatus::Success, ..state })
             }
-            _ => self.run_nested_command(call.skip_words(1), state),
+            _ => self.run_expanded_command_within_depth_limit(call.without_first_words_bypassing_functions(1), state),
         }
     }
 
     fn run_cd(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
-        let target = match call.known_arguments().as_deref() {
+        let target = match call.arguments_if_all_known().as_deref() {
             Some([path]) if *path != "-" && call.known_word_at(0) != Some("popd") => Some((*path).to_owned()),
             _ => None,
         };
@@ -166,7 +170,7 @@ impl Interpreter<'_> {
         // `cd` into an unknown folder is assumed to succeed only if the script checks the status or has `set -e`.
         let is_status_checked = self.condition_depth > 0 || state.options.errexit == Some(true);
         let is_known_folder = matches!(state.files.look_up_path(&path, self.world), PathEntry::Folder);
-        match state.files.is_folder(&path, self.world) {
+        match state.files.is_known_or_assumed_folder(&path, self.world) {
             Some(false) => state.status = ExitStatus::Failure,
             Some(true) if is_status_checked || is_known_folder => {
                 state.directory = Some(path);
@@ -196,14 +200,15 @@ impl Interpreter<'_> {
             if word.ends_with('o') {
                 let option = call.known_word_at(index).unwrap_or_default();
                 if self.dialect == Dialect::Posix && !PORTABLE_SET_OPTIONS.contains(&option) {
-                    self.record_possible_failure_exit(&state); // dash exits on an unknown option.
+                    self.record_that_child_shell_may_exit_with_failure(&state); // dash exits on an unknown option.
                 }
                 state.options.set_by_long_name(option, is_on);
                 index += 1;
             }
             for letter in word.chars().skip(1) {
                 if letter == 'k' {
-                    self.outcome.record_unfollowed_code(Needs::answer("what words a script with `set -k` runs"));
+                    self.outcome
+                        .record_code_that_cannot_be_simulated(Needs::answer("what words a script with `set -k` runs"));
                 }
                 state.options.set_by_letter(letter, is_on);
             }
@@ -216,8 +221,8 @@ impl Interpreter<'_> {
 
     fn run_unset(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         state.status = ExitStatus::Success;
-        let Some(names) = call.known_arguments() else {
-            state.mark_shell_environment_unknown(&Needs::thing("`unset` of a name that is not known"));
+        let Some(names) = call.arguments_if_all_known() else {
+            state.mark_variables_functions_args_and_cwd_unknown(&Needs::thing("`unset` of a name that is not known"));
             return state;
         };
         let names: Vec<String> = names.into_iter().map(str::to_owned).collect();
@@ -256,7 +261,7 @@ impl Interpreter<'_> {
             match word.as_known_str() {
                 Some(option) if option.starts_with('-') || HARMLESS.contains(&option) => {}
                 Some(option) if OF_PATHS.contains(&option) => state.options.noglob = None,
-                _ => self.outcome.record_unfollowed_code(Needs::answer("what `shopt` changes")),
+                _ => self.outcome.record_code_that_cannot_be_simulated(Needs::answer("what `shopt` changes")),
             }
         }
         state
@@ -265,7 +270,7 @@ impl Interpreter<'_> {
     /// Runs `alias`. dash expands aliases in scripts; bash does so only if that is enabled.
     fn run_alias(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         if call.words.len() > 1 && self.dialect == Dialect::Posix {
-            self.outcome.record_unfollowed_code(Needs::answer("what an alias expands to"));
+            self.outcome.record_code_that_cannot_be_simulated(Needs::answer("what an alias expands to"));
         }
         state.status = ExitStatus::Success;
         state
@@ -275,19 +280,21 @@ impl Interpreter<'_> {
     /// treated as running concurrently with the rest of the script.
     fn run_trap(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         state.status = ExitStatus::Success;
-        self.record_paths_in_text_as_inspected(call.words.get(1).map(PartialText::known_prefix).unwrap_or_default());
+        self.record_absolute_paths_in_text_as_read(
+            call.words.get(1).map(PartialText::known_prefix).unwrap_or_default(),
+        );
         let is_at_end = call.words.iter().skip(2).all(|word| word.as_known_str().is_some_and(is_termination_signal));
         if call.unknown_tail.is_none() && call.words.len() > 2 && is_at_end {
             let text = call.words.get(1).map(PartialText::known_prefix).unwrap_or_default();
             if mentions_server_program(text) {
-                self.outcome.record_unfollowed_code(Needs::thing("a trap that starts a server"));
+                self.outcome.record_code_that_cannot_be_simulated(Needs::thing("a trap that starts a server"));
             }
             return state;
         }
-        let words = call.known_arguments().unwrap_or_default();
+        let words = call.arguments_if_all_known().unwrap_or_default();
         let Some((text, signals)) = words.split_first() else {
             if call.words.len() > 1 || call.unknown_tail.is_some() {
-                self.outcome.record_unfollowed_code(Needs::thing("a trap that is not known"));
+                self.outcome.record_code_that_cannot_be_simulated(Needs::thing("a trap that is not known"));
             }
             return state;
         };
@@ -295,13 +302,13 @@ impl Interpreter<'_> {
             return state;
         }
         if mentions_server_program(text) {
-            self.outcome.record_unfollowed_code(Needs::thing("a trap that starts a server"));
+            self.outcome.record_code_that_cannot_be_simulated(Needs::thing("a trap that starts a server"));
         }
         if signals.iter().any(|signal| matches!(*signal, "DEBUG" | "ERR" | "RETURN")) {
-            self.outcome.record_unfollowed_code(Needs::answer("what a trap does between the commands"));
+            self.outcome.record_code_that_cannot_be_simulated(Needs::answer("what a trap does between the commands"));
         }
         let text = (*text).to_owned();
-        let handler_state = self.fork_state(&state);
+        let handler_state = self.clone_state_and_charge_budget(&state);
         self.run_in_background(handler_state, state, |runner, handler_state| {
             runner.run_script_in_current_shell(&text, handler_state)
         })
@@ -329,7 +336,7 @@ impl Interpreter<'_> {
         }
         if self.dialect == Dialect::Posix {
             // dash exits if there are fewer positional parameters than `shift` removes.
-            self.record_possible_failure_exit(&state);
+            self.record_that_child_shell_may_exit_with_failure(&state);
         }
         state
     }
@@ -360,7 +367,9 @@ impl Interpreter<'_> {
     /// Runs bash's `printf -v NAME FORMAT …`, which assigns the output to a variable.
     fn run_printf_to_variable(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         let Some(name) = call.known_word_at(2).map(str::to_owned) else {
-            state.mark_shell_environment_unknown(&Needs::thing("`printf -v` of a name that is not known"));
+            state.mark_variables_functions_args_and_cwd_unknown(&Needs::thing(
+                "`printf -v` of a name that is not known",
+            ));
             return ShellState { status: ExitStatus::Unknown, ..state };
         };
         let printed = tools::printf::evaluate_printf(call.words.get(3..).unwrap_or_default(), self.dialect);
@@ -392,7 +401,7 @@ impl Interpreter<'_> {
     fn run_test_command(&mut self, call: &ExpandedCommand, state: ShellState) -> ShellState {
         let status = match call.unknown_tail {
             None => {
-                let files = StateFiles { world: self.world, state: &state };
+                let files = FileTestsOnShellState { world: self.world, state: &state };
                 let name = call.known_word_at(0).unwrap_or_default();
                 ExitStatus::from_success(
                     tools::test::evaluate_test(name, call.arguments(), self.dialect, &files).is_success(),

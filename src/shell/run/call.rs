@@ -23,7 +23,7 @@ pub(crate) struct ExpandedCommand {
 
 impl ExpandedCommand {
     /// Creates the command from a manifest's `command` and `args`, which becomes the container's process.
-    pub(crate) fn from_manifest_words(words: Vec<PartialText>) -> Self {
+    pub(crate) fn from_container_command_and_args(words: Vec<PartialText>) -> Self {
         Self { words, optional: Vec::new(), unknown_tail: None, skips_functions: true, is_exec: true }
     }
 
@@ -44,7 +44,7 @@ impl ExpandedCommand {
             match field {
                 ExpandedField::Single(text) => call.words.push(text),
                 ExpandedField::Optional(words) if call.words.is_empty() => {
-                    call.unknown_tail = Some(summarize_as_unknown_words(words.iter()));
+                    call.unknown_tail = Some(unknown_piece_covering_all_words(words.iter()));
                 }
                 ExpandedField::Optional(words) => call.optional.push((call.words.len(), words)),
                 ExpandedField::UnknownWords(unknown) => call.unknown_tail = Some(unknown),
@@ -55,10 +55,10 @@ impl ExpandedCommand {
 
     /// Returns the command that remains after the first `count` words are removed, as for `exec` or `command`. Its name
     /// is not looked up among shell functions.
-    pub(super) fn skip_words(&self, count: usize) -> Self {
+    pub(super) fn without_first_words_bypassing_functions(&self, count: usize) -> Self {
         let mut remaining = self.clone();
         if remaining.optional.iter().any(|(index, _)| *index <= count) {
-            remaining = remaining.with_optional_words_as_unknown();
+            remaining = remaining.with_unknown_tail_from_first_optional_word();
         }
         remaining.words.drain(..count.min(remaining.words.len()));
         for (index, _) in &mut remaining.optional {
@@ -68,11 +68,12 @@ impl ExpandedCommand {
     }
 
     /// Returns the command with all words from the first optional group onwards replaced by unknown words.
-    pub(super) fn with_optional_words_as_unknown(mut self) -> Self {
+    pub(super) fn with_unknown_tail_from_first_optional_word(mut self) -> Self {
         let Some((index, _)) = self.optional.first() else { return self };
         let later_words = self.words.split_off((*index).min(self.words.len()));
-        let mut rest =
-            summarize_as_unknown_words(self.optional.iter().flat_map(|(_, group)| group.iter()).chain(&later_words));
+        let mut rest = unknown_piece_covering_all_words(
+            self.optional.iter().flat_map(|(_, group)| group.iter()).chain(&later_words),
+        );
         rest.shape = self.unknown_tail.iter().fold(rest.shape, |shape, rest| shape.max(rest.shape));
         self.unknown_tail = Some(rest);
         self.optional.clear();
@@ -95,7 +96,7 @@ impl ExpandedCommand {
     }
 
     /// Returns the words after the command's name; `None` if any of them is unknown.
-    pub(super) fn known_arguments(&self) -> Option<Vec<&str>> {
+    pub(super) fn arguments_if_all_known(&self) -> Option<Vec<&str>> {
         if self.unknown_tail.is_some() {
             return None;
         }
@@ -110,7 +111,7 @@ impl ExpandedCommand {
 
 /// Returns an `UnknownPiece` that stands for any number of words like `words`. Its shape allows the empty string,
 /// because reading past the last word yields an empty value.
-fn summarize_as_unknown_words<'t>(words: impl IntoIterator<Item = &'t PartialText>) -> UnknownPiece {
+fn unknown_piece_covering_all_words<'t>(words: impl IntoIterator<Item = &'t PartialText>) -> UnknownPiece {
     let mut summary = UnknownPiece::new(TextShape::Field, Needs::thing("the elements of an array"));
     for (index, word) in words.into_iter().enumerate() {
         summary.shape = summary.shape.max(word.overall_shape());

@@ -24,7 +24,7 @@ const UNCHECKED_DIRECTIVES: [&str; 8] = [
 ];
 
 /// The options of `redis-cli` that take a value. Source: `parseOptions` of `redis-cli.c`, Redis 8.2 and Valkey 9.0.
-pub(crate) const WITH_VALUE: [&str; 28] = [
+pub(crate) const REDIS_CLI_OPTIONS_WITH_VALUE: [&str; 28] = [
     "-h",
     "-p",
     "-t",
@@ -59,7 +59,7 @@ pub(crate) const WITH_VALUE: [&str; 28] = [
 pub(super) const SOCKET_PROGRAMS: [&str; 5] = ["nc", "ncat", "netcat", "socat", "telnet"];
 
 impl Interpreter<'_> {
-    pub(super) fn record_runtime_config_change(&mut self, program_name: &str) {
+    pub(super) fn record_possible_runtime_config_change(&mut self, program_name: &str) {
         self.outcome
             .runtime_config_change
             .get_or_insert_with(|| Needs::answer("what `{}` sets while the server runs").with(program_name));
@@ -72,19 +72,19 @@ impl Interpreter<'_> {
 
     /// Runs `redis-cli` or an equivalent client, which may reconfigure or shut down a running server.
     pub(super) fn run_redis_cli(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
-        if call.unknown_tail.is_none() && call.arguments().iter().any(is_shutdown_command) {
+        if call.unknown_tail.is_none() && call.arguments().iter().any(is_redis_shutdown_command) {
             state.has_server = false;
             return self.finish_with_unknown_output_and_status("redis-cli", state);
         }
-        let may_change = match call.known_arguments() {
-            None => partly_known_command_may_change_config(call),
-            Some(words) if reads_commands_from_stdin(&words) => {
+        let may_change = match call.arguments_if_all_known() {
+            None => partly_known_redis_cli_call_may_change_config(call),
+            Some(words) if redis_cli_reads_stdin(&words) => {
                 return self.run_program_sending_stdin_to_server("redis-cli", call, state);
             }
-            Some(words) => commands_may_change_config(&words.join(" ")),
+            Some(words) => redis_commands_may_change_config(&words.join(" ")),
         };
         if may_change && self.server_may_be_running(&state) {
-            self.record_runtime_config_change(&call.display_name());
+            self.record_possible_runtime_config_change(&call.display_name());
         }
         self.finish_with_unknown_output_and_status("redis-cli", state)
     }
@@ -96,38 +96,38 @@ impl Interpreter<'_> {
         call: &ExpandedCommand,
         state: ShellState,
     ) -> ShellState {
-        let arguments = call.known_arguments().map(|words| words.join(" "));
+        let arguments = call.arguments_if_all_known().map(|words| words.join(" "));
         let input = self.read_stdin(&state);
         let may_change = match (arguments, input.as_known_str()) {
             _ if input.is_empty() => false,
-            (Some(arguments), Some(input)) => commands_may_change_config(&format!("{arguments} {input}")),
+            (Some(arguments), Some(input)) => redis_commands_may_change_config(&format!("{arguments} {input}")),
             _ => true,
         };
         if may_change && self.server_may_be_running(&state) {
-            self.record_runtime_config_change(program_name);
+            self.record_possible_runtime_config_change(program_name);
         }
         self.finish_with_unknown_output_and_status(program_name, state)
     }
 }
 
-fn is_shutdown_command(word: &PartialText) -> bool {
+fn is_redis_shutdown_command(word: &PartialText) -> bool {
     word.as_known_str().is_some_and(|word| word.eq_ignore_ascii_case("shutdown"))
 }
 
 /// Returns true if an `xargs` command starts a client such as `redis-cli`.
-pub(super) fn xargs_starts_client(call: &ExpandedCommand) -> bool {
+pub(super) fn xargs_starts_program_ending_in_cli(call: &ExpandedCommand) -> bool {
     let mut words = call.arguments().iter().filter_map(PartialText::as_known_str).filter(|word| !word.starts_with('-'));
     words.next().is_some_and(|word| base_name(word).ends_with("-cli"))
 }
 
 /// Returns true if `redis-cli` with these arguments reads its standard input: it has no Redis command as an argument,
 /// or has `-x`, `-X` or `--pipe`.
-fn reads_commands_from_stdin(arguments: &[&str]) -> bool {
+fn redis_cli_reads_stdin(arguments: &[&str]) -> bool {
     let mut arguments = arguments.iter();
     while let Some(word) = arguments.next() {
         match *word {
             "-x" | "-X" | "--pipe" => return true,
-            word if WITH_VALUE.contains(&word) => drop(arguments.next()),
+            word if REDIS_CLI_OPTIONS_WITH_VALUE.contains(&word) => drop(arguments.next()),
             word if word.starts_with('-') => {}
             _ => return arguments.any(|word| *word == "-x"),
         }
@@ -136,11 +136,11 @@ fn reads_commands_from_stdin(arguments: &[&str]) -> bool {
 }
 
 /// Returns true if a client with partly unknown arguments may send a command that reconfigures a server.
-fn partly_known_command_may_change_config(call: &ExpandedCommand) -> bool {
+fn partly_known_redis_cli_call_may_change_config(call: &ExpandedCommand) -> bool {
     let mut words = call.arguments().iter();
     while let Some(word) = words.next() {
         match word.as_known_str() {
-            Some(option) if WITH_VALUE.contains(&option) => drop(words.next()),
+            Some(option) if REDIS_CLI_OPTIONS_WITH_VALUE.contains(&option) => drop(words.next()),
             Some("-x" | "-X" | "--pipe" | "--eval") => return true,
             Some("--rdb" | "--functions-rdb") => return false,
             Some(option) if option.starts_with('-') => {}
@@ -163,13 +163,13 @@ fn partly_known_command_may_change_config(call: &ExpandedCommand) -> bool {
     true
 }
 
-fn commands_may_change_config(commands: &str) -> bool {
+fn redis_commands_may_change_config(commands: &str) -> bool {
     let commands = commands.to_ascii_lowercase();
     let mut settings = commands.match_indices("config").filter_map(|(index, name)| {
         let rest = commands.get(index + name.len()..)?.strip_prefix([' ', '\t'])?;
         rest.trim_start().strip_prefix("set")
     });
-    if settings.any(|setting| !sets_only_unchecked_directive(setting)) {
+    if settings.any(|setting| !sets_one_directive_that_no_rule_reads(setting)) {
         return true;
     }
     let commands = commands.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -178,7 +178,7 @@ fn commands_may_change_config(commands: &str) -> bool {
 }
 
 /// Returns true if the text after `config set` sets a single directive that no rule reads.
-pub(crate) fn sets_only_unchecked_directive(config_set_arguments: &str) -> bool {
+pub(crate) fn sets_one_directive_that_no_rule_reads(config_set_arguments: &str) -> bool {
     let command = config_set_arguments.split(['\n', ';', '|', '&', ')']).next().unwrap_or_default();
     let words = command.split(|letter: char| !(letter.is_ascii_alphanumeric() || "-_.".contains(letter)));
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
@@ -193,10 +193,10 @@ mod tests {
     fn client_without_a_command_argument_reads_stdin() {
         for words in [&[][..], &["-h", "x", "-p", "6379"], &["--raw"], &["-a", "pw", "--no-auth-warning"], &["--pipe"]]
         {
-            assert!(reads_commands_from_stdin(words), "{words:?}");
+            assert!(redis_cli_reads_stdin(words), "{words:?}");
         }
         for words in [&["ping"][..], &["-h", "x", "ping"], &["-a", "pw", "info", "memory"]] {
-            assert!(!reads_commands_from_stdin(words), "{words:?}");
+            assert!(!redis_cli_reads_stdin(words), "{words:?}");
         }
     }
 
@@ -204,7 +204,7 @@ mod tests {
     fn recognises_a_command_among_unknown_arguments() {
         let unknown = || PartialText::fully_unknown(Needs::Budget);
         let changes = |words: Vec<PartialText>| {
-            partly_known_command_may_change_config(&ExpandedCommand::from_manifest_words(
+            partly_known_redis_cli_call_may_change_config(&ExpandedCommand::from_container_command_and_args(
                 [vec!["redis-cli".into()], words].concat(),
             ))
         };
@@ -227,10 +227,10 @@ mod tests {
     fn commands_that_change_a_server_are_recognised() {
         for commands in ["CONFIG SET maxmemory 1gb", "ping\nconfig  set save ''", "*4\r\n$6\r\nCONFIG\r\n$3\r\nSET\r\n"]
         {
-            assert!(commands_may_change_config(commands), "{commands}");
+            assert!(redis_commands_may_change_config(commands), "{commands}");
         }
-        assert!(commands_may_change_config("config set timeout 0 maxmemory 1gb"));
-        assert!(commands_may_change_config("config set timeout 0; redis-cli config set maxmemory 1gb"));
+        assert!(redis_commands_may_change_config("config set timeout 0 maxmemory 1gb"));
+        assert!(redis_commands_may_change_config("config set timeout 0; redis-cli config set maxmemory 1gb"));
         for commands in [
             "ping",
             "CONFIG GET maxmemory",
@@ -238,7 +238,7 @@ mod tests {
             "config set notify-keyspace-events Ex",
             "CONFIG SET notify-keyspace-events ''\nCONFIG SET timeout 0",
         ] {
-            assert!(!commands_may_change_config(commands), "{commands}");
+            assert!(!redis_commands_may_change_config(commands), "{commands}");
         }
     }
 }

@@ -11,34 +11,39 @@ use crate::shell::dialect::Dialect;
 use crate::shell::syntax::{CaseArm, CaseArmEnd, ShellWord, WordPart};
 use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
 use crate::shell::tools::arithmetic::{self, ArithmeticVariables};
-use crate::shell::tools::condition::{ConditionWord, compute_bash_rematch, evaluate_condition};
+use crate::shell::tools::condition::{DoubleBracketWord, compute_bash_rematch, evaluate_double_bracket_condition};
 use crate::shell::tools::test::FileTests;
 
 /// The work charged to the budget for reading one variable in an arithmetic expression.
-const WORK_OF_VALUE: usize = 500;
+const WORK_OF_ARITHMETIC_VARIABLE_READ: usize = 500;
 
 impl Interpreter<'_> {
     pub(super) fn run_case(&mut self, subject: &ShellWord, arms: &[CaseArm], mut state: ShellState) -> Vec<ShellState> {
         let Some(subject) = self.expand_word_without_splitting(subject, &mut state) else { return Vec::new() };
-        self.run_case_arms(&subject, arms, state)
+        self.run_case_arms_that_may_match(&subject, arms, state)
     }
 
     /// Runs each `case` arm that may match, up to the first arm that certainly matches. Returns the final state of each
     /// execution path.
-    fn run_case_arms(&mut self, subject: &PartialText, arms: &[CaseArm], mut state: ShellState) -> Vec<ShellState> {
+    fn run_case_arms_that_may_match(
+        &mut self,
+        subject: &PartialText,
+        arms: &[CaseArm],
+        mut state: ShellState,
+    ) -> Vec<ShellState> {
         let mut ends = Vec::new();
         for (index, arm) in arms.iter().enumerate() {
             let remaining_arms = arms.get(index..).unwrap_or_default();
             match self.subject_matches_case_arm(subject, arm, &mut state) {
                 None => return self.join_states_if_over_path_limit(ends),
                 Some(Some(true)) => {
-                    ends.extend(self.run_matched_case_arm(subject, remaining_arms, state));
+                    ends.extend(self.run_first_case_arm_and_fall_throughs(subject, remaining_arms, state));
                     return self.join_states_if_over_path_limit(ends);
                 }
                 Some(Some(false)) => {}
                 Some(None) => {
-                    let unmatched = self.fork_state(&state);
-                    ends.extend(self.run_matched_case_arm(subject, remaining_arms, state));
+                    let unmatched = self.clone_state_and_charge_budget(&state);
+                    ends.extend(self.run_first_case_arm_and_fall_throughs(subject, remaining_arms, state));
                     state = unmatched;
                 }
             }
@@ -67,7 +72,7 @@ impl Interpreter<'_> {
     }
 
     /// Runs the first of `arms`, and the later arms that `;&` or `;;&` leads to.
-    fn run_matched_case_arm(
+    fn run_first_case_arm_and_fall_throughs(
         &mut self,
         subject: &PartialText,
         arms: &[CaseArm],
@@ -84,7 +89,7 @@ impl Interpreter<'_> {
                 CaseArmEnd::TryNext => {
                     let rest = arms.get(index + 1..).unwrap_or_default();
                     return self.run_within_depth_limit(|runner| {
-                        let ends = runner.run_case_arms(subject, rest, state);
+                        let ends = runner.run_case_arms_that_may_match(subject, rest, state);
                         runner.join_all_states(ends)
                     });
                 }
@@ -101,7 +106,7 @@ impl Interpreter<'_> {
         pattern: &ShellWord,
         state: &mut ShellState,
     ) -> Option<Option<bool>> {
-        let pattern = self.expand_to_pattern(pattern, state)?;
+        let pattern = self.expand_to_glob_pattern(pattern, state)?;
         self.world.budget_meter().work(pattern.estimate_match_work(subject)).then_some(())?;
         Some(pattern.matches(subject))
     }
@@ -145,7 +150,7 @@ impl Interpreter<'_> {
         let number = arithmetic::evaluate_arithmetic(expression, &mut variables, self.dialect);
         if number.is_none() {
             // The shell exits on an operand that is not a number, and on an unset variable under `set -u`.
-            self.record_possible_failure_exit(state);
+            self.record_that_child_shell_may_exit_with_failure(state);
         }
         number
     }
@@ -156,7 +161,7 @@ impl Interpreter<'_> {
         let mut expanded = Vec::new();
         for word in words {
             let is_bare = matches!(word.parts.as_slice(), [WordPart::Bare(_)]);
-            expanded.push(ConditionWord { fragments: self.expand_to_pattern_fragments(word, state)?, is_bare });
+            expanded.push(DoubleBracketWord { fragments: self.expand_to_glob_pattern_parts(word, state)?, is_bare });
         }
         if words.iter().any(|word| word.as_unquoted_literal() == Some("=~")) {
             let groups = match compute_bash_rematch(&expanded) {
@@ -165,10 +170,10 @@ impl Interpreter<'_> {
             };
             state.set_variable("BASH_REMATCH", groups, self.world);
         }
-        let before = self.fork_state(state);
-        let files = StateFiles { world: self.world, state: &before };
+        let before = self.clone_state_and_charge_budget(state);
+        let files = FileTestsOnShellState { world: self.world, state: &before };
         let mut variables = StateVariables { world: self.world, state };
-        Some(evaluate_condition(&expanded, &files, &mut variables).is_success())
+        Some(evaluate_double_bracket_condition(&expanded, &files, &mut variables).is_success())
     }
 }
 
@@ -179,16 +184,18 @@ struct StateVariables<'w, 's> {
 }
 
 impl ArithmeticVariables for StateVariables<'_, '_> {
-    fn get(&self, name: &str) -> arithmetic::ArithmeticValue {
+    fn get(&self, name: &str) -> arithmetic::ArithmeticVariableValue {
         // Each read is charged to the budget, because a value may itself be an expression with more variables.
-        if !self.world.budget_meter().work(WORK_OF_VALUE) {
-            return arithmetic::ArithmeticValue::Unknown;
+        if !self.world.budget_meter().work(WORK_OF_ARITHMETIC_VARIABLE_READ) {
+            return arithmetic::ArithmeticVariableValue::Unknown;
         }
         match self.state.read_variable(name, self.world) {
-            VariableValue::Text(text) => arithmetic::ArithmeticValue::Set(text),
-            VariableValue::Unset if self.state.options.nounset == Some(false) => arithmetic::ArithmeticValue::Unset,
+            VariableValue::Text(text) => arithmetic::ArithmeticVariableValue::Set(text),
+            VariableValue::Unset if self.state.options.nounset == Some(false) => {
+                arithmetic::ArithmeticVariableValue::Unset
+            }
             VariableValue::Unset | VariableValue::Array(_) | VariableValue::UnknownArray(_) => {
-                arithmetic::ArithmeticValue::Unknown
+                arithmetic::ArithmeticVariableValue::Unknown
             }
         }
     }
@@ -211,13 +218,13 @@ impl ArithmeticVariables for StateVariables<'_, '_> {
 }
 
 /// An adapter that gives the file tests of `test` access to the container's files.
-pub(super) struct StateFiles<'w, 's> {
+pub(super) struct FileTestsOnShellState<'w, 's> {
     pub(super) world: &'w dyn ContainerAtStartup,
     pub(super) state: &'s ShellState,
 }
 
-impl StateFiles<'_, '_> {
-    fn look_up_path(&self, path: &str) -> Option<PathEntry> {
+impl FileTestsOnShellState<'_, '_> {
+    fn look_up_path_if_resolvable(&self, path: &str) -> Option<PathEntry> {
         match resolve_absolute_path(&PartialText::from(path), self.state) {
             ResolvedPath::Known(path) => Some(self.state.files.look_up_path(&path, self.world)),
             ResolvedPath::Unknown(_) => None,
@@ -225,9 +232,9 @@ impl StateFiles<'_, '_> {
     }
 }
 
-impl FileTests for StateFiles<'_, '_> {
+impl FileTests for FileTestsOnShellState<'_, '_> {
     fn exists(&self, path: &str) -> Option<bool> {
-        match self.look_up_path(path)? {
+        match self.look_up_path_if_resolvable(path)? {
             PathEntry::File(_) | PathEntry::Folder => Some(true),
             PathEntry::Missing => Some(false),
             PathEntry::Unknown(_) => None,
@@ -235,7 +242,7 @@ impl FileTests for StateFiles<'_, '_> {
     }
 
     fn is_file(&self, path: &str) -> Option<bool> {
-        match self.look_up_path(path)? {
+        match self.look_up_path_if_resolvable(path)? {
             PathEntry::File(_) => Some(true),
             PathEntry::Folder | PathEntry::Missing => Some(false),
             PathEntry::Unknown(_) => None,
@@ -243,7 +250,7 @@ impl FileTests for StateFiles<'_, '_> {
     }
 
     fn is_folder(&self, path: &str) -> Option<bool> {
-        match self.look_up_path(path)? {
+        match self.look_up_path_if_resolvable(path)? {
             PathEntry::Folder => Some(true),
             PathEntry::File(_) | PathEntry::Missing => Some(false),
             PathEntry::Unknown(_) => None,
@@ -251,8 +258,8 @@ impl FileTests for StateFiles<'_, '_> {
     }
 
     fn is_non_empty_file(&self, path: &str) -> Option<bool> {
-        match self.look_up_path(path)? {
-            PathEntry::File(content) => match content.text_if_certain() {
+        match self.look_up_path_if_resolvable(path)? {
+            PathEntry::File(content) => match content.text_if_present_on_all_branches() {
                 Some(text) if text.is_empty() => Some(false),
                 Some(text) if text.is_certainly_non_empty() => Some(true),
                 _ => None,

@@ -45,7 +45,7 @@ impl FileContent {
     }
 
     /// Returns the file's text; `None` if a segment exists on only some execution paths.
-    pub(crate) fn text_if_certain(&self) -> Option<PartialText> {
+    pub(crate) fn text_if_present_on_all_branches(&self) -> Option<PartialText> {
         let mut whole = PartialText::default();
         for part in &self.parts {
             if !part.is_certain {
@@ -57,8 +57,9 @@ impl FileContent {
     }
 
     /// Returns the file's text, or an unknown text if a segment exists on only some execution paths.
-    pub(crate) fn text_or_unknown(&self, path: &str) -> PartialText {
-        self.text_if_certain().unwrap_or_else(|| PartialText::fully_unknown(Needs::branch("writes {}").with(path)))
+    pub(crate) fn text_or_unknown_if_branch_dependent(&self, path: &str) -> PartialText {
+        self.text_if_present_on_all_branches()
+            .unwrap_or_else(|| PartialText::fully_unknown(Needs::branch("writes {}").with(path)))
     }
 
     /// Returns the bytes of memory that the file's text occupies.
@@ -68,7 +69,7 @@ impl FileContent {
 
     /// Returns the bytes that an append must copy first because a clone shares the last segment; 0 if no clone does.
     pub(crate) fn bytes_copied_on_append(&self) -> usize {
-        self.parts.last().map_or(0, |last| last.text.copy_on_write_bytes())
+        self.parts.last().map_or(0, |last| last.text.bytes_to_copy_before_modifying())
     }
 
     /// Appends `text` to the file. The whole content becomes unknown if `text` continues a line that exists on only
@@ -89,7 +90,7 @@ impl FileContent {
 
     /// Returns the content with `edit_lines`, which must treat each line independently, applied to every segment. The
     /// line break that starts a later segment ends the previous line, so `edit_lines` does not receive that line break.
-    pub(crate) fn map_lines(&self, edit_lines: impl Fn(&PartialText) -> PartialText) -> Self {
+    pub(crate) fn map_segments_with_line_wise_edit(&self, edit_lines: impl Fn(&PartialText) -> PartialText) -> Self {
         let mut changed = Self::default();
         for (index, part) in self.parts.iter().enumerate() {
             let mut text = PartialText::default();
@@ -109,7 +110,10 @@ impl FileContent {
     /// Returns a copy of the content in which unknown values are assumed to contain no line break.
     /// `assumes_no_break_after` receives the known start of a value's line, and returns true if the assumption applies
     /// there.
-    pub(crate) fn with_unknown_values_as_single_line(&self, assumes_no_break_after: impl Fn(&str) -> bool) -> Self {
+    pub(crate) fn assuming_no_line_break_in_unknown_values(
+        &self,
+        assumes_no_break_after: impl Fn(&str) -> bool,
+    ) -> Self {
         let mut whole = self.clone();
         for part in &mut whole.parts {
             let (mut text, mut start) = (PartialText::default(), "");
@@ -152,21 +156,30 @@ impl FileContent {
         if own_lines == other_lines {
             return None;
         }
-        if own_lines.first().zip(other_lines.first()).and_then(join_matching_lines).is_none() {
+        if own_lines.first().zip(other_lines.first()).and_then(merge_lines_if_only_unknown_values_differ).is_none() {
             // One file's first line may match a later line of the other file, which starts with a line break.
             prepend_empty_line(&mut own_lines);
             prepend_empty_line(&mut other_lines);
         }
         // A last line that both files share is left out of the common prefix and goes to the common suffix, so that a
         // later append continues a line that exists on both branches.
-        let has_same_end = own_lines.last().zip(other_lines.last()).and_then(join_matching_lines).is_some();
+        let has_same_end =
+            own_lines.last().zip(other_lines.last()).and_then(merge_lines_if_only_unknown_values_differ).is_some();
         let max_prefix_len = (own_lines.len().min(other_lines.len()).saturating_sub(usize::from(has_same_end))).max(1);
-        let start: Vec<FileLine> =
-            own_lines.iter().zip(&other_lines).take(max_prefix_len).map_while(join_matching_lines).collect();
+        let start: Vec<FileLine> = own_lines
+            .iter()
+            .zip(&other_lines)
+            .take(max_prefix_len)
+            .map_while(merge_lines_if_only_unknown_values_differ)
+            .collect();
         own_lines.drain(..start.len());
         other_lines.drain(..start.len());
-        let end: Vec<FileLine> =
-            own_lines.iter().rev().zip(other_lines.iter().rev()).map_while(join_matching_lines).collect();
+        let end: Vec<FileLine> = own_lines
+            .iter()
+            .rev()
+            .zip(other_lines.iter().rev())
+            .map_while(merge_lines_if_only_unknown_values_differ)
+            .collect();
         own_lines.truncate(own_lines.len() - end.len());
         other_lines.truncate(other_lines.len() - end.len());
         for line in start {
@@ -212,14 +225,14 @@ fn prepend_empty_line(lines: &mut Vec<FileLine>) {
 }
 
 /// Joins two lines that differ only in their unknown values; `None` if they differ in known text or in certainty.
-fn join_matching_lines((first, second): (&FileLine, &FileLine)) -> Option<FileLine> {
+fn merge_lines_if_only_unknown_values_differ((first, second): (&FileLine, &FileLine)) -> Option<FileLine> {
     if first.is_certain != second.is_certain {
         return None;
     }
     let text = first
         .text
         .merge_if_known_pieces_match(&second.text)
-        .or_else(|| first.text.merge_lines_differing_in_unknown_value(&second.text))?;
+        .or_else(|| first.text.merge_if_only_unknown_middle_differs(&second.text))?;
     Some(FileLine { text, is_certain: first.is_certain })
 }
 
@@ -264,7 +277,7 @@ mod tests {
         assert_eq!(joined, line(TextShape::Line, " 6379 2\n"));
         let joined =
             line(TextShape::Word, " 6379 2\n").join_branches_by_line(&line(TextShape::Word, " 6379 3\n")).unwrap();
-        assert_eq!(joined.text_if_certain(), None);
+        assert_eq!(joined.text_if_present_on_all_branches(), None);
     }
 
     #[test]
@@ -290,7 +303,7 @@ mod tests {
         let parts: Vec<(&str, bool)> =
             joined.segments().iter().map(|part| (part.text.as_known_str().unwrap(), part.is_certain)).collect();
         assert_eq!(parts, [("a", true), ("\nb", false), ("\nz\n", true)]);
-        assert_eq!(joined.text_if_certain(), None);
+        assert_eq!(joined.text_if_present_on_all_branches(), None);
         let joined = file("a").join_branches_by_line(&file("a\nb\n")).unwrap();
         assert_eq!(joined.segments().len(), 2);
     }

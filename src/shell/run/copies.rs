@@ -4,7 +4,7 @@ use super::call::ExpandedCommand;
 use super::content::FileContent;
 use super::copy::{CopyCommand, OverwriteMode};
 use super::interpreter::Interpreter;
-use super::names::guess_is_folder_from_extension;
+use super::names::rule_out_folder_by_file_extension;
 use super::paths::{ResolvedPath, resolve_absolute_path};
 use super::state::{ExitStatus, ShellState};
 use super::world::PathEntry;
@@ -22,17 +22,17 @@ impl Interpreter<'_> {
         if copy.is_none() || ['r', 'R', 'a'].into_iter().any(|letter| has_option_letter(call, letter)) {
             // A later command may read the copied folder, so the operands count as files whose text a fix must not
             // change.
-            self.record_operands_as_inspected("", call, &state);
+            self.record_operand_files_whose_text_may_matter("", call, &state);
         }
         // With unknown options the target is uncertain: the last word may be the written file or a folder.
         let Some(copy) = copy else { return self.mark_argument_paths_unknown(program, call, state) };
-        let copy = self.expand_folder_source_to_files(copy, &state);
+        let copy = self.replace_mounted_source_folder_with_its_files(copy, &state);
         state.status = ExitStatus::Success;
         let makes_parents = program == "install" && has_option_letter(call, 'D');
         if let (true, ResolvedPath::Known(target)) = (makes_parents, resolve_absolute_path(&copy.target, &state)) {
             self.make_parent_folders(&target, &mut state);
         }
-        let folder = self.look_up_target_folder(&copy, &state);
+        let folder = self.look_up_target_if_copy_requires_folder(&copy, &state);
         for source in &copy.sources {
             match folder {
                 Some(PathEntry::Missing | PathEntry::File(_)) => {
@@ -40,16 +40,16 @@ impl Interpreter<'_> {
                     continue;
                 }
                 Some(PathEntry::Unknown(_)) if copy.is_move => {
-                    self.mark_copy_target_unknown(source, &copy, &mut state);
+                    self.mark_copy_targets_and_moved_source_unknown(source, &copy, &mut state);
                     continue;
                 }
                 _ => {}
             }
             let Some(target) = self.resolve_copy_destination(source, &copy, &state) else {
-                self.mark_copy_target_unknown(source, &copy, &mut state);
+                self.mark_copy_targets_and_moved_source_unknown(source, &copy, &mut state);
                 continue;
             };
-            let status = self.copy_file(source, &target, &copy, &mut state);
+            let status = self.copy_or_move_one_source(source, &target, &copy, &mut state);
             if status != ExitStatus::Success {
                 state.status = status;
             }
@@ -58,7 +58,7 @@ impl Interpreter<'_> {
     }
 
     /// Rewrites `cp -r FOLDER/. TARGET` as a copy of each file in `FOLDER`, if `FOLDER` is a mount with known files.
-    fn expand_folder_source_to_files(&self, copy: CopyCommand, state: &ShellState) -> CopyCommand {
+    fn replace_mounted_source_folder_with_its_files(&self, copy: CopyCommand, state: &ShellState) -> CopyCommand {
         let [source] = copy.sources.as_slice() else { return copy };
         let folder = source.as_known_str().and_then(|source| source.strip_suffix("/.")).filter(|_| copy.keeps_links);
         let Some(ResolvedPath::Known(folder)) =
@@ -66,7 +66,11 @@ impl Interpreter<'_> {
         else {
             return copy;
         };
-        let Some(names) = self.world.list_folder(&folder).filter(|_| self.world.is_in_read_only_mount(&folder)) else {
+        let Some(names) = self
+            .world
+            .list_folder_if_known_and_unchangeable(&folder)
+            .filter(|_| self.world.is_in_read_only_mount(&folder))
+        else {
             return copy;
         };
         let is_folder = matches!(resolve_absolute_path(&copy.target, state), ResolvedPath::Known(target) if
@@ -81,7 +85,7 @@ impl Interpreter<'_> {
 
     /// Looks up the target of a copy that requires a folder (several sources, or `-t`); `None` for any other copy. The
     /// caller assumes that an unknown folder exists, because a server that reads the copies could not start otherwise.
-    fn look_up_target_folder(&self, copy: &CopyCommand, state: &ShellState) -> Option<PathEntry> {
+    fn look_up_target_if_copy_requires_folder(&self, copy: &CopyCommand, state: &ShellState) -> Option<PathEntry> {
         if copy.sources.len() < 2 && !copy.into_folder {
             return None;
         }
@@ -91,13 +95,18 @@ impl Interpreter<'_> {
         }
     }
 
-    fn mark_path_unknown(&mut self, path: &str, reason: &'static str, state: &mut ShellState) {
+    fn mark_file_content_unknown(&mut self, path: &str, reason: &'static str, state: &mut ShellState) {
         self.mark_file_unknown(&ResolvedPath::Known(path.to_owned()), &Needs::thing(reason), state);
     }
 
     /// Handles a copy whose target may be a file or a folder: marks both possible destinations as unknown, and for a
     /// move also the source.
-    fn mark_copy_target_unknown(&mut self, source: &PartialText, copy: &CopyCommand, state: &mut ShellState) {
+    fn mark_copy_targets_and_moved_source_unknown(
+        &mut self,
+        source: &PartialText,
+        copy: &CopyCommand,
+        state: &mut ShellState,
+    ) {
         state.status = ExitStatus::Unknown;
         let target = resolve_absolute_path(&copy.target, state);
         if let (ResolvedPath::Known(target), Some(source)) = (&target, source.as_known_str()) {
@@ -122,7 +131,7 @@ impl Interpreter<'_> {
             || match state.files.look_up_path(&target, self.world) {
                 PathEntry::Folder => true,
                 PathEntry::File(_) | PathEntry::Missing => false,
-                PathEntry::Unknown(_) => guess_is_folder_from_extension(&target)?,
+                PathEntry::Unknown(_) => rule_out_folder_by_file_extension(&target)?,
             };
         if !is_folder {
             return Some(target);
@@ -131,7 +140,7 @@ impl Interpreter<'_> {
         Some(super::paths::normalise_path(&format!("{target}/{name}")).into_owned())
     }
 
-    fn copy_file(
+    fn copy_or_move_one_source(
         &mut self,
         source: &PartialText,
         target: &str,
@@ -139,13 +148,13 @@ impl Interpreter<'_> {
         state: &mut ShellState,
     ) -> ExitStatus {
         let ResolvedPath::Known(from) = resolve_absolute_path(source, state) else {
-            self.copy_from_unknown_path(source, target, copy, state);
+            self.copy_or_move_from_unknown_path(source, target, copy, state);
             return ExitStatus::Unknown;
         };
         if copy.overwrite_mode == OverwriteMode::Replace {
-            state.files.remove_link_record(target, self.world);
+            state.files.stop_treating_path_as_symlink(target, self.world);
         }
-        let is_itself = self.world.locate_in_pod(&from) == self.world.locate_in_pod(target);
+        let is_itself = self.world.to_volume_qualified_path(&from) == self.world.to_volume_qualified_path(target);
         let is_writable = state.files.can_write(target, self.world);
         if is_itself && copy.is_move {
             // busybox silently accepts a move of a file onto itself; other versions of `mv` fail.
@@ -156,21 +165,21 @@ impl Interpreter<'_> {
         }
         let source_entry = self.look_up_path_and_record_read(&from, state);
         if matches!(copy.overwrite_mode, OverwriteMode::Keep | OverwriteMode::KeepUnlessOlder)
-            && self.keep_target_if_present(target, copy, state)
+            && self.should_skip_copy_and_mark_uncertain_target(target, copy, state)
         {
             return ExitStatus::Success;
         }
         match source_entry {
-            PathEntry::File(_) if copy.keeps_links && self.world.is_mounted_symlink(&from) => {
-                self.mark_path_unknown(target, "a copy of a link without its file", state);
+            PathEntry::File(_) if copy.keeps_links && self.world.is_symlink_created_by_volume_mount(&from) => {
+                self.mark_file_content_unknown(target, "a copy of a link without its file", state);
                 ExitStatus::Success
             }
             // An enclosing command has the source open for writing, and its later writes would go to the moved file.
             PathEntry::File(_)
-                if copy.is_move && state.streams.is_open_for_writing(&self.world.locate_in_pod(&from)) =>
+                if copy.is_move && state.streams.is_open_for_writing(&self.world.to_volume_qualified_path(&from)) =>
             {
-                self.mark_path_unknown(target, "a move while it is written", state);
-                self.mark_path_unknown(&from, "a move while it is written", state);
+                self.mark_file_content_unknown(target, "a move while it is written", state);
+                self.mark_file_content_unknown(&from, "a move while it is written", state);
                 ExitStatus::Unknown
             }
             PathEntry::File(content) => {
@@ -185,13 +194,17 @@ impl Interpreter<'_> {
             }
             PathEntry::Missing => ExitStatus::Failure,
             PathEntry::Folder => {
-                state.files.mark_folder_contents_unknown(target, &Needs::thing("a copy of a folder"), self.world);
-                self.record_write_to_any_file();
+                state.files.mark_folder_and_unchanged_writable_files_unknown(
+                    target,
+                    &Needs::thing("a copy of a folder"),
+                    self.world,
+                );
+                self.record_that_any_file_may_be_written();
                 // Copying a folder fails without `-r`, and so does moving a folder into itself.
                 ExitStatus::Unknown
             }
             PathEntry::Unknown(needs) => {
-                self.record_file_write(target);
+                self.record_write_for_race_detection(target);
                 state.files.mark_file_unknown(target, &needs, self.world);
                 if copy.is_move {
                     self.mark_file_unknown(&ResolvedPath::Known(from), &Needs::thing("a move that may fail"), state);
@@ -203,14 +216,14 @@ impl Interpreter<'_> {
 
     /// Simulates a copy or move from an unknown path: the target becomes unknown, and after a move so do all writable
     /// files.
-    fn copy_from_unknown_path(
+    fn copy_or_move_from_unknown_path(
         &mut self,
         source: &PartialText,
         target: &str,
         copy: &CopyCommand,
         state: &mut ShellState,
     ) {
-        self.mark_path_unknown(target, "a copy of a file that is not known", state);
+        self.mark_file_content_unknown(target, "a copy of a file that is not known", state);
         if copy.is_move {
             self.mark_file_unknown(&resolve_absolute_path(source, state), &Needs::thing("a move"), state);
         }
@@ -218,13 +231,18 @@ impl Interpreter<'_> {
 
     /// Returns true if `cp -n` or `cp -u` may skip the copy, because the target exists or may exist. The target becomes
     /// unknown unless it is a file that `cp -n` certainly keeps.
-    fn keep_target_if_present(&mut self, target: &str, copy: &CopyCommand, state: &mut ShellState) -> bool {
-        self.record_created_path(target);
+    fn should_skip_copy_and_mark_uncertain_target(
+        &mut self,
+        target: &str,
+        copy: &CopyCommand,
+        state: &mut ShellState,
+    ) -> bool {
+        self.record_path_that_script_creates_if_missing(target);
         match state.files.look_up_path(target, self.world) {
             PathEntry::Missing => false,
             PathEntry::File(_) if copy.overwrite_mode == OverwriteMode::Keep => true,
             PathEntry::File(_) | PathEntry::Folder | PathEntry::Unknown(_) => {
-                self.mark_path_unknown(target, "a copy that is made where there is none", state);
+                self.mark_file_content_unknown(target, "a copy that is made where there is none", state);
                 true
             }
         }
@@ -246,7 +264,7 @@ impl Interpreter<'_> {
                 (resolve_absolute_path(source, &state), resolve_absolute_path(target, &state))
             && self.world.is_in_read_only_mount(&from)
             && let PathEntry::File(content) = self.look_up_path_and_record_read(&from, &state)
-            && guess_is_folder_from_extension(&to) == Some(false)
+            && rule_out_folder_by_file_extension(&to) == Some(false)
             && has_option_letter(call, 's')
         {
             match state.files.look_up_path(&to, self.world) {
@@ -259,16 +277,16 @@ impl Interpreter<'_> {
                 }
                 _ => {}
             }
-            self.record_file_write(&to);
-            state.files.remove_link_record(&to, self.world);
+            self.record_write_for_race_detection(&to);
+            state.files.stop_treating_path_as_symlink(&to, self.world);
             let is_writable = state.files.can_write(&to, self.world);
-            state.files.create_read_only_link(&to, content, self.world);
+            state.files.create_symlink_to_read_only_file(&to, content, self.world);
             return ShellState { status: ExitStatus::from_success(is_writable), ..state };
         }
-        self.record_operands_as_inspected("", call, &state);
+        self.record_operand_files_whose_text_may_matter("", call, &state);
         // A link gives a file two names, and a write to one name changes the other, so writable files become unknown.
-        state.files.mark_all_permanently_unknown(&Needs::thing("a link"));
-        self.record_write_to_any_file();
+        state.files.mark_writable_files_unknown_despite_later_writes(&Needs::thing("a link"));
+        self.record_that_any_file_may_be_written();
         ShellState { status: ExitStatus::Unknown, ..state }
     }
 
@@ -287,7 +305,7 @@ impl Interpreter<'_> {
         let ResolvedPath::Known(to) = resolve_absolute_path(target, state) else { return None };
         let is_free =
             has_option_letter(call, 'f') || matches!(state.files.look_up_path(&to, self.world), PathEntry::Missing);
-        if !is_free || guess_is_folder_from_extension(&to) != Some(false) {
+        if !is_free || rule_out_folder_by_file_extension(&to) != Some(false) {
             return None;
         }
         // A relative symbolic link is resolved from the folder that contains the link.
@@ -298,15 +316,15 @@ impl Interpreter<'_> {
             return None;
         };
         let PathEntry::File(content) = self.look_up_path_and_record_read(&from, state) else { return None };
-        self.record_file_write(&to);
+        self.record_write_for_race_detection(&to);
         state.files.write_file(&to, content, self.world);
         Some(ExitStatus::from_success(state.files.can_write(&to, self.world)))
     }
 
     pub(super) fn run_rm(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
         state.status = ExitStatus::Success;
-        let removes_folders = call.arguments().iter().any(may_be_recursive_option);
-        let is_forced = call.arguments().iter().any(is_force_option);
+        let removes_folders = call.arguments().iter().any(may_be_rm_option_that_removes_folders);
+        let is_forced = call.arguments().iter().any(is_force_option_of_rm);
         for word in call.arguments() {
             if word.known_prefix().starts_with('-') {
                 continue;
@@ -332,8 +350,8 @@ impl Interpreter<'_> {
             if !matches!(entry, PathEntry::File(_)) {
                 // The exit status depends on whether the path exists, with or without `-f`.
                 state.status = ExitStatus::Unknown;
-                state.files.mark_folder_contents_unknown(path, &Needs::thing("`rm`"), self.world);
-                self.record_write_to_any_file();
+                state.files.mark_folder_and_unchanged_writable_files_unknown(path, &Needs::thing("`rm`"), self.world);
+                self.record_that_any_file_may_be_written();
             }
             self.remove_file(path, &mut state);
         }
@@ -351,7 +369,7 @@ impl Interpreter<'_> {
             if is_writable != Some(true) {
                 state.status = if is_writable.is_some() { ExitStatus::Failure } else { ExitStatus::Unknown };
             }
-            self.record_created_path(&path);
+            self.record_path_that_script_creates_if_missing(&path);
             if matches!(state.files.look_up_path(&path, self.world), PathEntry::Missing) {
                 self.overwrite_file(&path, FileContent::default(), &mut state);
             }
@@ -376,12 +394,12 @@ impl Interpreter<'_> {
             }
             match resolve_absolute_path(word, &state) {
                 ResolvedPath::Known(path) => {
-                    self.record_created_path(&path);
+                    self.record_path_that_script_creates_if_missing(&path);
                     if makes_parents {
                         self.make_parent_folders(&path, &mut state);
                     }
                     if state.files.parent_folder_exists(&path, self.world) == Some(true) {
-                        state.files.make_folder(&path, self.world);
+                        state.files.make_folder_if_path_is_free_and_writable(&path, self.world);
                     }
                     if !matches!(state.files.look_up_path(&path, self.world), PathEntry::Folder) {
                         state.status = ExitStatus::Unknown;
@@ -401,20 +419,20 @@ impl Interpreter<'_> {
         for (index, _) in path.match_indices('/').skip(1) {
             let folder = path.get(..index).unwrap_or_default();
             if matches!(state.files.look_up_path(folder, self.world), PathEntry::Missing | PathEntry::Unknown(_)) {
-                state.files.make_folder(folder, self.world);
+                state.files.make_folder_if_path_is_free_and_writable(folder, self.world);
             }
         }
     }
 }
 
 /// Returns true if an argument of `rm` is `-f` or `--force`, which ignores missing files.
-fn is_force_option(word: &PartialText) -> bool {
+fn is_force_option_of_rm(word: &PartialText) -> bool {
     word.as_known_str()
         .is_some_and(|word| word == "--force" || word.starts_with('-') && !word.starts_with("--") && word.contains('f'))
 }
 
 /// Returns true if an argument of `rm` may be an option that removes folders, such as `-r` or `-d`.
-fn may_be_recursive_option(word: &PartialText) -> bool {
+fn may_be_rm_option_that_removes_folders(word: &PartialText) -> bool {
     let start = word.known_prefix();
     start.starts_with('-') && (word.as_known_str().is_none() || start.contains(['r', 'R', 'd']) && start != "--force")
 }

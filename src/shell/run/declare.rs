@@ -20,7 +20,7 @@ struct VariableAttributes {
 }
 
 impl VariableAttributes {
-    fn apply_option(&mut self, program: &str, option: &str) {
+    fn apply_declaration_option(&mut self, program: &str, option: &str) {
         self.is_exported |= option.starts_with('-') && option.contains('x');
         self.is_unexported |= option.starts_with('+') && option.contains('x');
         if program == "export" && option.contains('n') {
@@ -43,7 +43,7 @@ impl Interpreter<'_> {
             // Outside a function, `local` sets no variable, and dash exits.
             state.status = ExitStatus::Failure;
             if self.dialect == Dialect::Posix {
-                self.record_possible_failure_exit(&state);
+                self.record_that_child_shell_may_exit_with_failure(&state);
             }
             return Some(state);
         }
@@ -69,18 +69,22 @@ impl Interpreter<'_> {
                 DeclareArgument::Word(word) => {
                     for field in self.expand_words_to_fields(std::slice::from_ref(word), &mut state)? {
                         let ExpandedField::Single(text) = field else {
-                            state.mark_shell_environment_unknown(&Needs::thing("a declaration that is not known"));
+                            state.mark_variables_functions_args_and_cwd_unknown(&Needs::thing(
+                                "a declaration that is not known",
+                            ));
                             continue;
                         };
                         match text.as_known_str() {
                             Some(option) if option.starts_with(['-', '+']) => {
-                                attributes.apply_option(program, option);
-                                if option_affects_assigned_values(program, option) {
-                                    state.mark_shell_environment_unknown(&Needs::thing("a declaration with options"));
+                                attributes.apply_declaration_option(program, option);
+                                if option_changes_meaning_of_later_assignments(program, option) {
+                                    state.mark_variables_functions_args_and_cwd_unknown(&Needs::thing(
+                                        "a declaration with options",
+                                    ));
                                 }
                             }
-                            Some(word) => self.declare_from_known_word(word, attributes, &mut state),
-                            None => self.declare_from_unknown_word(&text, &mut state),
+                            Some(word) => self.declare_variable_from_known_argument(word, attributes, &mut state),
+                            None => self.mark_variables_of_unknown_declaration_unknown(&text, &mut state),
                         }
                     }
                 }
@@ -95,10 +99,10 @@ impl Interpreter<'_> {
         if self.dialect == Dialect::Posix
             && let AssignedValue::Word(word) = &assignment.value
         {
-            let mut scratch_state = self.fork_state(state);
+            let mut scratch_state = self.clone_state_and_charge_budget(state);
             let fields = self.expand_words_to_fields(std::slice::from_ref(word), &mut scratch_state)?;
             let text = self.expand_word_without_splitting(word, &mut scratch_state)?;
-            if is_unchanged_by_field_splitting(&fields, &text) {
+            if splits_into_at_most_one_field(&fields, &text) {
                 return self.run_assignment(assignment, state);
             }
             let needs = Needs::thing("the value of {}, which `sh` may split").with(&assignment.name);
@@ -108,7 +112,7 @@ impl Interpreter<'_> {
         self.run_assignment(assignment, state)
     }
 
-    fn declare_from_known_word(
+    fn declare_variable_from_known_argument(
         &mut self,
         name_or_assignment: &str,
         attributes: VariableAttributes,
@@ -117,7 +121,7 @@ impl Interpreter<'_> {
         let (name, value) =
             name_or_assignment.split_once('=').map_or((name_or_assignment, None), |(name, value)| (name, Some(value)));
         if self.dialect == Dialect::Posix && !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
-            self.record_possible_failure_exit(state); // dash exits on an invalid name.
+            self.record_that_child_shell_may_exit_with_failure(state); // dash exits on an invalid name.
         }
         if attributes.is_local {
             state.make_variable_local(name);
@@ -143,14 +147,16 @@ impl Interpreter<'_> {
         }
     }
 
-    fn declare_from_unknown_word(&mut self, argument: &PartialText, state: &mut ShellState) {
+    fn mark_variables_of_unknown_declaration_unknown(&mut self, argument: &PartialText, state: &mut ShellState) {
         match argument.known_prefix().split_once('=') {
             Some((name, _)) => state.set_variable(
                 name,
                 VariableValue::Text(PartialText::fully_unknown(Needs::variable(name))),
                 self.world,
             ),
-            None => state.mark_shell_environment_unknown(&Needs::thing("a declaration that is not known")),
+            None => {
+                state.mark_variables_functions_args_and_cwd_unknown(&Needs::thing("a declaration that is not known"))
+            }
         }
     }
 
@@ -191,11 +197,11 @@ impl Interpreter<'_> {
 
 /// Returns true if an option changes the meaning of later assignments: a name reference, an integer, an associative
 /// array or a case conversion.
-fn option_affects_assigned_values(program: &str, option: &str) -> bool {
+fn option_changes_meaning_of_later_assignments(program: &str, option: &str) -> bool {
     option.contains(['n', 'i', 'A', 'u', 'l']) && program != "export" && program != "readonly"
 }
 
 /// Returns true if field splitting leaves a value as at most one word.
-fn is_unchanged_by_field_splitting(fields: &[ExpandedField], unsplit_text: &PartialText) -> bool {
+fn splits_into_at_most_one_field(fields: &[ExpandedField], unsplit_text: &PartialText) -> bool {
     matches!(fields, [] | [ExpandedField::Single(_)]) || unsplit_text.overall_shape() <= TextShape::Field
 }

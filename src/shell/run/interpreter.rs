@@ -43,7 +43,7 @@ pub(crate) struct Interpreter<'w> {
     /// True if the current program has read from a standard input that other commands share.
     pub(super) has_read_shared_input: bool,
     /// The files that commands read and wrote, recorded to detect races between concurrent commands.
-    pub(super) touched: TouchedFiles,
+    pub(super) touched: FilesReadAndWritten,
     /// The number of times that the script has called `sleep` so far, by which retry loops are recognised.
     pub(super) sleep_count: usize,
     depth: usize,
@@ -64,7 +64,7 @@ pub(super) enum JumpTarget {
 
 /// The paths of the files that commands read or wrote.
 #[derive(Debug, Clone, Default, Hash)]
-pub(crate) struct TouchedFiles {
+pub(crate) struct FilesReadAndWritten {
     pub(super) read: BTreeSet<String>,
     pub(crate) written: BTreeSet<String>,
     /// True if a command may have written files whose paths are unknown, so that any file may have changed.
@@ -93,7 +93,7 @@ impl<'w> Interpreter<'w> {
             is_errexit_uncertain: false,
             background_depth: 0,
             has_read_shared_input: false,
-            touched: TouchedFiles::default(),
+            touched: FilesReadAndWritten::default(),
             sleep_count: 0,
             depth: 0,
             defined_function_count: 0,
@@ -110,16 +110,20 @@ impl<'w> Interpreter<'w> {
 
     /// Runs a `postStart` hook, which is concurrent with the container, and returns the files that the hook reads and
     /// writes.
-    pub(crate) fn run_post_start_hook(&mut self, call: ExpandedCommand, state: ShellState) -> TouchedFiles {
-        let touched = self.run_alongside_server(call, state);
+    pub(crate) fn run_post_start_hook(&mut self, call: ExpandedCommand, state: ShellState) -> FilesReadAndWritten {
+        let touched = self.run_concurrently_with_server(call, state);
         if touched.may_write_any || !self.outcome.unfollowed.is_empty() || !self.outcome.unknown_programs.is_empty() {
-            self.record_runtime_config_change("postStart");
+            self.record_possible_runtime_config_change("postStart");
         }
         touched
     }
 
     /// Runs a command concurrently with a server, and returns the files that the command reads and writes.
-    pub(crate) fn run_alongside_server(&mut self, call: ExpandedCommand, state: ShellState) -> TouchedFiles {
+    pub(crate) fn run_concurrently_with_server(
+        &mut self,
+        call: ExpandedCommand,
+        state: ShellState,
+    ) -> FilesReadAndWritten {
         self.background_depth += 1;
         self.run_container_command(ExpandedCommand { is_exec: false, ..call }, state);
         self.background_depth -= 1;
@@ -129,7 +133,7 @@ impl<'w> Interpreter<'w> {
     /// Returns the result of the run. `final_state` is `None` if the script never exits or always fails.
     pub(crate) fn into_outcome(mut self, final_state: Option<ShellState>) -> ScriptOutcome {
         if self.is_budget_exhausted() {
-            self.outcome.record_unfollowed_code(Needs::Budget);
+            self.outcome.record_code_that_cannot_be_simulated(Needs::Budget);
         }
         self.outcome.files = final_state.map(|state| state.files);
         self.outcome
@@ -159,10 +163,10 @@ impl<'w> Interpreter<'w> {
     /// returns `None`.
     pub(super) fn run_within_depth_limit<T>(&mut self, run: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         if self.depth >= MAX_DEPTH {
-            self.outcome.record_unfollowed_code(
+            self.outcome.record_code_that_cannot_be_simulated(
                 Needs::thing("a start script that nests less than {} deep")
-                    .with_reason_clause("the start script is nested {} or more levels deep")
-                    .with_unredacted_name(&MAX_DEPTH),
+                    .with_custom_reason_for_unknown_fact("the start script is nested {} or more levels deep")
+                    .fill_next_placeholder_with_unredacted_name(&MAX_DEPTH),
             );
             return None;
         }
@@ -189,7 +193,7 @@ impl<'w> Interpreter<'w> {
 
     /// Calls `run` as another process, and returns that process's final state. With `is_exec` the process replaces the
     /// shell, so that its failure is the shell's failure.
-    pub(super) fn run_in_new_process(
+    pub(super) fn run_in_child_or_exec_process(
         &mut self,
         is_exec: bool,
         state: ShellState,
@@ -205,7 +209,7 @@ impl<'w> Interpreter<'w> {
     /// Copies the effects of a finished subshell to its parent: files, output, consumed input, exit status and a
     /// running server.
     pub(super) fn apply_subshell_effects(parent: &mut ShellState, mut subshell: ShellState) {
-        parent.streams.forget_stdin_if_read_by(&subshell.streams);
+        parent.streams.mark_stdin_unknown_if_child_read_from_it(&subshell.streams);
         parent.streams.captured = std::mem::take(&mut subshell.streams.captured);
         parent.files = subshell.files;
         parent.status = subshell.status;
@@ -218,11 +222,11 @@ impl<'w> Interpreter<'w> {
         }
         if let CommandKind::Simple { .. } = command.kind {
             let end = self.run_within_depth_limit(|runner| {
-                runner.run_with_ambiguous_ampersand_redirect(command, state, |runner, state| {
+                runner.run_and_join_dash_meaning_of_ampersand_redirect(command, state, |runner, state| {
                     runner.run_simple_command(command, state)
                 })
             });
-            return end.map(|end| self.report_read_only_assignment(end));
+            return end.map(|end| self.mark_run_incomplete_if_read_only_was_assigned(end));
         }
         if let CommandKind::Function { name, body, .. } = &command.kind {
             // A later definition of a function replaces the earlier one on this execution path.
@@ -231,11 +235,12 @@ impl<'w> Interpreter<'w> {
             state.status = ExitStatus::Success;
             return Some(state);
         }
-        if self.dialect == Dialect::Posix && command.loses_subshell_redirects_in_dash() {
-            self.outcome
-                .record_unfollowed_code(Needs::answer("where `sh` sends the output of `{ (…) > FILE; } > FILE`"));
+        if self.dialect == Dialect::Posix && command.is_redirected_group_around_redirected_subshell() {
+            self.outcome.record_code_that_cannot_be_simulated(Needs::answer(
+                "where `sh` sends the output of `{ (…) > FILE; } > FILE`",
+            ));
         }
-        let end = self.run_with_ambiguous_ampersand_redirect(command, state, |runner, state| {
+        let end = self.run_and_join_dash_meaning_of_ampersand_redirect(command, state, |runner, state| {
             runner.run_with_redirects(
                 &command.redirects,
                 state,
@@ -245,16 +250,16 @@ impl<'w> Interpreter<'w> {
                 },
             )
         });
-        end.map(|end| self.report_read_only_assignment(end))
+        end.map(|end| self.mark_run_incomplete_if_read_only_was_assigned(end))
     }
 
     /// Marks the run as incomplete if the script assigned to a read-only variable, because shells differ in how they
     /// continue.
-    pub(super) fn report_read_only_assignment(&mut self, mut state: ShellState) -> ShellState {
+    pub(super) fn mark_run_incomplete_if_read_only_was_assigned(&mut self, mut state: ShellState) -> ShellState {
         if std::mem::take(&mut state.has_assigned_read_only) {
-            self.outcome.record_unfollowed_code(
+            self.outcome.record_code_that_cannot_be_simulated(
                 Needs::thing("a start script that changes no read-only variable")
-                    .with_reason_clause("the start script changes a read-only variable"),
+                    .with_custom_reason_for_unknown_fact("the start script changes a read-only variable"),
             );
         }
         state
@@ -264,7 +269,7 @@ impl<'w> Interpreter<'w> {
         match kind {
             CommandKind::Group(list) => self.run_list(list, state),
             CommandKind::Subshell(list) => {
-                let inner = self.fork_state(&state);
+                let inner = self.clone_state_and_charge_budget(&state);
                 let end = self.run_subshell(inner, |runner, inner| runner.run_list(list, inner))?;
                 Self::apply_subshell_effects(&mut state, end);
                 Some(state)
@@ -287,15 +292,17 @@ impl<'w> Interpreter<'w> {
             CommandKind::Condition(words) => self.run_double_bracket_test(words, state),
             CommandKind::Arithmetic(word) if self.dialect == Dialect::Posix => {
                 // dash parses `((…))` as two nested subshells, so the command may fail.
-                self.run_possibly_missing_command(state, |runner, state| runner.run_arithmetic_command(word, state))
+                self.run_and_join_with_command_not_found_state(state, |runner, state| {
+                    runner.run_arithmetic_command(word, state)
+                })
             }
             CommandKind::Arithmetic(word) => self.run_arithmetic_command(word, state),
             CommandKind::Declare { assignments, program, arguments } => {
                 for assignment in assignments {
                     self.run_assignment(assignment, &mut state)?;
                 }
-                if self.may_lack_builtin(program) {
-                    return self.run_possibly_missing_command(state, |runner, state| {
+                if self.is_bash_builtin_in_posix_shell(program) {
+                    return self.run_and_join_with_command_not_found_state(state, |runner, state| {
                         runner.run_declaration_builtin(program, arguments, state)
                     });
                 }
@@ -306,7 +313,11 @@ impl<'w> Interpreter<'w> {
     }
 
     /// Runs a command list as a condition, in which `set -e` ignores failures.
-    pub(super) fn run_list_as_condition(&mut self, list: &CommandList, state: ShellState) -> Option<ShellState> {
+    pub(super) fn run_list_as_condition_ignoring_errexit(
+        &mut self,
+        list: &CommandList,
+        state: ShellState,
+    ) -> Option<ShellState> {
         self.condition_depth += 1;
         let end = self.run_list(list, state);
         self.condition_depth -= 1;

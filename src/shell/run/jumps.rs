@@ -7,7 +7,7 @@ use crate::shell::dialect::Dialect;
 
 impl Interpreter<'_> {
     /// Runs `return`, which leaves a function or a sourced script. Anywhere else, `sh` exits and bash continues.
-    pub(super) fn jump_out_of_function(&mut self, state: ShellState) -> Option<ShellState> {
+    pub(super) fn run_return(&mut self, state: ShellState) -> Option<ShellState> {
         let is_inside = self.frames.iter().any(|frame| matches!(frame, JumpTarget::Function(_)));
         if !is_inside && self.dialect == Dialect::Bash {
             return Some(ShellState { status: ExitStatus::Failure, ..state });
@@ -31,7 +31,7 @@ impl Interpreter<'_> {
 
     /// Runs `break N` or `continue N`, where N is `levels` and 1 is the innermost loop. Returns the state only outside
     /// a loop, where the command has no effect.
-    pub(super) fn jump_out_of_loop(
+    pub(super) fn run_break_or_continue(
         &mut self,
         levels: usize,
         is_break: bool,
@@ -58,9 +58,9 @@ impl Interpreter<'_> {
                 Some(JumpTarget::Function(_) | JumpTarget::Subshell(_)) | None => {
                     let is_in_loop = self.frames.iter().any(|frame| matches!(frame, JumpTarget::Loop { .. }));
                     if is_in_loop {
-                        self.outcome.record_unfollowed_code(
+                        self.outcome.record_code_that_cannot_be_simulated(
                             Needs::thing("a start script that breaks no loop from a function")
-                                .with_reason_clause("the start script breaks a loop from a function"),
+                                .with_custom_reason_for_unknown_fact("the start script breaks a loop from a function"),
                         );
                         return None;
                     }

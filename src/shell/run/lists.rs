@@ -9,19 +9,23 @@ use crate::shell::syntax::{AndOrList, CommandList, Connector, Pipeline};
 impl Interpreter<'_> {
     /// Runs commands in sequence. Returns the final state; `None` if no execution path reaches the end of the list.
     pub(crate) fn run_list(&mut self, list: &CommandList, state: ShellState) -> Option<ShellState> {
-        let ends = self.run_list_items(list, state);
+        let ends = self.run_list_keeping_execution_paths_separate(list, state);
         self.join_all_states(ends)
     }
 
     /// Runs commands in sequence, and returns the final state of each separate execution path.
-    pub(super) fn run_list_items(&mut self, items: &[AndOrList], mut state: ShellState) -> Vec<ShellState> {
+    pub(super) fn run_list_keeping_execution_paths_separate(
+        &mut self,
+        items: &[AndOrList],
+        mut state: ShellState,
+    ) -> Vec<ShellState> {
         for (index, item) in items.iter().enumerate() {
             let first_new_start = self.outcome.starts.len();
             let ends_on_failure = state.options.errexit == Some(true) && self.condition_depth == 0;
-            let mut ends = self.run_list_item(item, state);
+            let mut ends = self.run_and_or_list_in_foreground_or_background(item, state);
             let rest = items.get(index + 1..).unwrap_or_default();
             if !rest.is_empty() && !ends_on_failure {
-                self.mark_script_outlives_started_servers(first_new_start);
+                self.record_that_script_continues_after_servers_exit(first_new_start);
             }
             if ends.len() > 1 && !rest.is_empty() {
                 return self.run_items_on_each_execution_path(rest, ends);
@@ -40,7 +44,7 @@ impl Interpreter<'_> {
 
     /// Records, for the server starts from index `first_start_index` onwards, that the script continues after the
     /// server exits and so may start another server.
-    fn mark_script_outlives_started_servers(&mut self, first_start_index: usize) {
+    fn record_that_script_continues_after_servers_exit(&mut self, first_start_index: usize) {
         for start in self.outcome.starts.iter_mut().skip(first_start_index) {
             if start.after == AfterServerStart::ExitsWithServer {
                 start.after = AfterServerStart::ContinuesAfterExit;
@@ -48,9 +52,9 @@ impl Interpreter<'_> {
         }
     }
 
-    fn run_list_item(&mut self, item: &AndOrList, state: ShellState) -> Vec<ShellState> {
+    fn run_and_or_list_in_foreground_or_background(&mut self, item: &AndOrList, state: ShellState) -> Vec<ShellState> {
         if item.is_background {
-            let mut job_state = self.fork_state(&state);
+            let mut job_state = self.clone_state_and_charge_budget(&state);
             job_state.streams.open.insert(0, ShellStream::Null);
             return vec![self.run_in_background(job_state, state, |runner, job_state| {
                 let ends = runner.run_and_or_list(item, job_state);
@@ -61,7 +65,7 @@ impl Interpreter<'_> {
             Some(command) if self.can_split_execution_paths(2) => self.run_if_or_case(command, state),
             _ => self.run_and_or_list(item, state),
         };
-        self.merge_equivalent_states(ends)
+        self.merge_states_with_same_variables_and_files(ends)
     }
 
     fn run_and_or_list(&mut self, item: &AndOrList, state: ShellState) -> Vec<ShellState> {
@@ -74,7 +78,7 @@ impl Interpreter<'_> {
                 if path_state.status == wanted {
                     ends.extend(self.run_pipeline_in_and_or_list(pipeline, path_state, has_successor));
                 } else if path_state.status == ExitStatus::Unknown {
-                    let mut skipped = self.fork_state(&path_state);
+                    let mut skipped = self.clone_state_and_charge_budget(&path_state);
                     skipped.status = wanted.negated();
                     ends.extend(self.run_pipeline_in_and_or_list(pipeline, path_state, has_successor));
                     ends.push(skipped);
@@ -105,7 +109,7 @@ impl Interpreter<'_> {
         }
         // `set -e` ignores a failed condition. It also ignores the status of a compound command, such as `if a; then b
         // && c; fi`, because it was already applied to the commands inside.
-        if is_condition || pipeline.is_single_compound_command() {
+        if is_condition || pipeline.is_one_group_if_case_or_loop() {
             Some(end)
         } else {
             self.exit_if_errexit_applies(end)
@@ -128,7 +132,7 @@ impl Interpreter<'_> {
             ExitStatus::Success => Some(state),
             ExitStatus::Failure if errexit == Some(true) => self.exit_current_shell(state),
             status => {
-                self.record_possible_failure_exit(&state);
+                self.record_that_child_shell_may_exit_with_failure(&state);
                 let status = if errexit == Some(true) { ExitStatus::Success } else { status };
                 Some(ShellState { status, ..state })
             }
@@ -142,9 +146,9 @@ impl Interpreter<'_> {
 
     /// Records that a child shell may exit with a failure at this point, after which its parent continues. Does nothing
     /// in the container's main process, whose failure would end the container.
-    pub(super) fn record_possible_failure_exit(&mut self, state: &ShellState) {
+    pub(super) fn record_that_child_shell_may_exit_with_failure(&mut self, state: &ShellState) {
         if self.is_in_child_shell() {
-            let failed = ShellState { status: ExitStatus::Failure, ..self.fork_state(state) };
+            let failed = ShellState { status: ExitStatus::Failure, ..self.clone_state_and_charge_budget(state) };
             self.exit_current_shell(failed);
         }
     }

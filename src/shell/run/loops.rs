@@ -19,21 +19,28 @@ const UNKNOWN_ITERATIONS: Needs = Needs::thing("a loop whose rounds are not know
 
 /// The number of `sleep` calls and the remaining budget at the start of a loop.
 #[derive(Clone, Copy)]
-struct LoopStart {
+struct CountersAtLoopStart {
     sleeps: usize,
     budget: usize,
 }
 
 impl Interpreter<'_> {
-    fn capture_loop_start(&self) -> LoopStart {
-        LoopStart { sleeps: self.sleep_count, budget: self.world.budget_meter().remaining_budget() }
+    fn read_sleep_count_and_remaining_budget(&self) -> CountersAtLoopStart {
+        CountersAtLoopStart {
+            sleeps: self.sleep_count,
+            budget: self.world.budget_meter().remaining_work_and_memory_as_one_number(),
+        }
     }
 
     /// Returns true if a loop has used much of the budget, and sleeps or may have hit a `break`. The remaining
     /// iterations of such a loop are treated as unknown, so that the budget lasts until the server starts.
-    fn is_costly_retry_loop(&self, start: LoopStart, break_state: Option<&ShellState>) -> bool {
+    fn has_sleeping_or_breaking_loop_used_much_budget(
+        &self,
+        start: CountersAtLoopStart,
+        break_state: Option<&ShellState>,
+    ) -> bool {
         (self.sleep_count > start.sleeps || break_state.is_some())
-            && self.world.budget_meter().has_used_an_eighth_since(start.budget)
+            && self.world.budget_meter().has_used_an_eighth_of_object_budget_since(start.budget)
     }
 
     pub(super) fn run_for_loop(
@@ -61,10 +68,12 @@ impl Interpreter<'_> {
         state.substitution_status = None;
         let mut break_state = None;
         let mut current = Some(state);
-        let start = self.capture_loop_start();
+        let start = self.read_sleep_count_and_remaining_budget();
         for (index, field) in fields.iter().enumerate() {
             let Some(mut state) = current else { break };
-            if fields.len() - index > MAX_JOINS + 2 && self.is_costly_retry_loop(start, break_state.as_ref()) {
+            if fields.len() - index > MAX_JOINS + 2
+                && self.has_sleeping_or_breaking_loop_used_much_budget(start, break_state.as_ref())
+            {
                 let value = if fields.iter().all(is_known_alphanumeric_word) {
                     PartialText::from(UnknownPiece::new(TextShape::Word, UNKNOWN_ITERATIONS))
                 } else {
@@ -132,16 +141,17 @@ impl Interpreter<'_> {
         // The exit status of a loop is that of the last command in its last iteration.
         let mut last_status = ExitStatus::Success;
         let mut current = Some(state);
-        let start = self.capture_loop_start();
+        let start = self.read_sleep_count_and_remaining_budget();
         for _ in 0..MAX_ITERATIONS {
             let Some(state) = current else { break };
-            let before = self.fork_state(&state);
-            let Some(tested) = self.run_list_as_condition(condition, state) else {
+            let before = self.clone_state_and_charge_budget(&state);
+            let Some(tested) = self.run_list_as_condition_ignoring_errexit(condition, state) else {
                 current = None;
                 break;
             };
             if tested.status == ExitStatus::Unknown
-                || (tested.status == continue_status && self.is_costly_retry_loop(start, break_state.as_ref()))
+                || (tested.status == continue_status
+                    && self.has_sleeping_or_breaking_loop_used_much_budget(start, break_state.as_ref()))
             {
                 return self.run_while_loop_with_unknown_condition(
                     condition,
@@ -189,7 +199,7 @@ impl Interpreter<'_> {
             &mut break_state,
             |runner, state, break_state| {
                 let next = runner.run_loop_iteration(body, state, break_state)?;
-                let state_after_condition = runner.run_list_as_condition(condition, next)?;
+                let state_after_condition = runner.run_list_as_condition_ignoring_errexit(condition, next)?;
                 if state_after_condition.status == ExitStatus::Unknown
                     || state_after_condition.status == continue_status
                 {
@@ -212,11 +222,11 @@ impl Interpreter<'_> {
     ) -> Option<ShellState> {
         let mut accumulated = state;
         for joins in 0.. {
-            let before = self.fork_state(&accumulated);
+            let before = self.clone_state_and_charge_budget(&accumulated);
             let next = run_iteration(self, before, break_state);
             let joined = next.map_or_else(
                 || accumulated.clone(),
-                |next| accumulated.clone().merge_with_other_path(next, self.world),
+                |next| accumulated.clone().merge_with_other_execution_path(next, self.world),
             );
             if joined == accumulated || self.is_budget_exhausted() {
                 return Some(joined);
@@ -224,7 +234,7 @@ impl Interpreter<'_> {
             accumulated = joined;
             if joins >= MAX_JOINS {
                 self.mark_whole_state_unknown(&mut accumulated, &UNKNOWN_ITERATIONS);
-                let widened = self.fork_state(&accumulated);
+                let widened = self.clone_state_and_charge_budget(&accumulated);
                 run_iteration(self, widened, break_state);
                 self.mark_whole_state_unknown(&mut accumulated, &UNKNOWN_ITERATIONS);
                 return Some(accumulated);
@@ -236,8 +246,8 @@ impl Interpreter<'_> {
     /// Marks everything that a script can change as unknown: files, variables, captured output and the exit status.
     pub(super) fn mark_whole_state_unknown(&mut self, state: &mut ShellState, needs: &Needs) {
         state.files.mark_writable_files_unknown(needs);
-        self.record_write_to_any_file();
-        state.mark_shell_environment_unknown(needs);
+        self.record_that_any_file_may_be_written();
+        state.mark_variables_functions_args_and_cwd_unknown(needs);
         for text in &mut state.streams.captured {
             *text = PartialText::fully_unknown(needs.clone());
         }
@@ -254,9 +264,11 @@ impl Interpreter<'_> {
         let mut state = self.run_arithmetic_command(init, state)?;
         let mut break_state = None;
         let mut last_status = ExitStatus::Success;
-        let start = self.capture_loop_start();
+        let start = self.read_sleep_count_and_remaining_budget();
         for _ in 0..MAX_ITERATIONS {
-            if condition.parts.is_empty() || self.is_costly_retry_loop(start, break_state.as_ref()) {
+            if condition.parts.is_empty()
+                || self.has_sleeping_or_breaking_loop_used_much_budget(start, break_state.as_ref())
+            {
                 break;
             }
             state = self.run_arithmetic_command(condition, state)?;

@@ -51,7 +51,7 @@ pub(crate) fn base_name(path: &str) -> &str {
 }
 
 /// Returns true if `name` is the program of a server or a Sentinel.
-pub(crate) fn is_server_program_name(name: &str) -> bool {
+pub(crate) fn is_server_or_sentinel_program_name(name: &str) -> bool {
     matches!(
         name,
         "redis-server" | "valkey-server" | "keydb-server" | "redis-sentinel" | "valkey-sentinel" | "keydb-sentinel"
@@ -65,13 +65,13 @@ pub(crate) fn mentions_server_program(text: &str) -> bool {
         .any(|name| text.contains(name))
 }
 
-pub(super) fn is_harmless_program(name: &str) -> bool {
+pub(super) fn never_changes_files_or_starts_programs(name: &str) -> bool {
     HARMLESS_PROGRAMS.contains(&name)
 }
 
 /// Guesses if `path` is a folder: `Some(false)` if it has a typical file extension such as `.conf`, and otherwise
 /// `None`, for unknown. A server could not read such a path if it were a folder.
-pub(super) fn guess_is_folder_from_extension(path: &str) -> Option<bool> {
+pub(super) fn rule_out_folder_by_file_extension(path: &str) -> Option<bool> {
     let name = base_name(path);
     let (stem, extension) = name.rsplit_once('.')?;
     let is_file = matches!(extension, "conf" | "acl" | "rdb" | "cfg" | "txt" | "sh" | "tmp" | "bak");

@@ -7,13 +7,13 @@ use super::state::{ExitStatus, ShellState, VariableValue};
 use super::world::ContainerAtStartup;
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
-use crate::shell::syntax::{ArrayIndex, Parameter, ParameterOperation, ShellWord};
+use crate::shell::syntax::{ArrayIndex, ParameterExpansion, ParameterOperation, ShellWord};
 use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 use crate::shell::tools::pattern::{self, Pattern};
 
-impl Parameter {
+impl ParameterExpansion {
     /// Returns true if the parameter expands to several words even in quotes, like `"$@"` and `"${LIST[@]}"`.
-    pub(super) fn expands_to_separate_words(&self) -> bool {
+    pub(super) fn expands_to_separate_words_in_quotes(&self) -> bool {
         self.name == "@" || self.index == Some(ArrayIndex::Each)
     }
 }
@@ -35,27 +35,32 @@ impl Interpreter<'_> {
     /// Expands a parameter and appends the result to `fragments`; `None` if the execution path ends.
     pub(super) fn expand_parameter(
         &mut self,
-        parameter: &Parameter,
+        parameter: &ParameterExpansion,
         is_quoted: bool,
         state: &mut ShellState,
         fragments: &mut Vec<WordFragment>,
     ) -> Option<()> {
         let is_joined = parameter.name == "*" || parameter.index == Some(ArrayIndex::Joined);
         if self.dialect == Dialect::Posix && parameter.uses_bash_extension() {
-            self.record_possible_failure_exit(state); // dash exits with "Bad substitution".
+            self.record_that_child_shell_may_exit_with_failure(state); // dash exits with "Bad substitution".
         }
         let stored = self.read_parameter_value(parameter, state)?;
         let value = match stored {
             ParameterValue::List { list, rest } => {
-                return self.expand_list_parameter(
+                return self.expand_positional_parameters_or_whole_array(
                     parameter,
-                    ListExpansion { list, rest, is_quoted, is_joined },
+                    ListValuesAndQuoting { list, rest, is_quoted, is_joined },
                     state,
                     fragments,
                 );
             }
             ParameterValue::OptionalElements(elements) => {
-                Self::expand_optional_elements(parameter, elements, is_joined || !is_quoted, fragments);
+                Self::expand_array_with_branch_dependent_elements(
+                    parameter,
+                    elements,
+                    is_joined || !is_quoted,
+                    fragments,
+                );
                 return Some(());
             }
             ParameterValue::Scalar(value) => value,
@@ -72,7 +77,7 @@ impl Interpreter<'_> {
         if parameter.operation != ParameterOperation::Value {
             self.world.budget_meter().keep(text.size_in_bytes()).then_some(())?;
         }
-        fragments.push(make_expansion_fragment(text, is_quoted));
+        fragments.push(make_fragment_splittable_unless_quoted(text, is_quoted));
         Some(())
     }
 
@@ -82,25 +87,29 @@ impl Interpreter<'_> {
             return Some(());
         }
         if value.is_none() && state.options.nounset == Some(true) {
-            let ended = self.fork_state(state);
+            let ended = self.clone_state_and_charge_budget(state);
             self.exit_current_shell(ShellState { status: ExitStatus::Failure, ..ended })?;
             return None;
         }
-        self.record_possible_failure_exit(state);
+        self.record_that_child_shell_may_exit_with_failure(state);
         Some(())
     }
 
     /// Returns the value of a parameter before the operation in `${…}` is applied; `None` if the execution path ends.
-    fn read_parameter_value(&mut self, parameter: &Parameter, state: &mut ShellState) -> Option<ParameterValue> {
+    fn read_parameter_value(
+        &mut self,
+        parameter: &ParameterExpansion,
+        state: &mut ShellState,
+    ) -> Option<ParameterValue> {
         let name = parameter.name.as_str();
         if matches!(name, "@" | "*") {
             self.world.budget_meter().keep(state.parameters.clone_size_in_bytes()).then_some(())?;
             let list = state.parameters.list.clone();
             return Some(ParameterValue::List { list, rest: state.parameters.unknown_tail.clone() });
         }
-        let value = match read_special_parameter(name, state, self.dialect) {
+        let value = match read_special_or_positional_parameter(name, state, self.dialect) {
             Some(text) => return Some(ParameterValue::Scalar(text)),
-            None if is_variable_unset(parameter, state, self.world) => VariableValue::Unset,
+            None if is_variable_known_or_assumed_unset(parameter, state, self.world) => VariableValue::Unset,
             None => state.read_variable(name, self.world),
         };
         self.world.budget_meter().keep(value.clone_size_in_bytes()).then_some(())?;
@@ -116,11 +125,11 @@ impl Interpreter<'_> {
                 Some(_) => ParameterValue::List { list: vec![text], rest: None },
                 None => ParameterValue::List {
                     list: Vec::new(),
-                    rest: Some(UnknownPiece::new(TextShape::Any, text.missing_input())),
+                    rest: Some(UnknownPiece::new(TextShape::Any, text.missing_input_of_first_unknown_piece())),
                 },
             },
             (VariableValue::Array(list), Some(ArrayIndex::Each | ArrayIndex::Joined)) => {
-                match arrays::list_elements_if_all_certain(&list) {
+                match arrays::list_values_if_no_element_is_optional(&list) {
                     Some(list) => ParameterValue::List { list, rest: None },
                     None => ParameterValue::OptionalElements(list),
                 }
@@ -166,8 +175,8 @@ impl Interpreter<'_> {
 
     /// Expands `"${LIST[@]}"` into `fragments`, for an array in which some elements exist on only one branch of the
     /// script.
-    fn expand_optional_elements(
-        parameter: &Parameter,
+    fn expand_array_with_branch_dependent_elements(
+        parameter: &ParameterExpansion,
         elements: Vec<ArrayElement>,
         is_joined_or_unquoted: bool,
         fragments: &mut Vec<WordFragment>,
@@ -190,14 +199,14 @@ impl Interpreter<'_> {
         }
     }
 
-    fn expand_list_parameter(
+    fn expand_positional_parameters_or_whole_array(
         &mut self,
-        parameter: &Parameter,
-        expansion: ListExpansion,
+        parameter: &ParameterExpansion,
+        expansion: ListValuesAndQuoting,
         state: &mut ShellState,
         fragments: &mut Vec<WordFragment>,
     ) -> Option<()> {
-        let ListExpansion { list, rest, is_quoted, is_joined } = expansion;
+        let ListValuesAndQuoting { list, rest, is_quoted, is_joined } = expansion;
         let (list, rest) = match &parameter.operation {
             ParameterOperation::Value => (list, rest),
             ParameterOperation::Length => {
@@ -205,11 +214,11 @@ impl Interpreter<'_> {
                     None => PartialText::from(list.len().to_string()),
                     Some(unknown) => UnknownPiece::new(TextShape::Word, unknown.needs).into(),
                 };
-                fragments.push(make_expansion_fragment(count, is_quoted));
+                fragments.push(make_fragment_splittable_unless_quoted(count, is_quoted));
                 return Some(());
             }
             ParameterOperation::Substring { offset, length } if rest.is_none() => {
-                match self.slice_list_parameter(parameter, &list, offset, length.as_ref(), state)? {
+                match self.slice_positional_parameters_or_array(parameter, &list, offset, length.as_ref(), state)? {
                     Some(list) => (list, None),
                     None => (Vec::new(), Some(UnknownPiece::new(TextShape::Any, Needs::thing("a part of a list")))),
                 }
@@ -242,7 +251,7 @@ impl Interpreter<'_> {
             if index > 0 {
                 fragments.push(WordFragment::WordBoundary);
             }
-            fragments.push(make_expansion_fragment(text, is_quoted));
+            fragments.push(make_fragment_splittable_unless_quoted(text, is_quoted));
         }
         if let Some(rest) = rest {
             // The unknown values after the known ones start a new word.
@@ -273,9 +282,9 @@ impl Interpreter<'_> {
 
     /// Expands `${LIST[@]:offset:length}`. Returns `Some(None)` if a bound is unknown, and `None` if the execution path
     /// ends.
-    fn slice_list_parameter(
+    fn slice_positional_parameters_or_array(
         &mut self,
-        parameter: &Parameter,
+        parameter: &ParameterExpansion,
         list: &[PartialText],
         offset: &ShellWord,
         length: Option<&ShellWord>,
@@ -301,26 +310,26 @@ impl Interpreter<'_> {
 
     /// Expands `word` to a glob pattern, and charges the budget for matching the pattern anywhere in `subject`; `None`
     /// if the execution path ends or the budget is exhausted.
-    pub(super) fn expand_pattern_and_charge_budget(
+    pub(super) fn expand_glob_and_charge_budget_for_matching(
         &mut self,
         subject: &PartialText,
         word: &ShellWord,
         state: &mut ShellState,
     ) -> Option<Pattern> {
-        let pattern = self.expand_to_pattern(word, state)?;
-        let is_within_budget = self.try_charge_budget_for_reading([subject])
+        let pattern = self.expand_to_glob_pattern(word, state)?;
+        let is_within_budget = self.try_charge_budget_for_scanning_texts([subject])
             && self.world.budget_meter().work(pattern.estimate_match_work(subject));
         is_within_budget.then_some(pattern)
     }
 
     /// Expands `word` to a glob pattern; `None` if the execution path ends.
-    pub(super) fn expand_to_pattern(&mut self, word: &ShellWord, state: &mut ShellState) -> Option<Pattern> {
-        Some(Pattern::new(&self.expand_to_pattern_fragments(word, state)?, self.dialect))
+    pub(super) fn expand_to_glob_pattern(&mut self, word: &ShellWord, state: &mut ShellState) -> Option<Pattern> {
+        Some(Pattern::new(&self.expand_to_glob_pattern_parts(word, state)?, self.dialect))
     }
 
     /// Expands `word` to the parts of a glob pattern, without field splitting or pathname expansion; `None` if the
     /// execution path ends.
-    pub(super) fn expand_to_pattern_fragments(
+    pub(super) fn expand_to_glob_pattern_parts(
         &mut self,
         word: &ShellWord,
         state: &mut ShellState,
@@ -348,16 +357,21 @@ impl Interpreter<'_> {
 
 /// Returns true if neither the script nor the container sets a variable. If the expansion has no default, the script
 /// may rely on a value from outside the manifest, so the variable counts as unset only by an assumption.
-fn is_variable_unset(parameter: &Parameter, state: &ShellState, container: &dyn ContainerAtStartup) -> bool {
+fn is_variable_known_or_assumed_unset(
+    parameter: &ParameterExpansion,
+    state: &ShellState,
+    container: &dyn ContainerAtStartup,
+) -> bool {
     let name = parameter.name.as_str();
     let is_inherited = !state.variables.contains_key(name) && state.unknown_variables_reason.is_none();
     is_inherited
-        && ((handles_unset_variable(&parameter.operation) && container.is_variable_certainly_unset(name))
+        && ((is_default_assign_or_alternative_operation(&parameter.operation)
+            && container.is_variable_certainly_unset(name))
             || container.assumes_variable_is_unset(name))
 }
 
 /// Returns true if the operation in `${…}` defines the result for an unset variable, like `:-`, `:=` and `:+`.
-fn handles_unset_variable(operation: &ParameterOperation) -> bool {
+fn is_default_assign_or_alternative_operation(operation: &ParameterOperation) -> bool {
     matches!(
         operation,
         ParameterOperation::Default { .. } | ParameterOperation::Assign { .. } | ParameterOperation::Alternative { .. }
@@ -365,20 +379,24 @@ fn handles_unset_variable(operation: &ParameterOperation) -> bool {
 }
 
 /// The values of `$@`, `$*` or an array, with the quoting that decides how they become words.
-struct ListExpansion {
+struct ListValuesAndQuoting {
     list: Vec<PartialText>,
     rest: Option<UnknownPiece>,
     is_quoted: bool,
     is_joined: bool,
 }
 
-pub(super) fn make_expansion_fragment(text: PartialText, is_quoted: bool) -> WordFragment {
+pub(super) fn make_fragment_splittable_unless_quoted(text: PartialText, is_quoted: bool) -> WordFragment {
     if is_quoted { WordFragment::Unsplit { text, is_quoted: true } } else { WordFragment::Splittable(text) }
 }
 
 /// Returns the value of a special or positional parameter such as `$?` or `$1`. Returns `Some(None)` if the parameter
 /// is unset, and `None` if `name` is an ordinary variable.
-pub(super) fn read_special_parameter(name: &str, state: &ShellState, dialect: Dialect) -> Option<Option<PartialText>> {
+pub(super) fn read_special_or_positional_parameter(
+    name: &str,
+    state: &ShellState,
+    dialect: Dialect,
+) -> Option<Option<PartialText>> {
     let number = |needs: Needs| Some(Some(UnknownPiece::new(TextShape::Word, needs).into()));
     match name {
         "0" => Some(Some(state.parameters.zero.clone())),
@@ -427,7 +445,7 @@ pub(super) fn read_array_element(
     index: Option<usize>,
     array_name: &str,
 ) -> Option<PartialText> {
-    let leading = arrays::list_leading_certain_elements(array);
+    let leading = arrays::list_values_before_first_optional_element(array);
     match index {
         Some(index) if index < leading.len() => leading.into_iter().nth(index),
         Some(_) if leading.len() == array.len() => None,
@@ -437,5 +455,5 @@ pub(super) fn read_array_element(
 
 fn make_unknown_array_element(needs: Needs, array_name: &str, interpreter: &Interpreter) -> PartialText {
     PartialText::from(UnknownPiece::new(TextShape::Any, needs))
-        .narrow_to_shape(interpreter.world.shape_of_variable(array_name))
+        .replace_with_unknown_if_wider_than_shape(interpreter.world.shape_implied_by_variable_name(array_name))
 }

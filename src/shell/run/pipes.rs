@@ -1,7 +1,7 @@
 //! Commands that run concurrently: pipelines and background jobs.
 
 use super::files::ContainerFiles;
-use super::interpreter::{Interpreter, TouchedFiles};
+use super::interpreter::{FilesReadAndWritten, Interpreter};
 use super::shared::MAP_ENTRY_BYTES;
 use super::start::AfterServerStart;
 use super::state::{ExitStatus, ShellState};
@@ -26,12 +26,12 @@ impl Interpreter<'_> {
         self.background_depth -= 1;
         let touched = std::mem::replace(&mut self.touched, before);
         if touched.may_write_any {
-            state.files.mark_all_permanently_unknown(&NEEDS);
-            self.record_write_to_any_file();
+            state.files.mark_writable_files_unknown_despite_later_writes(&NEEDS);
+            self.record_that_any_file_may_be_written();
         }
         for path in touched.written {
-            state.files.mark_permanently_unknown(&path, &NEEDS, self.world);
-            self.record_file_write(&path);
+            state.files.mark_file_unknown_despite_later_writes(&path, &NEEDS, self.world);
+            self.record_write_for_race_detection(&path);
         }
         state.has_server |= self.outcome.starts.len() > starts;
         state.status = ExitStatus::Success;
@@ -40,14 +40,14 @@ impl Interpreter<'_> {
 
     /// Charges the budget for the memory that stores `path`: once for the interpreter, and once more for the files of
     /// each started server.
-    pub(super) fn charge_budget_for_recording_path(&self, path: &str) {
+    pub(super) fn charge_budget_for_storing_file_path(&self, path: &str) {
         self.world.budget_meter().keep((MAP_ENTRY_BYTES + path.len()) * (1 + self.outcome.starts.len()));
     }
 
     /// Records a write to `path`, so that races with concurrent commands are detected. The file becomes unknown to the
     /// servers that run in the background.
-    pub(super) fn record_file_write(&mut self, path: &str) {
-        self.charge_budget_for_recording_path(path);
+    pub(super) fn record_write_for_race_detection(&mut self, path: &str) {
+        self.charge_budget_for_storing_file_path(path);
         self.touched.written.insert(path.to_owned());
         for start in self.outcome.starts.iter_mut().filter(|start| start.after == AfterServerStart::RunsConcurrently) {
             start.files.mark_file_unknown(path, &Needs::thing("a script that goes on beside the server"), self.world);
@@ -56,7 +56,7 @@ impl Interpreter<'_> {
 
     /// Records a write that may affect any file. All writable files become unknown to the servers that run in the
     /// background.
-    pub(super) fn record_write_to_any_file(&mut self) {
+    pub(super) fn record_that_any_file_may_be_written(&mut self) {
         self.touched.may_write_any = true;
         for start in self.outcome.starts.iter_mut().filter(|start| start.after == AfterServerStart::RunsConcurrently) {
             start.files.mark_writable_files_unknown(&Needs::thing("a script that goes on beside the server"));
@@ -70,11 +70,11 @@ impl Interpreter<'_> {
         mut state: ShellState,
     ) -> Option<ShellState> {
         let before = std::mem::take(&mut self.touched);
-        let mut stages: Vec<TouchedFiles> = Vec::new();
+        let mut stages: Vec<FilesReadAndWritten> = Vec::new();
         let mut input = state.streams.stream_of_descriptor(0);
         let mut pipefail_status = ExitStatus::Success;
         for (index, command) in commands.iter().enumerate() {
-            let mut stage = self.fork_state(&state);
+            let mut stage = self.clone_state_and_charge_budget(&state);
             stage.streams.open.insert(0, input);
             let is_last = index + 1 == commands.len();
             if !is_last {
@@ -85,10 +85,10 @@ impl Interpreter<'_> {
             let Some(mut end) = end else {
                 // The command executes a server or never ends, so the script does not continue after the pipeline.
                 self.touched = before;
-                return if is_last { None } else { self.stop_at_pipe_stage_that_never_exits(&stages, state) };
+                return if is_last { None } else { self.end_execution_path_at_endless_pipe_stage(&stages, state) };
             };
             if index == 0 {
-                state.streams.forget_stdin_if_read_by(&end.streams);
+                state.streams.mark_stdin_unknown_if_child_read_from_it(&end.streams);
             }
             input = if is_last {
                 ShellStream::Null
@@ -110,23 +110,27 @@ impl Interpreter<'_> {
         };
         state.substitution_status = None;
         self.touched = before;
-        self.mark_racing_files_unknown(&stages, &mut state.files);
+        self.mark_files_raced_by_pipe_stages_unknown(&stages, &mut state.files);
         Some(state)
     }
 
     /// Ends the execution path at a pipeline command that never exits, such as the server in `redis-server | tee`. The
     /// later commands of the pipeline run concurrently with that command.
-    pub(super) fn stop_at_pipe_stage_that_never_exits(
+    pub(super) fn end_execution_path_at_endless_pipe_stage(
         &mut self,
-        stages: &[TouchedFiles],
+        stages: &[FilesReadAndWritten],
         mut state: ShellState,
     ) -> Option<ShellState> {
-        self.mark_racing_files_unknown(stages, &mut state.files);
+        self.mark_files_raced_by_pipe_stages_unknown(stages, &mut state.files);
         None
     }
 
     /// Marks as unknown each file that one command of a pipeline writes while another command reads or writes it.
-    pub(super) fn mark_racing_files_unknown(&mut self, stages: &[TouchedFiles], files: &mut ContainerFiles) {
+    pub(super) fn mark_files_raced_by_pipe_stages_unknown(
+        &mut self,
+        stages: &[FilesReadAndWritten],
+        files: &mut ContainerFiles,
+    ) {
         const NEEDS: Needs = Needs::thing("commands of a pipe that use the same file");
         for (index, stage) in stages.iter().enumerate() {
             for path in &stage.written {

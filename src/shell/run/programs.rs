@@ -2,7 +2,7 @@
 
 use super::call::ExpandedCommand;
 use super::interpreter::Interpreter;
-use super::names::{HARMLESS_PROGRAMS, base_name, is_server_program_name, mentions_server_program};
+use super::names::{HARMLESS_PROGRAMS, base_name, is_server_or_sentinel_program_name, mentions_server_program};
 use super::paths::{ResolvedPath, resolve_absolute_path};
 use super::searching::ANY_FILE;
 use super::state::{ExitStatus, PositionalParameters, ShellOptions, ShellState, ShellVariable, VariableValue};
@@ -13,21 +13,26 @@ use crate::shell::dialect::Dialect;
 use crate::shell::text::PartialText;
 
 impl Interpreter<'_> {
-    pub(super) fn run_program(&mut self, name: &str, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
+    pub(super) fn run_external_program(
+        &mut self,
+        name: &str,
+        call: ExpandedCommand,
+        state: ShellState,
+    ) -> Option<ShellState> {
         if !name.contains('/')
-            && let Some(path) = self.find_program_on_path(name, &state)
+            && let Some(path) = self.find_known_executable_in_path_variable(name, &state)
         {
             return match path {
-                Ok(path) => self.run_script_file_checking_permission(&path, &call, state),
+                Ok(path) => self.run_script_file_that_may_not_be_executable(&path, &call, state),
                 Err(needs) => {
-                    self.outcome.record_unfollowed_code(needs);
+                    self.outcome.record_code_that_cannot_be_simulated(needs);
                     None
                 }
             };
         }
         // A missing program after `exec` would stop the container, so in that case the program is assumed to exist.
-        if !call.is_exec && self.image_lacks_program(base_name(name), &state) {
-            return self.run_possibly_missing_command(state, |runner, state| {
+        if !call.is_exec && self.is_optional_program_known_to_be_missing(base_name(name), &state) {
+            return self.run_and_join_with_command_not_found_state(state, |runner, state| {
                 runner.dispatch_program_by_name(name, call, state)
             });
         }
@@ -36,10 +41,10 @@ impl Interpreter<'_> {
 
     fn dispatch_program_by_name(&mut self, name: &str, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
         let base = base_name(name).to_owned();
-        if is_server_program_name(&base) && (!name.contains('/') || !self.is_known_file(name, &state)) {
-            return self.record_server_start(&call, state);
+        if is_server_or_sentinel_program_name(&base) && (!name.contains('/') || !self.is_known_file(name, &state)) {
+            return self.run_server_command_and_record_start(&call, state);
         }
-        if name.contains('/') && !is_modelled_program(&base) {
+        if name.contains('/') && !is_non_server_program_simulated_by_name(&base) {
             return self.run_program_at_path(name, call, state);
         }
         match base.as_str() {
@@ -77,12 +82,12 @@ impl Interpreter<'_> {
             }
             WrappedCommand::Unknown => return self.run_unknown_program(call, &Needs::thing("its options"), state),
         };
-        let inner = call.skip_words(at);
+        let inner = call.without_first_words_bypassing_functions(at);
         if inner.words.is_empty() && inner.unknown_tail.is_none() {
             return Some(self.finish_with_unknown_output_and_status(&call.display_name(), state));
         }
         // The wrapped command is another process, so its variables and working directory do not affect the shell.
-        let mut process = self.fork_state(&state);
+        let mut process = self.clone_state_and_charge_budget(&state);
         if is_cleared {
             process.mark_variables_unknown(&Needs::thing("{}").with(call.display_name()));
         }
@@ -90,15 +95,20 @@ impl Interpreter<'_> {
             let value = text.map_or(VariableValue::Unset, VariableValue::Text);
             process.variables.insert(name, ShellVariable::new_exported(value));
         }
-        let end = self
-            .run_in_new_process(call.is_exec, process, |runner, process| runner.run_expanded_command(inner, process))?;
+        let end = self.run_in_child_or_exec_process(call.is_exec, process, |runner, process| {
+            runner.run_expanded_command(inner, process)
+        })?;
         Self::apply_subshell_effects(&mut state, end);
         Some(state)
     }
 
     /// Returns the path of the known executable file `name` in a folder that the script or the manifest puts on `PATH`;
     /// `None` if there is no such file, and `Some(Err(_))` if a volume with unknown content may contain it.
-    fn find_program_on_path(&mut self, name: &str, state: &ShellState) -> Option<Result<String, Needs>> {
+    fn find_known_executable_in_path_variable(
+        &mut self,
+        name: &str,
+        state: &ShellState,
+    ) -> Option<Result<String, Needs>> {
         let VariableValue::Text(path) = state.read_variable("PATH", self.world) else { return None };
         let start = path.known_prefix().to_owned();
         for folder in start.split(':').filter(|folder| folder.starts_with('/')) {
@@ -106,7 +116,7 @@ impl Interpreter<'_> {
             match state.files.look_up_path(&candidate, self.world) {
                 PathEntry::File(_) if !self.world.is_executable(&candidate) => {}
                 PathEntry::File(_) => return Some(Ok(candidate)),
-                PathEntry::Unknown(needs) if self.world.locate_in_pod(&candidate) != candidate => {
+                PathEntry::Unknown(needs) if self.world.to_volume_qualified_path(&candidate) != candidate => {
                     return Some(Err(needs));
                 }
                 PathEntry::Unknown(_) | PathEntry::Missing | PathEntry::Folder => {}
@@ -128,7 +138,7 @@ impl Interpreter<'_> {
     ) -> Option<ShellState> {
         match resolve_absolute_path(&PartialText::from(program_path), &state) {
             ResolvedPath::Known(path) if self.is_known_file(&path, &state) => {
-                self.run_script_file_checking_permission(&path, &call, state)
+                self.run_script_file_that_may_not_be_executable(&path, &call, state)
             }
             ResolvedPath::Known(path) => {
                 if matches!(state.files.look_up_path(&path, self.world), PathEntry::Missing) {
@@ -139,7 +149,7 @@ impl Interpreter<'_> {
                     return self.run_known_image_command(&known, call, state);
                 }
                 if let PathEntry::Unknown(needs) = state.files.look_up_path(&path, self.world) {
-                    self.record_unreadable_mounted_script(&path, &needs);
+                    self.record_unreadable_script_if_in_read_only_mount(&path, &needs);
                 }
                 self.run_unknown_program(&call, &Needs::thing("{}").with(path), state)
             }
@@ -149,7 +159,7 @@ impl Interpreter<'_> {
 
     /// Runs a script file with known content. A file without execute permission may fail, and the calling script then
     /// continues. After `exec` such a failure would stop the container, so the file is assumed to be executable.
-    fn run_script_file_checking_permission(
+    fn run_script_file_that_may_not_be_executable(
         &mut self,
         path: &str,
         call: &ExpandedCommand,
@@ -158,22 +168,24 @@ impl Interpreter<'_> {
         if call.is_exec || self.world.is_executable(path) {
             return self.run_script_file(path, call, state);
         }
-        self.run_possibly_missing_command(state, |runner, state| runner.run_script_file(path, call, state))
+        self.run_and_join_with_command_not_found_state(state, |runner, state| runner.run_script_file(path, call, state))
     }
 
     fn run_script_file(&mut self, path: &str, call: &ExpandedCommand, mut state: ShellState) -> Option<ShellState> {
         let PathEntry::File(content) = self.look_up_path_and_record_read(path, &state) else {
             return self.run_unknown_program(call, &Needs::thing("{}").with(path), state);
         };
-        let Some(text) = content.text_if_certain().as_ref().and_then(PartialText::as_known_str).map(str::to_owned)
+        let Some(text) =
+            content.text_if_present_on_all_branches().as_ref().and_then(PartialText::as_known_str).map(str::to_owned)
         else {
             return self.run_unknown_program(call, &Needs::thing("the text of {}").with(path), state);
         };
         let Some((dialect, options)) = parse_shebang(&text) else {
             self.outcome.has_script = true;
             if mentions_server_program(&text) {
-                self.outcome
-                    .record_unfollowed_code(Needs::answer("what {} does, which is not a shell script").with(path));
+                self.outcome.record_code_that_cannot_be_simulated(
+                    Needs::answer("what {} does, which is not a shell script").with(path),
+                );
             }
             return self.run_unknown_program(call, &Needs::thing("{}").with(path), state);
         };
@@ -183,11 +195,13 @@ impl Interpreter<'_> {
             list: call.arguments().to_vec(),
             unknown_tail: call.unknown_tail.clone(),
         };
-        let is_missing = dialect == Dialect::Bash && !call.is_exec && self.image_lacks_program("bash", &state);
+        let is_missing =
+            dialect == Dialect::Bash && !call.is_exec && self.is_optional_program_known_to_be_missing("bash", &state);
         let before = std::mem::replace(&mut self.dialect, dialect);
         let options = std::mem::replace(&mut state.options, options);
         let run = |runner: &mut Self, state| runner.run_script_in_new_shell(&text, parameters, call.is_exec, state);
-        let end = if is_missing { self.run_possibly_missing_command(state, run) } else { run(self, state) };
+        let end =
+            if is_missing { self.run_and_join_with_command_not_found_state(state, run) } else { run(self, state) };
         self.dialect = before;
         end.map(|end| ShellState { options, ..end })
     }
@@ -211,7 +225,9 @@ impl Interpreter<'_> {
             if !is_long && word.contains(['l', 'O', 'k', 'n', 'r'])
                 || matches!(word, "--login" | "--rcfile" | "--init-file")
             {
-                self.outcome.record_unfollowed_code(Needs::answer("what `{} {}` changes").with(program).with(word));
+                self.outcome.record_code_that_cannot_be_simulated(
+                    Needs::answer("what `{} {}` changes").with(program).with(word),
+                );
             }
             if is_long {
                 continue;
@@ -249,7 +265,7 @@ impl Interpreter<'_> {
             return self.run_script_from_stdin(call, script_index, state);
         };
         let Some(known) = first.as_known_str().map(str::to_owned) else {
-            return self.run_unknown_program(call, &first.missing_input(), state);
+            return self.run_unknown_program(call, &first.missing_input_of_first_unknown_piece(), state);
         };
         let list: Vec<PartialText> = call.words.iter().skip(script_index + 1).cloned().collect();
         if is_inline_script {
@@ -271,12 +287,17 @@ impl Interpreter<'_> {
             return self.run_unknown_program(call, &Needs::thing("the script {}").with(known), state);
         };
         if let Some(known) = self.world.find_known_image_command(&path, &parameters.list) {
-            let inner = call.skip_words(script_index);
+            let inner = call.without_first_words_bypassing_functions(script_index);
             return self.run_known_image_command(&known, inner, state);
         }
         match self.look_up_path_and_record_read(&path, &state) {
             PathEntry::File(content) => {
-                match content.text_if_certain().as_ref().and_then(PartialText::as_known_str).map(str::to_owned) {
+                match content
+                    .text_if_present_on_all_branches()
+                    .as_ref()
+                    .and_then(PartialText::as_known_str)
+                    .map(str::to_owned)
+                {
                     Some(text) => {
                         self.outcome.scripts.push(path);
                         self.run_script_in_new_shell(&text, parameters, call.is_exec, state)
@@ -289,7 +310,7 @@ impl Interpreter<'_> {
                 Some(ShellState { status: ExitStatus::Failure, ..state })
             }
             PathEntry::Unknown(needs) => {
-                self.record_unreadable_mounted_script(&path, &needs);
+                self.record_unreadable_script_if_in_read_only_mount(&path, &needs);
                 self.outcome.has_script = true;
                 self.run_unknown_program(call, &needs, state)
             }
@@ -318,11 +339,11 @@ impl Interpreter<'_> {
 
     /// Records that the content of the script at `path` is unknown, if the script is in a read-only mount such as a
     /// ConfigMap.
-    pub(super) fn record_unreadable_mounted_script(&mut self, path: &str, needs: &Needs) {
+    pub(super) fn record_unreadable_script_if_in_read_only_mount(&mut self, path: &str, needs: &Needs) {
         if self.world.is_in_read_only_mount(path) {
             self.outcome.has_script = true;
             self.outcome.unreadable_script.get_or_insert_with(|| needs.clone());
-            self.outcome.record_unfollowed_code(needs.clone());
+            self.outcome.record_code_that_cannot_be_simulated(needs.clone());
         }
     }
 
@@ -334,7 +355,7 @@ impl Interpreter<'_> {
         is_exec: bool,
         mut state: ShellState,
     ) -> Option<ShellState> {
-        let mut inner = self.fork_state(&state);
+        let mut inner = self.clone_state_and_charge_budget(&state);
         let world = self.world;
         for (name, variable) in inner.variables.iter_mut().filter(|(_, variable)| !variable.is_exported) {
             if world.environment_variable(name).as_known_str().is_some() {
@@ -349,7 +370,8 @@ impl Interpreter<'_> {
         inner.shadowed.clear();
         inner.parameters = parameters;
         let conditions = std::mem::take(&mut self.condition_depth);
-        let end = self.run_in_new_process(is_exec, inner, |runner, inner| runner.run_whole_script(script, inner));
+        let end =
+            self.run_in_child_or_exec_process(is_exec, inner, |runner, inner| runner.run_whole_script(script, inner));
         self.condition_depth = conditions;
         Self::apply_subshell_effects(&mut state, end?);
         Some(state)
@@ -362,22 +384,24 @@ impl Interpreter<'_> {
             for name in ["BASH_ENV", "BASHOPTS", "SHELLOPTS"] {
                 let is_given = matches!(state.read_variable(name, self.world), VariableValue::Text(text) if text.as_known_str().is_some_and(|text| !text.is_empty()));
                 if is_given {
-                    self.outcome.record_unfollowed_code(Needs::answer("what {} changes").with(name));
+                    self.outcome.record_code_that_cannot_be_simulated(Needs::answer("what {} changes").with(name));
                 }
             }
         }
         self.parse_script_and_run(script, |runner, parsed| {
             if let Some(broken) = &parsed.syntax_error {
-                runner.outcome.record_unfollowed_code(
+                runner.outcome.record_code_that_cannot_be_simulated(
                     Needs::thing("a script without a syntax error ({})")
-                        .with_reason_clause("a script has a syntax error ({})")
+                        .with_custom_reason_for_unknown_fact("a script has a syntax error ({})")
                         .with(&broken.message),
                 );
             }
             let may_end =
                 runner.dialect == Dialect::Posix && parsed.first_bash_only_line.is_some() && runner.is_in_child_shell();
             let end = if may_end {
-                runner.run_script_that_may_abort(state, |runner, state| runner.run_list(&parsed.list, state))?
+                runner.run_and_join_with_aborted_script_state(state, |runner, state| {
+                    runner.run_list(&parsed.list, state)
+                })?
             } else {
                 runner.run_list(&parsed.list, state)?
             };
@@ -404,7 +428,7 @@ impl Interpreter<'_> {
         let mentions_a_server = call.words.iter().any(|word| word.as_known_str().is_some_and(mentions_server_program));
         let replaces_shell = call.is_exec;
         if name.is_none() || mentions_a_server || replaces_shell {
-            self.outcome.record_unfollowed_code(
+            self.outcome.record_code_that_cannot_be_simulated(
                 name.map_or_else(|| needs.clone(), |name| Needs::answer("what {} starts").with(name)),
             );
         }
@@ -413,9 +437,9 @@ impl Interpreter<'_> {
         }
         let program = name.map_or_else(|| needs.clone(), |name| Needs::thing("{}").with(name));
         state.files.mark_writable_files_unknown(&program);
-        self.record_write_to_any_file();
+        self.record_that_any_file_may_be_written();
         if let Some(name) = name.filter(|name| state.has_server && base_name(name).ends_with(".sh")) {
-            self.record_runtime_config_change(name);
+            self.record_possible_runtime_config_change(name);
         }
         self.print_unknown_output(&program, &mut state);
         Some(ShellState { status: ExitStatus::Unknown, ..state })
@@ -424,15 +448,17 @@ impl Interpreter<'_> {
 
 /// Returns true for a program whose arguments stay known even if some exist on only one branch of the script: a server,
 /// `exec` or a wrapper such as `env`.
-pub(super) fn supports_optional_arguments(program: &str) -> bool {
+pub(super) fn are_branch_dependent_arguments_tracked_for(program: &str) -> bool {
     let base = base_name(program);
-    is_server_program_name(base) || program == "exec" || super::wrappers::is_wrapper_program(base)
+    is_server_or_sentinel_program_name(base)
+        || program == "exec"
+        || super::wrappers::is_program_that_wraps_another_command(base)
 }
 
 /// Returns true if the interpreter recognises a program by its file name, in whichever folder it is installed.
-fn is_modelled_program(program_name: &str) -> bool {
+fn is_non_server_program_simulated_by_name(program_name: &str) -> bool {
     matches!(program_name, "sh" | "dash" | "ash" | "bash" | "redis-cli" | "valkey-cli" | "keydb-cli")
-        || super::wrappers::is_wrapper_program(program_name)
+        || super::wrappers::is_program_that_wraps_another_command(program_name)
         || HARMLESS_PROGRAMS.contains(&program_name)
         || super::tools::is_simulated_tool(program_name)
 }

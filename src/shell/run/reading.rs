@@ -8,7 +8,7 @@ use super::streams::ShellStream;
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
 use crate::shell::text::PartialText;
-use crate::shell::tools::read_fields::{split_line_for_variables, split_line_into_fields};
+use crate::shell::tools::read_fields::{split_line_into_fields, split_line_into_one_value_per_variable};
 
 /// The variable names and options of a `read` command.
 struct ReadOptions {
@@ -23,7 +23,7 @@ impl ReadOptions {
     /// Parses the arguments of `read`; `None` if an argument is unknown or unsupported.
     fn from_read_command(call: &ExpandedCommand) -> Option<Self> {
         let mut read = Self { names: Vec::new(), is_raw: false, is_array: false };
-        for word in call.known_arguments()? {
+        for word in call.arguments_if_all_known()? {
             match word.strip_prefix('-') {
                 Some(letters) if read.names.is_empty() && letters.chars().all(|letter| "ra".contains(letter)) => {
                     read.is_raw |= letters.contains('r');
@@ -66,27 +66,27 @@ impl Interpreter<'_> {
                 state.set_variable(name, VariableValue::Array(fields.collect()), self.world);
                 return state;
             }
-            let values = split_line_for_variables(&line, &ifs, options.names.len());
+            let values = split_line_into_one_value_per_variable(&line, &ifs, options.names.len());
             for (name, value) in options.names.iter().zip(values) {
                 state.set_variable(name, VariableValue::Text(PartialText::from(value)), self.world);
             }
             return state;
         }
         let input = self.read_stdin(&state);
-        state.streams.open.insert(0, ShellStream::Unknown(input.missing_input()));
-        self.mark_named_variables_unknown(call, state)
+        state.streams.open.insert(0, ShellStream::Unknown(input.missing_input_of_first_unknown_piece()));
+        self.mark_variables_that_builtin_may_set_unknown(call, state)
     }
 
     /// Runs bash's `mapfile -t NAME`, which stores each input line as an array element.
     pub(super) fn run_mapfile(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
-        let name = match call.known_arguments().as_deref() {
+        let name = match call.arguments_if_all_known().as_deref() {
             Some(["-t", name]) if self.dialect == Dialect::Bash && !name.starts_with('-') => Some((*name).to_owned()),
             _ => None,
         };
         let input = self.read_stdin(&state);
         state.streams.open.insert(0, ShellStream::Input(PartialText::default()));
         let (Some(name), Some(text)) = (name, input.as_known_str()) else {
-            return self.mark_named_variables_unknown(call, state);
+            return self.mark_variables_that_builtin_may_set_unknown(call, state);
         };
         let lines = text.split_terminator('\n').map(|line| ArrayElement::Certain(PartialText::from(line)));
         state.set_variable(&name, VariableValue::Array(lines.collect()), self.world);
@@ -94,10 +94,14 @@ impl Interpreter<'_> {
     }
 
     /// Marks as unknown the variables that a command such as `read` or `getopts` may set.
-    pub(super) fn mark_named_variables_unknown(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
+    pub(super) fn mark_variables_that_builtin_may_set_unknown(
+        &mut self,
+        call: &ExpandedCommand,
+        mut state: ShellState,
+    ) -> ShellState {
         let name = call.display_name();
-        let Some(words) = call.known_arguments() else {
-            state.mark_shell_environment_unknown(&Needs::thing("`{}`").with(&name));
+        let Some(words) = call.arguments_if_all_known() else {
+            state.mark_variables_functions_args_and_cwd_unknown(&Needs::thing("`{}`").with(&name));
             return ShellState { status: ExitStatus::Unknown, ..state };
         };
         let words: Vec<String> = words.into_iter().map(str::to_owned).collect();

@@ -62,7 +62,7 @@ impl Interpreter<'_> {
                 );
             }
             None => {
-                let skipped = self.fork_state(&state);
+                let skipped = self.clone_state_and_charge_budget(&state);
                 on_failure(
                     self,
                     ShellState { status: ExitStatus::Failure, ..restore_descriptors(skipped, saved.clone()) },
@@ -89,14 +89,14 @@ impl Interpreter<'_> {
     }
 
     /// Applies redirections for the rest of the script, as `exec` without a command does.
-    pub(super) fn apply_redirects_permanently(
+    pub(super) fn apply_redirects_for_rest_of_script(
         &mut self,
         redirects: &[Redirect],
         mut state: ShellState,
     ) -> Option<ShellState> {
         let mut failed_state = None;
         for redirect in redirects {
-            let before = self.fork_state(&state);
+            let before = self.clone_state_and_charge_budget(&state);
             let opened = self.open_redirect(redirect, &mut state)?;
             if opened.succeeds != Some(true) {
                 let files = state.files.clone();
@@ -136,7 +136,7 @@ impl Interpreter<'_> {
             },
             RedirectKind::ReadWrite(word) => {
                 if let Some(path) = self.expand_redirect_target(word, state)? {
-                    self.record_dev_tcp_connection(&path, state);
+                    self.record_dev_tcp_use_as_possible_config_change(&path, state);
                     self.mark_file_unknown(&path, &Needs::thing("a file that is open for both"), state);
                 }
                 (0, ShellStream::Unknown(Needs::thing("a file that is open for both")), None)
@@ -162,7 +162,7 @@ impl Interpreter<'_> {
             },
             RedirectKind::Duplicate(word) => {
                 let text = self.expand_word_without_splitting(word, state)?;
-                let (stream, succeeds) = duplicate_descriptor(&text, state);
+                let (stream, succeeds) = duplicate_descriptor_and_report_success(&text, state);
                 (1, stream, succeeds)
             }
         };
@@ -240,10 +240,12 @@ impl Interpreter<'_> {
         match path {
             ResolvedPath::Known(path) if path == "/dev/null" => ShellStream::Input(PartialText::default()),
             ResolvedPath::Known(path) => {
-                let is_written = state.streams.is_open_for_writing(&self.world.locate_in_pod(path));
-                self.record_open_file(path, true, state);
-                match self.read_file_and_record_inspection(path, state) {
-                    PathEntry::File(content) if !is_written => ShellStream::Input(content.text_or_unknown(path)),
+                let is_written = state.streams.is_open_for_writing(&self.world.to_volume_qualified_path(path));
+                self.record_file_as_open_for_nested_commands(path, true, state);
+                match self.read_file_and_record_that_its_text_matters(path, state) {
+                    PathEntry::File(content) if !is_written => {
+                        ShellStream::Input(content.text_or_unknown_if_branch_dependent(path))
+                    }
                     PathEntry::Unknown(needs) => ShellStream::Unknown(needs),
                     _ => ShellStream::Unknown(Needs::thing("the text of {}").with(path)),
                 }
@@ -254,11 +256,11 @@ impl Interpreter<'_> {
 
     /// Records a redirection to bash's `/dev/tcp/…`, because commands on that connection may reconfigure a running
     /// server.
-    fn record_dev_tcp_connection(&mut self, path: &ResolvedPath, state: &ShellState) {
+    fn record_dev_tcp_use_as_possible_config_change(&mut self, path: &ResolvedPath, state: &ShellState) {
         if matches!(path, ResolvedPath::Known(path) if path.starts_with("/dev/tcp/"))
             && self.server_may_be_running(state)
         {
-            self.record_runtime_config_change("/dev/tcp");
+            self.record_possible_runtime_config_change("/dev/tcp");
         }
     }
 
@@ -270,7 +272,7 @@ impl Interpreter<'_> {
         state: &mut ShellState,
     ) -> ShellStream {
         const TWICE: Needs = Needs::thing("a file that is written through two descriptors");
-        self.record_dev_tcp_connection(&path, state);
+        self.record_dev_tcp_use_as_possible_config_change(&path, state);
         match path {
             ResolvedPath::Known(path) if path.starts_with("/dev/") || path.starts_with("/proc/") => ShellStream::Null,
             ResolvedPath::Known(path)
@@ -279,20 +281,20 @@ impl Interpreter<'_> {
                 ShellStream::Null
             }
             ResolvedPath::Known(path) => {
-                let is_already_open = self.invalidate_readers_if_file_is_open(&path, state);
-                self.record_open_file(&path, false, state);
+                let is_already_open = self.check_if_open_and_make_readers_input_unknown(&path, state);
+                self.record_file_as_open_for_nested_commands(&path, false, state);
                 if is_already_open {
                     self.mark_file_unknown(&ResolvedPath::Known(path), &TWICE, state);
                     return ShellStream::Unknown(TWICE);
                 }
                 if truncates || matches!(state.files.look_up_path(&path, self.world), PathEntry::Missing) {
-                    self.set_file_content(&path, FileContent::default(), state);
+                    self.overwrite_file_without_checking_if_open(&path, FileContent::default(), state);
                 }
                 ShellStream::File(path)
             }
             ResolvedPath::Unknown(needs) => {
                 state.files.mark_writable_files_unknown(&needs);
-                self.record_write_to_any_file();
+                self.record_that_any_file_may_be_written();
                 ShellStream::Unknown(needs.clone())
             }
         }
@@ -300,7 +302,7 @@ impl Interpreter<'_> {
 
     /// Returns the file or folder that is currently at `path`, and records the path as read.
     pub(super) fn look_up_path_and_record_read(&mut self, path: &str, state: &ShellState) -> PathEntry {
-        self.charge_budget_for_recording_path(path);
+        self.charge_budget_for_storing_file_path(path);
         self.touched.read.insert(path.to_owned());
         state.files.look_up_path(path, self.world)
     }
@@ -325,7 +327,10 @@ fn is_known_or_non_empty_piece(piece: &TextPiece) -> bool {
 
 /// Simulates `>&N` or `>&-`. Returns the stream to redirect to, and `Some(true)` if the redirection succeeds or `None`
 /// if that is unknown.
-fn duplicate_descriptor(descriptor: &PartialText, state: &mut ShellState) -> (ShellStream, Option<bool>) {
+fn duplicate_descriptor_and_report_success(
+    descriptor: &PartialText,
+    state: &mut ShellState,
+) -> (ShellStream, Option<bool>) {
     match descriptor.as_known_str().map(str::parse::<u32>) {
         Some(Ok(from)) => {
             let stream = state.streams.stream_of_descriptor(from);
@@ -355,7 +360,7 @@ fn restore_descriptors(mut state: ShellState, saved: SavedDescriptors) -> ShellS
 impl ShellCommand {
     /// Returns true for `{ (…) > A; } > B`, a redirected group around only a redirected subshell. dash and busybox drop
     /// the subshell's redirections there, while bash applies both.
-    pub(super) fn loses_subshell_redirects_in_dash(&self) -> bool {
+    pub(super) fn is_redirected_group_around_redirected_subshell(&self) -> bool {
         !self.redirects.is_empty() && is_group_around_redirected_subshell(&self.kind)
     }
 }

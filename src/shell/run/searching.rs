@@ -24,7 +24,7 @@ const NON_INSPECTING_PROGRAMS: [&str; 14] = [
 impl Interpreter<'_> {
     /// Returns the file at `path` for a command that depends on its text, such as `grep`. Records both `path` and the
     /// mounted file that it was copied from as files whose text a fix must not change.
-    pub(super) fn read_file_and_record_inspection(&mut self, path: &str, state: &ShellState) -> PathEntry {
+    pub(super) fn read_file_and_record_that_its_text_matters(&mut self, path: &str, state: &ShellState) -> PathEntry {
         let entry = self.look_up_path_and_record_read(path, state);
         self.outcome.inspected_files.insert(path.to_owned());
         if let PathEntry::File(FileContent { origin: Some(origin), .. }) = &entry {
@@ -35,7 +35,12 @@ impl Interpreter<'_> {
 
     /// Records the files and folders in a command's arguments as files whose text a fix must not change, unless the
     /// program only copies data.
-    pub(super) fn record_operands_as_inspected(&mut self, program: &str, call: &ExpandedCommand, state: &ShellState) {
+    pub(super) fn record_operand_files_whose_text_may_matter(
+        &mut self,
+        program: &str,
+        call: &ExpandedCommand,
+        state: &ShellState,
+    ) {
         if NON_INSPECTING_PROGRAMS.contains(&program) || SOCKET_PROGRAMS.contains(&program) {
             return;
         }
@@ -44,23 +49,25 @@ impl Interpreter<'_> {
                 return;
             }
             if let ResolvedPath::Known(path) = resolve_absolute_path(word, state) {
-                self.charge_budget_for_recording_path(&path);
+                self.charge_budget_for_storing_file_path(&path);
                 self.outcome.inspected_files.insert(path);
             }
-            self.record_paths_in_text_as_inspected(word.known_prefix());
+            self.record_absolute_paths_in_text_as_read(word.known_prefix());
         }
     }
 
     /// Records the absolute paths inside `text`, such as `--file=/etc/redis/redis.conf` or a command that runs later,
     /// as files whose text a fix must not change.
-    pub(super) fn record_paths_in_text_as_inspected(&mut self, text: &str) {
-        for path in text.split(is_path_delimiter).filter(|word| word.len() > 1 && word.starts_with('/')) {
-            self.charge_budget_for_recording_path(path);
+    pub(super) fn record_absolute_paths_in_text_as_read(&mut self, text: &str) {
+        for path in
+            text.split(separates_path_from_surrounding_text).filter(|word| word.len() > 1 && word.starts_with('/'))
+        {
+            self.charge_budget_for_storing_file_path(path);
             self.outcome.inspected_files.insert(path.trim_end_matches('/').to_owned());
         }
     }
 }
 
-fn is_path_delimiter(character: char) -> bool {
+fn separates_path_from_surrounding_text(character: char) -> bool {
     character.is_whitespace() || "'\"`=:;,|&<>()".contains(character)
 }

@@ -12,7 +12,7 @@ use crate::shell::tools::sed::{SedCall, SedProgram};
 
 impl Interpreter<'_> {
     pub(super) fn run_sed(&mut self, call: &ExpandedCommand, mut state: ShellState) -> ShellState {
-        if let Some(password) = self.simulate_sed_escaping_password(call, &state) {
+        if let Some(password) = self.predict_output_if_sed_only_escapes_password(call, &state) {
             return self.print_and_succeed(&password, state);
         }
         let Some(sed) = Some(call.arguments())
@@ -24,7 +24,7 @@ impl Interpreter<'_> {
         };
         if sed.may_write_other_files {
             state.files.mark_writable_files_unknown(&Needs::thing("sed"));
-            self.record_write_to_any_file();
+            self.record_that_any_file_may_be_written();
         }
         if !sed.in_place {
             return self.run_sed_to_stdout(&sed, call, state);
@@ -46,7 +46,7 @@ impl Interpreter<'_> {
             }
             match (self.look_up_path_and_record_read(&path, &state), &sed.program) {
                 (PathEntry::File(content), Some(program)) if self.world.is_writable(&path) == Some(true) => {
-                    self.edit_file_with_sed(&path, &content, program, call, &mut state);
+                    self.edit_file_in_place_with_sed(&path, &content, program, call, &mut state);
                 }
                 (PathEntry::Missing, _) => state.status = ExitStatus::Failure,
                 _ if self.world.is_writable(&path) == Some(false) => state.status = ExitStatus::Failure,
@@ -61,8 +61,12 @@ impl Interpreter<'_> {
 
     /// Returns the output of `sed 's/[\/&]/\\&/g'` for an unknown password, which is still one word after escaping;
     /// `None` for any other script or input.
-    fn simulate_sed_escaping_password(&mut self, call: &ExpandedCommand, state: &ShellState) -> Option<PartialText> {
-        let words = call.known_arguments()?;
+    fn predict_output_if_sed_only_escapes_password(
+        &mut self,
+        call: &ExpandedCommand,
+        state: &ShellState,
+    ) -> Option<PartialText> {
+        let words = call.arguments_if_all_known()?;
         let (["-e", script] | [script]) = words.as_slice() else { return None };
         if !script.starts_with("s/[") || !script.ends_with("]/\\\\&/g") {
             return None;
@@ -71,7 +75,7 @@ impl Interpreter<'_> {
         (input.clone().without_trailing_newlines().overall_shape() == TextShape::Token).then_some(input)
     }
 
-    fn edit_file_with_sed(
+    fn edit_file_in_place_with_sed(
         &mut self,
         path: &str,
         content: &FileContent,
@@ -83,15 +87,21 @@ impl Interpreter<'_> {
         {
             return;
         }
-        state.files.remove_link_record(path, self.world); // `sed -i` writes a new file, which replaces a link.
-        let edited = match content.text_if_certain() {
+        state.files.stop_treating_path_as_symlink(path, self.world); // `sed -i` writes a new file, which replaces a link.
+        let edited = match content.text_if_present_on_all_branches() {
             Some(text) => Some(FileContent::from(program.apply_to_text(&text))),
-            None if program.edits_lines_independently() => Some(content.map_lines(|text| program.apply_to_text(text))),
+            None if program.edits_lines_independently() => {
+                Some(content.map_segments_with_line_wise_edit(|text| program.apply_to_text(text)))
+            }
             None => None,
         };
         match edited {
             // If `sed` changed nothing, the original content is kept, with its record of the mounted source file.
-            Some(edited) if content.text_if_certain().is_some_and(|text| edited.text_if_certain() == Some(text)) => {
+            Some(edited)
+                if content
+                    .text_if_present_on_all_branches()
+                    .is_some_and(|text| edited.text_if_present_on_all_branches() == Some(text)) =>
+            {
                 self.overwrite_file(path, content.clone(), state);
             }
             Some(edited) => self.overwrite_file(path, edited, state),
@@ -144,7 +154,7 @@ impl Interpreter<'_> {
                         .iter()
                         .all(|part| self.try_charge_budget_for_regex_search(call.arguments(), &part.text)) =>
             {
-                let edited = content.map_lines(|text| program.apply_to_text(text));
+                let edited = content.map_segments_with_line_wise_edit(|text| program.apply_to_text(text));
                 self.overwrite_file(&path, edited, &mut state);
             }
             _ => self.mark_file_unknown(&ResolvedPath::Known(path), &Needs::thing("replace_in_file"), &mut state),

@@ -10,10 +10,14 @@ use super::world::PathEntry;
 impl Interpreter<'_> {
     /// Records the start of a server or Sentinel, and returns the state after the server exits or daemonizes; `None` if
     /// the execution path ends with the server, as after `exec`.
-    pub(super) fn record_server_start(&mut self, call: &ExpandedCommand, state: ShellState) -> Option<ShellState> {
+    pub(super) fn run_server_command_and_record_start(
+        &mut self,
+        call: &ExpandedCommand,
+        state: ShellState,
+    ) -> Option<ShellState> {
         if call
-            .known_arguments()
-            .is_some_and(|words| words.first().is_some_and(|option| is_option_that_exits_immediately(option)))
+            .arguments_if_all_known()
+            .is_some_and(|words| words.first().is_some_and(|option| is_option_that_exits_without_serving(option)))
         {
             return Some(self.finish_with_unknown_output_and_status("redis-server", state));
         }
@@ -25,11 +29,11 @@ impl Interpreter<'_> {
             files: state.files.clone(),
             directory: state.directory.clone(),
             input: Some(self.read_stdin(&state)).filter(|input| input.as_known_str().is_some()),
-            after: self.classify_behaviour_after_server_start(call),
+            after: self.classify_script_behaviour_after_server_start(call),
             is_built_by_image: false,
         };
         if state.has_server && !start.is_sentinel() && self.outcome.starts.iter().any(|other| !other.is_sentinel()) {
-            self.outcome.record_unfollowed_code(SEVERAL_SERVERS);
+            self.outcome.record_code_that_cannot_be_simulated(SEVERAL_SERVERS);
         }
         // The budget is charged because this server start is compared with each earlier one, and its files are read
         // later.
@@ -53,7 +57,7 @@ impl Interpreter<'_> {
     }
 
     /// Returns what the script does after it starts a server with this command.
-    pub(super) fn classify_behaviour_after_server_start(&self, call: &ExpandedCommand) -> AfterServerStart {
+    pub(super) fn classify_script_behaviour_after_server_start(&self, call: &ExpandedCommand) -> AfterServerStart {
         if self.background_depth > 0 {
             AfterServerStart::RunsConcurrently
         } else if call.is_exec {
@@ -75,11 +79,11 @@ impl Interpreter<'_> {
         let ResolvedPath::Known(path) = resolve_absolute_path(file, state) else { return false };
         let PathEntry::File(content) = state.files.look_up_path(&path, self.world) else { return false };
         self.world.budget_meter().work(content.size_in_bytes());
-        content.segments().iter().any(|part| part.text.as_known_str().is_some_and(sets_daemonize))
+        content.segments().iter().any(|part| part.text.as_known_str().is_some_and(has_daemonize_yes_line))
     }
 }
 
-fn sets_daemonize(config_text: &str) -> bool {
+fn has_daemonize_yes_line(config_text: &str) -> bool {
     config_text.lines().any(|line| {
         let mut words = line.split_whitespace();
         words.next().is_some_and(|word| word.eq_ignore_ascii_case("daemonize"))
@@ -87,6 +91,6 @@ fn sets_daemonize(config_text: &str) -> bool {
     })
 }
 
-fn is_option_that_exits_immediately(option: &str) -> bool {
+fn is_option_that_exits_without_serving(option: &str) -> bool {
     matches!(option, "--version" | "-v" | "--help" | "-h" | "--test-memory" | "--check-system")
 }

@@ -22,24 +22,24 @@ impl Interpreter<'_> {
         let appends = self.dialect == Dialect::Posix && assignments.iter().any(|assignment| assignment.is_append);
         if appends && !call.words.is_empty() {
             // dash does not support `NAME+=value`, and treats it as the name of a command.
-            self.outcome.record_unfollowed_code(
+            self.outcome.record_code_that_cannot_be_simulated(
                 Needs::thing("a command without a `+=` before it")
-                    .with_reason_clause("the start script has a `+=` before a command"),
+                    .with_custom_reason_for_unknown_fact("the start script has a `+=` before a command"),
             );
         }
         if call.words.is_empty() && call.unknown_tail.is_none() {
             return self.run_assignments_without_command(command, assignments, state);
         }
         if call.known_word_at(0) == Some("exec") && call.words.len() == 1 && call.unknown_tail.is_none() {
-            return self.apply_redirects_permanently(&command.redirects, state);
+            return self.apply_redirects_for_rest_of_script(&command.redirects, state);
         }
         state.substitution_status = None;
         let is_builtin = call.known_word_at(0).is_some_and(is_special_builtin);
         let is_special = is_builtin && self.dialect == Dialect::Posix;
-        let before = self.set_variables_for_one_command(assignments, &mut state)?;
-        self.mark_redirect_dependent_values_unknown(command, assignments, &mut state);
+        let before = self.apply_prefix_assignments_returning_old_values(assignments, &mut state)?;
+        self.mark_substitutions_racing_with_redirects_unknown(command, assignments, &mut state);
         state.substitution_status = None;
-        let state = self.report_read_only_assignment(state);
+        let state = self.mark_run_incomplete_if_read_only_was_assigned(state);
         let run = |runner: &mut Self, state| runner.run_expanded_command(call, state);
         let end = if is_builtin {
             self.run_with_redirects(&command.redirects, state, Self::handle_failed_redirect_of_special_builtin, run)
@@ -64,7 +64,7 @@ impl Interpreter<'_> {
 
     /// Marks assigned values as unknown if they contain a command substitution and a redirection may write a file. bash
     /// runs the substitution before the redirection, and dash runs it afterwards.
-    fn mark_redirect_dependent_values_unknown(
+    fn mark_substitutions_racing_with_redirects_unknown(
         &self,
         command: &ShellCommand,
         assignments: &[VariableAssignment],
@@ -92,7 +92,7 @@ impl Interpreter<'_> {
         for assignment in assignments {
             self.run_assignment(assignment, &mut state)?;
         }
-        self.mark_redirect_dependent_values_unknown(command, assignments, &mut state);
+        self.mark_substitutions_racing_with_redirects_unknown(command, assignments, &mut state);
         state.status = state.substitution_status.take().unwrap_or(ExitStatus::Success);
         if self.dialect == Dialect::Posix && assignments.iter().any(|assignment| assignment.is_append) {
             state.status = ExitStatus::Unknown;
@@ -115,7 +115,7 @@ impl Interpreter<'_> {
 
     /// Applies the assignments in `NAME=value command`. Returns each name with its previous variable (`None` if the
     /// script had not set it), to be restored after the command; `None` if the execution path ends.
-    fn set_variables_for_one_command(
+    fn apply_prefix_assignments_returning_old_values(
         &mut self,
         assignments: &[VariableAssignment],
         state: &mut ShellState,
@@ -228,12 +228,14 @@ impl Interpreter<'_> {
             }
         };
         match self.evaluate_array_index(index, list.len(), state)? {
-            Some(position) if position < arrays::list_leading_certain_elements(&list).len() => {
+            Some(position) if position < arrays::list_values_before_first_optional_element(&list).len() => {
                 if let Some(element) = list.get_mut(position) {
                     *element = ArrayElement::Certain(text);
                 }
             }
-            Some(position) if position == list.len() && arrays::list_elements_if_all_certain(&list).is_some() => {
+            Some(position)
+                if position == list.len() && arrays::list_values_if_no_element_is_optional(&list).is_some() =>
+            {
                 list.push(ArrayElement::Certain(text));
             }
             _ => return Some(VariableValue::UnknownArray(Needs::thing("the elements of {}").with(name))),
@@ -243,23 +245,28 @@ impl Interpreter<'_> {
 
     /// Runs a command that another command invokes. The nesting is limited, because `command command …` adds a level
     /// for each word.
-    pub(super) fn run_nested_command(&mut self, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
+    pub(super) fn run_expanded_command_within_depth_limit(
+        &mut self,
+        call: ExpandedCommand,
+        state: ShellState,
+    ) -> Option<ShellState> {
         self.run_within_depth_limit(|runner| runner.run_expanded_command(call, state))
     }
 
     /// Runs an expanded command as a function, a builtin or a program.
     pub(super) fn run_expanded_command(&mut self, call: ExpandedCommand, state: ShellState) -> Option<ShellState> {
-        self.try_charge_budget_for_reading(&call.words).then_some(())?;
+        self.try_charge_budget_for_scanning_texts(&call.words).then_some(())?;
         let Some(first) = call.words.first() else {
             // The command has only an unknown number of unknown words, so it may be any program, or no command at all.
             let needs = call.unknown_tail.clone().map_or_else(|| Needs::thing("its name"), |rest| rest.needs);
             return self.run_unknown_program(&call, &needs, state);
         };
-        let may_take_optional = first.as_known_str().is_some_and(super::programs::supports_optional_arguments);
-        let call = if may_take_optional { call } else { call.with_optional_words_as_unknown() };
+        let may_take_optional =
+            first.as_known_str().is_some_and(super::programs::are_branch_dependent_arguments_tracked_for);
+        let call = if may_take_optional { call } else { call.with_unknown_tail_from_first_optional_word() };
         let Some(first) = call.words.first() else { return Some(state) };
         let Some(name) = first.as_known_str().map(str::to_owned) else {
-            let needs = first.missing_input();
+            let needs = first.missing_input_of_first_unknown_piece();
             return self.run_unknown_program(&call, &needs, state);
         };
         if !call.skips_functions && !name.contains('/') {
@@ -269,7 +276,8 @@ impl Interpreter<'_> {
                 }
                 Some(None) => {
                     let mut state = state;
-                    self.outcome.record_unfollowed_code(Needs::thing("the body of function {}").with(name));
+                    self.outcome
+                        .record_code_that_cannot_be_simulated(Needs::thing("the body of function {}").with(name));
                     self.mark_whole_state_unknown(&mut state, &Needs::thing("a function whose body is not known"));
                     return Some(state);
                 }
@@ -279,11 +287,11 @@ impl Interpreter<'_> {
         if let Some(known) = self.world.find_known_image_command(&name, call.arguments()) {
             return self.run_known_image_command(&known, call, state);
         }
-        match self.run_builtin(&name, call, state) {
+        match self.run_builtin_that_shell_may_lack(&name, call, state) {
             Ok(end) => end,
             Err(not_builtin) => {
                 let (call, state) = *not_builtin;
-                self.run_program(&name, call, state)
+                self.run_external_program(&name, call, state)
             }
         }
     }
@@ -308,7 +316,7 @@ impl Interpreter<'_> {
         let Some(JumpTarget::Function(returned)) = self.frames.pop() else { return end };
         let mut end = self.join_states(end, returned)?;
         while end.shadowed.len() >= depth {
-            end.restore_shadowed_variables();
+            end.restore_variables_shadowed_by_innermost_function();
         }
         end.parameters = before;
         Some(end)
@@ -318,9 +326,9 @@ impl Interpreter<'_> {
     pub(super) fn run_script_in_current_shell(&mut self, script: &str, state: ShellState) -> Option<ShellState> {
         self.parse_script_and_run(script, |runner, parsed| {
             if let Some(broken) = parsed.syntax_error {
-                runner.outcome.record_unfollowed_code(
+                runner.outcome.record_code_that_cannot_be_simulated(
                     Needs::thing("a script without a syntax error ({})")
-                        .with_reason_clause("a script has a syntax error ({})")
+                        .with_custom_reason_for_unknown_fact("a script has a syntax error ({})")
                         .with(&broken.message),
                 );
                 return None;

@@ -14,17 +14,17 @@ const PLACEHOLDER_PREFIX: &str = "__word_of_eval_";
 
 impl Interpreter<'_> {
     pub(super) fn run_eval(&mut self, call: &ExpandedCommand, mut state: ShellState) -> Option<ShellState> {
-        if let Some(words) = call.known_arguments() {
+        if let Some(words) = call.arguments_if_all_known() {
             let text = words.join(" ");
             state.status = ExitStatus::Success;
             return self.run_script_in_current_shell(&text, state);
         }
-        if let Some((name, shape)) = self.parse_eval_of_indexed_variable(call, &state) {
+        if let Some((name, shape)) = self.find_target_and_shape_of_indirect_eval_assignment(call, &state) {
             let value = UnknownPiece::new(shape, Needs::variable(&name));
             state.set_variable(&name, VariableValue::Text(value.into()), self.world);
             return Some(ShellState { status: ExitStatus::Success, ..state });
         }
-        if let Some((text, words)) = build_eval_script_with_placeholders(call) {
+        if let Some((text, words)) = replace_unknown_eval_arguments_with_variables(call) {
             for (name, word) in &words {
                 state.set_variable(name, VariableValue::Text(word.clone()), self.world);
             }
@@ -33,7 +33,7 @@ impl Interpreter<'_> {
             end.variables.retain(|name, _| !name.starts_with(PLACEHOLDER_PREFIX));
             return Some(end);
         }
-        self.outcome.record_unfollowed_code(Needs::thing("the text that `eval` is given"));
+        self.outcome.record_code_that_cannot_be_simulated(Needs::thing("the text that `eval` is given"));
         self.mark_whole_state_unknown(&mut state, &Needs::thing("`eval` of a text that is not known"));
         Some(state)
     }
@@ -41,7 +41,7 @@ impl Interpreter<'_> {
     /// Recognises `eval NAME="\$PREFIX_$INDEX"`, which only assigns a variable; `None` for any other `eval`. Returns
     /// `NAME` and the characters that the variable `PREFIX_0` can contain, which are assumed for the assigned value
     /// too.
-    fn parse_eval_of_indexed_variable(
+    fn find_target_and_shape_of_indirect_eval_assignment(
         &self,
         call: &ExpandedCommand,
         state: &ShellState,
@@ -80,10 +80,10 @@ impl Interpreter<'_> {
             ResolvedPath::Unknown(needs) => PathEntry::Unknown(needs.clone()),
         };
         if let (ResolvedPath::Known(path), PathEntry::Unknown(needs)) = (&path, &entry) {
-            self.record_unreadable_mounted_script(path, needs);
+            self.record_unreadable_script_if_in_read_only_mount(path, needs);
         }
         let content = match entry {
-            PathEntry::File(content) => content.text_if_certain(),
+            PathEntry::File(content) => content.text_if_present_on_all_branches(),
             PathEntry::Missing if self.dialect == Dialect::Posix => {
                 return self.exit_current_shell(ShellState { status: ExitStatus::Failure, ..state });
             }
@@ -124,7 +124,9 @@ impl Interpreter<'_> {
 /// Returns the script of an `eval`, such as `eval redis-cli -p $PORT ping`, with a placeholder variable for each
 /// unknown argument, and the placeholders' values. Returns `None` unless the script is one simple command whose unknown
 /// arguments contain no shell metacharacters.
-fn build_eval_script_with_placeholders(call: &ExpandedCommand) -> Option<(String, Vec<(String, PartialText)>)> {
+fn replace_unknown_eval_arguments_with_variables(
+    call: &ExpandedCommand,
+) -> Option<(String, Vec<(String, PartialText)>)> {
     if call.unknown_tail.is_some() || call.known_word_at(1).is_none() {
         return None;
     }

@@ -7,7 +7,7 @@ use crate::shell::text::{PartialText, TextPiece};
 use crate::shell::tools::symbols::Symbol;
 
 /// The fixed work charged to the budget for compiling one regular expression.
-const WORK_OF_SEARCH: usize = 20_000;
+const WORK_OF_COMPILING_REGEX: usize = 20_000;
 /// The number of times that a costly regular expression is assumed to visit each byte of its input.
 const COSTLY_SEARCH_PASSES: usize = 64;
 /// The work charged to the budget for one byte of the arguments of a tool such as `sed`, and also for matching one
@@ -22,7 +22,7 @@ impl Interpreter<'_> {
 
     /// Appends `suffix` to `text`. Returns false, and leaves `text` unchanged, if the budget does not cover the copy.
     pub(super) fn append_within_budget(&self, text: &mut PartialText, suffix: &PartialText) -> bool {
-        let copied = if text.is_empty() { 0 } else { text.copy_on_write_bytes() + suffix.size_in_bytes() };
+        let copied = if text.is_empty() { 0 } else { text.bytes_to_copy_before_modifying() + suffix.size_in_bytes() };
         let is_within_budget = self.world.budget_meter().keep(copied);
         if is_within_budget {
             text.push_text(suffix);
@@ -31,7 +31,10 @@ impl Interpreter<'_> {
     }
 
     /// Charges the budget for reading `texts` character by character. Returns false if the budget is exhausted.
-    pub(super) fn try_charge_budget_for_reading<'t>(&self, texts: impl IntoIterator<Item = &'t PartialText>) -> bool {
+    pub(super) fn try_charge_budget_for_scanning_texts<'t>(
+        &self,
+        texts: impl IntoIterator<Item = &'t PartialText>,
+    ) -> bool {
         let bytes: usize = texts.into_iter().map(PartialText::size_in_bytes).sum();
         self.world.budget_meter().lend(size_of::<Symbol>() * bytes)
     }
@@ -51,7 +54,7 @@ impl Interpreter<'_> {
         arguments: &[PartialText],
         input: &PartialText,
     ) -> bool {
-        if program != "awk" || arguments.iter().any(|word| count_matching_bytes(word, b"/") > 0) {
+        if program != "awk" || arguments.iter().any(|word| count_known_bytes_in_set(word, b"/") > 0) {
             return self.try_charge_budget_for_regex_search(arguments, input);
         }
         let bytes: usize = arguments.iter().map(PartialText::size_in_bytes).sum();
@@ -60,10 +63,14 @@ impl Interpreter<'_> {
     }
 
     fn try_charge_budget_for_matching_lines(&self, arguments: &[PartialText], input: &PartialText) -> bool {
-        let passes = if arguments.iter().any(is_costly_regex) { COSTLY_SEARCH_PASSES } else { 1 };
-        let steps = (arguments.len() + estimate_regex_count(arguments)) * count_matching_bytes(input, b"\n");
+        let passes = if arguments.iter().any(may_have_regex_alternation_group_or_repeat_count) {
+            COSTLY_SEARCH_PASSES
+        } else {
+            1
+        };
+        let steps = (arguments.len() + estimate_regex_count(arguments)) * count_known_bytes_in_set(input, b"\n");
         self.world.budget_meter().work(WORK_OF_STEP * steps + passes * input.size_in_bytes())
-            && self.try_charge_budget_for_reading([input])
+            && self.try_charge_budget_for_scanning_texts([input])
     }
 
     /// Charges the budget for compiling the regexes in a program's arguments. Returns false if the budget is exhausted.
@@ -72,12 +79,12 @@ impl Interpreter<'_> {
     }
 
     /// Records the work that was saved by not compiling the regexes in `arguments`.
-    pub(super) fn record_skipped_regex_compilation(&self, arguments: &[PartialText]) {
+    pub(super) fn record_work_saved_by_not_compiling_regexes(&self, arguments: &[PartialText]) {
         self.world.budget_meter().record_work_saved_by_shortcut(estimate_regex_compile_work(arguments));
     }
 
     /// Clones `state` for a second execution path, and charges the budget for the clone.
-    pub(super) fn fork_state(&self, state: &ShellState) -> ShellState {
+    pub(super) fn clone_state_and_charge_budget(&self, state: &ShellState) -> ShellState {
         self.world.budget_meter().keep(state.clone_size_in_bytes());
         state.clone()
     }
@@ -87,7 +94,7 @@ impl Interpreter<'_> {
     pub(super) fn join_states(&self, first: Option<ShellState>, second: Option<ShellState>) -> Option<ShellState> {
         match (first, second) {
             (Some(first), Some(second)) if !self.is_budget_exhausted() => {
-                Some(first.merge_with_other_path(second, self.world))
+                Some(first.merge_with_other_execution_path(second, self.world))
             }
             (first, second) => first.or(second),
         }
@@ -101,22 +108,22 @@ impl Interpreter<'_> {
 
 fn estimate_regex_compile_work(arguments: &[PartialText]) -> usize {
     let bytes: usize = arguments.iter().map(PartialText::size_in_bytes).sum();
-    WORK_OF_SEARCH * estimate_regex_count(arguments) + WORK_OF_STEP * bytes
+    WORK_OF_COMPILING_REGEX * estimate_regex_count(arguments) + WORK_OF_STEP * bytes
 }
 
 /// Returns true if a regex has alternatives, groups or counted repetitions, for which matching tracks many states at
 /// once.
-fn is_costly_regex(word: &PartialText) -> bool {
+fn may_have_regex_alternation_group_or_repeat_count(word: &PartialText) -> bool {
     word.known_prefix().contains(['|', '{', ')'])
 }
 
 /// Estimates the number of regexes in a program's arguments. A counted repetition costs as much as one more regex.
 fn estimate_regex_count(arguments: &[PartialText]) -> usize {
-    1 + arguments.len() / 4 + arguments.iter().map(|word| count_matching_bytes(word, b";\n{")).sum::<usize>()
+    1 + arguments.len() / 4 + arguments.iter().map(|word| count_known_bytes_in_set(word, b";\n{")).sum::<usize>()
 }
 
 /// Counts the bytes in the known pieces of `text` that are in `byte_set`.
-fn count_matching_bytes(text: &PartialText, byte_set: &[u8]) -> usize {
+fn count_known_bytes_in_set(text: &PartialText, byte_set: &[u8]) -> usize {
     let counts = text.pieces().iter().map(|piece| match piece {
         TextPiece::Known(known) => known.bytes().filter(|byte| byte_set.contains(byte)).count(),
         TextPiece::Unknown(_) => 0,

@@ -33,7 +33,7 @@ pub(super) enum WordFragment {
 
 impl WordFragment {
     /// Returns true if the fragment may contain whitespace at which field splitting does not split.
-    pub(super) fn may_contain_unsplit_whitespace(&self) -> bool {
+    pub(super) fn may_keep_whitespace_after_field_splitting(&self) -> bool {
         match self {
             Self::Unsplit { text, is_quoted } => *is_quoted && text.overall_shape() > TextShape::Field,
             Self::Splittable(_) | Self::WordBoundary => false,
@@ -60,8 +60,11 @@ pub(super) fn estimate_bytes_after_splitting(fragments: &[WordFragment], ifs: Op
 
 /// Splits fragments into fields, each with a flag that is true if the field may be a glob pattern. `ifs` is `None` if
 /// `$IFS` is unknown.
-pub(super) fn split_fields(fragments: &[WordFragment], ifs: Option<&str>) -> Vec<(ExpandedField, bool)> {
-    if let Some(fields) = ifs.and_then(|ifs| split_at_non_whitespace_ifs(fragments, ifs)) {
+pub(super) fn split_into_fields_with_glob_flags(
+    fragments: &[WordFragment],
+    ifs: Option<&str>,
+) -> Vec<(ExpandedField, bool)> {
+    if let Some(fields) = ifs.and_then(|ifs| split_with_glob_flags_at_non_whitespace_ifs(fragments, ifs)) {
         return fields;
     }
     if let ([WordFragment::Splittable(text)], Some(" \t\n")) = (fragments, ifs)
@@ -78,12 +81,15 @@ pub(super) fn split_fields(fragments: &[WordFragment], ifs: Option<&str>) -> Vec
     for fragment in fragments {
         splitter.add_fragment(fragment, ifs);
     }
-    splitter.into_fields()
+    splitter.into_fields_with_glob_flags()
 }
 
 /// Splits fragments into fields, each with a flag that is true if the field may be a glob pattern. Returns `None` if
 /// `ifs` is only whitespace, shells disagree or a value is unknown.
-fn split_at_non_whitespace_ifs(fragments: &[WordFragment], ifs: &str) -> Option<Vec<(ExpandedField, bool)>> {
+fn split_with_glob_flags_at_non_whitespace_ifs(
+    fragments: &[WordFragment],
+    ifs: &str,
+) -> Option<Vec<(ExpandedField, bool)>> {
     if ifs.chars().all(|letter| letter.is_ascii_whitespace()) {
         return None;
     }
@@ -131,12 +137,12 @@ impl FieldSplitter {
                 self.finish_current_word();
                 self.is_in_unknown_words = false;
             }
-            WordFragment::UnknownWords(unknown) => self.add_unknown_words(unknown.clone()),
-            WordFragment::Optional(words) => self.add_optional_words(words),
+            WordFragment::UnknownWords(unknown) => self.add_any_number_of_unknown_words(unknown.clone()),
+            WordFragment::Optional(words) => self.add_words_that_may_all_be_absent(words),
             WordFragment::Splittable(text) => match ifs {
                 Some(ifs) => self.add_text_split_at_ifs(text, ifs),
                 None if text.is_empty() => {}
-                None => self.add_unknown_words(UnknownPiece::new(TextShape::Any, UNKNOWN_IFS_SPLITTING)),
+                None => self.add_any_number_of_unknown_words(UnknownPiece::new(TextShape::Any, UNKNOWN_IFS_SPLITTING)),
             },
         }
     }
@@ -147,16 +153,19 @@ impl FieldSplitter {
         }
     }
 
-    fn add_unknown_words(&mut self, unknown: UnknownPiece) {
+    fn add_any_number_of_unknown_words(&mut self, unknown: UnknownPiece) {
         self.current = None;
         self.has_pattern = false;
         self.is_in_unknown_words = true;
         self.fields.push((ExpandedField::UnknownWords(unknown), false));
     }
 
-    fn add_optional_words(&mut self, words: &Arc<[PartialText]>) {
+    fn add_words_that_may_all_be_absent(&mut self, words: &Arc<[PartialText]>) {
         if self.current.as_ref().is_some_and(|text| !text.is_empty()) || self.is_in_unknown_words {
-            return self.add_unknown_words(UnknownPiece::new(TextShape::Any, Needs::thing("the elements of an array")));
+            return self.add_any_number_of_unknown_words(UnknownPiece::new(
+                TextShape::Any,
+                Needs::thing("the elements of an array"),
+            ));
         }
         self.current = None;
         self.fields.push((ExpandedField::Optional(Arc::clone(words)), false));
@@ -179,7 +188,7 @@ impl FieldSplitter {
                     self.append_to_current_word(&PartialText::from(known.as_str()));
                 }
                 TextPiece::Unknown(unknown)
-                    if unknown.shape == TextShape::Word && !ifs.contains(may_occur_in_name_or_address) =>
+                    if unknown.shape == TextShape::Word && !ifs.contains(may_occur_in_host_name_number_or_address) =>
                 {
                     self.append_to_current_word(&unknown.clone().into());
                 }
@@ -194,12 +203,14 @@ impl FieldSplitter {
                 }
                 // The default `IFS` splits at whitespace, so none of the resulting words contains whitespace.
                 TextPiece::Unknown(unknown) if is_default => {
-                    self.add_unknown_words(UnknownPiece::new(TextShape::Field, unknown.needs.clone()));
+                    self.add_any_number_of_unknown_words(UnknownPiece::new(TextShape::Field, unknown.needs.clone()));
                 }
                 TextPiece::Unknown(unknown) => {
-                    self.add_unknown_words(UnknownPiece::new(TextShape::Any, unknown.needs.clone()));
+                    self.add_any_number_of_unknown_words(UnknownPiece::new(TextShape::Any, unknown.needs.clone()));
                 }
-                TextPiece::Known(_) => self.add_unknown_words(UnknownPiece::new(TextShape::Any, UNKNOWN_IFS_SPLITTING)),
+                TextPiece::Known(_) => {
+                    self.add_any_number_of_unknown_words(UnknownPiece::new(TextShape::Any, UNKNOWN_IFS_SPLITTING))
+                }
             }
         }
     }
@@ -217,13 +228,13 @@ impl FieldSplitter {
         }
     }
 
-    fn into_fields(mut self) -> Vec<(ExpandedField, bool)> {
+    fn into_fields_with_glob_flags(mut self) -> Vec<(ExpandedField, bool)> {
         self.finish_current_word();
         self.fields
     }
 }
 
-fn may_occur_in_name_or_address(character: char) -> bool {
+fn may_occur_in_host_name_number_or_address(character: char) -> bool {
     character.is_ascii_alphanumeric() || "._:/-".contains(character)
 }
 

@@ -91,7 +91,7 @@ pub(crate) struct ScriptOutcome {
 impl ScriptOutcome {
     /// Records the missing input for code that the interpreter can't simulate and that may start a server. Keeps up to
     /// eight distinct entries.
-    pub(crate) fn record_unfollowed_code(&mut self, needs: Needs) {
+    pub(crate) fn record_code_that_cannot_be_simulated(&mut self, needs: Needs) {
         if self.unfollowed.len() < 8 && !self.unfollowed.contains(&needs) {
             self.unfollowed.push(needs);
         }

@@ -162,7 +162,7 @@ impl Default for ShellOptions {
 }
 
 type Variables = BTreeMap<String, ShellVariable>;
-pub(super) type Functions = BTreeMap<String, Option<Arc<ShellCommand>>>;
+pub(super) type ShellFunctionsByName = BTreeMap<String, Option<Arc<ShellCommand>>>;
 
 /// The known state of a running shell at one point of its script.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -173,7 +173,7 @@ pub(crate) struct ShellState {
     /// initial values.
     pub(crate) unknown_variables_reason: Option<Needs>,
     /// The shell functions by name. The body is `None` if execution paths disagree on the definition.
-    pub(crate) functions: CopyOnWrite<Functions>,
+    pub(crate) functions: CopyOnWrite<ShellFunctionsByName>,
     pub(crate) parameters: PositionalParameters,
     /// The working directory; `None` if unknown.
     pub(crate) directory: Option<String>,
@@ -228,9 +228,9 @@ impl ShellState {
             )),
         };
         match value {
-            VariableValue::Text(text) if text.as_known_str().is_none() => {
-                VariableValue::Text(text.narrow_to_shape(container.shape_of_variable(name)))
-            }
+            VariableValue::Text(text) if text.as_known_str().is_none() => VariableValue::Text(
+                text.replace_with_unknown_if_wider_than_shape(container.shape_implied_by_variable_name(name)),
+            ),
             value => value,
         }
     }
@@ -264,7 +264,7 @@ impl ShellState {
     }
 
     /// Restores the variables that the returning function had shadowed with `local`.
-    pub(crate) fn restore_shadowed_variables(&mut self) {
+    pub(crate) fn restore_variables_shadowed_by_innermost_function(&mut self) {
         for (name, before) in self.shadowed.pop().unwrap_or_default() {
             match before {
                 Some(variable) => drop(self.variables.insert(name, variable)),
@@ -285,7 +285,7 @@ impl ShellState {
     }
 
     /// Marks all variables, function bodies, positional parameters and the working directory as unknown.
-    pub(crate) fn mark_shell_environment_unknown(&mut self, needs: &Needs) {
+    pub(crate) fn mark_variables_functions_args_and_cwd_unknown(&mut self, needs: &Needs) {
         self.variables.clear();
         for body in self.functions.values_mut() {
             *body = None; // The function may have been redefined.

@@ -64,7 +64,7 @@ impl Streams {
     }
 
     /// Makes the standard input unknown if `child`, a process that shares this input, has read from it.
-    pub(crate) fn forget_stdin_if_read_by(&mut self, child: &Self) {
+    pub(crate) fn mark_stdin_unknown_if_child_read_from_it(&mut self, child: &Self) {
         if let Some(ShellStream::Input(text)) = self.open.get(&0)
             && !text.is_empty()
             && child.open.get(&0) != self.open.get(&0)
@@ -89,10 +89,10 @@ impl Streams {
         MAP_ENTRY_BYTES * (self.open.len() + self.captured.len() + self.open_files.len())
     }
 
-    pub(crate) fn merge_with_other_path(&mut self, other_branch: &Self) {
+    pub(crate) fn merge_with_other_execution_path(&mut self, other_branch: &Self) {
         const NEEDS: Needs = Needs::branch("prints");
         for (captured, other_captured) in self.captured.iter_mut().zip(&other_branch.captured) {
-            *captured = captured.merge_alternatives(other_captured, &NEEDS);
+            *captured = captured.merge_keeping_common_prefix_and_suffix(other_captured, &NEEDS);
         }
         for (number, stream) in &mut self.open {
             if other_branch.open.get(number) != Some(stream) {

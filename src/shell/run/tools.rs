@@ -1,10 +1,10 @@
 //! Simulates programs that read and write files, such as `cat`, `tee` and `grep`.
 
 use super::call::ExpandedCommand;
-use super::clients::{SOCKET_PROGRAMS, xargs_starts_client};
+use super::clients::{SOCKET_PROGRAMS, xargs_starts_program_ending_in_cli};
 use super::content::FileContent;
 use super::interpreter::Interpreter;
-use super::names::{is_harmless_program, shape_of_single_line_output};
+use super::names::{never_changes_files_or_starts_programs, shape_of_single_line_output};
 use super::paths::{ResolvedPath, resolve_absolute_path};
 use super::searching::ANY_FILE;
 use super::state::{ExitStatus, ShellState, VariableValue};
@@ -24,7 +24,11 @@ const SIMULATED_TOOLS: [&str; 22] = [
 const TOOLS_READING_ALL_INPUT: [&str; 7] = ["cat", "cut", "envsubst", "sort", "tee", "tr", "wc"];
 
 /// Returns true if `operand` is `-`, the standard input, or names a file that certainly exists.
-fn file_certainly_exists(operand: &PartialText, state: &ShellState, container: &dyn ContainerAtStartup) -> bool {
+fn is_stdin_or_certainly_existing_file(
+    operand: &PartialText,
+    state: &ShellState,
+    container: &dyn ContainerAtStartup,
+) -> bool {
     operand.as_known_str() == Some("-")
         || matches!(resolve_absolute_path(operand, state), ResolvedPath::Known(path) if matches!(state.files.look_up_path(&path, container), PathEntry::File(_)))
 }
@@ -46,8 +50,8 @@ impl Interpreter<'_> {
         call: &ExpandedCommand,
         state: ShellState,
     ) -> Option<ShellState> {
-        if self.may_reject_long_options(call, &state) {
-            return self.run_possibly_missing_command(state, |runner, state| {
+        if self.has_long_option_and_image_lacks_bash(call, &state) {
+            return self.run_and_join_with_command_not_found_state(state, |runner, state| {
                 runner.simulate_tool_and_consume_stdin(program, call, state)
             });
         }
@@ -82,7 +86,7 @@ impl Interpreter<'_> {
         call: &ExpandedCommand,
         state: ShellState,
     ) -> Option<ShellState> {
-        self.record_operands_as_inspected(program, call, &state);
+        self.record_operand_files_whose_text_may_matter(program, call, &state);
         if let Some(shape) =
             shape_of_single_line_output(program, call.arguments()).filter(|_| call.unknown_tail.is_none())
         {
@@ -92,7 +96,7 @@ impl Interpreter<'_> {
             return Some(ShellState { status, ..self.print_line_and_succeed(&text, state) });
         }
         if call.unknown_tail.is_some() && is_simulated_tool(program) && program != "echo" {
-            return Some(self.run_tool_with_unknown_arguments(program, call, state));
+            return Some(self.run_tool_with_unknown_number_of_arguments(program, call, state));
         }
         Some(match program {
             "cat" => self.run_cat(call, state),
@@ -102,19 +106,25 @@ impl Interpreter<'_> {
             "touch" => self.run_touch(call, state),
             "tee" => self.run_tee(call, state),
             "mkdir" => self.run_mkdir(call, state),
-            "truncate" => self.run_tool_that_changes_operand_files("truncate", call, state),
+            "truncate" => self.run_tool_and_mark_operand_files_unknown("truncate", call, state),
             "sed" => self.run_sed(call, state),
-            "openssl" if call.known_arguments().is_some_and(|words| !words.contains(&"-out")) => {
+            "openssl" if call.arguments_if_all_known().is_some_and(|words| !words.contains(&"-out")) => {
                 let text = PartialText::from(UnknownPiece::new(TextShape::Line, Needs::answer("what openssl prints")));
                 self.print_line_and_succeed(&text, state)
             }
-            "find" if call.known_arguments().is_some_and(|words| words.into_iter().all(is_read_only_find_argument)) => {
+            "find"
+                if call
+                    .arguments_if_all_known()
+                    .is_some_and(|words| words.into_iter().all(is_read_only_find_argument)) =>
+            {
                 self.finish_with_unknown_output_and_status(program, state)
             }
             "envsubst" => self.run_envsubst(call, state),
             _ if tools::filters::is_simulated_filter(program) => self.run_text_filter(program, call, state),
             _ if SOCKET_PROGRAMS.contains(&program) => self.run_program_sending_stdin_to_server(program, call, state),
-            "xargs" if xargs_starts_client(call) => self.run_program_sending_stdin_to_server(program, call, state),
+            "xargs" if xargs_starts_program_ending_in_cli(call) => {
+                self.run_program_sending_stdin_to_server(program, call, state)
+            }
             "getent" if call.arguments().first().is_some_and(|table| table.as_known_str() == Some("hosts")) => {
                 self.run_getent_hosts(state)
             }
@@ -128,7 +138,9 @@ impl Interpreter<'_> {
                 );
                 state
             }
-            _ if is_harmless_program(program) => self.finish_with_unknown_output_and_status(program, state),
+            _ if never_changes_files_or_starts_programs(program) => {
+                self.finish_with_unknown_output_and_status(program, state)
+            }
             _ => return self.run_unknown_program(call, &Needs::thing("{}").with(program), state),
         })
     }
@@ -150,7 +162,7 @@ impl Interpreter<'_> {
 
     /// Simulates a tool with an unknown number of arguments, which may read any file and, unless the tool only reads,
     /// write any file.
-    fn run_tool_with_unknown_arguments(
+    fn run_tool_with_unknown_number_of_arguments(
         &mut self,
         program: &str,
         call: &ExpandedCommand,
@@ -165,7 +177,7 @@ impl Interpreter<'_> {
         if !only_reads {
             let needs = call.unknown_tail.clone().map_or_else(|| Needs::thing("{}").with(program), |rest| rest.needs);
             state.files.mark_writable_files_unknown(&needs);
-            self.record_write_to_any_file();
+            self.record_that_any_file_may_be_written();
         }
         self.finish_with_unknown_output_and_status(program, state)
     }
@@ -184,8 +196,8 @@ impl Interpreter<'_> {
             {
                 Some(PartialText::fully_unknown(Needs::thing("the text of {} while it is written").with(path)))
             }
-            ResolvedPath::Known(path) => match self.read_file_and_record_inspection(&path, state) {
-                PathEntry::File(content) => Some(content.text_or_unknown(&path)),
+            ResolvedPath::Known(path) => match self.read_file_and_record_that_its_text_matters(&path, state) {
+                PathEntry::File(content) => Some(content.text_or_unknown_if_branch_dependent(&path)),
                 PathEntry::Missing | PathEntry::Folder => None,
                 PathEntry::Unknown(needs) => Some(PartialText::fully_unknown(needs)),
             },
@@ -211,7 +223,7 @@ impl Interpreter<'_> {
             return self.print_and_succeed(&input, state);
         }
         for file in &files {
-            if self.try_copy_file_to_empty_stdout_file(file, &mut state) {
+            if self.copy_file_if_stdout_is_redirected_to_empty_file(file, &mut state) {
                 continue;
             }
             match self.read_file_operand(file, &state) {
@@ -230,7 +242,7 @@ impl Interpreter<'_> {
     /// Simulates `cat FILE > TARGET` for an empty `TARGET` by copying the whole content, which keeps the record of the
     /// mounted file that it came from. Returns false, and copies nothing, for any other standard output or an unknown
     /// file.
-    fn try_copy_file_to_empty_stdout_file(&mut self, file: &PartialText, state: &mut ShellState) -> bool {
+    fn copy_file_if_stdout_is_redirected_to_empty_file(&mut self, file: &PartialText, state: &mut ShellState) -> bool {
         let super::streams::ShellStream::File(target) = state.streams.stream_of_descriptor(1) else { return false };
         let ResolvedPath::Known(source) = resolve_absolute_path(file, state) else { return false };
         let (PathEntry::File(content), PathEntry::File(target_content)) =
@@ -241,7 +253,7 @@ impl Interpreter<'_> {
         if target_content != FileContent::default() || source == target {
             return false;
         }
-        self.set_file_content(&target, content, state);
+        self.overwrite_file_without_checking_if_open(&target, content, state);
         true
     }
 
@@ -255,8 +267,12 @@ impl Interpreter<'_> {
         for word in call.arguments() {
             let path = resolve_absolute_path(word, &state);
             if let ResolvedPath::Known(path) = &path {
-                state.files.mark_folder_contents_unknown(path, &Needs::thing("{}").with(program), self.world);
-                self.record_write_to_any_file();
+                state.files.mark_folder_and_unchanged_writable_files_unknown(
+                    path,
+                    &Needs::thing("{}").with(program),
+                    self.world,
+                );
+                self.record_that_any_file_may_be_written();
             }
             self.mark_file_unknown(&path, &Needs::thing("{}").with(program), &mut state);
         }
@@ -264,7 +280,7 @@ impl Interpreter<'_> {
     }
 
     /// Simulates a program that makes unknown changes to the files that its operands name, and to no others.
-    pub(super) fn run_tool_that_changes_operand_files(
+    pub(super) fn run_tool_and_mark_operand_files_unknown(
         &mut self,
         program: &str,
         call: &ExpandedCommand,
@@ -306,7 +322,7 @@ impl Interpreter<'_> {
 
     fn run_envsubst(&mut self, call: &ExpandedCommand, state: ShellState) -> ShellState {
         let input = self.read_stdin(&state);
-        if !self.try_charge_budget_for_reading([&input]) {
+        if !self.try_charge_budget_for_scanning_texts([&input]) {
             return self.finish_with_unknown_output_and_status("envsubst", state);
         }
         let substituted = tools::filters::simulate_envsubst(call.arguments(), &input, &|name| {
@@ -339,12 +355,12 @@ impl Interpreter<'_> {
                 Some(text) => drop(self.append_within_budget(&mut input, &text)),
                 None => return self.finish_with_unknown_output_and_status(program, state),
             }
-            may_be_missing |= !file_certainly_exists(&word, &state, self.world);
+            may_be_missing |= !is_stdin_or_certainly_existing_file(&word, &state, self.world);
         }
         if operands.is_empty() {
             input = self.read_stdin(&state);
         }
-        if let Some(line) = self.predict_grep_output_for_unknown_input(program, call, &input) {
+        if let Some(line) = self.predict_grep_output_without_compiling_regex(program, call, &input) {
             return ShellState { status: ExitStatus::Unknown, ..self.print_and_succeed(&line, state) };
         }
         if !self.try_charge_budget_for_filter_program(program, call.arguments(), &input) {
@@ -353,9 +369,10 @@ impl Interpreter<'_> {
         match tools::filters::run_filter(program, call.arguments(), &input) {
             // If the file is missing, the filter prints nothing and fails.
             Some(filtered) if may_be_missing => {
-                let output = filtered
-                    .output
-                    .merge_alternatives(&PartialText::default(), &Needs::answer("what `{}` prints").with(program));
+                let output = filtered.output.merge_keeping_common_prefix_and_suffix(
+                    &PartialText::default(),
+                    &Needs::answer("what `{}` prints").with(program),
+                );
                 let end = self.print_and_succeed(&output, state);
                 ShellState { status: ExitStatus::Unknown, ..end }
             }
@@ -370,13 +387,13 @@ impl Interpreter<'_> {
     /// Returns the output of `grep -E PATTERN` or `grep .` for one unknown line, or of `grep -E PATTERN` for a reply of
     /// `redis-cli`; `None` for any other call. No pattern can make that output known, so the pattern is not compiled:
     /// compiling one for an IP address takes a fifth of the budget.
-    fn predict_grep_output_for_unknown_input(
+    fn predict_grep_output_without_compiling_regex(
         &self,
         program: &str,
         call: &ExpandedCommand,
         input: &PartialText,
     ) -> Option<PartialText> {
-        let words = call.known_arguments()?;
+        let words = call.arguments_if_all_known()?;
         let ([TextPiece::Unknown(unknown)], "grep", ["-E", _] | ["."]) = (input.pieces(), program, words.as_slice())
         else {
             return None;
@@ -387,10 +404,10 @@ impl Interpreter<'_> {
             TextShape::Ended
         } else if !is_client_reply || words == ["."] {
             return None;
-        } else if self.world.assumes_client_reply_has_one_address() {
+        } else if self.world.assumes_grep_of_redis_cli_reply_is_one_address() {
             TextShape::Ended
         } else {
-            self.record_skipped_regex_compilation(call.arguments());
+            self.record_work_saved_by_not_compiling_regexes(call.arguments());
             TextShape::Any
         };
         Some(UnknownPiece::new(shape, unknown.needs.clone()).into())
@@ -405,7 +422,7 @@ impl Interpreter<'_> {
         mut state: ShellState,
     ) -> ShellState {
         let may_write = match program {
-            "awk" | "gawk" | "mawk" => !call.known_arguments().is_some_and(|words| {
+            "awk" | "gawk" | "mawk" => !call.arguments_if_all_known().is_some_and(|words| {
                 words
                     .iter()
                     .all(|word| !word.contains(['>', '|']) && !word.contains("system") && !word.starts_with("-i"))
@@ -418,9 +435,9 @@ impl Interpreter<'_> {
                 .arguments()
                 .iter()
                 .find(|word| word.as_known_str().is_none())
-                .map_or_else(|| Needs::thing("{}").with(program), PartialText::missing_input);
+                .map_or_else(|| Needs::thing("{}").with(program), PartialText::missing_input_of_first_unknown_piece);
             state.files.mark_writable_files_unknown(&needs);
-            self.record_write_to_any_file();
+            self.record_that_any_file_may_be_written();
         }
         self.finish_with_unknown_output_and_status(program, state)
     }

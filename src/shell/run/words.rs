@@ -3,7 +3,7 @@
 use super::field::ExpandedField;
 use super::interpreter::Interpreter;
 use super::paths::{ResolvedPath, resolve_absolute_path};
-use super::splitting::{WordFragment, estimate_bytes_after_splitting, split_fields};
+use super::splitting::{WordFragment, estimate_bytes_after_splitting, split_into_fields_with_glob_flags};
 use super::state::{ExitStatus, ShellState, VariableValue};
 use super::streams::ShellStream;
 use crate::needs::Needs;
@@ -29,13 +29,13 @@ impl Interpreter<'_> {
                 self.expand_word_into_fields(word, state, &mut fields)?;
                 continue;
             }
-            match expand_braces(word) {
+            match expand_single_brace_list_in_literal(word) {
                 Some(words) if self.dialect == Dialect::Bash => {
                     for word in &words {
                         self.expand_word_into_fields(word, state, &mut fields)?;
                     }
                 }
-                _ => fields.push(make_unknown_field(Needs::answer("what the shell makes of braces"))),
+                _ => fields.push(make_any_number_of_unknown_words(Needs::answer("what the shell makes of braces"))),
             }
         }
         Some(fields)
@@ -49,26 +49,28 @@ impl Interpreter<'_> {
     ) -> Option<()> {
         // Fast path: most words are a single literal.
         if let [WordPart::Quoted(text)] = word.parts.as_slice() {
-            fields.push(ExpandedField::Single(self.literal_to_text(text)));
+            fields.push(ExpandedField::Single(self.copy_literal_and_charge_budget(text)));
             return Some(());
         }
         let fragments = self.expand_parts_to_fragments(&word.parts, state)?;
         let VariableValue::Text(ifs) = state.read_variable("IFS", self.world) else {
-            fields.push(make_unknown_field(Needs::answer("how the start script splits words at IFS")));
+            fields.push(make_any_number_of_unknown_words(Needs::answer("how the start script splits words at IFS")));
             return Some(());
         };
         if !self.world.budget_meter().keep(estimate_bytes_after_splitting(&fragments, ifs.as_known_str())) {
             return None;
         }
-        for (field, has_pattern) in split_fields(&fragments, ifs.as_known_str()) {
+        for (field, has_pattern) in split_into_fields_with_glob_flags(&fragments, ifs.as_known_str()) {
             match field {
                 ExpandedField::Single(text) if has_pattern => match state.options.noglob {
                     Some(true) => fields.push(ExpandedField::Single(text)),
                     Some(false) => {
-                        self.record_searched_glob(&text, state);
+                        self.record_glob_pattern_as_read_path(&text, state);
                         self.expand_glob_into_fields(text, fields);
                     }
-                    None => fields.push(make_unknown_field(Needs::thing("the files that a pattern may name"))),
+                    None => {
+                        fields.push(make_any_number_of_unknown_words(Needs::thing("the files that a pattern may name")))
+                    }
                 },
                 field => fields.push(field),
             }
@@ -77,7 +79,7 @@ impl Interpreter<'_> {
     }
 
     /// Records the glob `pattern`, as an absolute path, among the files whose text a fix must not change.
-    fn record_searched_glob(&mut self, pattern: &PartialText, state: &ShellState) {
+    fn record_glob_pattern_as_read_path(&mut self, pattern: &PartialText, state: &ShellState) {
         if let ResolvedPath::Known(path) = resolve_absolute_path(pattern, state) {
             self.outcome.inspected_files.insert(path);
         }
@@ -88,13 +90,14 @@ impl Interpreter<'_> {
     fn expand_glob_into_fields(&mut self, text: PartialText, fields: &mut Vec<ExpandedField>) {
         let pattern = text.as_known_str().map(str::to_owned);
         let Some(pattern) = pattern.filter(|pattern| pattern.starts_with('/')) else {
-            fields.push(make_unknown_field(Needs::thing("the files that a pattern names")));
+            fields.push(make_any_number_of_unknown_words(Needs::thing("the files that a pattern names")));
             return;
         };
         let (folder, name) = pattern.rsplit_once('/').unwrap_or(("", &pattern));
-        let names = self.world.list_folder(folder).filter(|_| !folder.contains(['*', '?', '[']));
+        let names =
+            self.world.list_folder_if_known_and_unchangeable(folder).filter(|_| !folder.contains(['*', '?', '[']));
         let Some(names) = names else {
-            fields.push(make_unknown_field(Needs::thing("the files that {} names").with(pattern)));
+            fields.push(make_any_number_of_unknown_words(Needs::thing("the files that {} names").with(pattern)));
             return;
         };
         let matcher = Pattern::new(&[pattern::ExpandedWordPart::from_unquoted_literal(name)], self.dialect);
@@ -104,7 +107,8 @@ impl Interpreter<'_> {
                 Some(true) if !candidate.starts_with('.') => matched_names.push(candidate),
                 Some(_) => {}
                 None => {
-                    fields.push(make_unknown_field(Needs::thing("the files that {} names").with(pattern)));
+                    fields
+                        .push(make_any_number_of_unknown_words(Needs::thing("the files that {} names").with(pattern)));
                     return;
                 }
             }
@@ -161,11 +165,14 @@ impl Interpreter<'_> {
             match part {
                 WordPart::Bare(text) => fragments.push(self.expand_tilde_in_unquoted_literal(text, index == 0, state)),
                 WordPart::Quoted(text) => {
-                    fragments.push(WordFragment::Unsplit { text: self.literal_to_text(text), is_quoted: true });
+                    fragments.push(WordFragment::Unsplit {
+                        text: self.copy_literal_and_charge_budget(text),
+                        is_quoted: true,
+                    });
                 }
                 WordPart::AnsiQuoted(text) => {
                     let text = match self.dialect {
-                        Dialect::Bash => self.literal_to_text(text),
+                        Dialect::Bash => self.copy_literal_and_charge_budget(text),
                         Dialect::Posix => PartialText::fully_unknown(Needs::answer("what `sh` makes of $'…'")),
                     };
                     fragments.push(WordFragment::Unsplit { text, is_quoted: true });
@@ -201,7 +208,7 @@ impl Interpreter<'_> {
 
     /// Runs the commands of a process substitution, and keeps only their effect on files.
     fn run_process_substitution(&mut self, commands: &CommandList, state: &mut ShellState) {
-        let mut inner = self.fork_state(state);
+        let mut inner = self.clone_state_and_charge_budget(state);
         // `<(…)` and `>(…)` are treated alike: the inner command's standard input or output may be connected to the
         // outer command, so both become unknown.
         for descriptor in [0, 1] {
@@ -221,7 +228,7 @@ impl Interpreter<'_> {
     }
 
     /// Converts a literal of the script to a `PartialText`, and charges its size to the memory budget.
-    fn literal_to_text(&self, text: &str) -> PartialText {
+    fn copy_literal_and_charge_budget(&self, text: &str) -> PartialText {
         self.world.budget_meter().keep(text.len());
         PartialText::from(text)
     }
@@ -237,7 +244,7 @@ impl Interpreter<'_> {
             };
             return WordFragment::Unsplit { text: home, is_quoted: true };
         }
-        WordFragment::Unsplit { text: self.literal_to_text(text), is_quoted: false }
+        WordFragment::Unsplit { text: self.copy_literal_and_charge_budget(text), is_quoted: false }
     }
 
     fn expand_double_quoted_parts(
@@ -248,7 +255,7 @@ impl Interpreter<'_> {
     ) -> Option<()> {
         // `"$@"` alone may expand to no field at all; any other quoted string gives at least an empty field.
         if inner.len() != 1
-            || !matches!(inner.first(), Some(WordPart::Parameter(parameter)) if parameter.expands_to_separate_words())
+            || !matches!(inner.first(), Some(WordPart::Parameter(parameter)) if parameter.expands_to_separate_words_in_quotes())
         {
             fragments.push(WordFragment::Unsplit { text: PartialText::default(), is_quoted: true });
         }
@@ -264,7 +271,10 @@ impl Interpreter<'_> {
                     fragments.push(WordFragment::Unsplit { text, is_quoted: true });
                 }
                 WordPart::Quoted(text) | WordPart::Bare(text) | WordPart::AnsiQuoted(text) => {
-                    fragments.push(WordFragment::Unsplit { text: self.literal_to_text(text), is_quoted: true });
+                    fragments.push(WordFragment::Unsplit {
+                        text: self.copy_literal_and_charge_budget(text),
+                        is_quoted: true,
+                    });
                 }
                 WordPart::DoubleQuoted(inner) => self.expand_double_quoted_parts(inner, state, fragments)?,
                 WordPart::Process(_) => {}
@@ -280,10 +290,10 @@ impl Interpreter<'_> {
         commands: &CommandList,
         state: &mut ShellState,
     ) -> Option<PartialText> {
-        if let Some(word) = find_lone_input_redirect_path(commands) {
+        if let Some(word) = find_path_if_list_is_only_input_redirect(commands) {
             return self.read_file_for_command_substitution(word, state);
         }
-        let mut inner = self.fork_state(state);
+        let mut inner = self.clone_state_and_charge_budget(state);
         inner.streams.start_capturing_stdout();
         // bash turns `set -e` off inside a command substitution; dash does not.
         inner.options.errexit = match (self.dialect, state.options.errexit) {
@@ -327,8 +337,10 @@ impl Interpreter<'_> {
         let content = content.unwrap_or_default().without_trailing_newlines();
         Some(match self.dialect {
             Dialect::Bash => content,
-            Dialect::Posix => content
-                .merge_alternatives(&PartialText::default(), &Needs::answer("what `$(< FILE)` gives in this shell")),
+            Dialect::Posix => content.merge_keeping_common_prefix_and_suffix(
+                &PartialText::default(),
+                &Needs::answer("what `$(< FILE)` gives in this shell"),
+            ),
         })
     }
 }
@@ -338,7 +350,7 @@ fn ifs_can_split_numbers(ifs: &str) -> bool {
 }
 
 /// Returns the word `FILE` if the commands of a substitution are just `< FILE`; `None` for any other commands.
-fn find_lone_input_redirect_path(list: &CommandList) -> Option<&ShellWord> {
+fn find_path_if_list_is_only_input_redirect(list: &CommandList) -> Option<&ShellWord> {
     let [item] = list.as_slice() else { return None };
     let [command] = item.first.commands.as_slice() else { return None };
     let is_alone = item.rest.is_empty() && !item.is_background && !item.first.is_negated;
@@ -352,7 +364,7 @@ fn find_lone_input_redirect_path(list: &CommandList) -> Option<&ShellWord> {
 }
 
 /// Returns a field that stands for any number of unknown words.
-fn make_unknown_field(needs: Needs) -> ExpandedField {
+fn make_any_number_of_unknown_words(needs: Needs) -> ExpandedField {
     ExpandedField::UnknownWords(UnknownPiece::new(TextShape::Any, needs))
 }
 
@@ -368,7 +380,7 @@ fn may_need_brace_expansion(word: &ShellWord) -> bool {
 }
 
 /// Expands `a{b,c}d` into `abd` and `acd`; `None` unless `word` is an unquoted literal with one pair of braces.
-fn expand_braces(word: &ShellWord) -> Option<Vec<ShellWord>> {
+fn expand_single_brace_list_in_literal(word: &ShellWord) -> Option<Vec<ShellWord>> {
     let [WordPart::Bare(text)] = word.parts.as_slice() else { return None };
     let (before, rest) = text.split_once('{')?;
     let (inside, after) = rest.split_once('}')?;

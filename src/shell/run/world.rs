@@ -24,14 +24,14 @@ pub(crate) trait ContainerAtStartup {
     fn look_up_path(&self, path: &str) -> PathEntry;
 
     /// Returns the names in `folder`; `None` unless all of them are known and no script can change them.
-    fn list_folder(&self, folder: &str) -> Option<Vec<String>>;
+    fn list_folder_if_known_and_unchangeable(&self, folder: &str) -> Option<Vec<String>>;
 
     /// Returns true if `path` is in a mount that no command can change: a ConfigMap, a Secret or a read-only volume.
     fn is_in_read_only_mount(&self, path: &str) -> bool;
 
     /// Returns true if a mount provides `path` as a symbolic link, as the kubelet does for the keys of a ConfigMap or
     /// Secret.
-    fn is_mounted_symlink(&self, _path: &str) -> bool {
+    fn is_symlink_created_by_volume_mount(&self, _path: &str) -> bool {
         false
     }
 
@@ -43,11 +43,11 @@ pub(crate) trait ContainerAtStartup {
 
     /// Returns a location for `path` that is the same in all containers of the Pod that mount its volume: `VOLUME:PATH`
     /// in a shared volume, and otherwise the path itself.
-    fn locate_in_pod(&self, path: &str) -> String;
+    fn to_volume_qualified_path(&self, path: &str) -> String;
 
     /// Returns the file or folder that is at `location` when the container starts. `location` is `VOLUME:PATH` for a
     /// shared volume, and otherwise an absolute path.
-    fn look_up_pod_location(&self, location: &str) -> PathEntry;
+    fn look_up_volume_qualified_path(&self, location: &str) -> PathEntry;
 
     /// Returns the value that an environment variable has when the container starts.
     fn environment_variable(&self, name: &str) -> PartialText;
@@ -67,7 +67,7 @@ pub(crate) trait ContainerAtStartup {
     }
 
     /// Returns true if `grep` on the reply of a Redis client is assumed to print a single address.
-    fn assumes_client_reply_has_one_address(&self) -> bool {
+    fn assumes_grep_of_redis_cli_reply_is_one_address(&self) -> bool {
         false
     }
 
@@ -78,15 +78,15 @@ pub(crate) trait ContainerAtStartup {
     }
 
     /// Returns the characters that a variable with this name can contain, whatever sets it.
-    fn shape_of_variable(&self, name: &str) -> TextShape;
+    fn shape_implied_by_variable_name(&self, name: &str) -> TextShape;
 
     /// Returns the behaviour of a program or shell function of the image; `None` if it is unknown.
-    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<KnownCommand>;
+    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<ImageCommandBehaviour>;
 }
 
 /// The known behaviour of a program or shell function that an image provides.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) enum KnownCommand {
+pub(crate) enum ImageCommandBehaviour {
     /// The command changes nothing, and prints nothing that matters.
     HasNoEffect,
     /// The command prints this text.

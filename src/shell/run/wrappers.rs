@@ -104,7 +104,7 @@ const fn wrapper_syntax(
 }
 
 /// Returns true if the program with this base name is known to start another command.
-pub(crate) fn is_wrapper_program(program_name: &str) -> bool {
+pub(crate) fn is_program_that_wraps_another_command(program_name: &str) -> bool {
     matches!(program_name, "env" | "su" | "runuser" | "tini-static")
         || WRAPPERS.iter().any(|wrapper| wrapper.name == program_name)
 }
@@ -206,7 +206,7 @@ fn find_command_wrapped_by_env(call: &ExpandedCommand) -> WrappedCommand {
 /// Returns the position of the script in `su USER -c SCRIPT`; `WrappedCommand::Unknown` for a login shell or without
 /// `-c`.
 fn find_script_run_by_su(call: &ExpandedCommand) -> WrappedCommand {
-    if call.arguments().iter().any(is_login_option) {
+    if call.arguments().iter().any(is_login_option_of_su) {
         return WrappedCommand::Unknown;
     }
     let option_index = call.words.iter().position(|word| matches!(word.as_known_str(), Some("-c" | "--command")));
@@ -216,6 +216,6 @@ fn find_script_run_by_su(call: &ExpandedCommand) -> WrappedCommand {
     }
 }
 
-fn is_login_option(word: &PartialText) -> bool {
+fn is_login_option_of_su(word: &PartialText) -> bool {
     matches!(word.as_known_str(), Some("-" | "-l" | "--login"))
 }

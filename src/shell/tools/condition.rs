@@ -3,44 +3,44 @@
 use crate::shell::dialect::Dialect;
 use crate::shell::text::{PartialText, UnknownPiece};
 use crate::shell::tools::arithmetic::{
-    ArithmeticValue, ArithmeticVariables, evaluate_arithmetic, mark_assigned_variables_unknown,
+    ArithmeticVariableValue, ArithmeticVariables, evaluate_arithmetic, mark_assigned_variables_unknown,
 };
-use crate::shell::tools::pattern::{ExpandedWordPart, Pattern, join_fragments};
+use crate::shell::tools::pattern::{ExpandedWordPart, Pattern, concatenate_word_parts};
 use crate::shell::tools::regex::{Regex, RegexSearchResult, RegexSyntax};
 use crate::shell::tools::test::{
     FileTests, IntegerComparison, evaluate_non_empty, evaluate_string_equality, evaluate_unary_operator,
 };
 use crate::shell::tools::truth::ConditionResult;
-use crate::shell::tools::unseen::shape_of_any_substring;
+use crate::shell::tools::unseen::shape_covering_every_substring;
 
 /// The maximum nesting depth of parentheses and `!`.
 const MAX_DEPTH: usize = 40;
 
 /// An expanded word between `[[` and `]]`, where bash does neither field splitting nor pathname expansion.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ConditionWord {
+pub(crate) struct DoubleBracketWord {
     pub(crate) fragments: Vec<ExpandedWordPart>,
     /// True if the word is an unquoted literal, and so can be an operator.
     pub(crate) is_bare: bool,
 }
 
-impl ConditionWord {
+impl DoubleBracketWord {
     fn text(&self) -> PartialText {
-        join_fragments(&self.fragments)
+        concatenate_word_parts(&self.fragments)
     }
 
     fn is_operator(&self, operator: &str) -> bool {
         self.is_bare && self.text().as_known_str() == Some(operator)
     }
 
-    fn as_operator(&self) -> Option<String> {
+    fn text_if_unquoted_literal(&self) -> Option<String> {
         if self.is_bare { self.text().as_known_str().map(str::to_owned) } else { None }
     }
 }
 
 /// Evaluates the words between `[[` and `]]`.
-pub(crate) fn evaluate_condition(
-    words: &[ConditionWord],
+pub(crate) fn evaluate_double_bracket_condition(
+    words: &[DoubleBracketWord],
     files: &dyn FileTests,
     variables: &mut dyn ArithmeticVariables,
 ) -> ConditionResult {
@@ -53,7 +53,7 @@ pub(crate) fn evaluate_condition(
 
 /// Returns the value of `BASH_REMATCH` after a lone `[[ text =~ regex ]]`: the match, then its groups; `None` if it is
 /// unknown.
-pub(crate) fn compute_bash_rematch(words: &[ConditionWord]) -> Option<Vec<PartialText>> {
+pub(crate) fn compute_bash_rematch(words: &[DoubleBracketWord]) -> Option<Vec<PartialText>> {
     let [subject, operator, pattern] = words else { return None };
     if !operator.is_operator("=~") {
         return None;
@@ -61,7 +61,8 @@ pub(crate) fn compute_bash_rematch(words: &[ConditionWord]) -> Option<Vec<Partia
     let (regex, text) = (compile_regex(pattern)?, subject.text());
     let Some(known) = text.as_known_str() else {
         // Each group is a substring of the unknown text, or empty if the regex does not match.
-        let part = UnknownPiece::new(shape_of_any_substring(&text), text.missing_input());
+        let part =
+            UnknownPiece::new(shape_covering_every_substring(&text), text.missing_input_of_first_unknown_piece());
         return Some(vec![PartialText::from(part); regex.group_count() + 1]);
     };
     let regex_match = match regex.find_first_match_from(known, 0) {
@@ -78,7 +79,7 @@ pub(crate) fn compute_bash_rematch(words: &[ConditionWord]) -> Option<Vec<Partia
 }
 
 struct ConditionParser<'r> {
-    rest: &'r [ConditionWord],
+    rest: &'r [DoubleBracketWord],
     files: &'r dyn FileTests,
     variables: &'r mut dyn ArithmeticVariables,
     depth: usize,
@@ -133,36 +134,42 @@ impl ConditionParser<'_> {
     }
 
     fn evaluate_next_test(&mut self) -> Option<ConditionResult> {
-        let is_end = |word: &ConditionWord| ["&&", "||", ")"].iter().any(|operator| word.is_operator(operator));
+        let is_end = |word: &DoubleBracketWord| ["&&", "||", ")"].iter().any(|operator| word.is_operator(operator));
         let (truth, rest) = match self.rest {
             [word, rest @ ..] if rest.first().is_none_or(is_end) => (evaluate_non_empty(&word.text()), rest),
             [operator, word, rest @ ..] if rest.first().is_none_or(is_end) => {
-                (self.evaluate_unary_test(&operator.as_operator()?, word), rest)
+                (self.evaluate_unary_test(&operator.text_if_unquoted_literal()?, word), rest)
             }
-            [lhs, operator, rhs, rest @ ..] => (self.evaluate_binary_test(lhs, &operator.as_operator()?, rhs)?, rest),
+            [lhs, operator, rhs, rest @ ..] => {
+                (self.evaluate_binary_test(lhs, &operator.text_if_unquoted_literal()?, rhs)?, rest)
+            }
             _ => return None,
         };
         self.rest = rest;
         Some(truth)
     }
 
-    fn evaluate_unary_test(&self, operator: &str, word: &ConditionWord) -> ConditionResult {
+    fn evaluate_unary_test(&self, operator: &str, word: &DoubleBracketWord) -> ConditionResult {
         let text = word.text();
         if operator != "-v" {
             return evaluate_unary_operator(operator, &text, self.files).unwrap_or(ConditionResult::Unknown);
         }
-        match text.as_known_str().filter(|name| is_variable_name(name)).map(|name| self.variables.get(name)) {
-            Some(ArithmeticValue::Set(_)) => ConditionResult::True,
-            Some(ArithmeticValue::Unset) => ConditionResult::False,
+        match text
+            .as_known_str()
+            .filter(|name| has_only_variable_name_characters(name))
+            .map(|name| self.variables.get(name))
+        {
+            Some(ArithmeticVariableValue::Set(_)) => ConditionResult::True,
+            Some(ArithmeticVariableValue::Unset) => ConditionResult::False,
             _ => ConditionResult::Unknown,
         }
     }
 
     fn evaluate_binary_test(
         &mut self,
-        lhs: &ConditionWord,
+        lhs: &DoubleBracketWord,
         operator: &str,
-        rhs: &ConditionWord,
+        rhs: &DoubleBracketWord,
     ) -> Option<ConditionResult> {
         Some(match operator {
             "=" | "==" => matches_glob(&lhs.text(), rhs),
@@ -203,11 +210,11 @@ impl ConditionParser<'_> {
     }
 }
 
-fn is_variable_name(name: &str) -> bool {
+fn has_only_variable_name_characters(name: &str) -> bool {
     name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
 }
 
-fn matches_glob(text: &PartialText, pattern_word: &ConditionWord) -> ConditionResult {
+fn matches_glob(text: &PartialText, pattern_word: &DoubleBracketWord) -> ConditionResult {
     let pattern = Pattern::new(&pattern_word.fragments, Dialect::Bash);
     match pattern.to_literal_string() {
         Some(literal) => evaluate_string_equality(text, &literal.into()),
@@ -215,14 +222,14 @@ fn matches_glob(text: &PartialText, pattern_word: &ConditionWord) -> ConditionRe
     }
 }
 
-fn matches_regex(text: &PartialText, pattern_word: &ConditionWord) -> ConditionResult {
+fn matches_regex(text: &PartialText, pattern_word: &DoubleBracketWord) -> ConditionResult {
     match compile_regex(pattern_word) {
         Some(regex) => regex.is_match(text).into(),
         None => ConditionResult::Unknown,
     }
 }
 
-fn compile_regex(word: &ConditionWord) -> Option<Regex> {
+fn compile_regex(word: &DoubleBracketWord) -> Option<Regex> {
     let mut expression = String::new();
     for fragment in &word.fragments {
         let known = fragment.text.as_known_str()?;
@@ -246,7 +253,7 @@ mod tests {
 
     /// Splits `condition` at spaces. A word in single quotes is quoted, and a word after `$` is the result of an
     /// expansion.
-    fn parse_words(condition: &str) -> Vec<ConditionWord> {
+    fn parse_words(condition: &str) -> Vec<DoubleBracketWord> {
         let mut words = Vec::new();
         for word in condition.split(' ') {
             let unknown = |shape| ExpandedWordPart::from_unquoted_expansion(UnknownPiece::new(shape, Needs::Budget));
@@ -260,7 +267,7 @@ mod tests {
                 },
             };
             let is_bare = !fragment.is_quoted && !fragment.is_expanded;
-            words.push(ConditionWord { fragments: vec![fragment], is_bare });
+            words.push(DoubleBracketWord { fragments: vec![fragment], is_bare });
         }
         words
     }
@@ -269,7 +276,11 @@ mod tests {
     fn assert_truth(condition: &str, expected: ConditionResult) {
         let mut variables = Set::default();
         variables.set("FIVE", Some(5));
-        assert_eq!(evaluate_condition(&parse_words(condition), &Files, &mut variables), expected, "{condition}");
+        assert_eq!(
+            evaluate_double_bracket_condition(&parse_words(condition), &Files, &mut variables),
+            expected,
+            "{condition}"
+        );
     }
 
     #[test]

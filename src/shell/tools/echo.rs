@@ -23,7 +23,7 @@ pub(crate) fn simulate_echo(arguments: &[PartialText], dialect: Dialect) -> Part
         joined.push_str(if index == 0 { "" } else { " " });
         joined.push_text(word);
     }
-    if let Some(context) = options.escape_context(dialect) {
+    if let Some(context) = options.backslash_rules_if_escapes_are_interpreted(dialect) {
         if append_unescaped_and_report_if_output_ends(&mut output, &joined, (context, dialect), &needs) {
             return replace_with_unknown_if_too_large(output, &needs);
         }
@@ -55,12 +55,12 @@ impl EchoOptions {
         let mut options = Self { prints_newline: Some(true), ..Self::default() };
         for word in arguments {
             let Some(known) = word.as_known_str() else {
-                if may_be_option(word) {
+                if partly_unknown_word_may_be_echo_option(word) {
                     return None;
                 }
                 break;
             };
-            let Some(letters) = parse_option_letters(known) else { break };
+            let Some(letters) = parse_echo_option_letters(known) else { break };
             if letters.contains('E') {
                 return None;
             }
@@ -77,7 +77,7 @@ impl EchoOptions {
     }
 
     /// Returns the rules by which backslashes are interpreted; `None` if no shell of `dialect` interprets them.
-    fn escape_context(&self, dialect: Dialect) -> Option<EscapeContext> {
+    fn backslash_rules_if_escapes_are_interpreted(&self, dialect: Dialect) -> Option<EscapeContext> {
         match (self.interprets_escapes, dialect) {
             (true, _) => Some(EscapeContext::EchoWithEscapes),
             (false, Dialect::Posix) => Some(EscapeContext::PlainEcho),
@@ -87,13 +87,13 @@ impl EchoOptions {
 }
 
 /// Returns the letters of `word` if it is `-n`, `-e`, `-E` or a combination, such as `-ne`.
-fn parse_option_letters(word: &str) -> Option<&str> {
+fn parse_echo_option_letters(word: &str) -> Option<&str> {
     let letters = word.strip_prefix('-')?;
     (!letters.is_empty() && letters.chars().all(|letter| "neE".contains(letter))).then_some(letters)
 }
 
 /// Returns true if `word`, which has unknown pieces, may be an option of `echo`.
-fn may_be_option(word: &PartialText) -> bool {
+fn partly_unknown_word_may_be_echo_option(word: &PartialText) -> bool {
     let mut is_first = true;
     for piece in word.pieces() {
         if let TextPiece::Known(known) = piece {

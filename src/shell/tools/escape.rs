@@ -44,26 +44,26 @@ pub(crate) fn parse_escape_with_length(
         None => return (Escape::Literal, 0),
     };
     if context == EscapeContext::PlainEcho {
-        return parse_escape_of_plain_echo(letter, after_backslash);
+        return parse_escape_with_length_for_echo_without_e(letter, after_backslash);
     }
-    if let Some(plain) = decode_portable_escape(letter) {
+    if let Some(plain) = decode_escape_common_to_all_shells(letter) {
         return (Escape::Char(plain), 1);
     }
     match letter {
         'c' if context != EscapeContext::PrintfFormat => (Escape::Stop, 1),
         'c' if dialect == Dialect::Bash => (Escape::Literal, 1),
         'c' => (Escape::RestUnknown, 1),
-        '0' if context != EscapeContext::PrintfFormat => parse_numeric_escape(after_backslash, 1, 3, 8),
+        '0' if context != EscapeContext::PrintfFormat => parse_numeric_escape_with_length(after_backslash, 1, 3, 8),
         '0'..='7' if context == EscapeContext::EchoWithEscapes && dialect == Dialect::Bash => (Escape::Literal, 1),
         '0'..='7' if context == EscapeContext::EchoWithEscapes => {
-            mark_escape_shell_dependent(parse_numeric_escape(after_backslash, 0, 3, 8))
+            mark_escape_shell_dependent(parse_numeric_escape_with_length(after_backslash, 0, 3, 8))
         }
-        '0'..='7' => parse_numeric_escape(after_backslash, 0, 3, 8),
+        '0'..='7' => parse_numeric_escape_with_length(after_backslash, 0, 3, 8),
         'e' if dialect == Dialect::Bash => (Escape::Char('\u{1b}'), 1),
-        'x' if dialect == Dialect::Bash => parse_numeric_escape(after_backslash, 1, 2, 16),
-        'x' => mark_escape_shell_dependent(parse_numeric_escape(after_backslash, 1, 2, 16)),
-        'u' => mark_escape_shell_dependent(parse_numeric_escape(after_backslash, 1, 4, 16)),
-        'U' => mark_escape_shell_dependent(parse_numeric_escape(after_backslash, 1, 8, 16)),
+        'x' if dialect == Dialect::Bash => parse_numeric_escape_with_length(after_backslash, 1, 2, 16),
+        'x' => mark_escape_shell_dependent(parse_numeric_escape_with_length(after_backslash, 1, 2, 16)),
+        'u' => mark_escape_shell_dependent(parse_numeric_escape_with_length(after_backslash, 1, 4, 16)),
+        'U' => mark_escape_shell_dependent(parse_numeric_escape_with_length(after_backslash, 1, 8, 16)),
         'e' | 'E' => (Escape::ShellDependent(TextShape::Any), 1),
         '"' | '\'' | '?' if context == EscapeContext::PrintfFormat && dialect == Dialect::Bash => {
             (Escape::Char(letter), 1)
@@ -77,22 +77,22 @@ pub(crate) fn parse_escape_with_length(
 
 /// Parses an escape for `echo` without `-e`. Only dash interprets it, so the shells disagree on every escape that dash
 /// supports.
-fn parse_escape_of_plain_echo(letter: char, after_backslash: &[Symbol]) -> (Escape, usize) {
+fn parse_escape_with_length_for_echo_without_e(letter: char, after_backslash: &[Symbol]) -> (Escape, usize) {
     match letter {
         'c' => (Escape::RestUnknown, 1),
         'n' => (Escape::ShellDependent(TextShape::Any), 1),
-        '0' => mark_escape_shell_dependent(parse_numeric_escape(after_backslash, 1, 3, 8)),
-        '1'..='7' => mark_escape_shell_dependent(parse_numeric_escape(after_backslash, 0, 3, 8)),
+        '0' => mark_escape_shell_dependent(parse_numeric_escape_with_length(after_backslash, 1, 3, 8)),
+        '1'..='7' => mark_escape_shell_dependent(parse_numeric_escape_with_length(after_backslash, 0, 3, 8)),
         'e' | 'E' => (Escape::ShellDependent(TextShape::Line), 1),
-        'x' | 'u' | 'U' => mark_escape_shell_dependent(parse_numeric_escape(after_backslash, 1, 8, 16)),
-        _ if decode_portable_escape(letter).is_some() => (Escape::ShellDependent(TextShape::Line), 1),
+        'x' | 'u' | 'U' => mark_escape_shell_dependent(parse_numeric_escape_with_length(after_backslash, 1, 8, 16)),
+        _ if decode_escape_common_to_all_shells(letter).is_some() => (Escape::ShellDependent(TextShape::Line), 1),
         _ => (Escape::Literal, 1),
     }
 }
 
 /// Returns the character for an escape that means the same in all shells, such as a tab for `\t`; `None` for any other
 /// letter.
-fn decode_portable_escape(letter: char) -> Option<char> {
+fn decode_escape_common_to_all_shells(letter: char) -> Option<char> {
     Some(match letter {
         'a' => '\u{7}',
         'b' => '\u{8}',
@@ -108,7 +108,7 @@ fn decode_portable_escape(letter: char) -> Option<char> {
 
 /// Parses an escape with a character code of up to `max_digits` digits, which begins after the first `prefix_length`
 /// symbols. Returns its meaning and the number of symbols that it uses.
-fn parse_numeric_escape(
+fn parse_numeric_escape_with_length(
     after_backslash: &[Symbol],
     prefix_length: usize,
     max_digits: usize,

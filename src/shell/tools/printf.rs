@@ -63,9 +63,9 @@ impl<'w> PrintfState<'w> {
                 return;
             }
             rest = match symbol {
-                Symbol::Char('%') => self.print_percent_conversion(after),
-                Symbol::Char('\\') => self.print_backslash_escape(after),
-                Symbol::Char(_) => self.print_leading_literal_text(rest),
+                Symbol::Char('%') => self.print_conversion_and_return_rest(after),
+                Symbol::Char('\\') => self.print_backslash_escape_and_return_rest(after),
+                Symbol::Char(_) => self.print_leading_literal_and_return_rest(rest),
                 Symbol::UnknownText(unknown) if unknown.shape <= TextShape::Token => {
                     self.output.push_piece(&TextPiece::Unknown(unknown.clone()));
                     after
@@ -77,7 +77,7 @@ impl<'w> PrintfState<'w> {
     }
 
     /// Prints the literal characters up to the next `%`, backslash or unknown text. Returns the rest of the format.
-    fn print_leading_literal_text<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
+    fn print_leading_literal_and_return_rest<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
         let end = format.iter().position(|symbol| !is_literal_format_char(symbol)).unwrap_or(format.len());
         let (plain, after) = format.split_at(end);
         let plain: String = plain.iter().filter_map(Symbol::known_char).collect();
@@ -85,7 +85,7 @@ impl<'w> PrintfState<'w> {
         after
     }
 
-    fn print_backslash_escape<'s>(&mut self, format_after_backslash: &'s [Symbol]) -> &'s [Symbol] {
+    fn print_backslash_escape_and_return_rest<'s>(&mut self, format_after_backslash: &'s [Symbol]) -> &'s [Symbol] {
         let (escape, count) =
             parse_escape_with_length(format_after_backslash, EscapeContext::PrintfFormat, self.dialect);
         match escape {
@@ -105,7 +105,7 @@ impl<'w> PrintfState<'w> {
         format_after_backslash.get(count..).unwrap_or_default()
     }
 
-    fn print_percent_conversion<'s>(&mut self, format_after_percent: &'s [Symbol]) -> &'s [Symbol] {
+    fn print_conversion_and_return_rest<'s>(&mut self, format_after_percent: &'s [Symbol]) -> &'s [Symbol] {
         if let [Symbol::Char('%'), rest @ ..] = format_after_percent {
             self.output.push_str("%");
             return rest;
@@ -131,7 +131,7 @@ impl<'w> PrintfState<'w> {
     fn print_string_argument(&mut self, conversion: &ConversionSpec, argument: Option<&'w PartialText>) {
         let empty = PartialText::default();
         let text = argument.unwrap_or(&empty);
-        if conversion.has_no_modifiers() {
+        if conversion.has_no_width_precision_sign_or_zero_flag() {
             self.output.push_text(text);
             return;
         }
@@ -146,7 +146,7 @@ impl<'w> PrintfState<'w> {
 
     fn print_first_char_of_argument(&mut self, conversion: &ConversionSpec, argument: Option<&PartialText>) {
         match argument.and_then(|argument| argument.known_prefix().chars().next()) {
-            Some(character) if character.is_ascii() && conversion.has_no_modifiers() => {
+            Some(character) if character.is_ascii() && conversion.has_no_width_precision_sign_or_zero_flag() => {
                 self.output.push_str(character.encode_utf8(&mut [0; 4]));
             }
             _ => self.output.push_text(&make_unknown_text(TextShape::Any, &self.needs)),
@@ -156,7 +156,7 @@ impl<'w> PrintfState<'w> {
     fn print_argument_expanding_escapes(&mut self, conversion: &ConversionSpec, argument: Option<&PartialText>) {
         let empty = PartialText::default();
         let text = argument.unwrap_or(&empty);
-        if !conversion.has_no_modifiers() {
+        if !conversion.has_no_width_precision_sign_or_zero_flag() {
             self.stop_with_unknown_output();
             return;
         }
@@ -185,7 +185,7 @@ impl<'w> PrintfState<'w> {
             }
             Some(known) => known.and_then(parse_integer_argument),
         };
-        let printed = number.and_then(|number| conversion.format_integer(number));
+        let printed = number.and_then(|number| conversion.format_integer_if_portable(number));
         if let Some(printed) = printed {
             self.output.push_str(&printed);
             return;
@@ -261,11 +261,11 @@ impl ConversionSpec {
         Some((conversion, rest.get(1..)?))
     }
 
-    fn has_no_modifiers(&self) -> bool {
+    fn has_no_width_precision_sign_or_zero_flag(&self) -> bool {
         self.width == 0 && self.precision.is_none() && !self.is_zero_padded && self.sign.is_empty()
     }
 
-    fn format_integer(&self, number: i64) -> Option<String> {
+    fn format_integer_if_portable(&self, number: i64) -> Option<String> {
         let digits = match self.letter {
             'd' | 'i' => number.unsigned_abs().to_string(),
             'u' => number.cast_unsigned().to_string(),

@@ -1,7 +1,7 @@
 //! Splits a line into the values that the shell's `read` assigns to its variables.
 
 /// Splits `line` into one value for each variable of `read`. The last variable gets the whole remainder of the line.
-pub(crate) fn split_line_for_variables(line: &str, ifs: &str, variable_count: usize) -> Vec<String> {
+pub(crate) fn split_line_into_one_value_per_variable(line: &str, ifs: &str, variable_count: usize) -> Vec<String> {
     let is_blank = |character: char| character.is_ascii_whitespace() && ifs.contains(character);
     let mut rest = line.trim_start_matches(is_blank);
     let mut values = Vec::new();
@@ -59,7 +59,7 @@ mod tests {
             ("k=v=", "=", ["k", "v"]),
             ("", ":", ["", ""]),
         ] {
-            assert_eq!(split_line_for_variables(line, ifs, 2), values, "{line:?} {ifs:?}");
+            assert_eq!(split_line_into_one_value_per_variable(line, ifs, 2), values, "{line:?} {ifs:?}");
         }
         assert_eq!(split_line_into_fields("a,,b,", ","), ["a", "", "b"]);
     }

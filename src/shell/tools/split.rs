@@ -25,10 +25,10 @@ pub(crate) fn split_into_fields(word_parts: &[ExpandedWordPart], ifs: &str) -> O
         if word_part.is_quoted || !word_part.is_expanded {
             splitter.append_without_splitting(word_part);
         } else {
-            splitter.split_expansion(&word_part.text)?;
+            splitter.split_unquoted_expansion_into_fields(&word_part.text)?;
         }
     }
-    splitter.finish_current_field()?;
+    splitter.finish_field_unless_it_may_be_dropped()?;
     Some(splitter.fields)
 }
 
@@ -63,18 +63,18 @@ impl IfsSplitter<'_> {
         current.text.push_text(&word_part.text);
     }
 
-    fn split_expansion(&mut self, text: &PartialText) -> Option<()> {
+    fn split_unquoted_expansion_into_fields(&mut self, text: &PartialText) -> Option<()> {
         self.is_after_whitespace = false;
         for piece in text.pieces() {
             match piece {
-                TextPiece::Known(known) => self.split_known_text(known)?,
-                TextPiece::Unknown(unknown) => self.append_unknown_text(unknown)?,
+                TextPiece::Known(known) => self.split_known_text_into_fields(known)?,
+                TextPiece::Unknown(unknown) => self.append_unknown_text_unless_it_may_split(unknown)?,
             }
         }
         Some(())
     }
 
-    fn split_known_text(&mut self, known: &str) -> Option<()> {
+    fn split_known_text_into_fields(&mut self, known: &str) -> Option<()> {
         let mut rest = known;
         while let Some(character) = rest.chars().next() {
             let end = rest.find(|character| self.ifs.contains(character)).unwrap_or(rest.len());
@@ -96,7 +96,7 @@ impl IfsSplitter<'_> {
     fn end_field_at_delimiter(&mut self, character: char) -> Option<()> {
         let is_blank = character.is_ascii_whitespace();
         if self.current.is_some() {
-            self.finish_current_field()?;
+            self.finish_field_unless_it_may_be_dropped()?;
             self.is_after_whitespace = is_blank;
         } else if !is_blank {
             if !self.is_after_whitespace {
@@ -107,7 +107,7 @@ impl IfsSplitter<'_> {
         Some(())
     }
 
-    fn append_unknown_text(&mut self, unknown: &UnknownPiece) -> Option<()> {
+    fn append_unknown_text_unless_it_may_split(&mut self, unknown: &UnknownPiece) -> Option<()> {
         if self.ifs.chars().any(|character| unknown.shape.may_contain(character)) {
             return None;
         }
@@ -120,7 +120,7 @@ impl IfsSplitter<'_> {
 
     /// Finishes the current field; `None` if the field is unquoted and may be empty, in which case the shell would drop
     /// it.
-    fn finish_current_field(&mut self) -> Option<()> {
+    fn finish_field_unless_it_may_be_dropped(&mut self) -> Option<()> {
         let Some(PartialField { text, may_be_glob: may_be_pattern, is_quoted }) = self.current.take() else {
             return Some(());
         };

@@ -27,7 +27,7 @@ pub(crate) fn make_unknown_text(shape: TextShape, needs: &Needs) -> PartialText 
 
 /// Returns a shape (a class of possible characters) that fits every substring of `text`. A substring may be empty or
 /// begin with a dash, so the result is never `TextShape::Word`.
-pub(crate) fn shape_of_any_substring(text: &PartialText) -> TextShape {
+pub(crate) fn shape_covering_every_substring(text: &PartialText) -> TextShape {
     text.overall_shape().max(TextShape::Field)
 }
 

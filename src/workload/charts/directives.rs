@@ -11,7 +11,7 @@ const DEFAULT_POLICY: &str = "noeviction";
 
 /// The Helm values key that accepts directives. Each variant is one form of that key's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Directives {
+pub(crate) enum HelmDirectiveKeys {
     /// The Helm values key of a string in the syntax of redis.conf.
     Lines(&'static str),
     /// The Helm values key of a list of redis.conf lines.
@@ -24,7 +24,7 @@ pub(crate) enum Directives {
     Options(&'static str),
     /// Dedicated keys for maxmemory and the eviction policy, and a list of redis.conf lines for the other directives.
     /// Setting `maxmemory` makes the chart write the policy too.
-    Named { maxmemory: &'static str, policy: &'static str, others: &'static str },
+    DedicatedKeys { maxmemory: &'static str, policy: &'static str, others: &'static str },
 }
 
 /// An edit that sets one directive under a Helm values key, which may contain other directives too.
@@ -48,13 +48,13 @@ pub(crate) enum DirectiveForm {
     Items(Vec<Value>),
 }
 
-impl Directives {
+impl HelmDirectiveKeys {
     /// Returns the dotted Helm values key under which `directive` is set.
     pub(crate) fn values_key_for_directive(self, directive: &str) -> String {
         match self {
             Self::Map(key) => format!("{key}.{directive}"),
-            Self::Named { maxmemory, .. } if directive == MAXMEMORY => maxmemory.to_owned(),
-            Self::Named { others: key, .. }
+            Self::DedicatedKeys { maxmemory, .. } if directive == MAXMEMORY => maxmemory.to_owned(),
+            Self::DedicatedKeys { others: key, .. }
             | Self::Lines(key)
             | Self::LineList(key)
             | Self::MapList(key)
@@ -64,23 +64,23 @@ impl Directives {
 
     /// Returns the Helm values key that contains `directive`. For a map, this is the map's key, since the user may
     /// spell the entry differently.
-    pub(crate) fn values_key_containing_directive(self, directive: &str) -> String {
+    pub(crate) fn values_key_without_map_entry(self, directive: &str) -> String {
         if let Self::Map(key) = self { key.to_owned() } else { self.values_key_for_directive(directive) }
     }
 
     /// Returns the Helm values key of the list of redis.conf lines, if `directive` is maxmemory and the chart also has
     /// a dedicated key for it; otherwise `None`.
-    pub(crate) fn find_alternative_list_key(self, directive: &str) -> Option<&'static str> {
+    pub(crate) fn find_line_list_key_beside_dedicated_key(self, directive: &str) -> Option<&'static str> {
         match self {
-            Self::Named { others, .. } if directive == MAXMEMORY => Some(others),
+            Self::DedicatedKeys { others, .. } if directive == MAXMEMORY => Some(others),
             _ => None,
         }
     }
 
     /// Replaces a dedicated maxmemory key, which would also turn eviction on, with the chart's list of redis.conf
     /// lines.
-    pub(crate) fn avoid_key_that_enables_eviction(self) -> Self {
-        self.find_alternative_list_key(MAXMEMORY).map_or(self, Self::LineList)
+    pub(crate) fn replace_maxmemory_key_with_line_list(self) -> Self {
+        self.find_line_list_key_beside_dedicated_key(MAXMEMORY).map_or(self, Self::LineList)
     }
 
     /// Returns the edit of the Helm values that sets one directive. `key_prefix` is prepended to the values key.
@@ -93,9 +93,11 @@ impl Directives {
     ) -> DirectiveEdit {
         let form = match self {
             Self::Lines(_) => DirectiveForm::Line { default_lines },
-            Self::Named { .. } if directive == MAXMEMORY => DirectiveForm::Whole,
+            Self::DedicatedKeys { .. } if directive == MAXMEMORY => DirectiveForm::Whole,
             Self::Map(_) => DirectiveForm::Whole,
-            Self::LineList(_) | Self::Named { .. } => DirectiveForm::Items(vec![format!("{directive} {value}").into()]),
+            Self::LineList(_) | Self::DedicatedKeys { .. } => {
+                DirectiveForm::Items(vec![format!("{directive} {value}").into()])
+            }
             Self::MapList(_) => DirectiveForm::Items(vec![json!({directive: value})]),
             Self::Options(_) => {
                 DirectiveForm::Items(directive_to_arguments(directive, value).into_iter().map(Value::from).collect())
@@ -112,14 +114,14 @@ impl Directives {
     /// Returns the Helm keys and values that set maxmemory or its policy through the chart's dedicated keys, without
     /// switching to the chart's default policy, which evicts keys. Empty if those keys can't be used. `merged_values`
     /// includes the chart's defaults, and `user_values` does not.
-    pub(crate) fn list_dedicated_key_values<'v>(
+    pub(crate) fn list_maxmemory_key_edits_keeping_policy<'v>(
         self,
         directive: &str,
         value: &'v str,
         merged_values: &Value,
         user_values: &Value,
     ) -> Vec<(&'static str, &'v str)> {
-        let Self::Named { maxmemory, policy, .. } = self else { return Vec::new() };
+        let Self::DedicatedKeys { maxmemory, policy, .. } = self else { return Vec::new() };
         let is_in_force =
             find_by_dotted_key(merged_values, maxmemory).is_some_and(|size| !size.is_null() && size != "");
         let keeps_choice =
@@ -133,7 +135,7 @@ impl Directives {
     }
 
     /// Returns the Helm keys and values that set all of `directives` in a new release.
-    pub(crate) fn list_values_for_new_release(
+    pub(crate) fn list_helm_values_that_set_directives(
         self,
         directives: &[(&str, String)],
         default_lines: &[&str],
@@ -157,7 +159,7 @@ impl Directives {
                 let words = all.flat_map(|(name, value)| [format!("--{name}"), value.trim_matches('"').to_owned()]);
                 vec![(key, words.collect())]
             }
-            Self::Named { maxmemory, policy, others } => {
+            Self::DedicatedKeys { maxmemory, policy, others } => {
                 lines.retain(|line| !line.starts_with(MAXMEMORY));
                 vec![(maxmemory, json!(value_of(MAXMEMORY))), (policy, json!(value_of(POLICY))), (others, lines.into())]
             }
@@ -178,10 +180,10 @@ impl Directives {
                 format!("`{{{directive}: {value}}}` in {key_prefix}{map}")
             }
             Self::Map(_) => format!("{key} to {value}"),
-            Self::Named { policy, .. } if directive == MAXMEMORY => {
+            Self::DedicatedKeys { policy, .. } if directive == MAXMEMORY => {
                 format!("{key} to {value} and choose {key_prefix}{policy}")
             }
-            Self::LineList(_) | Self::Named { .. } => format!("`[{directive} {value}]` in {key}"),
+            Self::LineList(_) | Self::DedicatedKeys { .. } => format!("`[{directive} {value}]` in {key}"),
             Self::MapList(_) => format!("`[{directive}: {value}]` in {key}"),
             // Each argument must be a separate list item, quoted so that YAML reads it as a string.
             Self::Options(_)
@@ -209,24 +211,25 @@ pub(super) fn find_by_dotted_key<'a>(values: &'a Value, key: &str) -> Option<&'a
 mod tests {
     use serde_json::json;
 
-    use super::Directives;
+    use super::HelmDirectiveKeys;
 
-    const NAMED: Directives = Directives::Named { maxmemory: "size", policy: "policy", others: "lines" };
+    const NAMED: HelmDirectiveKeys =
+        HelmDirectiveKeys::DedicatedKeys { maxmemory: "size", policy: "policy", others: "lines" };
 
     #[test]
     fn setting_the_maxmemory_key_does_not_enable_eviction() {
-        let set = |merged, given| NAMED.list_dedicated_key_values("maxmemory", "1gb", &merged, &given);
+        let set = |merged, given| NAMED.list_maxmemory_key_edits_keeping_policy("maxmemory", "1gb", &merged, &given);
         let defaults = json!({"size": "", "policy": "allkeys-lru"});
         assert_eq!(set(defaults.clone(), json!({})), [("size", "1gb"), ("policy", "noeviction")]);
         assert_eq!(set(defaults, json!({"policy": "volatile-lru"})), []);
         assert_eq!(set(json!({"size": "2gb"}), json!({"size": "2gb"})), [("size", "1gb")]);
-        assert_eq!(NAMED.avoid_key_that_enables_eviction().values_key_for_directive("maxmemory"), "lines");
+        assert_eq!(NAMED.replace_maxmemory_key_with_line_list().values_key_for_directive("maxmemory"), "lines");
     }
 
     #[test]
     fn a_new_release_keeps_the_default_lines_that_it_does_not_set() {
-        let set = Directives::Lines("conf")
-            .list_values_for_new_release(&[("save", "60 1".to_owned())], &["save \"\"", "loglevel notice"]);
+        let set = HelmDirectiveKeys::Lines("conf")
+            .list_helm_values_that_set_directives(&[("save", "60 1".to_owned())], &["save \"\"", "loglevel notice"]);
         assert_eq!(set, [("conf", json!("loglevel notice\nsave 60 1\n"))]);
     }
 }

@@ -7,9 +7,9 @@ use super::ChartRelease;
 use super::directives::find_by_dotted_key;
 use super::ignored::{
     DIRECTIVE_KEYS, SECTION_PREFIXES, find_directive_argument, reads_directives_from_key, sets_memory_limit_or_request,
-    sets_non_default_preset,
+    sets_non_default_resources_preset,
 };
-use super::keys::{SectionSelector, ValueSetting};
+use super::keys::{RequiredHelmValue, SectionSelector};
 
 /// The Helm values keys under which various charts configure the PersistentVolumeClaim.
 const CLAIM_MAPS: [&str; 4] = ["persistence", "persistentVolume", "dataStorage", "storage"];
@@ -40,7 +40,7 @@ impl UserReleaseValues {
     /// Recognises the Helm chart that rendered a workload, even if the chart is a dependency with an alias.
     pub(crate) fn recognise_chart(&self, object: &Value, server_container: &str) -> Option<ChartRelease> {
         ChartRelease::recognise_from_workload(object, server_container).or_else(|| {
-            ChartRelease::recognise_from_aliased_workload(
+            ChartRelease::recognise_from_workload_of_aliased_subchart(
                 object,
                 server_container,
                 self.prefix.split_terminator('.').next_back()?,
@@ -85,14 +85,16 @@ pub(crate) enum IntendedEffect {
 impl ChartRelease {
     /// Lists the Helm values meant for this workload that its chart ignores. A value is omitted if the user also set
     /// the correct key.
-    pub(crate) fn list_misplaced_values(self, release: &UserReleaseValues) -> Vec<MisplacedValue> {
+    pub(crate) fn list_values_under_keys_the_chart_ignores(self, release: &UserReleaseValues) -> Vec<MisplacedValue> {
         if !self.is_dedicated_redis_chart() {
             return Vec::new();
         }
         let mut search = MisplacedValueSearch { chart: self, release, searched_prefix: "", misplaced: Vec::new() };
         for start in std::iter::once(&release.prefix).chain(&release.stray_prefixes) {
             search.searched_prefix = start;
-            for section in SECTION_PREFIXES.into_iter().filter(|section| self.is_targeted_by_section(section)) {
+            for section in
+                SECTION_PREFIXES.into_iter().filter(|section| self.is_values_prefix_meant_for_workload(section))
+            {
                 // `redis.` and `valkey.` at the top level are searched separately as stray prefixes, so skip them here.
                 if search.is_searching_outside_chart_prefix()
                     && start.is_empty()
@@ -100,11 +102,11 @@ impl ChartRelease {
                 {
                     continue;
                 }
-                search.add_misplaced_claim_values(section);
+                search.add_misplaced_persistence_values(section);
                 search.add_misplaced_resources(section);
                 search.add_misplaced_directives(section);
             }
-            if self.is_targeted_by_section("") {
+            if self.is_values_prefix_meant_for_workload("") {
                 search.add_misplaced_password_values();
                 search.add_misplaced_topology_values();
             }
@@ -120,7 +122,7 @@ impl ChartRelease {
 
     /// Returns true if the Helm values under a prefix such as `replica.` are meant for this workload. A prefix that
     /// names no replicas counts as meant for the master.
-    fn is_targeted_by_section(self, section_prefix: &str) -> bool {
+    fn is_values_prefix_meant_for_workload(self, section_prefix: &str) -> bool {
         let is_of_replicas = |key: &str| key.starts_with("replica.") || key.starts_with("slave.");
         matches!(self.server.selector, SectionSelector::Component("node"))
             || is_of_replicas(section_prefix) == is_of_replicas(self.server.resources)
@@ -136,7 +138,7 @@ struct MisplacedValueSearch<'a> {
 }
 
 impl<'a> MisplacedValueSearch<'a> {
-    fn add_misplaced_claim_values(&mut self, section_prefix: &str) {
+    fn add_misplaced_persistence_values(&mut self, section_prefix: &str) {
         let server = self.chart.server;
         let switch = self.chart.persistence_enabled_key();
         let Some((own_map, own_size)) = server.claim_size.and_then(|key| key.rsplit_once('.')) else { return };
@@ -151,7 +153,8 @@ impl<'a> MisplacedValueSearch<'a> {
         };
         let class = class.map(|name| format!("{own_map}.{name}"));
         let existing = existing.map(|name| format!("{own_map}.{name}"));
-        if self.is_set_to_false(switch) || self.get_value_under_chart_prefix(existing.as_deref()).is_some() {
+        if self.is_chart_value_set_to_false(switch) || self.get_value_under_chart_prefix(existing.as_deref()).is_some()
+        {
             return;
         }
         for map in CLAIM_MAPS {
@@ -166,17 +169,17 @@ impl<'a> MisplacedValueSearch<'a> {
                     continue;
                 }
             }
-            self.add_misplaced_strings(
+            self.add_misplaced_string_values_at_keys(
                 &["size", "requestedSize"].map(key),
                 server.claim_size,
                 IntendedEffect::ClaimSize,
             );
-            self.add_misplaced_strings(
+            self.add_misplaced_string_values_at_keys(
                 &["storageClass", "storageClassName", "className"].map(key),
                 class.as_deref(),
                 IntendedEffect::StorageClass,
             );
-            self.add_misplaced_strings(
+            self.add_misplaced_string_values_at_keys(
                 &["existingClaim", "persistentVolumeClaimName"].map(key),
                 existing.as_deref(),
                 IntendedEffect::ExistingClaim,
@@ -186,11 +189,15 @@ impl<'a> MisplacedValueSearch<'a> {
 
     fn add_misplaced_password_values(&mut self) {
         let password_keys = &self.chart.chart.password_keys;
-        if self.is_set_to_false(password_keys.switch) {
+        if self.is_chart_value_set_to_false(password_keys.switch) {
             return;
         }
         if self.get_value_under_chart_prefix(password_keys.secret).is_some() {
-            return self.add_misplaced_strings(&SECRET_KEYS, password_keys.secret_key, IntendedEffect::SecretKey);
+            return self.add_misplaced_string_values_at_keys(
+                &SECRET_KEYS,
+                password_keys.secret_key,
+                IntendedEffect::SecretKey,
+            );
         }
         let product = self.chart.chart.name.split('-').next().unwrap_or_default();
         let global = format!("global.{product}.password");
@@ -213,9 +220,9 @@ impl<'a> MisplacedValueSearch<'a> {
                 }
             }
         }
-        self.add_misplaced_strings(&SECRETS, password_keys.secret, IntendedEffect::Secret);
+        self.add_misplaced_string_values_at_keys(&SECRETS, password_keys.secret, IntendedEffect::Secret);
         for keys in [PASSWORDS.as_slice(), &["global.redis.password", "global.valkey.password"]] {
-            self.add_misplaced_strings(keys, password_keys.literal.or(password_keys.secret), |_| {
+            self.add_misplaced_string_values_at_keys(keys, password_keys.literal.or(password_keys.secret), |_| {
                 IntendedEffect::Password
             });
         }
@@ -227,14 +234,14 @@ impl<'a> MisplacedValueSearch<'a> {
         let key = format!("{section_prefix}resources");
         let full_key = format!("{}{key}", self.searched_prefix);
         let has_presets = self.chart.chart.has_presets;
-        if has_presets && sets_non_default_preset(values, &format!("{prefix}{correct_key}")) {
+        if has_presets && sets_non_default_resources_preset(values, &format!("{prefix}{correct_key}")) {
             return;
         }
         if let Some(resources) = self.get_value_under_searched_prefix(&key)
             && sets_memory_limit_or_request(values, &full_key)
         {
             self.add_unless_correct_key_is_set(&key, Some(correct_key), IntendedEffect::Resources(resources.clone()));
-        } else if sets_non_default_preset(values, &full_key)
+        } else if sets_non_default_resources_preset(values, &full_key)
             && self.get_value_under_chart_prefix(Some(correct_key)).is_none()
         {
             let correct_key = if has_presets { format!("{correct_key}Preset") } else { correct_key.to_owned() };
@@ -247,7 +254,11 @@ impl<'a> MisplacedValueSearch<'a> {
         for key in DIRECTIVE_KEYS.map(|ending| format!("{section_prefix}{ending}")) {
             let Some(lines) = self.get_value_under_searched_prefix(&key) else { continue };
             if !self.is_searching_outside_chart_prefix()
-                && self.chart.list_effective_sections().iter().any(|section| reads_directives_from_key(section, &key))
+                && self
+                    .chart
+                    .list_values_sections_the_release_reads()
+                    .iter()
+                    .any(|section| reads_directives_from_key(section, &key))
             {
                 continue;
             }
@@ -272,7 +283,7 @@ impl<'a> MisplacedValueSearch<'a> {
         let switches = self.chart.chart.failover.unwrap_or_default();
         let find_switch = |wanted: &str| {
             switches.iter().find_map(|setting| match setting {
-                ValueSetting::To(key, value) if *value == wanted => Some(*key),
+                RequiredHelmValue::To(key, value) if *value == wanted => Some(*key),
                 _ => None,
             })
         };
@@ -304,7 +315,7 @@ impl<'a> MisplacedValueSearch<'a> {
         }
     }
 
-    fn add_misplaced_strings(
+    fn add_misplaced_string_values_at_keys(
         &mut self,
         keys: &[impl AsRef<str>],
         correct_key: Option<&str>,
@@ -341,7 +352,7 @@ impl<'a> MisplacedValueSearch<'a> {
         self.searched_prefix != self.release.prefix
     }
 
-    fn is_set_to_false(&self, switch_key: Option<&str>) -> bool {
+    fn is_chart_value_set_to_false(&self, switch_key: Option<&str>) -> bool {
         self.get_value_under_chart_prefix(switch_key) == Some(&Value::Bool(false))
     }
 

@@ -37,7 +37,7 @@ impl ChartRelease {
     /// Finds resources or a `resourcesPreset` under a Helm key that the chart ignores; `None` if there are none, or if
     /// the correct key sets memory. `chart_prefix` is the key prefix of the chart, such as `valkey.`. `unused_top_keys`
     /// are the top-level keys from which no workload is rendered.
-    pub(crate) fn find_ignored_resources(
+    pub(crate) fn find_resources_under_key_the_chart_ignores(
         self,
         values: &Value,
         chart_prefix: &str,
@@ -49,14 +49,14 @@ impl ChartRelease {
             return None;
         }
         let has_default_preset = self.chart.has_presets
-            && !sets_non_default_preset(values, &format!("{chart_prefix}{}", self.server.resources));
+            && !sets_non_default_resources_preset(values, &format!("{chart_prefix}{}", self.server.resources));
         let enabled = unused_top_keys.iter().filter(|top| values[**top]["enabled"] != false);
         for start in std::iter::once(chart_prefix.to_owned()).chain(enabled.map(|top| format!("{top}."))) {
             for section in SECTION_PREFIXES {
                 let ending = format!("{section}resources");
                 let key = format!("{start}{ending}");
                 if self
-                    .list_effective_sections()
+                    .list_values_sections_the_release_reads()
                     .iter()
                     .any(|section_keys| key.strip_prefix(chart_prefix) == Some(section_keys.resources))
                 {
@@ -64,13 +64,13 @@ impl ChartRelease {
                 }
                 let suffix = if sets_memory_limit_or_request(values, &key) {
                     ""
-                } else if has_default_preset && sets_non_default_preset(values, &key) {
+                } else if has_default_preset && sets_non_default_resources_preset(values, &key) {
                     "Preset"
                 } else {
                     continue;
                 };
                 let meant = self
-                    .list_effective_sections()
+                    .list_values_sections_the_release_reads()
                     .iter()
                     .find(|section_keys| section_keys.resources == ending)
                     .unwrap_or(self.server);
@@ -97,7 +97,7 @@ impl ChartRelease {
                     .is_some_and(|value| ending == directive || find_directive_argument(value, directive).is_some());
                 if is_set
                     && !self
-                        .list_effective_sections()
+                        .list_values_sections_the_release_reads()
                         .iter()
                         .any(|section_keys| reads_directives_from_key(section_keys, &key))
                 {
@@ -116,7 +116,7 @@ impl ChartRelease {
 
     /// Lists the sections of the Helm values, such as `master` and `replica`, that the release may read. With Sentinel,
     /// Bitnami's charts read only one section.
-    pub(super) fn list_effective_sections(self) -> &'static [ChartSection] {
+    pub(super) fn list_values_sections_the_release_reads(self) -> &'static [ChartSection] {
         match self.server.selector {
             SectionSelector::Component("node") => std::slice::from_ref(self.server),
             _ => self.chart.servers,
@@ -132,7 +132,7 @@ pub(super) fn sets_memory_limit_or_request(values: &Value, resources_key: &str) 
 
 /// Returns true if the user chose a `resourcesPreset` next to `resources_key`. `nano` is the charts' default, so it
 /// does not count.
-pub(super) fn sets_non_default_preset(values: &Value, resources_key: &str) -> bool {
+pub(super) fn sets_non_default_resources_preset(values: &Value, resources_key: &str) -> bool {
     find_by_dotted_key(values, &format!("{resources_key}Preset"))
         .and_then(Value::as_str)
         .is_some_and(|name| !["", "none", "nano"].contains(&name))

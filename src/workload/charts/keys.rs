@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::directives::{DirectiveEdit, Directives};
+use super::directives::{DirectiveEdit, HelmDirectiveKeys};
 use crate::workload::topology::Topology;
 
 /// A known Helm chart, for one range of versions that have the same values keys.
@@ -57,7 +57,7 @@ pub(crate) struct KnownChart {
     pub(crate) sentinel: Option<ChartSection>,
     /// The Helm values that enable a password; `None` if setting `password_keys.switch` to true is enough, or if the
     /// chart has no such values.
-    pub(super) password: Option<&'static [ValueSetting]>,
+    pub(super) password: Option<&'static [RequiredHelmValue]>,
     pub(crate) password_keys: PasswordKeys,
     /// The Helm values key that names a Secret with the Sentinels' configuration; `None` unless the chart fails to pass
     /// the servers' password to the Sentinels.
@@ -69,7 +69,7 @@ pub(crate) struct KnownChart {
     /// The Helm values key of the number of Pods, in a chart that installs only a Redis Cluster.
     pub(crate) cluster_pods: Option<&'static str>,
     /// The Helm values that enable failover, by adding Sentinels or by adding replicas to a Redis Cluster.
-    pub(crate) failover: Option<&'static [ValueSetting]>,
+    pub(crate) failover: Option<&'static [RequiredHelmValue]>,
     /// The Helm values key that enables `redis_exporter`.
     pub(crate) exporter: Option<&'static str>,
     /// The fields of the exporter's container that the chart leaves empty, as pairs of field name and Helm values key.
@@ -78,15 +78,15 @@ pub(crate) struct KnownChart {
     pub(crate) service_monitor: Option<&'static str>,
     /// The Helm values that create a NetworkPolicy which admits the release's namespace to all ports, and any client to
     /// the exporter. The policy does not restrict egress.
-    pub(crate) namespace_policy: &'static [ValueSetting],
+    pub(crate) namespace_policy: &'static [RequiredHelmValue],
     /// The Helm values keys of Bitnami's other images, as pairs of container name and key. The server's key is `image`.
     pub(crate) images: &'static [(&'static str, &'static str)],
 }
 
 impl KnownChart {
     /// Lists the Helm values that enable a password; `None` if the chart has no such values.
-    pub(crate) fn list_values_that_enable_password(&self) -> Option<Vec<ValueSetting>> {
-        self.password.map(Vec::from).or_else(|| Some(vec![ValueSetting::To(self.password_keys.switch?, "true")]))
+    pub(crate) fn list_values_that_enable_password(&self) -> Option<Vec<RequiredHelmValue>> {
+        self.password.map(Vec::from).or_else(|| Some(vec![RequiredHelmValue::To(self.password_keys.switch?, "true")]))
     }
 }
 
@@ -95,7 +95,7 @@ impl KnownChart {
 pub(crate) struct ChartMode {
     pub(crate) topology: Topology,
     /// The Helm values that select the topology.
-    pub(crate) values: &'static [ValueSetting],
+    pub(crate) values: &'static [RequiredHelmValue],
     /// The Helm values key of the total number of Pods.
     pub(crate) pods: Option<&'static str>,
     /// The Helm values key of the number of replicas per master.
@@ -104,7 +104,7 @@ pub(crate) struct ChartMode {
     pub(crate) append_only: Option<&'static str>,
     /// The Helm values that override those defaults of the chart that fail `plimsoll check`. The value `null` removes a
     /// key.
-    pub(crate) extras: &'static [ValueSetting],
+    pub(crate) extras: &'static [RequiredHelmValue],
     /// The id of a chart to recommend instead, if this chart has a finding that none of its Helm values can fix.
     pub(crate) better_chart: Option<&'static str>,
 }
@@ -120,7 +120,7 @@ pub(crate) struct PasswordKeys {
     pub(crate) secret_key: Option<&'static str>,
     /// The additional Helm values that are required to take the password from a Secret. In them, `$SOURCE` stands for
     /// the `valueFrom` that refers to the Secret.
-    pub(crate) extras: &'static [ValueSetting],
+    pub(crate) extras: &'static [RequiredHelmValue],
 }
 
 /// The Helm values keys that configure one container. `None` means that the chart has no such key.
@@ -128,7 +128,7 @@ pub(crate) struct PasswordKeys {
 pub(crate) struct ChartSection {
     pub(super) selector: SectionSelector,
     /// The Helm values key under which a new directive is added.
-    pub(crate) directives: Option<Directives>,
+    pub(crate) directives: Option<HelmDirectiveKeys>,
     /// The Helm values key of the redis.conf lines that all servers share, if it differs from `directives`.
     pub(crate) shared_lines: Option<&'static str>,
     /// The chart's default redis.conf lines under `shared_lines`, which are dropped once the user sets that key.
@@ -149,7 +149,7 @@ pub(crate) struct ChartSection {
     /// The Helm values key of the size of the PersistentVolumeClaim.
     pub(crate) claim_size: Option<&'static str>,
     /// The Helm values that create a PodDisruptionBudget.
-    pub(crate) disruption_budget: Option<&'static [ValueSetting]>,
+    pub(crate) disruption_budget: Option<&'static [RequiredHelmValue]>,
     /// The Helm values key of the Pod's `terminationGracePeriodSeconds`.
     pub(crate) grace_period: Option<&'static str>,
     /// The Helm values key of a StatefulSet's `podManagementPolicy`.
@@ -167,38 +167,38 @@ pub(crate) struct ChartSection {
 
 impl ChartSection {
     pub(crate) fn affinity_key(&self) -> String {
-        self.affinity.map_or_else(|| self.key_next_to_resources("affinity"), str::to_owned)
+        self.affinity.map_or_else(|| self.sibling_key_of_resources_key("affinity"), str::to_owned)
     }
 
     pub(crate) fn pod_annotations_key(&self) -> String {
-        self.pod_annotations.map_or_else(|| self.key_next_to_resources("podAnnotations"), str::to_owned)
+        self.pod_annotations.map_or_else(|| self.sibling_key_of_resources_key("podAnnotations"), str::to_owned)
     }
 
-    fn key_next_to_resources(&self, sibling_name: &str) -> String {
+    fn sibling_key_of_resources_key(&self, sibling_name: &str) -> String {
         format!("{}{sibling_name}", self.resources.strip_suffix("resources").unwrap_or_default())
     }
 
     /// Returns the default redis.conf lines that the chart drops once the user sets `key`.
-    pub(crate) fn list_default_lines_replaced_by_key(&self, key: &str) -> &'static [&'static str] {
+    pub(crate) fn list_default_config_lines_lost_by_setting_key(&self, key: &str) -> &'static [&'static str] {
         if self.shared_lines == Some(key) { self.default_lines } else { &[] }
     }
 
     /// Returns the Helm values keys under which to add a directive; `None` if the chart has none, or sets the directive
     /// itself.
-    pub(crate) fn find_keys_for_new_directive(&self, directive: &str) -> Option<Directives> {
+    pub(crate) fn find_keys_for_new_directive(&self, directive: &str) -> Option<HelmDirectiveKeys> {
         if self.fixed_directives.contains(&directive) { None } else { self.directives }
     }
 
     /// Returns the Helm values key from which the chart takes the server's command-line options.
-    pub(crate) fn keys_for_command_line_options(&self) -> Option<Directives> {
-        self.options.map(Directives::Options)
+    pub(crate) fn keys_for_command_line_options(&self) -> Option<HelmDirectiveKeys> {
+        self.options.map(HelmDirectiveKeys::Options)
     }
 
     /// Returns the Helm values keys from which the chart takes the lines of a configuration file.
-    pub(crate) fn keys_for_config_file(&self, file_name: &str) -> Option<Directives> {
+    pub(crate) fn keys_for_config_file(&self, file_name: &str) -> Option<HelmDirectiveKeys> {
         let is_shared = ["redis.conf", "valkey.conf"].contains(&file_name);
         match self.shared_lines {
-            Some(key) if is_shared => Some(Directives::Lines(key)),
+            Some(key) if is_shared => Some(HelmDirectiveKeys::Lines(key)),
             _ => self.directives,
         }
     }
@@ -206,7 +206,7 @@ impl ChartSection {
 
 /// A Helm value that the user has to set.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum ValueSetting {
+pub(crate) enum RequiredHelmValue {
     /// A Helm values key, and its value as JSON or as an unquoted string.
     To(&'static str, &'static str),
     /// A Helm values key, and a description of the value that the user must supply.
@@ -216,10 +216,13 @@ pub(crate) enum ValueSetting {
     With(&'static str, &'static str),
 }
 
-impl ValueSetting {
+impl RequiredHelmValue {
     /// Returns the Helm key and its value, with the placeholder `$SOURCE` replaced by `secret_value_from`; `None` if
     /// the user must supply the value.
-    pub(crate) fn to_key_and_json_value(self, secret_value_from: &Value) -> Option<(&'static str, Value)> {
+    pub(crate) fn to_key_and_json_unless_user_supplied(
+        self,
+        secret_value_from: &Value,
+    ) -> Option<(&'static str, Value)> {
         let Self::To(key, text) = self else { return None };
         Some((
             key,
@@ -231,7 +234,7 @@ impl ValueSetting {
 
 /// A change to a release's Helm values. Each key is a dotted path from the root of the values.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum ValueEdit {
+pub(crate) enum HelmValueEdit {
     /// Sets the Helm value at `key`. A map is merged into the existing map.
     Set {
         key: String,
@@ -245,7 +248,7 @@ pub(crate) enum ValueEdit {
     Directive(DirectiveEdit),
 }
 
-impl ValueEdit {
+impl HelmValueEdit {
     pub(crate) fn key(&self) -> &str {
         match self {
             Self::Set { key, .. } | Self::AtLeast { key, .. } | Self::Directive(DirectiveEdit { key, .. }) => key,

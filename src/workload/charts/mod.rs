@@ -12,10 +12,10 @@ mod tests;
 
 use serde_json::Value;
 
-pub(crate) use self::directives::{DirectiveEdit, DirectiveForm, Directives};
+pub(crate) use self::directives::{DirectiveEdit, DirectiveForm, HelmDirectiveKeys};
 pub(crate) use self::foreign::{IntendedEffect, MisplacedValue, UserReleaseValues};
 use self::keys::SectionSelector;
-pub(crate) use self::keys::{ChartMode, ChartSection, KnownChart, ParentChart, ValueEdit, ValueSetting};
+pub(crate) use self::keys::{ChartMode, ChartSection, HelmValueEdit, KnownChart, ParentChart, RequiredHelmValue};
 pub(crate) use self::presets::find_matching_resources_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{json, string_in_map, text_at};
@@ -36,7 +36,11 @@ impl ChartRelease {
 
     /// Guesses the Helm chart of a dependency with an alias, which Helm writes into the label instead of the chart's
     /// name.
-    pub(crate) fn recognise_from_aliased_workload(object: &Value, server_container: &str, alias: &str) -> Option<Self> {
+    pub(crate) fn recognise_from_workload_of_aliased_subchart(
+        object: &Value,
+        server_container: &str,
+        alias: &str,
+    ) -> Option<Self> {
         Self::find_in_known_charts(object, server_container, Some(alias))
     }
 
@@ -53,8 +57,10 @@ impl ChartRelease {
             if !is_in_range || !chart.spec_substrings.iter().all(|substring| json::mentions(spec, substring)) {
                 continue;
             }
-            if let Some(server) =
-                chart.servers.iter().find(|section| matches_workload(section.selector, object, server_container))
+            if let Some(server) = chart
+                .servers
+                .iter()
+                .find(|section| section_selector_matches_workload(section.selector, object, server_container))
             {
                 return Some(Self { chart, server });
             }
@@ -63,7 +69,7 @@ impl ChartRelease {
     }
 
     /// Returns the Helm values keys of the server container, or of the Sentinel container if `is_sentinel` is true.
-    pub(crate) fn section_for_container(self, is_sentinel: bool) -> Option<&'static ChartSection> {
+    pub(crate) fn values_section_of_server_or_sentinel(self, is_sentinel: bool) -> Option<&'static ChartSection> {
         if is_sentinel { self.chart.sentinel.as_ref() } else { Some(self.server) }
     }
 
@@ -82,7 +88,7 @@ pub(super) fn find_values_section_for_resources_and_probes(
 ) -> Option<&'static str> {
     let release = ChartRelease::recognise_from_workload(object, container_name)
         .filter(|release| release.chart.takes_whole_probes)?;
-    release.section_for_container(container_name == "sentinel")?.resources.strip_suffix(".resources")
+    release.values_section_of_server_or_sentinel(container_name == "sentinel")?.resources.strip_suffix(".resources")
 }
 
 fn get_label<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
@@ -100,7 +106,7 @@ fn parse_chart_version_from_label(label: &str, chart_name: &str) -> Option<(u32,
     Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
 }
 
-fn matches_workload(selector: SectionSelector, object: &Value, container_name: &str) -> bool {
+fn section_selector_matches_workload(selector: SectionSelector, object: &Value, container_name: &str) -> bool {
     match selector {
         SectionSelector::Any => true,
         SectionSelector::Component(component) => {

@@ -34,7 +34,7 @@ impl KnownChart {
     }
 
     /// Lists the charts that `plimsoll init` offers, with those of the most common publishers first.
-    pub(crate) fn list_offered_by_init() -> Vec<&'static Self> {
+    pub(crate) fn list_offered_by_init_command() -> Vec<&'static Self> {
         let mut charts = Self::list_newest_versions();
         charts.retain(|chart| !chart.distinguishing_keys.is_empty());
         let rank = |chart: &Self| USUAL_PUBLISHERS.iter().position(|usual| chart.publisher == Some(usual));
@@ -43,19 +43,19 @@ impl KnownChart {
     }
 
     /// Returns true if the Helm values contain keys that only a Redis chart has.
-    pub(crate) fn has_conclusive_redis_chart_keys(values: &Value) -> bool {
+    pub(crate) fn values_have_keys_unique_to_redis_charts(values: &Value) -> bool {
         let mut sets = CHARTS.iter().flat_map(|chart| chart.conclusive_key_sets);
         sets.any(|keys| keys.split(' ').all(|key| find_by_dotted_key(values, key).is_some()))
     }
 
     /// Lists the charts that match the most keys in `values`. A chart or repository name in `file_path` breaks ties.
-    pub(crate) fn guess_from_values_file(values: &Value, file_path: &str) -> Vec<&'static Self> {
+    pub(crate) fn list_best_matches_for_values_file(values: &Value, file_path: &str) -> Vec<&'static Self> {
         let rank = |chart: &Self| {
             let keys =
                 chart.distinguishing_keys.split(' ').filter(|key| find_by_dotted_key(values, key).is_some()).count();
             (keys, file_path.contains(chart.repository.0) || file_path.contains(chart.name))
         };
-        let mut charts = Self::list_offered_by_init();
+        let mut charts = Self::list_offered_by_init_command();
         let best = charts.iter().map(|chart| rank(chart)).max();
         charts.retain(|chart| Some(rank(chart)) == best);
         charts
@@ -89,7 +89,7 @@ mod tests {
     #[test]
     fn guesses_the_chart_by_keys_and_breaks_ties_by_path() {
         let guess = |values, path| {
-            KnownChart::guess_from_values_file(&values, path)
+            KnownChart::list_best_matches_for_values_file(&values, path)
                 .iter()
                 .map(|chart| chart.name_with_repository())
                 .collect::<Vec<_>>()
@@ -103,7 +103,7 @@ mod tests {
     #[test]
     fn formats_the_pull_command_for_oci_and_http_repositories() {
         let commands: Vec<String> =
-            KnownChart::list_offered_by_init().iter().map(|chart| chart.format_helm_pull_command()).collect();
+            KnownChart::list_offered_by_init_command().iter().map(|chart| chart.format_helm_pull_command()).collect();
         assert_eq!(
             commands[0],
             "helm pull oci://registry-1.docker.io/bitnamicharts/redis --untar --untardir vendor/bitnami"

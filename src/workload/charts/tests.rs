@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::table::CHARTS;
-use super::{ChartRelease, ChartSection, KnownChart, ValueSetting, parse_chart_version_from_label};
+use super::{ChartRelease, ChartSection, KnownChart, RequiredHelmValue, parse_chart_version_from_label};
 
 const PAGE: &str = include_str!("../../../docs/reference/helm-values.md");
 
@@ -20,7 +20,7 @@ fn find_disruption_budget_key(chart: &str, component: &str, image: &str) -> Opti
         .server
         .disruption_budget?
     {
-        [ValueSetting::To(switch, "true"), ..] => Some(switch),
+        [RequiredHelmValue::To(switch, "true"), ..] => Some(switch),
         _ => None,
     }
 }
@@ -86,7 +86,7 @@ fn list_other_keys(chart: &KnownChart) -> BTreeSet<String> {
         keys.extend(section.directives.map(|keys| keys.values_key_for_directive("save").replace(".save", "")));
     }
     keys.extend(texts.into_iter().flatten().map(str::to_owned));
-    for ValueSetting::To(key, _) | ValueSetting::Chosen(key, _) | ValueSetting::With(_, key) in
+    for RequiredHelmValue::To(key, _) | RequiredHelmValue::Chosen(key, _) | RequiredHelmValue::With(_, key) in
         settings.into_iter().flatten().flatten()
     {
         keys.insert((*key).to_owned());

@@ -27,7 +27,7 @@ impl Config {
 
     /// Copies maxmemory and maxmemory-policy from `source`, each only if it is unknown in `self`. Returns true if
     /// maxmemory was unknown.
-    pub(crate) fn copy_unknown_maxmemory_settings_from(&mut self, source: &Self) -> bool {
+    pub(crate) fn fill_maxmemory_and_policy_if_unknown(&mut self, source: &Self) -> bool {
         const POLICY: &str = "maxmemory-policy";
         if self.maxmemory_policy.is_unknown() {
             self.maxmemory_policy = source.maxmemory_policy.clone();
@@ -54,7 +54,7 @@ impl Config {
 
     /// Makes the fact named by `unknown` unknown, along with the replica buffer limit and every directive that is
     /// looked up by name.
-    pub(crate) fn make_assumed_fact_unknown(&mut self, unknown: &UnknownFact) {
+    pub(crate) fn make_fact_and_other_directives_unknown(&mut self, unknown: &UnknownFact) {
         let needs = unknown.needs.clone();
         match unknown.fact {
             FactName::MaxmemoryBytes => self.maxmemory = Fact::Unknown(needs.clone()),

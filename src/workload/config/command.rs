@@ -55,12 +55,12 @@ impl ServerArguments {
             command.words.insert(0, script_arguments.remove(0));
             command.is_config_generated = false;
         }
-        if let Some(variable) = flavours::find_flags_variable(start.container, process) {
-            let (words, hidden) = variable.read_known_arguments(start, files);
+        if let Some(variable) = flavours::find_extra_flags_env_variable(start.container, process) {
+            let (words, hidden) = variable.read_arguments_up_to_first_unknown(start, files);
             command.words.extend(words);
             command.unknown_rest = hidden;
         }
-        if let Some(name) = flavours::find_possibly_ignored_flags_variable(start)
+        if let Some(name) = flavours::find_flags_variable_the_image_may_ignore(start)
             && start
                 .environment
                 .get_known_value(name)

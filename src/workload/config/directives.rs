@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::load::{ExecutionPathConfig, missing_input_to_choose_path};
+use super::load::{ExecutionPathConfig, missing_input_when_execution_paths_differ};
 use crate::needs::Needs;
 use crate::redis::{self, Origin, Stage};
 use crate::workload::fact::{Fact, Setting};
@@ -48,14 +48,14 @@ impl EffectiveDirectives {
         let first = settings.next().flatten();
         let value = first.as_ref().map(|first| &first.value);
         if settings.any(|other| other.as_ref().map(|other| &other.value) != value) {
-            return Fact::Unknown(missing_input_to_choose_path(&self.path_configs));
+            return Fact::Unknown(missing_input_when_execution_paths_differ(&self.path_configs));
         }
         first.into()
     }
 
     /// Returns the directives that have the same known value on all execution paths, formatted as by `CONFIG GET`.
     /// Passwords and overridden directives are omitted.
-    pub(crate) fn list_known_settings(&self) -> BTreeMap<String, String> {
+    pub(crate) fn list_known_settings_without_passwords(&self) -> BTreeMap<String, String> {
         let mut settings_by_path = self.path_configs.iter().map(|path_config| path_config.loaded.settings());
         let mut settings = settings_by_path.next().unwrap_or_default();
         for other in settings_by_path {
@@ -71,7 +71,7 @@ impl EffectiveDirectives {
     /// Returns true if the start script passes the directive on the server's command line.
     pub(crate) fn is_set_on_script_command_line(&self, directive: &str) -> bool {
         self.is_scripted
-            && self.path_configs.iter().any(|path_config| is_directive_set_by_argument(path_config, directive))
+            && self.path_configs.iter().any(|path_config| is_directive_set_on_command_line(path_config, directive))
     }
 
     /// Returns the missing input that makes a directive unknown; `None` if the directive can be read.
@@ -85,7 +85,7 @@ impl EffectiveDirectives {
     }
 }
 
-fn is_directive_set_by_argument(path_config: &ExecutionPathConfig, directive: &str) -> bool {
+fn is_directive_set_on_command_line(path_config: &ExecutionPathConfig, directive: &str) -> bool {
     path_config.loaded.setting(directive).is_some_and(|(_, origin)| matches!(origin, Origin::Args { .. }))
 }
 
@@ -98,7 +98,8 @@ impl ExecutionPathConfig {
         let is_refused = self.loaded.problems.iter().any(|problem| is_error_in_directive(problem, name));
         // Formatting a directive's value is slow, so skip alphanumeric values, which contain no placeholder such as
         // `${X}`. `dir` is always formatted, since it also depends on the working directory.
-        let mut words = self.loaded.all(redis::strip_client_class(name)).flat_map(|line| &line.words);
+        let mut words =
+            self.loaded.all(redis::strip_client_class_from_buffer_limit_name(name)).flat_map(|line| &line.words);
         let may_have_placeholder =
             name == "dir" || words.any(|word| !word.bytes().iter().all(u8::is_ascii_alphanumeric));
         let setting = if may_have_placeholder { self.loaded.setting(name) } else { None };
@@ -110,7 +111,7 @@ impl ExecutionPathConfig {
 /// Returns true if `problem` is the server's rejection of a line that sets the directive `name`.
 fn is_error_in_directive(problem: &redis::Problem, name: &str) -> bool {
     let directive = problem.directive.as_deref().map(redis::directive_name);
-    problem.stage == Stage::Config && directive == Some(redis::strip_client_class(name))
+    problem.stage == Stage::Config && directive == Some(redis::strip_client_class_from_buffer_limit_name(name))
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@ impl ExecutionPathConfig {
         let stdin = command.stdin.as_deref().map(str::as_bytes);
         let server = identify_server_from_image(start);
         let redis::LoadOutcome { loaded, needs_newer_release, missing_directory } =
-            redis::load_config_with_details(&redis::Start {
+            redis::load_config_for_all_possible_releases(&redis::Start {
                 server: &server,
                 argv0,
                 args: &args,
@@ -75,7 +75,7 @@ impl ExecutionPathConfig {
         let baked = is_baked.then(|| Needs::thing("the configuration inside the image"));
         let hidden = hidden.or(baked);
         let unread = loaded.unseen.first().map(|unseen| files.describe_missing_input(unseen));
-        let takes_options = loaded.takes_options || server.can_append_option_in_newest_releases(&args);
+        let takes_options = loaded.takes_options || server.newest_releases_parse_appended_option_as_new(&args);
         let (loaded, places) = (Arc::new(loaded), Arc::new(places));
         Self {
             loaded,
@@ -98,13 +98,13 @@ impl ExecutionPathConfig {
     }
 
     /// Returns true if a script runs the server in the foreground and exits with it.
-    pub(crate) fn runs_server_in_script_foreground(&self) -> bool {
+    pub(crate) fn script_waits_for_server_then_exits(&self) -> bool {
         self.after == AfterServerStart::ExitsWithServer
     }
 
     /// Returns true if the container exits at startup on this execution path, unless its Redis version is newer than
     /// those that Plimsoll knows.
-    pub(crate) fn needs_newer_release(&self) -> bool {
+    pub(crate) fn exits_unless_redis_is_newer_than_known(&self) -> bool {
         self.has_line_for_newer_redis
             && self.after != AfterServerStart::ContinuesAfterExit
             && self.missing_input.is_none()
@@ -137,7 +137,7 @@ impl ExecutionPathConfig {
 }
 
 /// Returns the missing input for a value that differs between execution paths, such as which branch of the script runs.
-pub(crate) fn missing_input_to_choose_path(path_configs: &[ExecutionPathConfig]) -> Needs {
+pub(crate) fn missing_input_when_execution_paths_differ(path_configs: &[ExecutionPathConfig]) -> Needs {
     let is_followed_by = |after| path_configs.iter().any(|path_config| path_config.after == after);
     if is_followed_by(AfterServerStart::RunsConcurrently) {
         SEVERAL_SERVERS

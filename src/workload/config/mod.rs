@@ -49,7 +49,7 @@ pub struct Config {
     pub(crate) assumed: Vec<AssumedFact>,
     /// The part of the manifest in which an option can be appended to the server's command line, and so override every
     /// file; `None` if there is none.
-    pub(crate) final_option_place: Option<FinalOptionPlace>,
+    pub(crate) option_append_target: Option<OptionAppendTarget>,
     /// The assumptions under which a directive that Plimsoll adds takes effect without side effects; empty if that is
     /// proved.
     pub(crate) delivery_assumptions: Vec<ModelAssumption>,
@@ -62,12 +62,12 @@ pub struct Config {
     pub(crate) fits_budget_only_with_shortcuts: bool,
     /// The configuration as rulesets before 0.7 read it, for which a Secret makes its whole projected volume unknown;
     /// `None` if the Pod projects no Secret.
-    pub(crate) secret_hidden_reading: Option<Arc<SecretHiddenReading>>,
+    pub(crate) with_secret_volumes_unknown: Option<Arc<ConfigWithSecretVolumesUnknown>>,
 }
 
 /// A container as read if a Secret made all other files of its projected volume unknown, as in rulesets before 0.7.
 #[derive(Debug)]
-pub(crate) struct SecretHiddenReading {
+pub(crate) struct ConfigWithSecretVolumesUnknown {
     /// The configuration when the files of a projected volume with a Secret are unknown; `None` if the container is
     /// then not known to run Redis.
     pub(super) config: Option<Config>,
@@ -77,7 +77,7 @@ pub(crate) struct SecretHiddenReading {
 
 /// The place in the manifest where an option can be appended to the end of a server's command line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum FinalOptionPlace {
+pub(crate) enum OptionAppendTarget {
     Args,
     /// An environment variable whose value the entrypoint appends to the command line.
     Env(String),
@@ -87,14 +87,15 @@ pub(crate) enum FinalOptionPlace {
 
 impl Config {
     /// Returns true if the server can start only on a Redis version newer than those that Plimsoll knows.
-    pub(crate) fn needs_release_newer_than_known(&self) -> bool {
+    pub(crate) fn starts_only_on_redis_newer_than_known(&self) -> bool {
         let path_configs = &self.directives.path_configs;
-        !path_configs.is_empty() && path_configs.iter().all(load::ExecutionPathConfig::needs_newer_release)
+        !path_configs.is_empty()
+            && path_configs.iter().all(load::ExecutionPathConfig::exits_unless_redis_is_newer_than_known)
     }
 
     /// Returns the directive that an unknown directive name misspells, if the server exits at that line on every
     /// execution path.
-    pub(crate) fn find_intended_directive_for_typo(&self, problem: &ConfigProblem) -> Option<&'static str> {
+    pub(crate) fn find_intended_directive_for_fatal_typo(&self, problem: &ConfigProblem) -> Option<&'static str> {
         let name = problem.directive.as_deref().filter(|_| problem.is_unknown && !problem.certain)?;
         let meant = crate::redis::correct_misspelled_directive(name)?;
         self.directives
@@ -111,7 +112,7 @@ impl Config {
         let lines = self.directives.path_configs.iter().flat_map(|path_config| &path_config.loaded.applied);
         let words: usize = lines.flat_map(|line| &line.words).map(|word| WORD + word.bytes().len()).sum();
         let hidden = self
-            .secret_hidden_reading
+            .with_secret_volumes_unknown
             .as_ref()
             .and_then(|hidden| hidden.config.as_ref())
             .map_or(0, Self::estimate_memory_bytes);
@@ -126,7 +127,7 @@ impl Config {
     }
 
     /// Returns the user's spelling of a maxmemory (`9gb`); `None` if no line sets this value.
-    pub(crate) fn maxmemory_as_written(&self, bytes: u64) -> Option<&str> {
+    pub(crate) fn find_user_spelling_of_maxmemory(&self, bytes: u64) -> Option<&str> {
         // A size may have any number of leading zeros, so limit the length of the returned text.
         const LONGEST: usize = 24;
         let mut words = self
@@ -141,7 +142,7 @@ impl Config {
     /// The directives that are certainly set, as `CONFIG GET` writes their values. Passwords are left out.
     #[must_use]
     pub fn settings(&self) -> BTreeMap<String, String> {
-        self.directives.list_known_settings()
+        self.directives.list_known_settings_without_passwords()
     }
 
     /// Returns true if some version of a server has a directive of this name.

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, array_at, text_at};
 use crate::redis::{Loaded, Origin};
-use crate::workload::flavours::find_flags_variable;
+use crate::workload::flavours::find_extra_flags_env_variable;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::ArgvPosition;
 use crate::workload::start::way::StartCommand;
@@ -47,7 +47,7 @@ impl ConfigPlaces {
         let mut files = BTreeMap::new();
         for path in &loaded.files {
             if !files.contains_key(path)
-                && let Some(source) = start.find_mounted_original_of_file(command, path)
+                && let Some(source) = start.read_mounted_source_of_possibly_copied_file(command, path)
             {
                 let lines = count_lines(&source.text);
                 files.insert(path.clone(), Box::new(SourceFilePlace { place: source.place, lines }));
@@ -112,7 +112,7 @@ impl ConfigPlaces {
 
 /// Returns the place of the variable that the entrypoint appends to the command line, or else of the start script.
 fn find_flags_variable_or_script_place(start: &Startup) -> Option<Place> {
-    let variable = find_flags_variable(start.container, &start.process);
+    let variable = find_extra_flags_env_variable(start.container, &start.process);
     let env: &[Value] = array_at(start.container, "/env");
     let index = variable.and_then(|variable| env.iter().rposition(|entry| text_at(entry, "/name") == variable.name));
     match index {

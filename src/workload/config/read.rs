@@ -2,7 +2,7 @@
 //! paths share.
 
 use super::directives::EffectiveDirectives;
-use super::load::{ExecutionPathConfig, missing_input_to_choose_path};
+use super::load::{ExecutionPathConfig, missing_input_when_execution_paths_differ};
 use super::{Config, ConfigProblem, Persistence};
 use crate::kubernetes::Place;
 use crate::needs::Needs;
@@ -17,20 +17,20 @@ use crate::workload::start::Startup;
 use crate::workload::start::way::StartCommand;
 
 /// The effective configuration of a server, together with the configuration of each execution path of its startup.
-pub(crate) struct ConfigReading {
+pub(crate) struct ServerConfigWithPaths {
     pub(crate) config: Config,
     /// The configuration that the server loads on each execution path. The list is never empty.
     pub(crate) path_configs: Vec<ExecutionPathConfig>,
 }
 
-impl ConfigReading {
+impl ServerConfigWithPaths {
     /// Returns the configuration that the server loads on the first execution path.
-    pub(crate) fn first_path_config(&self) -> Option<&Loaded> {
+    pub(crate) fn config_of_first_execution_path(&self) -> Option<&Loaded> {
         self.path_configs.first().map(|path_config| &*path_config.loaded)
     }
 
     /// Returns true if the server exits at startup, because it rejects its configuration or can't find the file.
-    pub(crate) fn fails_to_start(&self) -> bool {
+    pub(crate) fn has_rejected_or_missing_config(&self) -> bool {
         let is_missing = self
             .path_configs
             .iter()
@@ -47,7 +47,7 @@ impl ConfigReading {
 }
 
 /// Reads the configuration that a server or Sentinel container loads at startup.
-pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ConfigReading {
+pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerConfigWithPaths {
     let process = &start.process;
     let unfollowed = [StartCommand::default()];
     let commands = if process.start_commands.is_empty() { &unfollowed } else { process.start_commands.as_slice() };
@@ -89,7 +89,7 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ConfigRe
             derive_persistence(path_config, start)
         }),
         persistence_chosen: path_configs.iter().any(configures_persistence_explicitly),
-        image_command: flavours::find_default_command_in_use(start),
+        image_command: flavours::find_image_command_unless_overridden(start),
         files: list_config_file_places(&path_configs),
         replica_buffer_bytes: find_replica_buffer_limit_bytes(&directives),
         master_from_environment: flavours::find_master_host_in_env(start),
@@ -97,14 +97,14 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ConfigRe
         unseen,
         directives,
         assumed: Vec::new(),
-        final_option_place: None,
+        option_append_target: None,
         cpu_limit: read_cpu_limit_millicores(start.container),
         has_replicas_elsewhere: false,
         fits_budget_only_with_shortcuts: false,
-        secret_hidden_reading: None,
+        with_secret_volumes_unknown: None,
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(ModelAssumption::NewestVersion)),
     };
-    ConfigReading { config, path_configs }
+    ServerConfigWithPaths { config, path_configs }
 }
 
 fn configures_persistence_explicitly(path_config: &ExecutionPathConfig) -> bool {
@@ -148,7 +148,7 @@ fn find_persistence_common_to_all_paths(
     if modes.all(|other| other == first) {
         Fact::Set(first)
     } else {
-        Fact::Unknown(missing_input_to_choose_path(&directives.path_configs))
+        Fact::Unknown(missing_input_when_execution_paths_differ(&directives.path_configs))
     }
 }
 
@@ -157,7 +157,7 @@ fn missing_input_if_config_is_rejected(problems: &[ConfigProblem]) -> Option<Nee
     let is_refused = problems.iter().any(|problem| problem.certain);
     is_refused.then(|| {
         Needs::thing("a configuration that redis-server accepts")
-            .with_reason_clause("redis-server rejects the configuration")
+            .with_custom_reason_for_unknown_fact("redis-server rejects the configuration")
     })
 }
 
@@ -166,11 +166,9 @@ fn missing_input_if_config_file_is_absent(start: &Startup, path_configs: &[Execu
     let path_config =
         path_configs.iter().find(|path_config| path_config.loaded.problems.iter().any(is_missing_config_file_error))?;
     let path = path_config.loaded.files.first()?;
-    Some(
-        start.mounts.describe_missing_config_map_key(path).unwrap_or_else(|| {
-            Needs::thing("{}, which is not there").with_reason_clause("{} does not exist").with(path)
-        }),
-    )
+    Some(start.mounts.describe_missing_config_map_key(path).unwrap_or_else(|| {
+        Needs::thing("{}, which is not there").with_custom_reason_for_unknown_fact("{} does not exist").with(path)
+    }))
 }
 
 fn is_missing_config_file_error(problem: &redis::Problem) -> bool {
@@ -196,7 +194,7 @@ fn derive_persistence(path_config: &ExecutionPathConfig, start: &Startup) -> Per
 /// every path, and the script can't start another server afterwards.
 fn collect_fatal_config_problems(path_configs: &[ExecutionPathConfig]) -> Vec<ConfigProblem> {
     let mut problems: Vec<ConfigProblem> = Vec::new();
-    let is_refused = path_configs.iter().all(certainly_fails_to_start);
+    let is_refused = path_configs.iter().all(certainly_exits_on_config_error);
     for path_config in path_configs {
         for problem in path_config.loaded.problems.iter().filter(|problem| is_fatal_problem(problem)) {
             let origin = problem.origin.as_ref();
@@ -231,7 +229,7 @@ fn collect_fatal_config_problems(path_configs: &[ExecutionPathConfig]) -> Vec<Co
     problems
 }
 
-fn certainly_fails_to_start(path_config: &ExecutionPathConfig) -> bool {
+fn certainly_exits_on_config_error(path_config: &ExecutionPathConfig) -> bool {
     let is_certain = path_config.loaded.problems.iter().any(|problem| problem.certain);
     is_certain && path_config.after != AfterServerStart::ContinuesAfterExit && path_config.missing_input.is_none()
 }

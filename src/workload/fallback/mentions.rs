@@ -36,8 +36,9 @@ pub(super) fn find_directive_mentions<'a>(directive: &str, text: &'a str) -> Vec
             if LONGER_NAMES.iter().any(|rest| longer.starts_with(rest)) {
                 continue;
             }
-            let value =
-                read_literal_value(text.get(offset + start + directive.len()..offset + line.len()).unwrap_or_default());
+            let value = read_literal_directive_value(
+                text.get(offset + start + directive.len()..offset + line.len()).unwrap_or_default(),
+            );
             let is_last = last_variable.is_none_or(|at| at < offset + start);
             // `CONFIG SET maxmemory 0` is not harmless: it would remove the maxmemory that Plimsoll adds.
             let is_config_set = before.trim_end_matches([' ', '\t', '"', '\'']).ends_with("set");
@@ -54,7 +55,7 @@ pub(super) fn find_directive_mentions<'a>(directive: &str, text: &'a str) -> Vec
 
 /// Returns the literal value at the start of the text that follows a directive's name; `None` if there is none, or if
 /// it continues with a variable or another special character.
-fn read_literal_value(text_after_name: &str) -> Option<&str> {
+fn read_literal_directive_value(text_after_name: &str) -> Option<&str> {
     const MAX_BYTES: usize = 32;
     let value = text_after_name.strip_prefix([' ', '\t'])?.trim_start_matches([' ', '\t', '"', '\'']);
     let length = value.bytes().take(MAX_BYTES).take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'-').count();

@@ -13,10 +13,10 @@ mod texts;
 use serde_json::Value;
 
 use self::mentions::{DirectiveMention, find_directive_mentions};
-use self::sight::is_all_config_in_pod_texts;
+use self::sight::has_no_config_source_outside_pod_texts;
 use self::texts::collect_pod_and_config_map_texts;
 use super::assumption::ModelAssumption;
-use super::config::FinalOptionPlace;
+use super::config::OptionAppendTarget;
 use super::inline_script::InlineScript;
 use super::model::{Container, Delivery, Workload};
 use super::role::Role;
@@ -40,15 +40,15 @@ pub(super) fn infer_maxmemory_settings_by_text_search(pod: &PodContext, workload
             continue;
         };
         let Some(texts) = texts.get_or_insert_with(|| collect_pod_and_config_map_texts(pod, &meter)) else { break };
-        let Some(option_place) = server.config.as_ref().and_then(|config| config.final_option_place.clone()) else {
+        let Some(option_place) = server.config.as_ref().and_then(|config| config.option_append_target.clone()) else {
             continue;
         };
-        let options = read_final_option_texts(container, &option_place);
-        let has_placeholder_option = option_place != FinalOptionPlace::Script
+        let options = read_server_command_line_texts(container, &option_place);
+        let has_placeholder_option = option_place != OptionAppendTarget::Script
             && options.iter().any(|words| has_placeholder_in_option_position(words));
-        if !has_placeholder_option && is_all_config_in_pod_texts(pod, container, &options, texts, &meter) {
+        if !has_placeholder_option && has_no_config_source_outside_pod_texts(pod, container, &options, texts, &meter) {
             let origin = Place::new(ObjectRef::of(pod.object), server.at.clone());
-            apply_search_results_to_server(server, option_place, &options, texts, &origin);
+            assume_maxmemory_settings_from_texts(server, option_place, &options, texts, &origin);
         }
     }
     workload.is_cut_short |= meter.is_cut_short();
@@ -59,7 +59,8 @@ pub(super) fn infer_maxmemory_settings_by_text_search(pod: &PodContext, workload
 
 fn should_search_texts_for_maxmemory(container: &Container) -> bool {
     let config = container.config.as_ref().filter(|_| container.role == Role::Server);
-    let Some(config) = config.filter(|config| config.final_option_place.is_some() && config.problems.is_empty()) else {
+    let Some(config) = config.filter(|config| config.option_append_target.is_some() && config.problems.is_empty())
+    else {
         return false;
     };
     config.maxmemory.is_unknown() || config.maxmemory_policy.is_unknown()
@@ -80,18 +81,18 @@ fn has_placeholder_in_option_position(command_line: &str) -> bool {
 
 /// Returns the texts that end the server's command line: its arguments, its flags variable, or each server command of
 /// an inline script.
-fn read_final_option_texts(container: &Value, option_place: &FinalOptionPlace) -> Vec<String> {
+fn read_server_command_line_texts(container: &Value, option_place: &OptionAppendTarget) -> Vec<String> {
     match option_place {
-        FinalOptionPlace::Args => {
+        OptionAppendTarget::Args => {
             let words: Vec<_> =
                 iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args")).collect();
             vec![words.join(" ")]
         }
-        FinalOptionPlace::Env(name) => {
+        OptionAppendTarget::Env(name) => {
             let entry = array_at(container, "/env").iter().rfind(|entry| text_at(entry, "/name") == name);
             vec![entry.map_or("", |entry| text_at(entry, "/value")).to_owned()]
         }
-        FinalOptionPlace::Script => InlineScript::find_in_container(container)
+        OptionAppendTarget::Script => InlineScript::find_server_script_in_container(container)
             .iter()
             .flat_map(InlineScript::list_server_command_texts)
             .map(str::to_owned)
@@ -99,9 +100,9 @@ fn read_final_option_texts(container: &Value, option_place: &FinalOptionPlace) -
     }
 }
 
-fn apply_search_results_to_server(
+fn assume_maxmemory_settings_from_texts(
     server: &mut Container,
-    option_place: FinalOptionPlace,
+    option_place: OptionAppendTarget,
     command_line_texts: &[String],
     pod_texts: &[String],
     origin: &Place,
@@ -114,9 +115,9 @@ fn apply_search_results_to_server(
             continue;
         }
         let value = match search_texts_for_directive(name, command_line_texts, pod_texts) {
-            SearchResult::Unset => None,
-            SearchResult::SetByFinalOption(value) => Some(value),
-            SearchResult::Inconclusive => break,
+            DirectiveSearchResult::Unset => None,
+            DirectiveSearchResult::SetOnCommandLine(value) => Some(value),
+            DirectiveSearchResult::Inconclusive => break,
         };
         config.override_directive(name, value, origin);
         if config.maxmemory.is_unknown() {
@@ -127,19 +128,19 @@ fn apply_search_results_to_server(
     if !inferred_facts.is_empty() {
         unknown.retain(|unknown| inferred_facts.contains(&unknown.fact));
         server.delivery = match option_place {
-            FinalOptionPlace::Args => Delivery::Args,
-            FinalOptionPlace::Env(name) => Delivery::Env(name),
-            FinalOptionPlace::Script => Delivery::for_inline_script(),
+            OptionAppendTarget::Args => Delivery::Args,
+            OptionAppendTarget::Env(name) => Delivery::Env(name),
+            OptionAppendTarget::Script => Delivery::for_inline_script(),
         };
-        server.record_assumed_facts(unknown, &[ModelAssumption::NamedNowhere]);
+        server.record_assumed_facts(unknown, &[ModelAssumption::UnnamedDirectiveIsUnset]);
     }
 }
 
 /// The result of searching a Pod's scripts, arguments and ConfigMaps for the name of a directive.
-enum SearchResult<'a> {
+enum DirectiveSearchResult<'a> {
     Unset,
     /// The server's command line sets the directive to this value, and no script or ConfigMap of the Pod sets it too.
-    SetByFinalOption(&'a str),
+    SetOnCommandLine(&'a str),
     /// A script or file names the directive, but a text search can't determine its value.
     Inconclusive,
 }
@@ -148,23 +149,23 @@ fn search_texts_for_directive<'a>(
     directive: &str,
     command_line_texts: &'a [String],
     pod_texts: &[String],
-) -> SearchResult<'a> {
+) -> DirectiveSearchResult<'a> {
     let mentions = pod_texts.iter().flat_map(|text| find_directive_mentions(directive, text));
     let count = mentions.filter(|mention| *mention != DirectiveMention::Zero).count();
     if count == 0 {
-        return SearchResult::Unset;
+        return DirectiveSearchResult::Unset;
     }
     let mut values = Vec::new();
     for text in command_line_texts {
         match find_directive_mentions(directive, text).pop() {
             Some(DirectiveMention::LastOption(value)) => values.push(value),
-            _ => return SearchResult::Inconclusive,
+            _ => return DirectiveSearchResult::Inconclusive,
         }
     }
     match values.first() {
         Some(first) if values.len() == count && values.iter().all(|value| value == first) => {
-            SearchResult::SetByFinalOption(first)
+            DirectiveSearchResult::SetOnCommandLine(first)
         }
-        _ => SearchResult::Inconclusive,
+        _ => DirectiveSearchResult::Inconclusive,
     }
 }

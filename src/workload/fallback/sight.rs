@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::budget::Meter;
 use crate::kubernetes::{array_at, json_member, text_at};
 use crate::shell::base_name;
-use crate::workload::assumption::is_credential_variable;
+use crate::workload::assumption::looks_like_credential_variable;
 use crate::workload::flavours::AllFlavours;
 use crate::workload::start::images::ImageKnowledge;
 use crate::workload::start::pod::PodContext;
@@ -23,14 +23,14 @@ const WORK_OF_NAME: usize = 64;
 
 /// Returns true if a server can get configuration only from `pod_texts`, and not from a Secret, its image, a volume or
 /// a download. `command_line_texts` are the texts that make up its command line.
-pub(super) fn is_all_config_in_pod_texts(
+pub(super) fn has_no_config_source_outside_pod_texts(
     pod: &PodContext,
     server: &Value,
     command_line_texts: &[String],
     pod_texts: &[String],
     meter: &Meter,
 ) -> bool {
-    if pod.has_injection_annotation() || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>()) {
+    if pod.has_non_mesh_injection_annotation() || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>()) {
         return false;
     }
     let argument_files: Vec<&str> = command_line_texts
@@ -59,13 +59,13 @@ pub(super) fn is_all_config_in_pod_texts(
         return false;
     }
     files.retain(|file| !argument_files.contains(file) && !STATE_FILES.contains(&base_name(file)));
-    let visibility = ConfigVisibility { pod, meter, texts: pod_texts, other_files: &files };
+    let visibility = HiddenConfigCheck { pod, meter, texts: pod_texts, other_files: &files };
     let others =
         array_at(pod.template, "/spec/initContainers").iter().chain(array_at(pod.template, "/spec/containers"));
     let mut writers =
         others.filter(|other| !std::ptr::eq(*other, server) && visibility.may_write_to_server_volume(other, server));
-    visibility.are_all_container_inputs_visible(server)
-        && writers.all(|writer| visibility.are_all_container_inputs_visible(writer))
+    visibility.are_image_env_and_mounts_free_of_hidden_config(server)
+        && writers.all(|writer| visibility.are_image_env_and_mounts_free_of_hidden_config(writer))
         && !meter.is_spent()
 }
 
@@ -82,7 +82,7 @@ fn looks_like_config_file_path(word: &str) -> bool {
     word.ends_with(".conf") || (word.starts_with('/') && word.ends_with('*'))
 }
 
-struct ConfigVisibility<'a> {
+struct HiddenConfigCheck<'a> {
     pod: &'a PodContext<'a>,
     meter: &'a Meter,
     texts: &'a [String],
@@ -90,7 +90,7 @@ struct ConfigVisibility<'a> {
     other_files: &'a [&'a str],
 }
 
-impl ConfigVisibility<'_> {
+impl HiddenConfigCheck<'_> {
     /// Returns true if a container shares a writable volume with the server. A sidecar counts only if it has a
     /// `command`, since other sidecars are exporters and agents.
     fn may_write_to_server_volume(&self, container: &Value, server: &Value) -> bool {
@@ -109,24 +109,26 @@ impl ConfigVisibility<'_> {
         (is_init || !array_at(container, "/command").is_empty()) && mounts.iter().any(is_shared)
     }
 
-    fn are_all_container_inputs_visible(&self, container: &Value) -> bool {
+    fn are_image_env_and_mounts_free_of_hidden_config(&self, container: &Value) -> bool {
         let has_secret_source =
             array_at(container, "/envFrom").iter().any(|from| json_member(from, "secretRef").is_some());
-        AllFlavours.has_fully_known_image(container)
+        AllFlavours.knows_all_config_and_variables_of_image(container)
             && !has_secret_source
-            && array_at(container, "/env").iter().all(|variable| self.is_variable_visible_or_credential(variable))
+            && array_at(container, "/env")
+                .iter()
+                .all(|variable| self.is_variable_non_secret_or_only_a_credential(variable))
             && array_at(container, "/volumeMounts").iter().all(|mount| self.is_mount_free_of_hidden_config(mount))
     }
 
     /// Returns true if a variable does not come from a Secret, or is named and used like a credential.
-    fn is_variable_visible_or_credential(&self, variable: &Value) -> bool {
+    fn is_variable_non_secret_or_only_a_credential(&self, variable: &Value) -> bool {
         let (name, key) = (text_at(variable, "/name"), text_at(variable, "/valueFrom/secretKeyRef/key"));
         if key.is_empty() {
             return true;
         }
         let mut texts =
             self.texts.iter().filter(|text| self.meter.work(WORK_OF_NAME + text.len()) && text.contains(name));
-        is_credential_variable(name, key)
+        looks_like_credential_variable(name, key)
             && !texts.any(|text| text.lines().any(|line| may_use_variable_as_config(line, name)))
     }
 

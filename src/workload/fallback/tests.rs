@@ -54,7 +54,7 @@ fn assumes_maxmemory_is_unset_if_no_text_names_it() {
         assert_eq!(server.delivery, Delivery::Args);
         assert_eq!(model["assumed"][0]["fact"], "maxmemory_bytes");
         assert_eq!(model["unknown"][0]["fact"], "maxmemory_policy");
-        let proven = workload.without_assumptions().unwrap();
+        let proven = workload.to_model_with_assumed_facts_unknown().unwrap();
         assert!(proven.containers[0].config.as_ref().unwrap().maxmemory.is_unknown());
     }
 }

@@ -35,7 +35,7 @@ pub(super) fn collect_pod_and_config_map_texts(pod: &PodContext, meter: &Meter) 
     let mut is_complete = true;
     for (name, is_optional) in config_maps {
         is_complete &= match pod.look_up_config_map(name) {
-            Seen::Found(config_map) => collector.try_add_config_map_texts(config_map),
+            Seen::Found(config_map) => collector.add_config_map_texts_and_check_complete(config_map),
             Seen::Absent => is_optional,
             Seen::Unknown(_) => false,
         };
@@ -81,7 +81,7 @@ impl<'a> TextCollector<'a> {
 
     /// Adds the keys and values of a ConfigMap. Returns false if it contains binary data or placeholder lines, or
     /// exceeds the budget.
-    fn try_add_config_map_texts(&mut self, config_map: &Value) -> bool {
+    fn add_config_map_texts_and_check_complete(&mut self, config_map: &Value) -> bool {
         for (key, value) in json_member(config_map, "data").and_then(Value::as_object).into_iter().flatten() {
             self.add_text_within_budget(key);
             let file = value.as_str().unwrap_or_default();

@@ -12,12 +12,12 @@ use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use super::{bitnami_library, bitnami_start};
 use crate::kubernetes::{Inventory, Seen, json, text_at};
-use crate::shell::{KnownCommand, PartialText, TextShape};
+use crate::shell::{ImageCommandBehaviour, PartialText, TextShape};
 use crate::workload::image::{image_name, parse_tag_version_numbers};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::ContainerProcess;
-use crate::workload::start::filesystem::MountLookup;
+use crate::workload::start::filesystem::MountedPathContent;
 use crate::workload::start::way::FilesAtStart;
 use crate::workload::topology::Topology;
 
@@ -86,7 +86,7 @@ impl FlavourFacts for Bitnami {
         runs_bitnami_start_script(process)
     }
 
-    fn find_flags_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
+    fn find_extra_flags_env_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
         if !entrypoint_generates_config(container, process) {
             return None;
         }
@@ -123,7 +123,7 @@ impl FlavourFacts for Bitnami {
         bitnami_start::list_arguments_from_start_script(start, files, is_sentinel)
     }
 
-    fn is_path_written_only_by_own_startup(&self, container: &Value, path: &str) -> bool {
+    fn is_path_absent_until_startup_writes_it(&self, container: &Value, path: &str) -> bool {
         is_bitnami_container(container) && STARTUP_ONLY_FOLDERS.iter().any(|folder| path.starts_with(folder))
     }
 
@@ -144,9 +144,15 @@ impl FlavourFacts for Bitnami {
         }
     }
 
-    fn find_effect_of_command(&self, container: &Value, name: &str, arguments: &[PartialText]) -> Option<KnownCommand> {
-        bitnami_start::find_effect_of_root_script_symlink(container, name)
-            .or_else(|| bitnami_library::find_effect_of_command(is_bitnami_container(container), name, arguments))
+    fn find_effect_of_image_provided_command(
+        &self,
+        container: &Value,
+        name: &str,
+        arguments: &[PartialText],
+    ) -> Option<ImageCommandBehaviour> {
+        bitnami_start::find_effect_of_root_run_or_entrypoint_script(container, name).or_else(|| {
+            bitnami_library::find_effect_of_bitnami_script_or_function(is_bitnami_container(container), name, arguments)
+        })
     }
 
     /// If no redis.conf is mounted, Bitnami's entrypoint writes `appendonly yes`, unless a variable overrides that.
@@ -187,7 +193,7 @@ impl FlavourFacts for Bitnami {
     /// A standalone server also has the replication mode `master`, so a master counts as replicated only if its release
     /// has a replica script.
     fn infer_topology_from_image_and_env(&self, start: &Startup) -> Option<Topology> {
-        if has_keydb_replicas(start) {
+        if is_keydb_release_with_replicas(start) {
             return Some(Topology::Replication);
         }
         let variables = ["REDIS_REPLICATION_MODE", "VALKEY_REPLICATION_MODE", "KEYDB_REPLICATION_MODE"];
@@ -201,9 +207,9 @@ impl FlavourFacts for Bitnami {
     }
 }
 
-fn has_keydb_replicas(start: &Startup) -> bool {
+fn is_keydb_release_with_replicas(start: &Startup) -> bool {
     image_name(text_at(start.container, "/image")) == "keydb"
-        && matches!(start.mounts.look_up_path(KEYDB_REPLICA_PROBE), MountLookup::File(_))
+        && matches!(start.mounts.look_up_path(KEYDB_REPLICA_PROBE), MountedPathContent::File(_))
 }
 
 fn has_replica_script_in_config_map(start: &Startup) -> bool {

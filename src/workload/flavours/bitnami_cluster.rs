@@ -45,13 +45,13 @@ impl FlavourFacts for BitnamiCluster {
         self.default_role_of_image(bitnami_start::parse_product_from_start_script_path(path)?)
     }
 
-    fn find_flags_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
-        let (variable, is_read) = find_flags_variable_and_if_supported(container, process)?;
+    fn find_extra_flags_env_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
+        let (variable, is_read) = find_flags_variable_and_whether_image_reads_it(container, process)?;
         is_read.then_some(variable)
     }
 
-    fn find_possibly_ignored_flags_variable(&self, start: &Startup) -> Option<&'static str> {
-        let (variable, is_read) = find_flags_variable_and_if_supported(start.container, &start.process)?;
+    fn find_flags_variable_the_image_may_ignore(&self, start: &Startup) -> Option<&'static str> {
+        let (variable, is_read) = find_flags_variable_and_whether_image_reads_it(start.container, &start.process)?;
         (!is_read).then_some(variable.name)
     }
 
@@ -69,7 +69,7 @@ impl FlavourFacts for BitnamiCluster {
 
 /// Returns the cluster image's variable for extra server options, and true if this version of the image is known to
 /// read it; `None` for another image, or if its entrypoint is bypassed.
-fn find_flags_variable_and_if_supported(
+fn find_flags_variable_and_whether_image_reads_it(
     container: &Value,
     process: &ContainerProcess,
 ) -> Option<(FlagsVariable, bool)> {

@@ -7,10 +7,10 @@
 use serde_json::Value;
 
 use super::bitnami_library::is_truthy_value;
-use super::variable::read_variable_within_budget;
+use super::variable::read_file_or_env_value_within_budget;
 use crate::kubernetes::{array_at, text_at};
 use crate::redis::is_official_image;
-use crate::shell::{KnownCommand, PartialText, PathEntry, base_name};
+use crate::shell::{ImageCommandBehaviour, PartialText, PathEntry, base_name};
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::ContainerProcess;
@@ -60,7 +60,10 @@ pub(super) fn parse_product_from_start_script_path(path: &str) -> Option<&str> {
 
 /// Returns the effect of running `/run.sh` or `/entrypoint.sh`. Old images had the scripts at these paths, and later
 /// images keep symbolic links.
-pub(super) fn find_effect_of_root_script_symlink(container: &Value, path: &str) -> Option<KnownCommand> {
+pub(super) fn find_effect_of_root_run_or_entrypoint_script(
+    container: &Value,
+    path: &str,
+) -> Option<ImageCommandBehaviour> {
     if !matches!(path, START_SCRIPT | "/entrypoint.sh")
         || !is_bitnami_container(container)
         || has_mount_below(container, path)
@@ -73,7 +76,11 @@ pub(super) fn find_effect_of_root_script_symlink(container: &Value, path: &str) 
         "valkey" => "/opt/bitnami/scripts/valkey/run.sh",
         _ => return None,
     };
-    Some(if path == START_SCRIPT { KnownCommand::RunsServer(script) } else { KnownCommand::RunsArguments(1) })
+    Some(if path == START_SCRIPT {
+        ImageCommandBehaviour::RunsServer(script)
+    } else {
+        ImageCommandBehaviour::RunsArguments(1)
+    })
 }
 
 pub(super) fn runs_bitnami_start_script(process: &ContainerProcess) -> bool {
@@ -107,7 +114,9 @@ pub(super) fn list_arguments_from_start_script(
     if !is_bitnami_container(start.container) || is_official_image(text_at(start.container, "/image")) {
         return None;
     }
-    let find = |paths: &[&str]| paths.iter().find(|path| files.has_file(path)).map(|path| (*path).to_owned());
+    let find = |paths: &[&str]| {
+        paths.iter().find(|path| files.has_file_or_unknown_path_on_read_only_mount(path)).map(|path| (*path).to_owned())
+    };
     if is_sentinel {
         return Some(find(&SENTINEL_FILES).into_iter().collect());
     }
@@ -115,22 +124,22 @@ pub(super) fn list_arguments_from_start_script(
         return Some(vec![copied]);
     }
     let mut words: Vec<String> = find(&CHANGED_FILES).into_iter().collect();
-    let variables = ProductVariables::for_container(start, files);
+    let variables = BitnamiEnvVariables::for_container(start, files);
     if entrypoint_generates_config(start.container, &start.process) {
         words.extend(variables.list_persistence_arguments());
     }
-    words.extend(variables.list_overrides_include_arguments());
+    words.extend(variables.list_arguments_to_include_overrides_file());
     Some(words)
 }
 
 /// Reads the environment variables of one Bitnami product: `REDIS_…`, `VALKEY_…` or `KEYDB_…`.
-struct ProductVariables<'v> {
+struct BitnamiEnvVariables<'v> {
     start: &'v Startup<'v>,
     files: &'v FilesAtStart<'v, 'v, 'v>,
     product: &'static str,
 }
 
-impl<'v> ProductVariables<'v> {
+impl<'v> BitnamiEnvVariables<'v> {
     fn for_container(start: &'v Startup<'v>, files: &'v FilesAtStart<'v, 'v, 'v>) -> Self {
         let name = image_name(text_at(start.container, "/image"));
         let product = ["valkey", "keydb"].into_iter().find(|product| {
@@ -141,9 +150,9 @@ impl<'v> ProductVariables<'v> {
 
     /// Returns the non-empty value of the variable `<PRODUCT>_<name>`. The value may come from a file that
     /// `<PRODUCT>_<name>_FILE` names.
-    fn get_non_empty_value(&self, name: &str) -> Option<PartialText> {
+    fn get_non_empty_value_by_unprefixed_name(&self, name: &str) -> Option<PartialText> {
         let name = format!("{}_{name}", self.product.to_ascii_uppercase());
-        let value = read_variable_within_budget(self.start, self.files, &name, Some(&format!("{name}_FILE")))?;
+        let value = read_file_or_env_value_within_budget(self.start, self.files, &name, Some(&format!("{name}_FILE")))?;
         (!value.is_empty()).then_some(value)
     }
 
@@ -152,11 +161,11 @@ impl<'v> ProductVariables<'v> {
     fn list_persistence_arguments(&self) -> Vec<String> {
         let mut words = Vec::new();
         let mut add = |option: &str, value: &str| words.extend([option.to_owned(), value.to_owned()]);
-        if let Some(value) = self.get_non_empty_value("AOF_ENABLED") {
+        if let Some(value) = self.get_non_empty_value_by_unprefixed_name("AOF_ENABLED") {
             add("--appendonly", &format_with_placeholders(&value));
         }
-        let Some(policy) = self.get_non_empty_value("RDB_POLICY") else {
-            let is_disabled = self.get_non_empty_value("RDB_POLICY_DISABLED");
+        let Some(policy) = self.get_non_empty_value_by_unprefixed_name("RDB_POLICY") else {
+            let is_disabled = self.get_non_empty_value_by_unprefixed_name("RDB_POLICY_DISABLED");
             match is_disabled.as_ref().map(|value| (value, value.as_known_str())) {
                 Some((_, Some(value))) if is_truthy_value(value) => add("--save", ""),
                 Some((value, None)) => add("--save", &format_with_placeholders(value)),
@@ -177,12 +186,13 @@ impl<'v> ProductVariables<'v> {
     }
 
     /// Returns the `--include` arguments for the overrides file that is loaded last; empty if that file does not exist.
-    fn list_overrides_include_arguments(&self) -> Vec<String> {
-        let named = self.get_non_empty_value("OVERRIDES_FILE").map(|path| format_with_placeholders(&path));
+    fn list_arguments_to_include_overrides_file(&self) -> Vec<String> {
+        let named =
+            self.get_non_empty_value_by_unprefixed_name("OVERRIDES_FILE").map(|path| format_with_placeholders(&path));
         let is_there = match &named {
             // If a variable names the file and the path can't be inspected, the file may exist.
             Some(path) => !matches!(self.files.look_up_path(path), PathEntry::Missing | PathEntry::Folder),
-            None => self.files.has_file(&self.default_overrides_file_path()),
+            None => self.files.has_file_or_unknown_path_on_read_only_mount(&self.default_overrides_file_path()),
         };
         let path = named.unwrap_or_else(|| self.default_overrides_file_path());
         if is_there { vec!["--include".to_owned(), path] } else { Vec::new() }

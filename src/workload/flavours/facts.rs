@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::variable::FlagsVariable;
-use crate::shell::{KnownCommand, PartialText, TextShape};
+use crate::shell::{ImageCommandBehaviour, PartialText, TextShape};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::ContainerProcess;
@@ -38,7 +38,7 @@ pub(crate) trait FlavourFacts: Sync {
     }
 
     /// Returns the environment variable whose value the image's entrypoint appends to the server's command line.
-    fn find_flags_variable(&self, _container: &Value, _process: &ContainerProcess) -> Option<FlagsVariable> {
+    fn find_extra_flags_env_variable(&self, _container: &Value, _process: &ContainerProcess) -> Option<FlagsVariable> {
         None
     }
 
@@ -72,7 +72,7 @@ pub(crate) trait FlavourFacts: Sync {
 
     /// Returns the directives that rules need from the configuration file built into the image at `path`; `None` if no
     /// such file is known.
-    fn find_directives_of_image_file(&self, _image: &str, _path: &str) -> Option<&'static str> {
+    fn find_directives_of_config_built_into_image(&self, _image: &str, _path: &str) -> Option<&'static str> {
         None
     }
 
@@ -82,13 +82,13 @@ pub(crate) trait FlavourFacts: Sync {
     }
 
     /// Returns true if `path` is in a folder that starts empty and that only this container's own startup writes to.
-    fn is_path_written_only_by_own_startup(&self, _container: &Value, _path: &str) -> bool {
+    fn is_path_absent_until_startup_writes_it(&self, _container: &Value, _path: &str) -> bool {
         false
     }
 
     /// Returns the name of the environment variable for extra server options, if this version or build of the image may
     /// ignore it; otherwise `None`.
-    fn find_possibly_ignored_flags_variable(&self, _start: &Startup) -> Option<&'static str> {
+    fn find_flags_variable_the_image_may_ignore(&self, _start: &Startup) -> Option<&'static str> {
         None
     }
 
@@ -103,12 +103,12 @@ pub(crate) trait FlavourFacts: Sync {
     }
 
     /// Returns the effect of a program or shell function that the image provides.
-    fn find_effect_of_command(
+    fn find_effect_of_image_provided_command(
         &self,
         _container: &Value,
         _name: &str,
         _arguments: &[PartialText],
-    ) -> Option<KnownCommand> {
+    ) -> Option<ImageCommandBehaviour> {
         None
     }
 
@@ -145,7 +145,7 @@ pub(crate) trait FlavourFacts: Sync {
 
     /// Returns the user id that the entrypoint switches to, if it does not first make that user the owner of a new
     /// volume; otherwise `None`.
-    fn find_uid_used_without_volume_chown(&self, _start: &Startup) -> Option<i64> {
+    fn find_uid_if_entrypoint_skips_volume_chown(&self, _start: &Startup) -> Option<i64> {
         None
     }
 

@@ -17,7 +17,7 @@ mod sclorg;
 mod script;
 mod stack;
 /// Returns true if `path` is a default data directory or configuration file of a known image.
-pub(crate) fn is_default_path_of_known_image(path: &str) -> bool {
+pub(crate) fn is_default_data_or_config_path_of_known_image(path: &str) -> bool {
     const PATHS: [&str; 10] = [
         "/bitnami/keydb/data",
         "/bitnami/redis/data",
@@ -42,7 +42,9 @@ use std::fmt;
 use serde_json::Value;
 
 use self::facts::FlavourFacts;
-pub(crate) use self::official::{entrypoint_switches_user_unchecked, image_starts_as_root, keeps_default_capability};
+pub(crate) use self::official::{
+    entrypoint_drops_root_without_capability_check, image_starts_as_root, keeps_default_capability,
+};
 pub(crate) use self::plain::runs_stack_or_sclorg_start_script as runs_server_script;
 use self::variable::FlagsVariable;
 use super::charts;
@@ -54,7 +56,7 @@ use super::start::way::FilesAtStart;
 use super::topology::Topology;
 use crate::kubernetes::{array_at, text_at};
 use crate::redis::is_official_image;
-use crate::shell::{KnownCommand, PartialText, TextShape};
+use crate::shell::{ImageCommandBehaviour, PartialText, TextShape};
 
 /// All flavours, in the order in which they are tried. The last flavour matches every container.
 const FLAVOURS: [&dyn FlavourFacts; 6] = [
@@ -129,7 +131,7 @@ pub(crate) fn default_role_of_image(image: &str) -> Option<Role> {
 }
 
 /// Returns true for a public server or Sentinel image whose startup Plimsoll models, or a mirror that keeps its path.
-pub(crate) fn is_known_image(image: &str) -> bool {
+pub(crate) fn is_known_server_or_sentinel_image(image: &str) -> bool {
     let has_known_publisher = is_official_image(image)
         || bitnami_start::is_bitnami_image(image)
         || find_image_default_command(image).is_some();
@@ -138,7 +140,7 @@ pub(crate) fn is_known_image(image: &str) -> bool {
 
 /// Returns the image's default command, if the container runs it. `args` must repeat that command before any added
 /// option.
-pub(crate) fn find_default_command_in_use(start: &Startup) -> Option<&'static [&'static str]> {
+pub(crate) fn find_image_command_unless_overridden(start: &Startup) -> Option<&'static [&'static str]> {
     let is_bare = ["/command", "/args"].iter().all(|field| array_at(start.container, field).is_empty());
     if is_bare { find_image_default_command(text_at(start.container, "/image")) } else { None }
 }
@@ -158,14 +160,14 @@ pub(crate) fn image_script_builds_command_line(process: &ContainerProcess) -> bo
 }
 
 /// Returns the environment variable whose value the image's entrypoint appends to the server's command line.
-pub(crate) fn find_flags_variable(container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
-    FLAVOURS.iter().find_map(|flavour| flavour.find_flags_variable(container, process))
+pub(crate) fn find_extra_flags_env_variable(container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_extra_flags_env_variable(container, process))
 }
 
 /// Returns the name of the environment variable for extra server options, if this version or build of the image may
 /// ignore it; otherwise `None`.
-pub(crate) fn find_possibly_ignored_flags_variable(start: &Startup) -> Option<&'static str> {
-    FLAVOURS.iter().find_map(|flavour| flavour.find_possibly_ignored_flags_variable(start))
+pub(crate) fn find_flags_variable_the_image_may_ignore(start: &Startup) -> Option<&'static str> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_flags_variable_the_image_may_ignore(start))
 }
 
 /// Returns the arguments that the image gives a server or Sentinel if the manifest has none.
@@ -204,25 +206,25 @@ impl ImageKnowledge for AllFlavours {
     }
 
     fn directives_of_bundled_config(&self, image: &str, path: &str) -> Option<&'static str> {
-        FLAVOURS.iter().find_map(|flavour| flavour.find_directives_of_image_file(image, path))
+        FLAVOURS.iter().find_map(|flavour| flavour.find_directives_of_config_built_into_image(image, path))
     }
 
-    fn has_fully_known_image(&self, container: &Value) -> bool {
+    fn knows_all_config_and_variables_of_image(&self, container: &Value) -> bool {
         let image = crate::kubernetes::text_at(container, "/image");
         !crate::redis::Server::of_image(image).may_bake_configuration()
             || bitnami_start::is_bitnami_container(container)
             || matches!(super::image::image_name(image), "busybox" | "alpine" | "debian" | "ubuntu" | "bash")
     }
 
-    fn lacks_path(&self, image: &str, path: &str) -> bool {
+    fn is_image_known_to_lack_path(&self, image: &str, path: &str) -> bool {
         FLAVOURS.iter().any(|flavour| flavour.image_lacks_path(image, path))
     }
 
     fn is_in_initially_empty_folder(&self, container: &Value, path: &str) -> bool {
-        FLAVOURS.iter().any(|flavour| flavour.is_path_written_only_by_own_startup(container, path))
+        FLAVOURS.iter().any(|flavour| flavour.is_path_absent_until_startup_writes_it(container, path))
     }
 
-    fn lacks_variable(&self, image: &str, name: &str) -> bool {
+    fn is_image_known_to_lack_variable(&self, image: &str, name: &str) -> bool {
         FLAVOURS.iter().any(|flavour| flavour.image_lacks_variable(image, name))
     }
 
@@ -238,8 +240,8 @@ impl ImageKnowledge for AllFlavours {
         container: &Value,
         name: &str,
         arguments: &[PartialText],
-    ) -> Option<KnownCommand> {
-        FLAVOURS.iter().find_map(|flavour| flavour.find_effect_of_command(container, name, arguments))
+    ) -> Option<ImageCommandBehaviour> {
+        FLAVOURS.iter().find_map(|flavour| flavour.find_effect_of_image_provided_command(container, name, arguments))
     }
 }
 
@@ -260,14 +262,14 @@ pub(crate) fn find_master_host_in_env(start: &Startup) -> Option<String> {
 
 /// Returns the user id that the entrypoint switches to, if it does not first make that user the owner of a new volume;
 /// otherwise `None`.
-pub(crate) fn find_uid_used_without_volume_chown(start: &Startup) -> Option<i64> {
-    FLAVOURS.iter().find_map(|flavour| flavour.find_uid_used_without_volume_chown(start))
+pub(crate) fn find_uid_if_entrypoint_skips_volume_chown(start: &Startup) -> Option<i64> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_uid_if_entrypoint_skips_volume_chown(start))
 }
 
 /// Returns the topology that the image and the environment variables indicate; `None` if they indicate none. If
 /// flavours disagree, the topology with the highest precedence wins.
 pub(crate) fn infer_topology_from_image_and_env(start: &Startup) -> Option<Topology> {
-    Topology::pick_highest_precedence(
+    Topology::pick_cluster_else_sentinel_else_simpler(
         FLAVOURS.iter().filter_map(|flavour| flavour.infer_topology_from_image_and_env(start)),
     )
 }

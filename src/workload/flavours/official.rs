@@ -9,7 +9,7 @@ use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use crate::kubernetes::{array_at, iter_strings_at, text_at};
 use crate::redis::is_official_image;
-use crate::shell::{KnownCommand, PartialText, base_name};
+use crate::shell::{ImageCommandBehaviour, PartialText, base_name};
 use crate::workload::image::{image_name, parse_tag_version_numbers};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
@@ -78,14 +78,14 @@ impl FlavourFacts for Official {
 
     /// Returns `VALKEY_EXTRA_FLAGS` for an official Valkey image that reads it, unless a `command` or script bypasses
     /// the entrypoint. The official Redis image has no such variable.
-    fn find_flags_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
+    fn find_extra_flags_env_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
         let image = text_at(container, "/image");
         (image_reads_valkey_extra_flags(image) && !process.is_scripted && runs_image_entrypoint(container))
             .then_some(VALKEY_FLAGS)
     }
 
     /// Valkey images from other publishers have their own entrypoints, which may ignore `VALKEY_EXTRA_FLAGS`.
-    fn find_possibly_ignored_flags_variable(&self, start: &Startup) -> Option<&'static str> {
+    fn find_flags_variable_the_image_may_ignore(&self, start: &Startup) -> Option<&'static str> {
         let image = text_at(start.container, "/image");
         let is_foreign =
             is_valkey_image(image) && !image.contains("bitnami") && !is_official_redis_or_valkey_image(image);
@@ -119,13 +119,20 @@ impl FlavourFacts for Official {
 
     /// The official entrypoint passes options and `.conf` files to the server, and runs any other arguments as a
     /// command.
-    fn find_effect_of_command(&self, container: &Value, name: &str, arguments: &[PartialText]) -> Option<KnownCommand> {
+    fn find_effect_of_image_provided_command(
+        &self,
+        container: &Value,
+        name: &str,
+        arguments: &[PartialText],
+    ) -> Option<ImageCommandBehaviour> {
         let image = text_at(container, "/image");
         if let ("which", [program]) = (name, arguments)
             && program.as_known_str().is_some_and(|program| program == format!("{}-server", image_name(image)))
             && is_official_redis_or_valkey_image(image)
         {
-            return Some(KnownCommand::Prints(format!("/usr/local/bin/{}-server\n", image_name(image)).into()));
+            return Some(ImageCommandBehaviour::Prints(
+                format!("/usr/local/bin/{}-server\n", image_name(image)).into(),
+            ));
         }
         if !is_entrypoint_script(name) {
             return None;
@@ -133,13 +140,16 @@ impl FlavourFacts for Official {
         let is_for_server = arguments.first().is_some_and(|first| {
             first.known_prefix().starts_with('-') || first.as_known_str().is_some_and(|word| word.ends_with(".conf"))
         });
-        let known =
-            if is_for_server { KnownCommand::RunsServer("redis-server") } else { KnownCommand::RunsArguments(1) };
+        let known = if is_for_server {
+            ImageCommandBehaviour::RunsServer("redis-server")
+        } else {
+            ImageCommandBehaviour::RunsArguments(1)
+        };
         if !image_reads_valkey_extra_flags(image) {
             return Some(known);
         }
         let script = if is_for_server { SERVER_WITH_FLAGS } else { COMMAND_WITH_FLAGS };
-        Some(KnownCommand::RunsScript(script, Box::new(known)))
+        Some(ImageCommandBehaviour::RunsScript(script, Box::new(known)))
     }
 
     fn entrypoint_passes_options_to_server(&self, image: &str) -> bool {
@@ -148,7 +158,7 @@ impl FlavourFacts for Official {
 
     /// Since Redis 8 the entrypoint changes a folder's owner only if the folder contains just data files, and a new
     /// ext4 volume contains `lost+found`. The entrypoint switches to the user `redis` regardless.
-    fn find_uid_used_without_volume_chown(&self, start: &Startup) -> Option<i64> {
+    fn find_uid_if_entrypoint_skips_volume_chown(&self, start: &Startup) -> Option<i64> {
         let image = text_at(start.container, "/image");
         let drops_root = runs_image_entrypoint(start.container)
             && !start.process.is_scripted
@@ -173,11 +183,11 @@ fn has_capabilities_to_change_user(container: &Value) -> bool {
 /// Returns true if a container keeps a default Linux capability: its security context does not drop it, or adds it
 /// back.
 pub(crate) fn keeps_default_capability(container: &Value, capability: &str) -> bool {
-    !is_capability_listed_at(container, "/securityContext/capabilities/drop", capability)
-        || is_capability_listed_at(container, "/securityContext/capabilities/add", capability)
+    !is_capability_or_all_listed_at(container, "/securityContext/capabilities/drop", capability)
+        || is_capability_or_all_listed_at(container, "/securityContext/capabilities/add", capability)
 }
 
-fn is_capability_listed_at(container: &Value, pointer: &str, capability: &str) -> bool {
+fn is_capability_or_all_listed_at(container: &Value, pointer: &str, capability: &str) -> bool {
     let mut words = iter_strings_at(container, pointer);
     words.any(|word| {
         word.eq_ignore_ascii_case("ALL") || word.trim_start_matches("CAP_").eq_ignore_ascii_case(capability)
@@ -191,7 +201,7 @@ pub(crate) fn image_starts_as_root(image: &str) -> bool {
 
 /// Returns true if the entrypoint, run as root, chowns `/data` and switches user without checking that it has the
 /// capabilities.
-pub(crate) fn entrypoint_switches_user_unchecked(container: &Value) -> bool {
+pub(crate) fn entrypoint_drops_root_without_capability_check(container: &Value) -> bool {
     let image = text_at(container, "/image");
     let server = match image_name(image) {
         "redis" if parse_tag_version_numbers(image).next().is_some_and(|major| major < 8) => "redis-server",

@@ -7,7 +7,7 @@ use super::variable::FlagsVariable;
 use super::{harbor, sclorg, stack};
 use crate::kubernetes::text_at;
 use crate::redis::is_official_image;
-use crate::shell::{KnownCommand, PartialText, base_name};
+use crate::shell::{ImageCommandBehaviour, PartialText, base_name};
 use crate::workload::image::image_name;
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
@@ -49,7 +49,7 @@ impl FlavourFacts for Plain {
     }
 
     /// Redis Stack's start script appends `REDIS_ARGS` after its own options.
-    fn find_flags_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
+    fn find_extra_flags_env_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
         let is_read = stack::is_redis_stack_image(text_at(container, "/image")) && uses_image_default_command(process);
         is_read.then_some(FlagsVariable::appended_last_with_word_splitting("REDIS_ARGS"))
     }
@@ -85,8 +85,13 @@ impl FlavourFacts for Plain {
         } else if harbor::is_harbor_image(image) {
             Some(vec![harbor::CONFIG_FILE.to_owned()])
         } else {
-            is_official_keydb_image(image)
-                .then(|| files.has_file(KEYDB_FILE).then(|| KEYDB_FILE.to_owned()).into_iter().collect())
+            is_official_keydb_image(image).then(|| {
+                files
+                    .has_file_or_unknown_path_on_read_only_mount(KEYDB_FILE)
+                    .then(|| KEYDB_FILE.to_owned())
+                    .into_iter()
+                    .collect()
+            })
         }
     }
 
@@ -98,18 +103,19 @@ impl FlavourFacts for Plain {
         harbor::find_image_default_command(image).or_else(|| sclorg::find_image_default_command(image))
     }
 
-    fn find_directives_of_image_file(&self, image: &str, path: &str) -> Option<&'static str> {
+    fn find_directives_of_config_built_into_image(&self, image: &str, path: &str) -> Option<&'static str> {
         (path == harbor::CONFIG_FILE && harbor::is_harbor_image(image)).then_some(harbor::DIRECTIVES)
     }
 
-    fn find_effect_of_command(
+    fn find_effect_of_image_provided_command(
         &self,
         container: &Value,
         name: &str,
         _arguments: &[PartialText],
-    ) -> Option<KnownCommand> {
+    ) -> Option<ImageCommandBehaviour> {
         if base_name(name) == stack::WRAPPER {
-            return stack::is_redis_stack_image(text_at(container, "/image")).then_some(KnownCommand::StartsServer);
+            return stack::is_redis_stack_image(text_at(container, "/image"))
+                .then_some(ImageCommandBehaviour::StartsServer);
         }
         sclorg::find_effect_of_command(text_at(container, "/image"), name)
     }

@@ -5,7 +5,7 @@
 //!
 //! Source: sclorg/redis-container and sclorg/valkey-container: the Dockerfiles, `run-redis` and `run-valkey`.
 
-use crate::shell::{KnownCommand, base_name};
+use crate::shell::{ImageCommandBehaviour, base_name};
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 
@@ -37,10 +37,10 @@ pub(super) fn is_sclorg_image(image: &str) -> bool {
 }
 
 /// Returns the effect of sclorg's entrypoint, which runs its arguments, or of a start script, which starts the server.
-pub(super) fn find_effect_of_command(image: &str, command_name: &str) -> Option<KnownCommand> {
+pub(super) fn find_effect_of_command(image: &str, command_name: &str) -> Option<ImageCommandBehaviour> {
     let known = match base_name(command_name) {
-        "container-entrypoint" => KnownCommand::RunsArguments(1),
-        script if START_SCRIPTS.contains(&script) => KnownCommand::StartsServer,
+        "container-entrypoint" => ImageCommandBehaviour::RunsArguments(1),
+        script if START_SCRIPTS.contains(&script) => ImageCommandBehaviour::StartsServer,
         _ => return None,
     };
     is_sclorg_image(image).then_some(known)

@@ -2,7 +2,7 @@
 //!
 //! Source: redis-stack/redis-stack, `etc/scripts/entrypoint.sh` and `etc/scripts/redis-stack-server`.
 
-use super::variable::read_variable_within_budget;
+use super::variable::read_file_or_env_value_within_budget;
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 use crate::workload::start::way::{FilesAtStart, format_with_placeholders};
@@ -23,8 +23,13 @@ pub(super) fn is_redis_stack_image(image: &str) -> bool {
 
 /// Returns the arguments that Redis Stack's start script passes to the server.
 pub(super) fn list_arguments_from_start_script(start: &Startup, files: &FilesAtStart) -> Vec<String> {
-    let mut words: Vec<String> = files.has_file(CONFIG_FILE).then(|| CONFIG_FILE.to_owned()).into_iter().collect();
-    let directory = read_variable_within_budget(start, files, "REDIS_DATA_DIR", None).filter(|value| !value.is_empty());
+    let mut words: Vec<String> = files
+        .has_file_or_unknown_path_on_read_only_mount(CONFIG_FILE)
+        .then(|| CONFIG_FILE.to_owned())
+        .into_iter()
+        .collect();
+    let directory =
+        read_file_or_env_value_within_budget(start, files, "REDIS_DATA_DIR", None).filter(|value| !value.is_empty());
     words.push("--dir".to_owned());
     words.push(directory.map_or_else(|| "/data".to_owned(), |directory| format_with_placeholders(&directory)));
     words

@@ -26,15 +26,20 @@ impl FlagsVariable {
 
     /// Returns the variable's arguments up to the first unknown one, and the missing input for the rest, which is
     /// `None` if all are known.
-    pub(crate) fn read_known_arguments(&self, start: &Startup, files: &FilesAtStart) -> (Vec<String>, Option<Needs>) {
-        let value = read_variable_within_budget(start, files, self.name, self.file_variable).unwrap_or_default();
-        split_into_known_words(&value, self.reads_first_line_only)
+    pub(crate) fn read_arguments_up_to_first_unknown(
+        &self,
+        start: &Startup,
+        files: &FilesAtStart,
+    ) -> (Vec<String>, Option<Needs>) {
+        let value =
+            read_file_or_env_value_within_budget(start, files, self.name, self.file_variable).unwrap_or_default();
+        split_into_words_up_to_first_unknown(&value, self.reads_first_line_only)
     }
 }
 
 /// Returns the content of the file that `file_variable` names, or else the value of the variable `name`; `None` if the
 /// manifest sets neither.
-pub(super) fn read_variable_within_budget(
+pub(super) fn read_file_or_env_value_within_budget(
     start: &Startup,
     files: &FilesAtStart,
     name: &str,
@@ -68,7 +73,7 @@ fn read_value_from_file_or_env(
         PathEntry::File(content) if !files.world.budget_meter().lend(2 * content.size_in_bytes()) => {
             Some(PartialText::fully_unknown(Needs::Budget))
         }
-        PathEntry::File(content) => Some(content.text_or_unknown(path).without_trailing_newlines()),
+        PathEntry::File(content) => Some(content.text_or_unknown_if_branch_dependent(path).without_trailing_newlines()),
         PathEntry::Missing => environment.value_from_manifest(name),
         PathEntry::Folder => Some(PartialText::fully_unknown(Needs::thing("the text of {}").with(path))),
         PathEntry::Unknown(needs) => Some(PartialText::fully_unknown(needs)),
@@ -77,7 +82,7 @@ fn read_value_from_file_or_env(
 
 /// Splits a text into words as a shell does, up to the first unknown piece that could be an option or contain a blank.
 /// Returns the words, and the missing input for that piece.
-fn split_into_known_words(text: &PartialText, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
+fn split_into_words_up_to_first_unknown(text: &PartialText, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
     let mut words: Vec<String> = Vec::new();
     let mut word = String::new();
     for piece in text.pieces() {
@@ -136,7 +141,7 @@ mod tests {
             ("--hz 10\n--maxmemory 1gb", false, &["--hz", "10", "--maxmemory", "1gb"]),
             ("--save \"\"", false, &["--save", "\"\""]),
         ] {
-            let (actual, hidden) = split_into_known_words(&text.into(), is_one_line);
+            let (actual, hidden) = split_into_words_up_to_first_unknown(&text.into(), is_one_line);
             assert_eq!(
                 (actual.as_slice(), hidden),
                 (&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>()[..], None),
@@ -148,11 +153,15 @@ mod tests {
     #[test]
     fn an_unknown_password_keeps_later_options_known() {
         let text = with_secret(TextShape::Token, "--requirepass ", " --maxmemory 1gb");
-        assert_eq!(split_into_known_words(&text, true).0, ["--requirepass", "${PW}", "--maxmemory", "1gb"]);
+        assert_eq!(
+            split_into_words_up_to_first_unknown(&text, true).0,
+            ["--requirepass", "${PW}", "--maxmemory", "1gb"]
+        );
         for (shape, before) in
             [(TextShape::Any, "--requirepass "), (TextShape::Field, "--requirepass "), (TextShape::Token, "")]
         {
-            let (_, hidden) = split_into_known_words(&with_secret(shape, before, " --maxmemory 1gb"), true);
+            let (_, hidden) =
+                split_into_words_up_to_first_unknown(&with_secret(shape, before, " --maxmemory 1gb"), true);
             assert_eq!(hidden, Some(Needs::variable("PW")), "{shape:?} behind {before:?}");
         }
     }

@@ -58,7 +58,8 @@ pub(super) fn image_lacks_path(image: &str, path: &str) -> bool {
         // The modules came with Redis 8.
         return image_name(image) == "valkey" || parse_tag_version_numbers(image).next().is_some_and(|major| major < 8);
     }
-    AllFlavours.lacks_path(image, path) || ABSENT_PATH_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
+    AllFlavours.is_image_known_to_lack_path(image, path)
+        || ABSENT_PATH_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }
 
 /// Returns true if no folder of the image has a program of this name.

@@ -51,10 +51,14 @@ pub(crate) enum NeededBy {
 }
 
 /// Lists the first missing file of each container and init container.
-pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<MissingFile> {
+pub(crate) fn find_first_missing_file_per_container(
+    workload: &Workload,
+    object: &Value,
+    inventory: &dyn Inventory,
+) -> Vec<MissingFile> {
     let recorder = LookupRecorder::new(inventory);
-    let Some(pod) =
-        PodContext::from_workload_object(object, &recorder, None).filter(|pod| !pod.has_injection_annotation())
+    let Some(pod) = PodContext::from_workload_object(object, &recorder, None)
+        .filter(|pod| !pod.has_non_mesh_injection_annotation())
     else {
         return Vec::new();
     };

@@ -3,11 +3,11 @@
 use serde_json::Value;
 
 use super::image::{image_lacks_path, is_official_server_image};
-use crate::kubernetes::{DataKeys, array_at, text_at};
+use crate::kubernetes::{ConfigMapOrSecretKeys, array_at, text_at};
 use crate::redis::has_placeholder;
 use crate::shell::normalise_path;
 use crate::workload::start::Startup;
-use crate::workload::start::pod_scripts::{find_scripts_called_by, read_command_and_args};
+use crate::workload::start::pod_scripts::{list_name_and_text_of_called_scripts, read_command_and_args};
 use crate::workload::start::way::StartCommand;
 
 /// The reason why a file can't be used.
@@ -43,7 +43,7 @@ pub(super) fn prove_path_absent(
         return None;
     }
     let image = text_at(startup.container, "/image");
-    let Some((_, mount, rest)) = startup.mounts.find_mount_containing(&path) else {
+    let Some((_, mount, rest)) = startup.mounts.find_mount_index_entry_and_path_below(&path) else {
         return (image_lacks_path(image, &path) && !may_startup_create_path(startup, start_commands, &path))
             .then_some(AbsenceReason::NotInImage);
     };
@@ -61,7 +61,7 @@ pub(super) fn prove_path_absent(
     let path_in_volume = path_in_volume.trim_start_matches("./");
     if path_in_volume.is_empty()
         || has_placeholder(path_in_volume.as_bytes())
-        || !volume_lacks_file(startup, startup.pod.volume_by_name(name)?, path_in_volume)
+        || !config_map_or_secret_volume_lacks_file(startup, startup.pod.volume_by_name(name)?, path_in_volume)
     {
         return None;
     }
@@ -78,7 +78,7 @@ pub(super) fn may_startup_create_path(startup: &Startup, start_commands: &[Start
         return false;
     }
     let words = read_command_and_args(startup.pod, startup.container);
-    let scripts = find_scripts_called_by(startup.pod, &words);
+    let scripts = list_name_and_text_of_called_scripts(startup.pod, &words);
     let mut texts = words.iter().map(String::as_str).chain(scripts.iter().map(|(_, script)| *script));
     // The model does not record a `mkdir` whose success depends on the image's permissions, so any `mkdir` counts.
     if texts.any(|script| script.contains("mkdir")) || !startup.container["lifecycle"]["postStart"].is_null() {
@@ -88,24 +88,29 @@ pub(super) fn may_startup_create_path(startup: &Startup, start_commands: &[Start
     let mut paths: Vec<&str> = path.match_indices('/').skip(1).filter_map(|(end, _)| path.get(..end)).collect();
     paths.push(path);
     start_commands.iter().any(|command| {
-        command.files.cause_of_unknown_changes().is_some()
+        command.files.reason_why_any_file_may_have_changed().is_some()
             || paths.iter().any(|path| !command.files.is_path_unchanged_by_scripts(path, &world))
     })
 }
 
 /// Returns true if the ConfigMaps and Secrets of a volume, or of one projected source, provably lack a file or folder.
-fn volume_lacks_file(startup: &Startup, volume: &Value, path_in_volume: &str) -> bool {
+fn config_map_or_secret_volume_lacks_file(startup: &Startup, volume: &Value, path_in_volume: &str) -> bool {
     let sources = array_at(volume, "/projected/sources");
     if !sources.is_empty() {
-        return sources.iter().all(|source| volume_lacks_file(startup, source, path_in_volume));
+        return sources.iter().all(|source| config_map_or_secret_volume_lacks_file(startup, source, path_in_volume));
     }
     for (field, kind) in [("configMap", "ConfigMap"), ("secret", "Secret")] {
         let source = &volume[field];
         let Some(name) = source["name"].as_str().or(source["secretName"].as_str()) else { continue };
         let items = array_at(source, "/items");
         if items.is_empty() {
-            return DataKeys::look_up(startup.pod.inventory, kind, startup.pod.namespace, name)
-                .is_some_and(|keys| keys.is_key_missing(path_in_volume));
+            return ConfigMapOrSecretKeys::look_up_if_all_keys_are_known(
+                startup.pod.inventory,
+                kind,
+                startup.pod.namespace,
+                name,
+            )
+            .is_some_and(|keys| keys.is_key_certainly_missing(path_in_volume));
         }
         let mut paths = items.iter().map(|item| text_at(item, "/path").trim_start_matches("./"));
         let folder = format!("{path_in_volume}/");

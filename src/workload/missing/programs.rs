@@ -6,7 +6,7 @@ use crate::kubernetes::{array_at, strings_at, text_at};
 use crate::redis::has_placeholder;
 use crate::shell::base_name;
 use crate::workload::start::Startup;
-use crate::workload::start::filesystem::MountLookup;
+use crate::workload::start::filesystem::MountedPathContent;
 use crate::workload::start::pod_scripts::read_command_and_args;
 use crate::workload::start::way::StartCommand;
 
@@ -48,8 +48,8 @@ pub(super) fn find_missing_program_in_command(
     {
         return None;
     }
-    let has_blank =
-        program.contains(char::is_whitespace) && !matches!(startup.mounts.look_up_path(program), MountLookup::File(_));
+    let has_blank = program.contains(char::is_whitespace)
+        && !matches!(startup.mounts.look_up_path(program), MountedPathContent::File(_));
     if has_blank || program.starts_with('-') || program.contains(['=', ';', '|']) {
         return Some(MissingProgram { name: String::new(), absence: AbsenceReason::NoProgramName });
     }
@@ -59,7 +59,7 @@ pub(super) fn find_missing_program_in_command(
     let is_shell = matches!(base_name(program), "sh" | "bash" | "ash" | "dash");
     match arguments {
         [option, script, ..] if is_shell && matches!(option.as_str(), "-c" | "-ec" | "-ce") => {
-            find_missing_program_in_command(startup, start_commands, &parse_single_command_script(script))
+            find_missing_program_in_command(startup, start_commands, &first_two_words_of_single_command_script(script))
         }
         [file, ..] if is_shell || base_name(program) == "cp" => prove_file_missing(startup, start_commands, file),
         _ => None,
@@ -68,7 +68,7 @@ pub(super) fn find_missing_program_in_command(
 
 /// Returns the first two words of a script that is a single command, optionally piped into a search for `PONG`; empty
 /// for any other script. Stops at the first word that a shell would expand or unquote.
-fn parse_single_command_script(script: &str) -> Vec<String> {
+fn first_two_words_of_single_command_script(script: &str) -> Vec<String> {
     let script = script.trim();
     let is_piped = script.contains('|') && !script.trim_end_matches(['"', '\'']).ends_with("PONG");
     if is_piped || script.contains([';', '&', '\n']) || script.contains("||") || script.starts_with("exec -") {
@@ -88,19 +88,23 @@ pub(super) fn prove_program_cannot_run(
     program: &str,
 ) -> Option<MissingProgram> {
     let mut name = program.to_owned();
-    if let MountLookup::File(script) = startup.mounts.look_up_path(program) {
-        if !startup.mounts.is_executable(program) && !volume_may_set_file_mode(startup, program) {
+    if let MountedPathContent::File(script) = startup.mounts.look_up_path(program) {
+        if !startup.mounts.is_executable_or_not_from_config_map(program)
+            && !volume_may_set_custom_file_mode(startup, program)
+        {
             return Some(MissingProgram { name, absence: AbsenceReason::NotExecutable });
         }
         let mut interpreter = script.text.lines().next()?.strip_prefix("#!")?.split_whitespace();
         interpreter.find(|word| base_name(word) != "env")?.clone_into(&mut name);
     }
     let may_be_mounted = if name.contains('/') {
-        !name.starts_with('/') || startup.mounts.find_mount_containing(&name).is_some()
+        !name.starts_with('/') || startup.mounts.find_mount_index_entry_and_path_below(&name).is_some()
     } else {
         let folders = ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin"];
         startup.environment.declares_variable("PATH")
-            || folders.iter().any(|folder| startup.mounts.find_mount_containing(&format!("{folder}/{name}")).is_some())
+            || folders.iter().any(|folder| {
+                startup.mounts.find_mount_index_entry_and_path_below(&format!("{folder}/{name}")).is_some()
+            })
     };
     if !may_be_mounted && image_lacks_program(text_at(startup.container, "/image"), &name) {
         let is_installed =
@@ -112,10 +116,10 @@ pub(super) fn prove_program_cannot_run(
 
 /// Returns true if the volume of a file may set a mode other than the default 0644. YAML 1.1 and 1.2 read `0755`
 /// differently, so such a mode can't prove that the file is not executable.
-fn volume_may_set_file_mode(startup: &Startup, path: &str) -> bool {
+fn volume_may_set_custom_file_mode(startup: &Startup, path: &str) -> bool {
     let volume = startup
         .mounts
-        .find_mount_containing(path)
+        .find_mount_index_entry_and_path_below(path)
         .and_then(|(_, mount, _)| startup.pod.volume_by_name(text_at(mount, "/name")));
     volume.is_none_or(|volume| {
         let mode = &volume["configMap"]["defaultMode"];
@@ -137,7 +141,7 @@ pub(super) fn prove_file_missing(
 pub(super) fn find_missing_bitnami_script(startup: &Startup) -> Option<MissingProgram> {
     for word in read_command_and_args(startup.pod, startup.container) {
         let script = match startup.mounts.look_up_path(word.trim()) {
-            MountLookup::File(source) => source.text.into_owned(),
+            MountedPathContent::File(source) => source.text.into_owned(),
             _ => word,
         };
         // Only unindented lines match, since an indented call may be in a branch that first tests whether the script

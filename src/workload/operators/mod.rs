@@ -5,7 +5,7 @@ mod kubeblocks;
 
 use serde_json::Value;
 
-use crate::kubernetes::{Kind, ObjectRef, array_at, is_custom_resource_version, text_at};
+use crate::kubernetes::{Kind, ObjectRef, array_at, is_api_version_of_custom_resource, text_at};
 
 /// The API group of Hyperspike's valkey-operator, whose resources no rule judges.
 const HYPERSPIKE: &str = "hyperspike.io";
@@ -19,7 +19,7 @@ const ENTERPRISE: &str = "app.redislabs.com";
 /// Lists the API groups of the known Redis operators. Every kind in these groups counts, since a new kind may own
 /// workloads too.
 fn list_operator_api_groups() -> impl Iterator<Item = &'static str> {
-    Kind::all().iter().filter(|kind| kind.is_operator_resource()).map(Kind::group).chain([HYPERSPIKE])
+    Kind::all().iter().filter(|kind| kind.is_redis_operator_custom_resource()).map(Kind::group).chain([HYPERSPIKE])
 }
 
 /// Returns true if a custom resource belongs to a Redis operator: its API group is known, or its kind is named after
@@ -34,14 +34,14 @@ fn is_redis_operator_kind(group: &str, kind: &str) -> bool {
 
 /// The custom resource that owns an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct CustomOwner<'a> {
+pub(crate) struct CustomResourceOwner<'a> {
     pub(crate) kind: &'a str,
     /// True if the owning resource belongs to a Redis operator, which also configures servers at run time. Any other
     /// controller only copies a Pod template.
     pub(crate) is_redis_operator: bool,
 }
 
-impl<'a> CustomOwner<'a> {
+impl<'a> CustomResourceOwner<'a> {
     /// Finds the custom resource that owns `object`. Among several owners, a Redis operator's resource wins.
     pub(crate) fn find_in_owner_references(object: &'a Value) -> Option<Self> {
         let mut first = None;
@@ -51,7 +51,7 @@ impl<'a> CustomOwner<'a> {
             if is_redis_operator_kind(group, kind) || group == ENTERPRISE || group.ends_with(".kubeblocks.io") {
                 return Some(Self { kind, is_redis_operator: true });
             }
-            if is_custom_resource_version(version) {
+            if is_api_version_of_custom_resource(version) {
                 first = first.or(Some(Self { kind, is_redis_operator: false }));
             }
         }
@@ -66,7 +66,7 @@ pub fn is_operators(name: &ObjectRef, object: &Value) -> bool {
 }
 
 /// Returns true for the resources of Redis Enterprise that stand for servers.
-pub(crate) fn is_redis_enterprise_server(name: &ObjectRef) -> bool {
+pub(crate) fn is_redis_enterprise_cluster_or_database(name: &ObjectRef) -> bool {
     const KINDS: [&str; 3] =
         ["RedisEnterpriseCluster", "RedisEnterpriseDatabase", "RedisEnterpriseActiveActiveDatabase"];
     name.group() == ENTERPRISE && KINDS.contains(&name.kind.as_str())
@@ -77,7 +77,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::kubernetes::ObjectRef;
-    use crate::workload::operators::{CustomOwner, list_operator_api_groups};
+    use crate::workload::operators::{CustomResourceOwner, list_operator_api_groups};
 
     #[test]
     fn finds_an_owner_in_an_operators_group() {
@@ -85,14 +85,14 @@ mod tests {
             let owner = json!({"apiVersion": format!("{group}/v1"), "kind": "Cache"});
             let object = json!({"metadata": {"ownerReferences": [{"apiVersion": "v1", "kind": "Node"}, owner]}});
             assert_eq!(
-                CustomOwner::find_in_owner_references(&object),
-                Some(CustomOwner { kind: "Cache", is_redis_operator: true })
+                CustomResourceOwner::find_in_owner_references(&object),
+                Some(CustomResourceOwner { kind: "Cache", is_redis_operator: true })
             );
         }
         let release = json!({"metadata": {"ownerReferences": [{"apiVersion": "apps.example/v1", "kind": "Release"}]}});
         assert_eq!(
-            CustomOwner::find_in_owner_references(&release),
-            Some(CustomOwner { kind: "Release", is_redis_operator: false })
+            CustomResourceOwner::find_in_owner_references(&release),
+            Some(CustomResourceOwner { kind: "Release", is_redis_operator: false })
         );
     }
 

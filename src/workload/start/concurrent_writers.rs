@@ -12,12 +12,12 @@ use super::filesystem::ContainerMounts;
 use super::images::resolve_working_directory;
 use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use super::pod_scripts::{
-    BYTES_SEARCHED_PER_WORK, any_word_contains, collect_words_within_budget, find_scripts_called_by,
-    list_config_map_scripts, mentions_config_set, read_command_and_args,
+    BYTES_SEARCHED_PER_WORK, any_word_contains, collect_words_within_budget, list_name_and_text_of_called_scripts,
+    list_name_and_text_of_config_map_scripts, mentions_config_set_of_checked_directive, read_command_and_args,
 };
 use super::reinitializer::only_reruns_init_script;
 use super::way::ConcurrentWrite;
-use crate::budget::{Meter, estimate_bytes};
+use crate::budget::{Meter, estimate_bytes_in_memory};
 use crate::kubernetes::{array_at, iter_strings_at, scalar_to_string, text_at};
 use crate::needs::Needs;
 use crate::shell::{CommandEffects, ContainerCommand, PartialText, RunMode, base_name};
@@ -29,7 +29,10 @@ use crate::workload::image::image_name;
 const MAX_VARIABLES: usize = 16;
 
 /// Records in `process` the files and settings that the `postStart` hook, probes or other containers may change.
-pub(super) fn apply_effects_of_hooks_and_sidecars(server_context: &ContainerContext, process: &mut ContainerProcess) {
+pub(super) fn record_changes_by_hooks_probes_and_sidecars(
+    server_context: &ContainerContext,
+    process: &mut ContainerProcess,
+) {
     const HOOK: &str = "the postStart hook";
     let CommandEffects { touched, outcome } = simulate_post_start_hook(server_context);
     for command in &mut process.start_commands {
@@ -40,7 +43,7 @@ pub(super) fn apply_effects_of_hooks_and_sidecars(server_context: &ContainerCont
             .concurrent_writes
             .extend(touched.written.iter().map(|path| ConcurrentWrite { path: path.clone(), writer: HOOK.to_owned() }));
     }
-    let is_sentinel = process.starts_sentinel();
+    let is_sentinel = process.script_starts_only_sentinels();
     process.runtime_config_changes = process
         .runtime_config_changes
         .take()
@@ -76,8 +79,8 @@ fn simulate_post_start_hook(server_context: &ContainerContext) -> CommandEffects
 /// Returns a missing input that names the probe or other container that may reconfigure the running server, if any.
 fn find_config_change_by_probes_or_sidecars(server_context: &ContainerContext, is_sentinel: bool) -> Option<Needs> {
     let (pod, container) = (server_context.mounts.pod, server_context.mounts.container);
-    let has_reconfiguring_script =
-        list_config_map_scripts(pod).any(|(_, script)| script_reconfigures_server(&pod.meter, script, is_sentinel));
+    let has_reconfiguring_script = list_name_and_text_of_config_map_scripts(pod)
+        .any(|(_, script)| script_reconfigures_server(&pod.meter, script, is_sentinel));
     let sets = |words: &[String]| command_reconfigures_server(pod, words, is_sentinel, has_reconfiguring_script);
     for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
         if sets(&collect_words_within_budget(pod, iter_strings_at(container, &format!("/{probe}/exec/command")))) {
@@ -101,11 +104,11 @@ fn command_reconfigures_server(
     let sets = |script: &str| script_reconfigures_server(&pod.meter, script, is_sentinel);
     sets(&command_words.join(" "))
         || (has_reconfiguring_script
-            && find_scripts_called_by(pod, command_words).iter().any(|(_, script)| sets(script)))
+            && list_name_and_text_of_called_scripts(pod, command_words).iter().any(|(_, script)| sets(script)))
 }
 
 fn script_reconfigures_server(meter: &Meter, script: &str, is_sentinel: bool) -> bool {
-    mentions_config_set(script, meter) || (is_sentinel && mentions_sentinel_set_quorum(script))
+    mentions_config_set_of_checked_directive(script, meter) || (is_sentinel && mentions_sentinel_set_quorum(script))
 }
 
 /// Returns true if simulating another container shows that it may reconfigure the server. Only a container that calls a
@@ -113,7 +116,7 @@ fn script_reconfigures_server(meter: &Meter, script: &str, is_sentinel: bool) ->
 fn may_sidecar_reconfigure_server(server_context: &ContainerContext, sidecar: &Value) -> bool {
     let pod = server_context.mounts.pod;
     let command_words = read_command_and_args(pod, sidecar);
-    let named_scripts = find_scripts_called_by(pod, &command_words);
+    let named_scripts = list_name_and_text_of_called_scripts(pod, &command_words);
     let has_redis_image =
         !command_words.is_empty() && matches!(image_name(text_at(sidecar, "/image")), "redis" | "valkey" | "keydb");
     let is_client = has_redis_image || command_or_scripts_contain(&command_words, &named_scripts, "-cli");
@@ -125,14 +128,14 @@ fn may_sidecar_reconfigure_server(server_context: &ContainerContext, sidecar: &V
     }
     let environment = ContainerEnvironment::from_container(pod, sidecar);
     let mounts = ContainerMounts::from_manifest(pod, sidecar, &environment);
-    match simulate_sidecar_once(server_context, &mounts, &environment) {
+    match simulate_sidecar_with_cache(server_context, &mounts, &environment) {
         Some(effects) => {
             effects.outcome.runtime_config_change.is_some()
                 || (has_redis_image && !effects.outcome.unfollowed.is_empty())
         }
         None => {
             command_or_scripts_contain(&command_words, &named_scripts, "maxmemory")
-                || !server_context.try_assume(ModelAssumption::NamedNowhere)
+                || !server_context.record_assumption_if_allowed(ModelAssumption::UnnamedDirectiveIsUnset)
         }
     }
 }
@@ -149,7 +152,7 @@ fn mentions_server_or_sentinel(command_words: &[String], named_scripts: &[(&str,
 
 /// Simulates the command of another container in the Pod, given that container's mounts and environment. The result is
 /// cached for the whole Pod. Returns `None` if the script exceeds the budget.
-fn simulate_sidecar_once(
+fn simulate_sidecar_with_cache(
     server_context: &ContainerContext,
     mounts: &ContainerMounts,
     environment: &ContainerEnvironment,
@@ -171,11 +174,11 @@ fn simulate_sidecar_once(
         || {
             Rc::new(sidecar.simulate_command(&ContainerCommand::new(
                 RunMode::Sidecar,
-                CommandLine::read_expanded(&sidecar).words,
+                CommandLine::read_with_env_references_expanded(&sidecar).words,
                 directory,
             )))
         },
-        estimate_bytes,
+        estimate_bytes_in_memory,
     );
     pod.effects.borrow_mut().insert(address, effects.clone());
     effects
@@ -183,7 +186,10 @@ fn simulate_sidecar_once(
 
 /// Returns the name of a probe or hook that may read the file at `path`. That is the case if its command, a script that
 /// it calls, or a variable that they use names the file or its folder.
-pub(crate) fn find_probe_or_hook_that_may_read(server_context: &ContainerContext, path: &str) -> Option<&'static str> {
+pub(crate) fn find_probe_or_hook_that_may_read_file(
+    server_context: &ContainerContext,
+    path: &str,
+) -> Option<&'static str> {
     const COMMANDS: [(&str, &str); 5] = [
         ("startupProbe", "/startupProbe/exec/command"),
         ("livenessProbe", "/livenessProbe/exec/command"),
@@ -209,7 +215,7 @@ pub(crate) fn find_probe_or_hook_that_may_read(server_context: &ContainerContext
     for (name, command) in COMMANDS {
         let words = collect_words_within_budget(pod, iter_strings_at(server_context.mounts.container, command));
         if words.iter().any(|word| refers_to_file(word))
-            || find_scripts_called_by(pod, &words).iter().any(|(_, script)| refers_to_file(script))
+            || list_name_and_text_of_called_scripts(pod, &words).iter().any(|(_, script)| refers_to_file(script))
         {
             return Some(name);
         }
@@ -241,7 +247,7 @@ fn record_files_written_by_sidecar(sidecar: &Value, server_context: &ContainerCo
         return;
     }
     let words = read_command_and_args(pod, sidecar);
-    let named_scripts = find_scripts_called_by(pod, &words);
+    let named_scripts = list_name_and_text_of_called_scripts(pod, &words);
     let may_name_by_variable =
         command_or_scripts_contain(&words, &named_scripts, "$") && !mentions_server_or_sentinel(&words, &named_scripts);
     if !may_name_by_variable && !shared.iter().any(|file| command_or_scripts_mention_file(&words, &named_scripts, file))
@@ -254,14 +260,16 @@ fn record_files_written_by_sidecar(sidecar: &Value, server_context: &ContainerCo
     let environment = ContainerEnvironment::from_container(pod, sidecar);
     let mounts = ContainerMounts::from_manifest(pod, sidecar, &environment);
     let mut written: Vec<String> = Vec::new();
-    if let Some(effects) = simulate_sidecar_once(server_context, &mounts, &environment) {
+    if let Some(effects) = simulate_sidecar_with_cache(server_context, &mounts, &environment) {
         let places = effects.touched.written.iter().filter_map(|path| mounts.find_mount_and_path_in_volume(path));
         written.extend(places.filter_map(|(mount, inner)| {
             server_context.mounts.container_path_of_volume_file(text_at(mount, "/name"), &inner)
         }));
     } else {
         // The script is too large to simulate, so only its text is searched.
-        if !may_name_by_variable || server_context.try_assume(ModelAssumption::NamedNowhere) {
+        if !may_name_by_variable
+            || server_context.record_assumption_if_allowed(ModelAssumption::UnnamedDirectiveIsUnset)
+        {
             shared.retain(|file| command_or_scripts_mention_file(&words, &named_scripts, file));
         }
         let places = shared.iter().filter_map(|file| file.split_once(':'));

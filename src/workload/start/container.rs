@@ -3,16 +3,16 @@
 use std::borrow::Cow;
 
 use super::environment::ContainerEnvironment;
-use super::filesystem::{ContainerMounts, MountLookup};
+use super::filesystem::{ContainerMounts, MountedPathContent};
 use super::images::ImageKnowledge;
 use crate::budget::Meter;
 use crate::kubernetes::{json_member, text_at};
 use crate::needs::Needs;
 use crate::shell::{
-    CommandEffects, ContainerAtStartup, ContainerCommand, FileContent, KnownCommand, PartialText, PathEntry, TextShape,
-    UnknownPiece, base_name, normalise_path,
+    CommandEffects, ContainerAtStartup, ContainerCommand, FileContent, ImageCommandBehaviour, PartialText, PathEntry,
+    TextShape, UnknownPiece, base_name, normalise_path,
 };
-use crate::workload::assumption::{ModelAssumption, is_credential_name};
+use crate::workload::assumption::{ModelAssumption, name_suggests_credential};
 
 /// Folders that every image has.
 const STANDARD_FOLDERS: [&str; 14] = [
@@ -56,7 +56,7 @@ fn looks_like_service_variable(variable_name: &str) -> bool {
 }
 
 /// Returns true if a known image may set a variable of this name. Such variables only describe the installed software.
-fn is_image_build_variable(variable_name: &str) -> bool {
+fn looks_like_image_version_or_build_variable(variable_name: &str) -> bool {
     ["_VERSION", "_URL", "_SHA", "_REVISION", "_APP_NAME"].iter().any(|end| variable_name.ends_with(end))
         || variable_name.starts_with("OS_")
 }
@@ -81,23 +81,23 @@ impl ContainerContext<'_, '_> {
     pub(super) fn simulate_command(&self, invocation: &ContainerCommand) -> CommandEffects {
         let pod = self.mounts.pod;
         match pod.script_cache {
-            Some(scripts) => scripts.simulate_or_reuse(pod.namespace, invocation, self),
+            Some(scripts) => scripts.get_cached_effects_or_simulate_command(pod.namespace, invocation, self),
             None => invocation.interpret(self),
         }
     }
 
-    fn is_known_folder(&self, path: &str) -> bool {
+    fn is_standard_working_or_mounted_folder(&self, path: &str) -> bool {
         STANDARD_FOLDERS.contains(&path) || self.directory == Some(path) || self.mounts.has_mount_at_or_below(path)
     }
 
     /// Returns true if the image is known to lack `path`, and no mutating webhook may inject a file there.
-    fn image_lacks_path(&self, path: &str) -> bool {
+    fn is_path_neither_in_image_nor_injected(&self, path: &str) -> bool {
         !self.may_get_injected_files_or_variables()
-            && self.images.lacks_path(text_at(self.mounts.container, "/image"), path)
+            && self.images.is_image_known_to_lack_path(text_at(self.mounts.container, "/image"), path)
     }
 
     fn may_get_injected_files_or_variables(&self) -> bool {
-        self.budget_meter().is_spent() || self.mounts.pod.has_injection_annotation()
+        self.budget_meter().is_spent() || self.mounts.pod.has_non_mesh_injection_annotation()
     }
 
     /// Returns true if `path` is a password file in a mounted Secret, and the password may be assumed to be one shell
@@ -105,17 +105,17 @@ impl ContainerContext<'_, '_> {
     fn try_assume_file_is_password(&self, path: &str) -> bool {
         let volume = self
             .mounts
-            .find_mount_containing(path)
+            .find_mount_index_entry_and_path_below(path)
             .and_then(|(_, mount, _)| self.mounts.volume_by_name(text_at(mount, "/name")));
         let is_secret = volume.is_some_and(|volume| json_member(volume, "secret").is_some());
         is_secret
             && base_name(path).contains("passw")
-            && is_credential_name(path)
-            && self.try_assume(ModelAssumption::Password)
+            && name_suggests_credential(path)
+            && self.record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord)
     }
 
-    pub(super) fn try_assume(&self, assumption: ModelAssumption) -> bool {
-        self.mounts.pod.assumptions.try_assume(assumption)
+    pub(super) fn record_assumption_if_allowed(&self, assumption: ModelAssumption) -> bool {
+        self.mounts.pod.assumptions.record_assumption_if_allowed(assumption)
     }
 }
 
@@ -127,7 +127,7 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
     fn look_up_path(&self, path: &str) -> PathEntry {
         let path = normalise_path(path);
         match self.mounts.look_up_path(&path) {
-            MountLookup::File(source) => {
+            MountedPathContent::File(source) => {
                 let text = match source.text {
                     Cow::Borrowed(text) => self.mounts.pod.to_cached_shell_text(text),
                     Cow::Owned(text) if self.budget_meter().keep(text.len()) => PartialText::from(text),
@@ -138,48 +138,51 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
                 }
                 PathEntry::File(FileContent::from_mounted_file(&path, text))
             }
-            MountLookup::Missing => PathEntry::Missing,
-            MountLookup::Folder => PathEntry::Folder,
-            MountLookup::Unknown(_) if self.is_known_folder(&path) => PathEntry::Folder,
-            MountLookup::Unknown(needs) if HOST_NAME_FILES.contains(&&*path) => {
+            MountedPathContent::Missing => PathEntry::Missing,
+            MountedPathContent::Folder => PathEntry::Folder,
+            MountedPathContent::Unknown(_) if self.is_standard_working_or_mounted_folder(&path) => PathEntry::Folder,
+            MountedPathContent::Unknown(needs) if HOST_NAME_FILES.contains(&&*path) => {
                 let mut line = PartialText::from(UnknownPiece::new(TextShape::Word, needs));
                 line.push_str("\n");
                 PathEntry::File(FileContent::from(line))
             }
-            MountLookup::Unknown(needs) if self.try_assume_file_is_password(&path) => {
+            MountedPathContent::Unknown(needs) if self.try_assume_file_is_password(&path) => {
                 PathEntry::File(FileContent::from(PartialText::from(UnknownPiece::new(TextShape::Token, needs))))
             }
-            MountLookup::Unknown(_)
-                if self.mounts.is_untouched_by_init_containers(&path)
+            MountedPathContent::Unknown(_)
+                if self.mounts.is_unmounted_or_in_empty_dir_unused_by_init(&path)
                     && self.images.is_in_initially_empty_folder(self.mounts.container, &path) =>
             {
                 PathEntry::Missing
             }
-            MountLookup::Unknown(_) if self.is_init && self.mounts.is_in_empty_dir_volume(&path) => PathEntry::Missing,
-            MountLookup::Unknown(_)
-                if self.mounts.find_mount_containing(&path).is_none() && self.image_lacks_path(&path) =>
+            MountedPathContent::Unknown(_) if self.is_init && self.mounts.is_in_empty_dir_volume(&path) => {
+                PathEntry::Missing
+            }
+            MountedPathContent::Unknown(_)
+                if self.mounts.find_mount_index_entry_and_path_below(&path).is_none()
+                    && self.is_path_neither_in_image_nor_injected(&path) =>
             {
                 PathEntry::Missing
             }
-            MountLookup::Unknown(_)
+            MountedPathContent::Unknown(_)
                 if self.ignores_files_of_earlier_starts && self.mounts.is_in_unshared_empty_dir(&path) =>
             {
                 PathEntry::Missing
             }
-            MountLookup::Unknown(needs) => PathEntry::Unknown(needs),
+            MountedPathContent::Unknown(needs) => PathEntry::Unknown(needs),
         }
     }
 
-    fn list_folder(&self, folder: &str) -> Option<Vec<String>> {
-        self.mounts.list_config_map_folder(folder)
+    fn list_folder_if_known_and_unchangeable(&self, folder: &str) -> Option<Vec<String>> {
+        self.mounts.list_files_of_config_map_mounted_at(folder)
     }
 
     fn is_in_read_only_mount(&self, path: &str) -> bool {
         self.mounts.is_on_read_only_mount(&normalise_path(path))
     }
 
-    fn is_mounted_symlink(&self, path: &str) -> bool {
-        self.mounts.is_kubelet_symlink(&normalise_path(path))
+    fn is_symlink_created_by_volume_mount(&self, path: &str) -> bool {
+        self.mounts.is_kubelet_symlink_in_api_object_volume(&normalise_path(path))
     }
 
     fn is_writable(&self, path: &str) -> Option<bool> {
@@ -187,20 +190,20 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
     }
 
     fn is_executable(&self, path: &str) -> bool {
-        self.mounts.is_executable(&normalise_path(path))
+        self.mounts.is_executable_or_not_from_config_map(&normalise_path(path))
     }
 
-    fn locate_in_pod(&self, path: &str) -> String {
+    fn to_volume_qualified_path(&self, path: &str) -> String {
         let path = normalise_path(path);
         match self.mounts.find_mount_and_path_in_volume(&path) {
-            Some((mount, inner)) if !self.mounts.mounts_api_object_volume(mount) => {
+            Some((mount, inner)) if !self.mounts.mounts_config_map_secret_downward_or_projected(mount) => {
                 [text_at(mount, "/name"), ":", &inner].concat()
             }
             _ => path.into_owned(),
         }
     }
 
-    fn look_up_pod_location(&self, location: &str) -> PathEntry {
+    fn look_up_volume_qualified_path(&self, location: &str) -> PathEntry {
         match location.split_once(':') {
             Some((volume, inner)) if !location.starts_with('/') => {
                 match self.mounts.container_path_of_volume_file(volume, inner) {
@@ -220,56 +223,62 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
         !self.environment.may_declare_variable(name)
             && !may_be_set_outside_manifest(name)
             && !self.may_get_injected_files_or_variables()
-            && self.images.lacks_variable(text_at(self.mounts.container, "/image"), name)
+            && self.images.is_image_known_to_lack_variable(text_at(self.mounts.container, "/image"), name)
     }
 
     fn assumes_variable_is_unset(&self, name: &str) -> bool {
         !self.environment.may_declare_variable(name)
             && !may_be_set_outside_manifest(name)
-            && !is_image_build_variable(name)
-            && self.images.has_fully_known_image(self.mounts.container)
+            && !looks_like_image_version_or_build_variable(name)
+            && self.images.knows_all_config_and_variables_of_image(self.mounts.container)
             && !self.may_get_injected_files_or_variables()
-            && self.try_assume(ModelAssumption::UndeclaredVariable)
+            && self.record_assumption_if_allowed(ModelAssumption::UndeclaredVariableIsUnset)
     }
 
     fn treats_symlink_as_copy(&self) -> bool {
         self.mounts.pod.assumptions.try_assume_symlink_is_copy()
     }
 
-    fn assumes_client_reply_has_one_address(&self) -> bool {
-        self.try_assume(ModelAssumption::Address)
+    fn assumes_grep_of_redis_cli_reply_is_one_address(&self) -> bool {
+        self.record_assumption_if_allowed(ModelAssumption::AddressIsOneWord)
     }
 
     fn assumes_value_has_no_line_break(&self, line_start: &str) -> bool {
-        find_single_line_assumption_for_directive(line_start).is_some_and(|assumption| self.try_assume(assumption))
+        find_assumption_that_value_has_no_line_break(line_start)
+            .is_some_and(|assumption| self.record_assumption_if_allowed(assumption))
     }
 
-    fn shape_of_variable(&self, name: &str) -> TextShape {
+    fn shape_implied_by_variable_name(&self, name: &str) -> TextShape {
         let shape = self.images.possible_characters_of_variable(self.mounts.container, name);
         // A variable that only the kubelet may set contains an address, a number or a name, and so no whitespace.
         let is_of_service = looks_like_service_variable(name) && !self.environment.may_declare_variable(name);
         let image = text_at(self.mounts.container, "/image");
-        if is_of_service && !self.may_get_injected_files_or_variables() && self.images.lacks_variable(image, name) {
+        if is_of_service
+            && !self.may_get_injected_files_or_variables()
+            && self.images.is_image_known_to_lack_variable(image, name)
+        {
             return shape.min(TextShape::Field);
         }
         shape
     }
 
-    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<KnownCommand> {
+    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<ImageCommandBehaviour> {
         self.images.effect_of_image_command(self.mounts.container, name, arguments)
     }
 }
 
 /// Returns the assumption under which the unknown rest of a redis.conf line contains no line break, given the line's
 /// start.
-fn find_single_line_assumption_for_directive(line_start: &str) -> Option<ModelAssumption> {
+fn find_assumption_that_value_has_no_line_break(line_start: &str) -> Option<ModelAssumption> {
     let mut words = line_start.split_whitespace();
     let name = words.next().filter(|name| *name != "sentinel").or_else(|| words.next())?;
     match name {
-        "requirepass" | "masterauth" | "primaryauth" | "auth-pass" | "sentinel-pass" => Some(ModelAssumption::Password),
-        "replicaof" | "slaveof" | "bind" | "monitor" | "known-replica" | "known-sentinel" => {
-            Some(ModelAssumption::Address)
+        "requirepass" | "masterauth" | "primaryauth" | "auth-pass" | "sentinel-pass" => {
+            Some(ModelAssumption::PasswordIsOneWord)
         }
-        _ => name.contains("announce-").then_some(ModelAssumption::Address),
+        "replicaof" | "slaveof" | "bind" | "monitor" | "known-replica" | "known-sentinel" => {
+            Some(ModelAssumption::AddressIsOneWord)
+        }
+        _ => name.contains("announce-").then_some(ModelAssumption::AddressIsOneWord),
     }
 }

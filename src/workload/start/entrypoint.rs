@@ -7,16 +7,16 @@ use serde_json::Value;
 
 use super::container::ContainerContext;
 use super::environment::{MAX_TOTAL_BYTES, unknown_text_for_oversized_value};
-use super::first_start::{VolumesAfterInit, try_simulate_as_first_start};
+use super::first_start::{VolumesAfterInit, try_resimulate_with_created_files_absent};
 use super::way::{FilesAtStart, StartCommand};
-use crate::budget::estimate_bytes;
+use crate::budget::estimate_bytes_in_memory;
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, json, text_at};
 use crate::needs::Needs;
 use crate::shell::{
     ANY_FILE, ContainerAtStartup, ContainerCommand, CopyOnWrite, PartialText, RunMode, ScriptOutcome, ServerStart,
-    base_name, is_server_program_name,
+    base_name, is_server_or_sentinel_program_name,
 };
-use crate::workload::start::filesystem::{ContainerMounts, MountLookup};
+use crate::workload::start::filesystem::{ContainerMounts, MountedPathContent};
 
 /// The work and memory charged to the budget for each argument, beyond its characters. It covers parsing the argument
 /// into a directive.
@@ -61,14 +61,16 @@ pub(crate) struct ContainerProcess {
 impl ContainerProcess {
     /// Estimates the memory that this value uses, in bytes.
     pub(super) fn estimate_memory_bytes(&self) -> usize {
-        let command_sizes =
-            self.start_commands.iter().map(|command| estimate_bytes(&(&command.argv, &command.files, &command.stdin)));
-        estimate_bytes(&(&self.argv, &self.unknown_programs, &self.files_read_by_scripts))
+        let command_sizes = self
+            .start_commands
+            .iter()
+            .map(|command| estimate_bytes_in_memory(&(&command.argv, &command.files, &command.stdin)));
+        estimate_bytes_in_memory(&(&self.argv, &self.unknown_programs, &self.files_read_by_scripts))
             + command_sizes.sum::<usize>()
     }
 
     /// Returns true if a script starts the container, and every possible start command starts a Sentinel.
-    pub(crate) fn starts_sentinel(&self) -> bool {
+    pub(crate) fn script_starts_only_sentinels(&self) -> bool {
         self.is_scripted && !self.start_commands.is_empty() && self.start_commands.iter().all(StartCommand::is_sentinel)
     }
 }
@@ -98,13 +100,13 @@ pub(crate) struct CommandLine {
 }
 
 impl CommandLine {
-    pub(crate) fn read_expanded(context: &ContainerContext) -> Self {
+    pub(crate) fn read_with_env_references_expanded(context: &ContainerContext) -> Self {
         let container = context.mounts.container;
         let command = array_at(container, "/command").len();
         let mut line = Self { words: Vec::new(), command_len: command };
         let mut bytes = 0;
         for word in array_at(container, "/command").iter().chain(array_at(container, "/args")) {
-            let word = context.environment.expand_manifest_value(word);
+            let word = context.environment.expand_env_references_in_manifest_value(word);
             if !context.budget_meter().keep(COST_PER_ARGUMENT + word.size_in_bytes()) {
                 break; // The budget is spent, so the remaining arguments can't be used.
             }
@@ -116,7 +118,7 @@ impl CommandLine {
 
     /// Reads `command` and `args` without expanding variables, which costs no budget. Arguments past a size limit are
     /// unknown.
-    fn read_unexpanded(container: &Value) -> Self {
+    fn read_without_expanding_env_references(container: &Value) -> Self {
         const MAX_WORDS: usize = 64;
         const MAX_BYTES: usize = 512;
         let command = array_at(container, "/command").len();
@@ -134,7 +136,7 @@ impl CommandLine {
 
     /// Returns true if the image's entrypoint handles the arguments: there is no `command`, and `args` is empty or
     /// starts with an option or a configuration file.
-    pub(crate) fn is_handled_by_image_entrypoint(&self) -> bool {
+    pub(crate) fn has_only_server_args_for_image_entrypoint(&self) -> bool {
         if self.command_len > 0 {
             return false;
         }
@@ -155,13 +157,13 @@ pub(crate) fn simulate_entrypoint(
     container_at: &Pointer,
 ) -> ContainerProcess {
     let files = volumes.files.clone();
-    let mut command_line = CommandLine::read_expanded(context);
+    let mut command_line = CommandLine::read_with_env_references_expanded(context);
     if context.budget_meter().is_spent() {
-        command_line = CommandLine::read_unexpanded(context.mounts.container);
+        command_line = CommandLine::read_without_expanding_env_references(context.mounts.container);
     }
     let has_command = command_line.command_len > 0;
     let directory = context.directory.map(str::to_owned);
-    if command_line.is_handled_by_image_entrypoint() {
+    if command_line.has_only_server_args_for_image_entrypoint() {
         let written = Some(ArgvPosition { skipped: 0, command_len: 0 });
         let mut command = StartCommand::from_image_entrypoint_args(&command_line.words, files, directory);
         let argv = command.argv.clone();
@@ -187,8 +189,8 @@ pub(crate) fn simulate_entrypoint(
     let mut invocation =
         ContainerCommand { mode: RunMode::Entrypoint, words: command_line.words.clone(), directory, files, has_stdin };
     let mut outcome = context.simulate_command(&invocation).outcome;
-    let may_be_kept = try_simulate_as_first_start(context, volumes, &mut invocation, &mut outcome);
-    let mut commands = outcome.starts.iter().map(StartCommand::from_script_start);
+    let may_be_kept = try_resimulate_with_created_files_absent(context, volumes, &mut invocation, &mut outcome);
+    let mut commands = outcome.starts.iter().map(StartCommand::from_server_start_in_script);
     if commands
         .any(|command| FilesAtStart { world: context, start_command: &command }.is_config_unknown_due_to_branches())
     {
@@ -204,13 +206,13 @@ pub(crate) fn simulate_entrypoint(
 }
 
 /// Returns the process of a sidecar whose script does not fit into the budget of sidecars.
-pub(super) fn guess_process_of_oversized_sidecar(
+pub(super) fn guess_process_of_over_budget_sidecar(
     context: &ContainerContext,
     volumes: &VolumesAfterInit,
     container_at: &Pointer,
 ) -> ContainerProcess {
-    let command_line = CommandLine::read_unexpanded(context.mounts.container);
-    if command_line.is_handled_by_image_entrypoint() || context.budget_meter().is_spent() {
+    let command_line = CommandLine::read_without_expanding_env_references(context.mounts.container);
+    if command_line.has_only_server_args_for_image_entrypoint() || context.budget_meter().is_spent() {
         return simulate_entrypoint(context, volumes, container_at);
     }
     let process = guess_process_without_simulation(&command_line, context.directory.map(str::to_owned));
@@ -224,7 +226,7 @@ fn guess_process_without_simulation(command_line: &CommandLine, directory: Optio
         .words
         .first()
         .and_then(PartialText::as_known_str)
-        .is_some_and(|program| is_server_program_name(base_name(program)))
+        .is_some_and(|program| is_server_or_sentinel_program_name(base_name(program)))
     {
         return ContainerProcess {
             has_command,
@@ -278,7 +280,7 @@ fn build_process_from_outcome(
         if start.is_built_by_image {
             process.unknown_programs.extend(start.words.first().and_then(PartialText::as_known_str).map(str::to_owned));
         }
-        process.start_commands.push(StartCommand::from_script_start(start));
+        process.start_commands.push(StartCommand::from_server_start_in_script(start));
     }
     if !process.start_commands.iter().all(StartCommand::is_sentinel) {
         // A Sentinel that starts beside or instead of a server does not affect the server's configuration.
@@ -317,7 +319,7 @@ fn find_place_of_start_script(
     container_at: &Pointer,
 ) -> Option<Place> {
     if let Some(script_path) = script_path
-        && let MountLookup::File(source) = mounts.look_up_path(script_path)
+        && let MountedPathContent::File(source) = mounts.look_up_path(script_path)
     {
         return Some(source.place);
     }

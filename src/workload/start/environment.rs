@@ -9,7 +9,7 @@ use crate::budget::Meter;
 use crate::kubernetes::{Quantity, Seen, array_at, json, json_member, scalar_to_string, string_in_map, text_at};
 use crate::needs::Needs;
 use crate::shell::{PartialText, TextShape, UnknownPiece};
-use crate::workload::assumption::{AssumptionTracker, ModelAssumption, is_credential_variable};
+use crate::workload::assumption::{AssumptionTracker, ModelAssumption, looks_like_credential_variable};
 
 /// The maximum size in bytes of one expanded argument or variable. Linux starts no program with a value of 128 KiB
 /// (`MAX_ARG_STRLEN`), and nested `$(VAR)` references can expand a few bytes to that size.
@@ -49,7 +49,7 @@ impl ContainerEnvironment {
                 environment.mark_all_values_unknown(&pod.meter, &Needs::Budget);
                 break;
             }
-            environment.add_env_from_source(pod, from);
+            environment.add_variables_of_env_from_entry(pod, from);
         }
         let mut bytes = 0;
         for entry in array_at(container, "/env") {
@@ -96,7 +96,7 @@ impl ContainerEnvironment {
             // `PATH` is taken to contain no spaces, since they would break every script that uses it unquoted.
             "PATH" => TextShape::Field,
             // A Secret in `envFrom` either sets this password, which is one word, or leaves it unset.
-            _ if self.unreadable_source.is_some() && is_password_variable(name) => TextShape::Field,
+            _ if self.unreadable_source.is_some() && has_password_like_name(name) => TextShape::Field,
             _ => TextShape::Any,
         };
         UnknownPiece::new(shape, Needs::variable(name)).into()
@@ -119,12 +119,12 @@ impl ContainerEnvironment {
 
     /// Expands an entry of `command` or `args`, or a variable's value. A boolean gives an unknown text: the API server
     /// rejects it, and YAML also parses `yes` and `no` as booleans, so the original spelling is lost.
-    pub(crate) fn expand_manifest_value(&self, value: &Value) -> PartialText {
+    pub(crate) fn expand_env_references_in_manifest_value(&self, value: &Value) -> PartialText {
         match value {
             Value::Bool(_) => UnknownPiece::new(
                 TextShape::Word,
                 Needs::thing("a quoted string instead of true or false")
-                    .with_reason_clause("a value is an unquoted boolean; put it in quotes"),
+                    .with_custom_reason_for_unknown_fact("a value is an unquoted boolean; put it in quotes"),
             )
             .into(),
             value => self.expand_variable_references(&scalar_to_string(value)),
@@ -171,9 +171,9 @@ impl ContainerEnvironment {
     fn resolve_variable_reference(&self, name: &str) -> PartialText {
         let is_password = match self.values.get(name) {
             Some(value) => value.as_known_str().is_none() && value.overall_shape() == TextShape::Token,
-            None => self.unreadable_source.is_some() && is_password_variable(name),
+            None => self.unreadable_source.is_some() && has_password_like_name(name),
         };
-        if is_password && self.assumptions.try_assume(ModelAssumption::Password) {
+        if is_password && self.assumptions.record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord) {
             return PartialText::from(ANY_PASSWORD);
         }
         if let Some(value) = self.values.get(name) {
@@ -183,7 +183,7 @@ impl ContainerEnvironment {
             !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte));
         match &self.unreadable_source {
             Some(needs) if is_name => PartialText::fully_unknown(needs.clone()),
-            None if is_name && self.has_service_links && is_service_link_variable(name) => {
+            None if is_name && self.has_service_links && looks_like_kubelet_service_variable(name) => {
                 UnknownPiece::new(TextShape::Word, Needs::variable(name)).into()
             }
             _ => PartialText::from(format!("$({name})")),
@@ -191,7 +191,7 @@ impl ContainerEnvironment {
     }
 
     /// Adds the variables that an `envFrom` entry takes from a ConfigMap or Secret.
-    fn add_env_from_source(&mut self, pod: &PodContext, env_from: &Value) {
+    fn add_variables_of_env_from_entry(&mut self, pod: &PodContext, env_from: &Value) {
         let name = text_at(env_from, "/configMapRef/name");
         let secret = text_at(env_from, "/secretRef/name");
         let optional = json::at(env_from, "/configMapRef/optional") == Some(&Value::Bool(true));
@@ -232,18 +232,18 @@ impl ContainerEnvironment {
     }
 
     /// Returns true if a variable that is set from a Secret is a password, and so counts as one shell word.
-    fn is_single_word_password(&self, name: &str, secret_key_ref: &Value) -> bool {
-        if is_password_variable(name) && json_member(secret_key_ref, "optional") != Some(&Value::Bool(true)) {
+    fn try_treat_secret_as_one_word_password(&self, name: &str, secret_key_ref: &Value) -> bool {
+        if has_password_like_name(name) && json_member(secret_key_ref, "optional") != Some(&Value::Bool(true)) {
             return true;
         }
-        is_credential_variable(name, text_at(secret_key_ref, "/key"))
-            && self.assumptions.try_assume(ModelAssumption::Password)
+        looks_like_credential_variable(name, text_at(secret_key_ref, "/key"))
+            && self.assumptions.record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord)
     }
 
     /// Resolves the value of an `env` entry; `None` if the entry refers to an optional key that is absent.
     fn resolve_env_entry(&self, pod: &PodContext, container: &Value, entry: &Value) -> Option<PartialText> {
         if let Some(value) = json_member(entry, "value").filter(|value| !value.is_null()) {
-            return Some(self.expand_manifest_value(value));
+            return Some(self.expand_env_references_in_manifest_value(value));
         }
         let from = json_member(entry, "valueFrom").filter(|from| !from.is_null());
         let Some(from) = from else { return Some(PartialText::default()) };
@@ -263,7 +263,9 @@ impl ContainerEnvironment {
                 }
             };
         }
-        if let Some(key) = json_member(from, "secretKeyRef").filter(|key| self.is_single_word_password(name, key)) {
+        if let Some(key) =
+            json_member(from, "secretKeyRef").filter(|key| self.try_treat_secret_as_one_word_password(name, key))
+        {
             let needs = Needs::thing("the value of {}, which is in Secret {}").with(name).with(text_at(key, "/name"));
             return Some(UnknownPiece::new(TextShape::Token, needs).into());
         }
@@ -299,19 +301,19 @@ fn try_charge_budget_for_variable(pod: &PodContext, name_len: usize) -> bool {
 pub(super) fn unknown_text_for_oversized_value() -> PartialText {
     PartialText::fully_unknown(
         Needs::thing("arguments and variables that are short enough for a program")
-            .with_reason_clause("the arguments and variables are too long to start a program"),
+            .with_custom_reason_for_unknown_fact("the arguments and variables are too long to start a program"),
     )
 }
 
 /// Returns true if a variable is named like a password. A password is taken to be one word, or the server would not
 /// start.
-fn is_password_variable(name: &str) -> bool {
+fn has_password_like_name(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
     name.contains("PASSWORD") || name.contains("PASSWD") || ["PASS", "PW", "AUTH"].iter().any(|end| name.ends_with(end))
 }
 
 /// Returns true if the kubelet may add a variable with this name for a Service.
-fn is_service_link_variable(name: &str) -> bool {
+fn looks_like_kubelet_service_variable(name: &str) -> bool {
     let is_upper = name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_');
     is_upper && (name.contains("_SERVICE_") || name.ends_with("_PORT") || name.contains("_PORT_"))
 }

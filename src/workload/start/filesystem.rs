@@ -35,7 +35,7 @@ pub(crate) struct MountedFileText<'a> {
 
 /// The result of looking up a path in a container's mounts.
 #[derive(Debug, Clone)]
-pub(crate) enum MountLookup<'a> {
+pub(crate) enum MountedPathContent<'a> {
     File(MountedFileText<'a>),
     Missing,
     Folder,
@@ -106,7 +106,7 @@ impl<'a> ContainerMounts<'a> {
     /// Returns the mount that contains `path`, and the corresponding path within the volume. `None` if the path is on
     /// no volume, or if the mount's `subPathExpr` is unknown.
     pub(crate) fn find_mount_and_path_in_volume(&self, path: &str) -> Option<(&'a Value, String)> {
-        let (index, mount, rest) = self.find_mount_containing(path)?;
+        let (index, mount, rest) = self.find_mount_index_entry_and_path_below(path)?;
         let sub_path = &self.entries.get(index)?.sub_path;
         let inner = match (sub_path.as_deref()?, rest) {
             ("", rest) => rest.to_owned(),
@@ -118,15 +118,21 @@ impl<'a> ContainerMounts<'a> {
 
     /// Returns true if `path` is one of the kubelet's symlinks into `..data`. These exist if a ConfigMap, Secret or
     /// similar volume is mounted without a `subPath`.
-    pub(crate) fn is_kubelet_symlink(&self, path: &str) -> bool {
-        let Some((index, mount, rest)) = self.find_mount_containing(path) else { return false };
+    pub(crate) fn is_kubelet_symlink_in_api_object_volume(&self, path: &str) -> bool {
+        let Some((index, mount, rest)) = self.find_mount_index_entry_and_path_below(path) else { return false };
         let is_whole = self.entries.get(index).is_some_and(|entry| entry.sub_path.as_deref() == Some(""));
-        is_whole && !rest.is_empty() && !rest.contains('/') && self.mounts_api_object_volume(mount)
+        is_whole
+            && !rest.is_empty()
+            && !rest.contains('/')
+            && self.mounts_config_map_secret_downward_or_projected(mount)
     }
 
     /// Returns the innermost mount that contains `path`: its index, its `volumeMounts` entry, and the rest of the path
     /// below it. `None` if `path` is on no volume.
-    pub(crate) fn find_mount_containing<'p>(&self, path: &'p str) -> Option<(usize, &'a Value, &'p str)> {
+    pub(crate) fn find_mount_index_entry_and_path_below<'p>(
+        &self,
+        path: &'p str,
+    ) -> Option<(usize, &'a Value, &'p str)> {
         self.pod.meter.work(WORK_OF_FIELD / 4 * self.entries.len() + path.len());
         let mut longest = 0;
         let mut best_match = None;
@@ -148,48 +154,49 @@ impl<'a> ContainerMounts<'a> {
     }
 
     /// Looks up the file or folder that the mounts provide at `path`.
-    pub(crate) fn look_up_path(&self, path: &str) -> MountLookup<'a> {
+    pub(crate) fn look_up_path(&self, path: &str) -> MountedPathContent<'a> {
         if !self.pod.meter.work(WORK_OF_LOOKUP) {
-            return MountLookup::Unknown(Needs::Budget);
+            return MountedPathContent::Unknown(Needs::Budget);
         }
         let path = normalise_path(path);
         let Some((mount, inner)) = self.find_mount_and_path_in_volume(&path) else {
-            let is_mounted = self.find_mount_containing(&path).is_some();
+            let is_mounted = self.find_mount_index_entry_and_path_below(&path).is_some();
             let needs = if is_mounted {
                 Needs::thing("{}, whose subPathExpr is not known")
             } else {
                 Needs::thing("{}, which is in the image or is created at startup")
             };
-            return MountLookup::Unknown(needs.with(&*path));
+            return MountedPathContent::Unknown(needs.with(&*path));
         };
         let name = text_at(mount, "/name");
         if self.pod.has_claim_template(name) {
-            return MountLookup::Unknown(
+            return MountedPathContent::Unknown(
                 Needs::thing("{}, which is on the volume of claim template {}").with(&*path).with(name),
             );
         }
         let Some(volume) = self.volume_by_name(name) else {
-            return MountLookup::Unknown(
+            return MountedPathContent::Unknown(
                 Needs::thing("volume {}, which the Pod template does not have")
-                    .with_reason_clause("the Pod template has no volume {}")
+                    .with_custom_reason_for_unknown_fact("the Pod template has no volume {}")
                     .with(name),
             );
         };
         if let Some(source) = json_member(volume, "configMap").filter(|source| !source.is_null()) {
-            return self.find_in_config_map(text_at(source, "/name"), source, &inner);
+            return self.look_up_path_in_config_map_volume(text_at(source, "/name"), source, &inner);
         }
         if let Some(projected) = json_member(volume, "projected").filter(|projected| !projected.is_null()) {
-            return self.find_in_projected_volume(projected, &inner);
+            return self.look_up_path_in_projected_volume(projected, &inner);
         }
         let secret = text_at(volume, "/secret/secretName");
         if !secret.is_empty() {
             let needs = Needs::thing("{}, which is in Secret {}");
-            let needs = needs.with_reason_clause("{} comes from Secret {}, which Plimsoll does not read");
-            return MountLookup::Unknown(needs.with(&*path).with(secret));
+            let needs =
+                needs.with_custom_reason_for_unknown_fact("{} comes from Secret {}, which Plimsoll does not read");
+            return MountedPathContent::Unknown(needs.with(&*path).with(secret));
         }
-        MountLookup::Unknown(
+        MountedPathContent::Unknown(
             Needs::thing("{}, which is in volume {}")
-                .with_reason_clause("{} is in volume {}, whose content is unknown")
+                .with_custom_reason_for_unknown_fact("{} is in volume {}, whose content is unknown")
                 .with(&*path)
                 .with(name),
         )
@@ -220,7 +227,7 @@ impl<'a> ContainerMounts<'a> {
         let object = Needs::object(self.pod.config_map_ref(name));
         Some(
             Needs::thing("key {} of {}, which has {}")
-                .with_reason_clause("key {} is missing from {}, which has {}")
+                .with_custom_reason_for_unknown_fact("key {} is missing from {}, which has {}")
                 .with(key)
                 .with(object)
                 .with(has),
@@ -243,8 +250,8 @@ impl<'a> ContainerMounts<'a> {
 
     /// Returns true if `path` is on no volume, or in an emptyDir that no init container mounts. No earlier container
     /// can have written there.
-    pub(crate) fn is_untouched_by_init_containers(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.find_mount_containing(path) else { return true };
+    pub(crate) fn is_unmounted_or_in_empty_dir_unused_by_init(&self, path: &str) -> bool {
+        let Some((_, mount, _)) = self.find_mount_index_entry_and_path_below(path) else { return true };
         let name = text_at(mount, "/name");
         self.charge_budget_for_mount_scan();
         let is_empty_dir = self.volume_by_name(name).is_some_and(|volume| json_member(volume, "emptyDir").is_some());
@@ -257,14 +264,15 @@ impl<'a> ContainerMounts<'a> {
 
     /// Returns true if `path` is in an emptyDir.
     pub(crate) fn is_in_empty_dir_volume(&self, path: &str) -> bool {
-        let volume =
-            self.find_mount_containing(path).and_then(|(_, mount, _)| self.volume_by_name(text_at(mount, "/name")));
+        let volume = self
+            .find_mount_index_entry_and_path_below(path)
+            .and_then(|(_, mount, _)| self.volume_by_name(text_at(mount, "/name")));
         volume.is_some_and(|volume| json_member(volume, "emptyDir").is_some())
     }
 
     /// Returns true if `path` is in an emptyDir that no other container mounts.
     pub(crate) fn is_in_unshared_empty_dir(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.find_mount_containing(path) else { return false };
+        let Some((_, mount, _)) = self.find_mount_index_entry_and_path_below(path) else { return false };
         let name = text_at(mount, "/name");
         self.charge_budget_for_mount_scan();
         let mut users = 0;
@@ -288,7 +296,7 @@ impl<'a> ContainerMounts<'a> {
     }
 
     /// Lists the file names in a folder at which a whole ConfigMap is mounted; `None` for any other folder.
-    pub(crate) fn list_config_map_folder(&self, folder: &str) -> Option<Vec<String>> {
+    pub(crate) fn list_files_of_config_map_mounted_at(&self, folder: &str) -> Option<Vec<String>> {
         let folder = normalise_path(folder);
         let (mount, path_in_volume) = self.find_mount_and_path_in_volume(&folder)?;
         let volume = self.volume_by_name(text_at(mount, "/name"))?;
@@ -316,7 +324,12 @@ impl<'a> ContainerMounts<'a> {
         }
     }
 
-    fn find_in_config_map(&self, name: &str, source: &Value, path_in_volume: &str) -> MountLookup<'a> {
+    fn look_up_path_in_config_map_volume(
+        &self,
+        name: &str,
+        source: &Value,
+        path_in_volume: &str,
+    ) -> MountedPathContent<'a> {
         // The kubelet makes each file a symlink to the file of the same name in `..data`.
         let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);
         let key = config_map_key_for_path(source, path_in_volume);
@@ -324,48 +337,48 @@ impl<'a> ContainerMounts<'a> {
         let optional = json_member(source, "optional") == Some(&Value::Bool(true));
         let config_map = match self.pod.look_up_config_map(name) {
             Seen::Found(config_map) => config_map,
-            Seen::Absent if optional => return MountLookup::Missing,
+            Seen::Absent if optional => return MountedPathContent::Missing,
             Seen::Absent => {
-                return MountLookup::Unknown(Needs::absent(self.pod.config_map_ref(name)));
+                return MountedPathContent::Unknown(Needs::absent(self.pod.config_map_ref(name)));
             }
-            Seen::Unknown(_) => return MountLookup::Unknown(Needs::object(self.pod.config_map_ref(name))),
+            Seen::Unknown(_) => return MountedPathContent::Unknown(Needs::object(self.pod.config_map_ref(name))),
         };
         if path_in_volume.is_empty() {
-            return MountLookup::Folder;
+            return MountedPathContent::Folder;
         }
         if path_in_volume.starts_with("..") {
-            return MountLookup::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
+            return MountedPathContent::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
         }
-        let Some(key) = key else { return MountLookup::Missing };
+        let Some(key) = key else { return MountedPathContent::Missing };
         if let Some(text) = string_in_map(config_map, "/data", key) {
             let place = Place::new(self.pod.config_map_ref(name), Pointer::new("/data").key(key));
-            return MountLookup::File(MountedFileText { place, text: Cow::Borrowed(text) });
+            return MountedPathContent::File(MountedFileText { place, text: Cow::Borrowed(text) });
         }
         if let Some(encoded) = string_in_map(config_map, "/binaryData", key) {
             self.pod.meter.work(encoded.len());
             if let Some(text) = decode_base64_text(encoded) {
                 let place = Place::new(self.pod.config_map_ref(name), Pointer::new("/binaryData").key(key));
-                return MountLookup::File(MountedFileText { place, text: Cow::Owned(text) });
+                return MountedPathContent::File(MountedFileText { place, text: Cow::Owned(text) });
             }
-            return MountLookup::Unknown(
+            return MountedPathContent::Unknown(
                 Needs::thing("binaryData key {} of {}").with(key).with(Needs::object(self.pod.config_map_ref(name))),
             );
         }
-        MountLookup::Missing
+        MountedPathContent::Missing
     }
 
-    fn find_in_projected_volume(&self, projected: &Value, path_in_volume: &str) -> MountLookup<'a> {
+    fn look_up_path_in_projected_volume(&self, projected: &Value, path_in_volume: &str) -> MountedPathContent<'a> {
         if path_in_volume.is_empty() {
-            return MountLookup::Folder;
+            return MountedPathContent::Folder;
         }
         // If several projected sources provide the same path, the last one wins, as observed with a real kubelet.
         for source in array_at(projected, "/sources").iter().rev() {
             if !self.pod.meter.work(WORK_OF_LOOKUP) {
-                return MountLookup::Unknown(Needs::Budget);
+                return MountedPathContent::Unknown(Needs::Budget);
             }
             if let Some(config_map) = json_member(source, "configMap") {
-                match self.find_in_config_map(text_at(config_map, "/name"), config_map, path_in_volume) {
-                    MountLookup::Missing => {}
+                match self.look_up_path_in_config_map_volume(text_at(config_map, "/name"), config_map, path_in_volume) {
+                    MountedPathContent::Missing => {}
                     lookup => return lookup,
                 }
             }
@@ -373,37 +386,37 @@ impl<'a> ContainerMounts<'a> {
             self.pod.meter.work(WORK_OF_FIELD * items.len());
             for item in items {
                 if text_at(item, "/path") == path_in_volume {
-                    return self.find_projected_annotation(text_at(item, "/fieldRef/fieldPath"));
+                    return self.read_downward_api_annotation_as_file(text_at(item, "/fieldRef/fieldPath"));
                 }
             }
             if let Some(secret) = json_member(source, "secret").filter(|secret| !text_at(secret, "/name").is_empty()) {
                 self.pod.meter.work(WORK_OF_FIELD * array_at(secret, "/items").len());
                 if self.pod.secrets_hide_volumes || may_secret_provide_path(secret, path_in_volume) {
                     let needs = Needs::thing("Secret {}, which Plimsoll does not read");
-                    return MountLookup::Unknown(needs.with(text_at(secret, "/name")));
+                    return MountedPathContent::Unknown(needs.with(text_at(secret, "/name")));
                 }
             }
             if KUBELET_FILES.iter().any(|at| may_be_at_or_below_path(text_at(source, at), path_in_volume)) {
-                return MountLookup::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
+                return MountedPathContent::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
             }
         }
-        MountLookup::Missing
+        MountedPathContent::Missing
     }
 
     /// Returns the file that a downward API item projects from the Pod field `field_path`. Only annotations are
     /// resolved, since only they contain configuration; any other field is unknown.
-    fn find_projected_annotation(&self, field_path: &str) -> MountLookup<'a> {
+    fn read_downward_api_annotation_as_file(&self, field_path: &str) -> MountedPathContent<'a> {
         let key = field_path.strip_prefix("metadata.annotations['").and_then(|rest| rest.strip_suffix("']"));
-        let Some(key) = key else { return MountLookup::Unknown(Needs::thing("the Pod's {}").with(field_path)) };
+        let Some(key) = key else { return MountedPathContent::Unknown(Needs::thing("the Pod's {}").with(field_path)) };
         match string_in_map(self.pod.template, "/metadata/annotations", key) {
             Some(text) => {
                 let at = self.pod.template_at.join("metadata/annotations").key(key);
-                MountLookup::File(MountedFileText {
+                MountedPathContent::File(MountedFileText {
                     place: Place::new(ObjectRef::of(self.pod.object), at),
                     text: Cow::Borrowed(text),
                 })
             }
-            None => MountLookup::Missing,
+            None => MountedPathContent::Missing,
         }
     }
 }

@@ -22,7 +22,7 @@ pub(crate) struct VolumesAfterInit {
 
 /// Simulates a script again as on the Pod's first start, when the files that it creates don't exist yet. If that makes
 /// an unknown configuration file known, replaces `invocation` and `outcome` with the new ones and returns true.
-pub(super) fn try_simulate_as_first_start(
+pub(super) fn try_resimulate_with_created_files_absent(
     context: &ContainerContext,
     volumes: &VolumesAfterInit,
     invocation: &mut ContainerCommand,
@@ -33,7 +33,7 @@ pub(super) fn try_simulate_as_first_start(
     }
     let wanted: Vec<&String> = list_config_files_created_if_absent(outcome)
         .filter(|path| {
-            !is_file_known_at_server_start(context, outcome, path)
+            !is_file_content_known_at_server_start_or_exit(context, outcome, path)
                 && may_be_absent_on_first_start(context, volumes, path)
         })
         .collect();
@@ -49,12 +49,12 @@ pub(super) fn try_simulate_as_first_start(
         return false;
     };
     if first_outcome.unfollowed.len() > outcome.unfollowed.len()
-        || !wanted.iter().any(|path| is_file_known_at_server_start(context, &first_outcome, path))
+        || !wanted.iter().any(|path| is_file_content_known_at_server_start_or_exit(context, &first_outcome, path))
     {
         return false;
     }
     (*invocation, *outcome) = (first, first_outcome);
-    context.try_assume(ModelAssumption::FirstStart)
+    context.record_assumption_if_allowed(ModelAssumption::FirstStart)
 }
 
 /// Lists the configuration files that a script creates if they are absent. A Cluster's `nodes.conf` is skipped, since
@@ -65,7 +65,11 @@ pub(super) fn list_config_files_created_if_absent(outcome: &ScriptOutcome) -> im
 
 /// Returns true if the content of the file at `path` is known whenever the script starts a server. If the script starts
 /// no server, the file is checked when the script exits.
-fn is_file_known_at_server_start(context: &ContainerContext, outcome: &ScriptOutcome, path: &str) -> bool {
+fn is_file_content_known_at_server_start_or_exit(
+    context: &ContainerContext,
+    outcome: &ScriptOutcome,
+    path: &str,
+) -> bool {
     let mut ends: Vec<&CopyOnWrite<ContainerFiles>> = outcome.starts.iter().map(|start| &start.files).collect();
     if ends.is_empty() {
         ends.extend(&outcome.files);
@@ -75,7 +79,7 @@ fn is_file_known_at_server_start(context: &ContainerContext, outcome: &ScriptOut
 
 /// Returns true if `path` is on a volume, and only an earlier start of the Pod may have created it.
 fn may_be_absent_on_first_start(context: &ContainerContext, volumes: &VolumesAfterInit, path: &str) -> bool {
-    let Some((_, mount, _)) = context.mounts.find_mount_containing(path) else { return false };
+    let Some((_, mount, _)) = context.mounts.find_mount_index_entry_and_path_below(path) else { return false };
     // A file that a server's script looks for in an emptyDir which no other container mounts must come from elsewhere,
     // such as an injected container. So it can't be assumed absent.
     !context.is_in_read_only_mount(path)

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::text_at;
-use crate::shell::{KnownCommand, PartialText, TextShape};
+use crate::shell::{ImageCommandBehaviour, PartialText, TextShape};
 
 /// The built-in knowledge about container images and the scripts in them.
 pub(crate) trait ImageKnowledge: Sync {
@@ -20,23 +20,27 @@ pub(crate) trait ImageKnowledge: Sync {
     fn directives_of_bundled_config(&self, image: &str, path: &str) -> Option<&'static str>;
 
     /// Returns true if a container's image has no configuration and no variables other than those that Plimsoll knows.
-    fn has_fully_known_image(&self, container: &Value) -> bool;
+    fn knows_all_config_and_variables_of_image(&self, container: &Value) -> bool;
 
     /// Returns true if an image is known to have no file or folder at `path`.
-    fn lacks_path(&self, image: &str, path: &str) -> bool;
+    fn is_image_known_to_lack_path(&self, image: &str, path: &str) -> bool;
 
     /// Returns true if `path` is in a folder that is empty until this container's own startup writes to it.
     fn is_in_initially_empty_folder(&self, container: &Value, path: &str) -> bool;
 
     /// Returns true if an image is known to set no variable with this name.
-    fn lacks_variable(&self, image: &str, name: &str) -> bool;
+    fn is_image_known_to_lack_variable(&self, image: &str, name: &str) -> bool;
 
     /// Returns the class of characters that a variable of the image's start scripts can contain, whoever sets it.
     fn possible_characters_of_variable(&self, container: &Value, name: &str) -> TextShape;
 
     /// Returns the effect of a program or shell function in the container's image; `None` if it is unknown.
-    fn effect_of_image_command(&self, container: &Value, name: &str, arguments: &[PartialText])
-    -> Option<KnownCommand>;
+    fn effect_of_image_command(
+        &self,
+        container: &Value,
+        name: &str,
+        arguments: &[PartialText],
+    ) -> Option<ImageCommandBehaviour>;
 }
 
 /// Returns a container's working directory: its `workingDir`, else the image's default; `None` if unknown.

@@ -7,7 +7,7 @@ use serde_json::Value;
 use self::container::ContainerContext;
 use self::entrypoint::ContainerProcess;
 use self::environment::ContainerEnvironment;
-use self::filesystem::{ContainerMounts, MountLookup, MountedFileText};
+use self::filesystem::{ContainerMounts, MountedFileText, MountedPathContent};
 use self::images::{ImageKnowledge, resolve_working_directory};
 use self::pod::PodContext;
 use self::prepared::PodAfterInit;
@@ -82,15 +82,16 @@ impl<'a> Startup<'a> {
             images,
         };
         let mut process = if after_init.main_container.as_ref() == Some(&at) {
-            simulate_process_with_sentinel_retry(&world, after_init, &at)
+            simulate_and_retry_if_sentinel_guess_was_wrong(&world, after_init, &at)
         } else {
             let process = pod.run_on_sidecar_budget(
-                || simulate_process_with_sentinel_retry(&world, after_init, &at),
+                || simulate_and_retry_if_sentinel_guess_was_wrong(&world, after_init, &at),
                 ContainerProcess::estimate_memory_bytes,
             );
-            process.unwrap_or_else(|| entrypoint::guess_process_of_oversized_sidecar(&world, &after_init.volumes, &at))
+            process
+                .unwrap_or_else(|| entrypoint::guess_process_of_over_budget_sidecar(&world, &after_init.volumes, &at))
         };
-        concurrent_writers::apply_effects_of_hooks_and_sidecars(&world, &mut process);
+        concurrent_writers::record_changes_by_hooks_probes_and_sidecars(&world, &mut process);
         process.is_unfinished |= pod.meter.is_spent() && process.start_commands.is_empty();
         Self { pod, container, at, environment, process, mounts, images }
     }
@@ -106,7 +107,7 @@ impl<'a> Startup<'a> {
             mounts: &self.mounts,
             environment: &self.environment,
             directory: self.initial_working_directory(),
-            ignores_files_of_earlier_starts: self.process.starts_sentinel(),
+            ignores_files_of_earlier_starts: self.process.script_starts_only_sentinels(),
             is_init: false,
             images: self.images,
         }
@@ -114,21 +115,25 @@ impl<'a> Startup<'a> {
 
     /// Returns the mounted file that supplies the beginning of the file at `path` when `start_command` runs: that file
     /// itself, or the original that a script copied there. `None` if there is none.
-    pub(crate) fn find_mounted_original_of_file(
+    pub(crate) fn read_mounted_source_of_possibly_copied_file(
         &self,
         start_command: &StartCommand,
         path: &str,
     ) -> Option<MountedFileText<'a>> {
-        let origin = self.find_original_path_of_file(start_command, path)?;
+        let origin = self.find_mounted_source_path_of_possibly_copied_file(start_command, path)?;
         match self.mounts.look_up_path(&origin) {
-            MountLookup::File(source) => Some(source),
-            MountLookup::Missing | MountLookup::Folder | MountLookup::Unknown(_) => None,
+            MountedPathContent::File(source) => Some(source),
+            MountedPathContent::Missing | MountedPathContent::Folder | MountedPathContent::Unknown(_) => None,
         }
     }
 
     /// Returns the path of the mounted file that supplies the beginning of the file at `path` when `start_command`
     /// runs, such as the original of a copy; `None` if there is none.
-    pub(crate) fn find_original_path_of_file(&self, start_command: &StartCommand, path: &str) -> Option<String> {
+    pub(crate) fn find_mounted_source_path_of_possibly_copied_file(
+        &self,
+        start_command: &StartCommand,
+        path: &str,
+    ) -> Option<String> {
         let world = self.to_container_context();
         match (FilesAtStart { world: &world, start_command }).look_up_path(path) {
             PathEntry::File(content) => content.origin.as_deref().map(str::to_owned),
@@ -139,13 +144,13 @@ impl<'a> Startup<'a> {
 
 /// Simulates a container's command. The simulation depends on a guess whether the container runs a Sentinel, and is
 /// repeated if that guess proves wrong.
-fn simulate_process_with_sentinel_retry(
+fn simulate_and_retry_if_sentinel_guess_was_wrong(
     context: &ContainerContext,
     after_init: &PodAfterInit,
     container_at: &Pointer,
 ) -> ContainerProcess {
     let process = entrypoint::simulate_entrypoint(context, &after_init.volumes, container_at);
-    let keeps_files = process.starts_sentinel();
+    let keeps_files = process.script_starts_only_sentinels();
     if keeps_files == context.ignores_files_of_earlier_starts {
         return process;
     }

@@ -16,8 +16,10 @@ impl ContainerMounts<'_> {
     /// Returns true if `path` is on a mount that the container can't change: a volume built from API objects, or a
     /// read-only volume.
     pub(crate) fn is_on_read_only_mount(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.find_mount_containing(path) else { return false };
-        has_read_only_flag(mount) || self.mounts_api_object_volume(mount) || self.is_read_only_volume(mount)
+        let Some((_, mount, _)) = self.find_mount_index_entry_and_path_below(path) else { return false };
+        has_read_only_flag(mount)
+            || self.mounts_config_map_secret_downward_or_projected(mount)
+            || self.is_read_only_volume(mount)
     }
 
     /// Returns true if a mount's volume is read-only in itself, regardless of the mount's `readOnly`.
@@ -32,14 +34,14 @@ impl ContainerMounts<'_> {
     }
 
     /// Returns true if a mount's volume is a ConfigMap, Secret, projected or downward API volume.
-    pub(crate) fn mounts_api_object_volume(&self, mount: &Value) -> bool {
-        self.volume_by_name(text_at(mount, "/name")).is_some_and(is_api_object_volume)
+    pub(crate) fn mounts_config_map_secret_downward_or_projected(&self, mount: &Value) -> bool {
+        self.volume_by_name(text_at(mount, "/name")).is_some_and(is_config_map_secret_downward_or_projected_volume)
     }
 
     /// Returns true if the container's commands can write to `path`; `None` if that depends on the permissions in the
     /// image.
     pub(crate) fn is_writable(&self, path: &str, images: &dyn ImageKnowledge) -> Option<bool> {
-        if self.find_mount_containing(path).is_some() {
+        if self.find_mount_index_entry_and_path_below(path).is_some() {
             // File ownership on a volume is ignored: a server that can't write to its volume does not start anyway.
             return Some(!self.is_on_read_only_mount(path));
         }
@@ -49,20 +51,20 @@ impl ContainerMounts<'_> {
         }
         (self.user.non_root_uid.is_none()
             || WORLD_WRITABLE_FOLDERS.into_iter().any(is_below)
-            || self.is_in_image_folder_for_server(path, images))
+            || self.is_in_image_workdir_or_initially_empty_folder(path, images))
         .then_some(true)
     }
 
     /// Returns true if `path` is in the image's working directory, or in a folder of the image that starts empty. The
     /// server is taken to be able to write to both.
-    fn is_in_image_folder_for_server(&self, path: &str, images: &dyn ImageKnowledge) -> bool {
+    fn is_in_image_workdir_or_initially_empty_folder(&self, path: &str, images: &dyn ImageKnowledge) -> bool {
         let directory = images.default_working_directory(text_at(self.container, "/image"));
         directory.is_some_and(|folder| is_in_folder(path, folder))
             || images.is_in_initially_empty_folder(self.container, path)
     }
 
     /// Returns false if `path` is a ConfigMap's file whose mode has no execute bit, and true for any other path.
-    pub(crate) fn is_executable(&self, path: &str) -> bool {
+    pub(crate) fn is_executable_or_not_from_config_map(&self, path: &str) -> bool {
         let Some((mount, inner)) = self.find_mount_and_path_in_volume(path) else { return true };
         let source = self.volume_by_name(text_at(mount, "/name")).and_then(|volume| json_member(volume, "configMap"));
         let Some(source) = source.filter(|source| !source.is_null()) else { return true };
@@ -74,7 +76,7 @@ impl ContainerMounts<'_> {
 }
 
 /// Returns true if the files of a volume come from API objects.
-fn is_api_object_volume(volume: &Value) -> bool {
+fn is_config_map_secret_downward_or_projected_volume(volume: &Value) -> bool {
     ["configMap", "secret", "projected", "downwardAPI"]
         .iter()
         .any(|kind| json_member(volume, kind).is_some_and(|source| !source.is_null()))

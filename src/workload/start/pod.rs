@@ -91,7 +91,7 @@ impl<'a> PodContext<'a> {
     }
 
     /// Returns a copy of this context for analysing the Pod again, with `assumptions`, a fresh budget and empty caches.
-    pub(crate) fn with_assumptions(&self, assumptions: AssumptionTracker) -> Self {
+    pub(crate) fn clone_with_assumptions_and_fresh_budget(&self, assumptions: AssumptionTracker) -> Self {
         Self {
             template_at: self.template_at.clone(),
             volumes: self.volumes.clone(),
@@ -106,12 +106,12 @@ impl<'a> PodContext<'a> {
 
     /// Returns a copy in which a projected Secret makes the files of earlier sources unknown, as under rulesets before
     /// 0.7. `None` if the Pod projects no Secret, or if that already applies.
-    pub(crate) fn with_secrets_hiding_projected_files(&self) -> Option<Self> {
+    pub(crate) fn clone_with_legacy_secret_projection_if_used(&self) -> Option<Self> {
         let mut sources = self.volumes.values().flat_map(|volume| array_at(volume, "/projected/sources"));
         let has_secret = !self.secrets_hide_volumes && sources.any(|source| source["secret"].is_object());
         has_secret.then(|| Self {
             secrets_hide_volumes: true,
-            ..self.with_assumptions(AssumptionTracker::default()).without_script_cache()
+            ..self.clone_with_assumptions_and_fresh_budget(AssumptionTracker::default()).without_script_cache()
         })
     }
 
@@ -134,7 +134,7 @@ impl<'a> PodContext<'a> {
 
     /// Returns true if an annotation asks a webhook to inject files or variables into the Pod, such as
     /// `vault.hashicorp.com/agent-inject`. Service meshes don't count, since their proxies add neither.
-    pub(crate) fn has_injection_annotation(&self) -> bool {
+    pub(crate) fn has_non_mesh_injection_annotation(&self) -> bool {
         const MESHES: [&str; 3] = ["istio.io/", "linkerd.io/", "kuma.io/"];
         let annotations = json::at(self.template, "/metadata/annotations").and_then(Value::as_object);
         for key in annotations.into_iter().flat_map(|annotations| annotations.keys()) {
@@ -148,7 +148,7 @@ impl<'a> PodContext<'a> {
 
     /// Lists the containers and native sidecars with their JSON pointers. A native sidecar is an init container with
     /// `restartPolicy: Always`.
-    pub(crate) fn list_containers(&self) -> Vec<(Pointer, &'a Value)> {
+    pub(crate) fn list_containers_and_native_sidecars(&self) -> Vec<(Pointer, &'a Value)> {
         let mut containers = Vec::new();
         for (field, is_init) in [("/spec/containers", false), ("/spec/initContainers", true)] {
             for (index, container) in array_at(self.template, field).iter().enumerate() {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use crate::budget::Meter;
 use crate::kubernetes::{iter_strings_at, text_at};
-use crate::shell::sets_only_unchecked_directive;
+use crate::shell::sets_one_directive_that_no_rule_reads;
 
 /// The number of bytes that can be searched for one unit of the work budget.
 pub(super) const BYTES_SEARCHED_PER_WORK: usize = 4;
@@ -33,7 +33,7 @@ pub(super) fn any_word_contains(command_words: &[String], needle: &str) -> bool 
 
 /// Returns true if a script contains `config set`, in any case and quoting, or a client library's `config_set(` or
 /// `configSet(`. A call that sets only a directive which no rule checks is ignored.
-pub(super) fn mentions_config_set(script: &str, meter: &Meter) -> bool {
+pub(super) fn mentions_config_set_of_checked_directive(script: &str, meter: &Meter) -> bool {
     let text = script.as_bytes();
     let positions = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));
     // Most scripts don't contain "config" at all, so the search starts from that word.
@@ -44,28 +44,33 @@ pub(super) fn mentions_config_set(script: &str, meter: &Meter) -> bool {
         let is_apart = rest.starts_with([' ', '\t', '"', '\'', '_', '(']);
         let is_set =
             word.eq_ignore_ascii_case("set") && !setting.starts_with(|letter: char| letter.is_ascii_alphanumeric());
-        ((is_apart && is_set) || rest.starts_with("Set(")) && !sets_only_unchecked_directive(setting)
+        ((is_apart && is_set) || rest.starts_with("Set(")) && !sets_one_directive_that_no_rule_reads(setting)
     })
 }
 
 /// Lists the name and text of each file, other than `*.conf`, in the Pod's ConfigMap volumes. Only ConfigMaps that the
 /// inventory already has are used; this causes no look-up.
-pub(super) fn list_config_map_scripts<'a>(pod: &PodContext<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
+pub(super) fn list_name_and_text_of_config_map_scripts<'a>(
+    pod: &PodContext<'a>,
+) -> impl Iterator<Item = (&'a str, &'a str)> {
     let volumes = pod.volumes.values().take_while(|_| pod.meter.work(WORK_OF_FIELD));
     let names = volumes.map(|volume| text_at(volume, "/configMap/name"));
-    let maps = names
-        .filter(|name| !name.is_empty() && pod.meter.work(WORK_OF_LOOKUP))
-        .filter_map(|name| pod.inventory.peek_object(pod.config_map_ref(name))?.get("data")?.as_object());
+    let maps = names.filter(|name| !name.is_empty() && pod.meter.work(WORK_OF_LOOKUP)).filter_map(|name| {
+        pod.inventory.get_object_without_requesting_fetch(pod.config_map_ref(name))?.get("data")?.as_object()
+    });
     let files = maps.flatten().take_while(|_| pod.meter.work(WORK_OF_SEARCH));
     let files = files.filter_map(|(name, script)| Some((name.as_str(), script.as_str()?)));
     files.filter(|(name, script)| !name.ends_with(".conf") && pod.meter.work(script.len() / BYTES_SEARCHED_PER_WORK))
 }
 
 /// Returns the name and text of each ConfigMap script that a command names, directly or through other scripts.
-pub(crate) fn find_scripts_called_by<'a>(pod: &PodContext<'a>, command_words: &[String]) -> Vec<(&'a str, &'a str)> {
+pub(crate) fn list_name_and_text_of_called_scripts<'a>(
+    pod: &PodContext<'a>,
+    command_words: &[String],
+) -> Vec<(&'a str, &'a str)> {
     let search: usize = command_words.iter().map(|word| WORK_OF_FIELD + word.len() / BYTES_SEARCHED_PER_WORK).sum();
     let mut remaining: Vec<(&str, &str)> =
-        list_config_map_scripts(pod).take_while(|_| pod.meter.work(search)).collect();
+        list_name_and_text_of_config_map_scripts(pod).take_while(|_| pod.meter.work(search)).collect();
     let mut called: Vec<(&str, &str)> =
         remaining.extract_if(.., |(name, _)| any_word_contains(command_words, name)).collect();
     let mut next_index = 0;
@@ -94,7 +99,7 @@ mod tests {
             "c.ConfigSet(ctx, a)",
             "$redis->config('SET', 'a', 1)",
         ] {
-            assert!(mentions_config_set(script, &Meter::default()), "{script}");
+            assert!(mentions_config_set_of_checked_directive(script, &Meter::default()), "{script}");
         }
         for script in [
             "redis-cli config get save",
@@ -106,7 +111,7 @@ mod tests {
             "redis-cli config set notify-keyspace-events Ex",
             "r.config_set('timeout', 0)",
         ] {
-            assert!(!mentions_config_set(script, &Meter::default()), "{script}");
+            assert!(!mentions_config_set_of_checked_directive(script, &Meter::default()), "{script}");
         }
     }
 }

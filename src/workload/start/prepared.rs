@@ -6,10 +6,12 @@ use super::container::ContainerContext;
 use super::entrypoint::CommandLine;
 use super::environment::ContainerEnvironment;
 use super::filesystem::ContainerMounts;
-use super::first_start::{VolumesAfterInit, list_config_files_created_if_absent, try_simulate_as_first_start};
+use super::first_start::{
+    VolumesAfterInit, list_config_files_created_if_absent, try_resimulate_with_created_files_absent,
+};
 use super::images::{ImageKnowledge, resolve_working_directory};
 use super::pod::PodContext;
-use super::pod_scripts::{find_scripts_called_by, read_command_and_args};
+use super::pod_scripts::{list_name_and_text_of_called_scripts, read_command_and_args};
 use super::sidecar::guess_server_container;
 use super::way::{FilesAtStart, StartCommand};
 use crate::kubernetes::{Pointer, array_at, json_member, text_at};
@@ -71,22 +73,22 @@ fn simulate_volumes_after_init(pod: &PodContext, images: &dyn ImageKnowledge) ->
 /// unknown.
 fn apply_init_container_to_volumes(context: &ContainerContext, volumes: &mut VolumesAfterInit) {
     let after = simulate_files_after_init_container(context, volumes);
-    let is_unseen = after.as_ref().is_none_or(|files| files.cause_of_unknown_changes().is_some());
+    let is_unseen = after.as_ref().is_none_or(|files| files.reason_why_any_file_may_have_changed().is_some());
     if is_unseen
-        && has_config_file_on_volume(&volumes.files)
+        && has_conf_file_written_to_volume(&volumes.files)
         && looks_like_backup_restore(context)
-        && context.try_assume(ModelAssumption::Restore)
+        && context.record_assumption_if_allowed(ModelAssumption::RestoreKeepsConfig)
     {
         return;
     }
     let mut files = after.unwrap_or_default();
-    files.retain_only_volume_files();
+    files.discard_changes_outside_volumes();
     if is_unseen {
         let mounts = array_at(context.mounts.container, "/volumeMounts").iter();
         let writable = mounts.filter(|mount| json_member(mount, "readOnly") != Some(&Value::Bool(true)));
         let names: Vec<&str> = writable.map(|mount| text_at(mount, "/name")).collect();
         if context.budget_meter().work(volumes.files.clone_size_in_bytes() * (1 + names.len() / 16)) {
-            files.restore_unmounted_volumes(&volumes.files, &names);
+            files.copy_earlier_changes_in_unmounted_volumes(&volumes.files, &names);
             volumes.with_unknown_content.extend(names.into_iter().map(str::to_owned));
         }
     }
@@ -98,20 +100,22 @@ fn simulate_files_after_init_container(
     context: &ContainerContext,
     volumes: &VolumesAfterInit,
 ) -> Option<CopyOnWrite<ContainerFiles>> {
-    let line = CommandLine::read_expanded(context);
-    if line.is_handled_by_image_entrypoint() {
+    let line = CommandLine::read_with_env_references_expanded(context);
+    if line.has_only_server_args_for_image_entrypoint() {
         return None;
     }
     let files = volumes.files.clone();
     let mut invocation =
         ContainerCommand { files, ..ContainerCommand::new(RunMode::Entrypoint, line.words, context.directory) };
     let mut outcome = context.simulate_command(&invocation).outcome;
-    try_simulate_as_first_start(context, volumes, &mut invocation, &mut outcome);
-    if is_config_unknown_due_to_branches(context, &outcome) {
+    try_resimulate_with_created_files_absent(context, volumes, &mut invocation, &mut outcome);
+    if is_created_config_unknown_due_to_script_branches(context, &outcome) {
         invocation.mode = RunMode::EntrypointWithSeparatePaths;
         let by_paths = context.budget_meter().run_within_part(|| context.simulate_command(&invocation).outcome);
         outcome = by_paths
-            .filter(|retried| retried.unfollowed.is_empty() && !is_config_unknown_due_to_branches(context, retried))
+            .filter(|retried| {
+                retried.unfollowed.is_empty() && !is_created_config_unknown_due_to_script_branches(context, retried)
+            })
             .unwrap_or(outcome);
     }
     if outcome.unfollowed.is_empty() { outcome.files } else { None }
@@ -119,14 +123,14 @@ fn simulate_files_after_init_container(
 
 /// Returns true if the content of a configuration file that a script creates is unknown because it depends on which
 /// branches the script takes.
-fn is_config_unknown_due_to_branches(context: &ContainerContext, outcome: &ScriptOutcome) -> bool {
+fn is_created_config_unknown_due_to_script_branches(context: &ContainerContext, outcome: &ScriptOutcome) -> bool {
     let Some(files) = &outcome.files else { return false };
     let command = StartCommand { files: files.clone(), ..StartCommand::default() };
     list_config_files_created_if_absent(outcome)
         .any(|path| FilesAtStart { world: context, start_command: &command }.is_file_unknown_due_to_branches(path))
 }
 
-fn has_config_file_on_volume(files: &ContainerFiles) -> bool {
+fn has_conf_file_written_to_volume(files: &ContainerFiles) -> bool {
     files.list_written_volume_files().any(|file| file.ends_with(".conf"))
 }
 
@@ -135,7 +139,7 @@ fn looks_like_backup_restore(context: &ContainerContext) -> bool {
     let pod = context.mounts.pod;
     let command_words = read_command_and_args(pod, context.mounts.container);
     let mut texts: Vec<&str> = command_words.iter().map(String::as_str).collect();
-    texts.extend(find_scripts_called_by(pod, &command_words).into_iter().map(|(_, script)| script));
+    texts.extend(list_name_and_text_of_called_scripts(pod, &command_words).into_iter().map(|(_, script)| script));
     any_text_contains_any(&texts, &[".rdb", ".aof", "appendonlydir"])
         && !any_text_contains_any(&texts, &[".conf", "maxmemory"])
 }

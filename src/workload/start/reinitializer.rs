@@ -6,7 +6,9 @@
 use serde_json::Value;
 
 use super::pod::PodContext;
-use super::pod_scripts::{find_scripts_called_by, mentions_config_set, read_command_and_args};
+use super::pod_scripts::{
+    list_name_and_text_of_called_scripts, mentions_config_set_of_checked_directive, read_command_and_args,
+};
 use crate::kubernetes::array_at;
 use crate::shell::mentions_server_program;
 
@@ -20,7 +22,7 @@ pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bo
     if command_words.iter().any(|word| may_start_or_configure_server(pod, word)) {
         return false;
     }
-    let scripts = find_scripts_called_by(pod, &command_words);
+    let scripts = list_name_and_text_of_called_scripts(pod, &command_words);
     if scripts.is_empty() {
         return false;
     }
@@ -45,5 +47,5 @@ pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bo
 fn may_start_or_configure_server(pod: &PodContext, script: &str) -> bool {
     mentions_server_program(script)
         || script.to_ascii_lowercase().contains("maxmemory")
-        || mentions_config_set(script, &pod.meter)
+        || mentions_config_set_of_checked_directive(script, &pod.meter)
 }

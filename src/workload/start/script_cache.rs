@@ -8,7 +8,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::transcript::{QueryLog, QueryRecorder};
-use crate::budget::{Cost, estimate_bytes};
+use crate::budget::{Cost, estimate_bytes_in_memory};
 use crate::shell::{CommandEffects, ContainerAtStartup, ContainerCommand};
 
 /// The maximum total size of the cached script simulations, in bytes.
@@ -40,7 +40,7 @@ struct CachedRun {
 impl ScriptCache {
     /// Returns the effects of a command in a container of `namespace`. The command is simulated only if no cached run
     /// is valid.
-    pub(super) fn simulate_or_reuse(
+    pub(super) fn get_cached_effects_or_simulate_command(
         &self,
         namespace: &str,
         invocation: &ContainerCommand,
@@ -48,7 +48,7 @@ impl ScriptCache {
     ) -> CommandEffects {
         let meter = container.budget_meter();
         for run in self.find_cached_runs(namespace, invocation) {
-            if meter.reuse(run.cost, || run.transcript.has_same_results_in(container)) {
+            if meter.reuse(run.cost, || run.transcript.replay_gives_same_results_in(container)) {
                 self.insert_as_most_recent(&run);
                 return run.effects.clone();
             }
@@ -58,8 +58,8 @@ impl ScriptCache {
         if meter.is_spent() || cost.work < MIN_WORK {
             return effects;
         }
-        let Some(transcript) = transcriber.into_query_log() else { return effects };
-        let bytes = transcript.bytes + estimate_bytes(&(namespace, invocation, &effects));
+        let Some(transcript) = transcriber.into_query_log_unless_too_large() else { return effects };
+        let bytes = transcript.bytes + estimate_bytes_in_memory(&(namespace, invocation, &effects));
         if bytes <= MAX_RUN_BYTES {
             let (namespace, invocation, effects) = (namespace.to_owned(), invocation.clone(), effects.clone());
             self.insert_as_most_recent(&Arc::new(CachedRun {
@@ -107,7 +107,7 @@ mod tests {
 
     use super::*;
     use crate::kubernetes::{LookupRecorder, Snapshot};
-    use crate::workload::read::{build_model_with_fallbacks, simulate_container_startups};
+    use crate::workload::read::{build_model_with_assumptions_and_text_search, simulate_container_startups};
     use crate::workload::start::pod::PodContext;
 
     /// Returns a Pod whose script is long enough to be cached, and passes `$M` as the server's maxmemory.
@@ -138,7 +138,7 @@ mod tests {
         }
         let recorder = LookupRecorder::new(&snapshot);
         let pod = PodContext::from_workload_object(object, &recorder, scripts).unwrap();
-        format!("{:?}", build_model_with_fallbacks(&pod, simulate_container_startups(&pod)))
+        format!("{:?}", build_model_with_assumptions_and_text_search(&pod, simulate_container_startups(&pod)))
     }
 
     #[test]

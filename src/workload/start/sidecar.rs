@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::pod::PodContext;
-use super::pod_scripts::{find_scripts_called_by, read_command_and_args};
+use super::pod_scripts::{list_name_and_text_of_called_scripts, read_command_and_args};
 use crate::kubernetes::{Pointer, array_at, iter_strings_at, text_at};
 use crate::shell::mentions_server_program;
 use crate::workload::image::image_name;
@@ -15,7 +15,7 @@ const MAX_SEARCHED: usize = 16;
 /// Returns the path of the first container that looks like a server, else of the first container. A wrong guess only
 /// changes which budget a container is charged to.
 pub(super) fn guess_server_container(pod: &PodContext) -> Option<Pointer> {
-    let containers = pod.list_containers();
+    let containers = pod.list_containers_and_native_sidecars();
     let mut searched = containers.iter().take(if containers.len() > 1 { MAX_SEARCHED } else { 0 });
     let server = searched.find(|(_, container)| looks_like_server_container(pod, container));
     server.or(containers.first()).map(|(at, _)| at.clone())
@@ -30,7 +30,9 @@ fn looks_like_server_container(pod: &PodContext, container: &Value) -> bool {
     let runs_image = command_words.first().is_none_or(|first| first.starts_with('-') || first.ends_with(".conf"));
     (has_redis_image && runs_image && array_at(container, "/command").is_empty())
         || command_words.iter().any(|word| mentions_server_program(word))
-        || find_scripts_called_by(pod, &command_words).iter().any(|(_, script)| mentions_server_program(script))
+        || list_name_and_text_of_called_scripts(pod, &command_words)
+            .iter()
+            .any(|(_, script)| mentions_server_program(script))
 }
 
 /// Returns true if a container's name or command mentions Sentinel. The container is then first simulated as a

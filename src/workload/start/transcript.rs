@@ -5,8 +5,8 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 
-use crate::budget::{Meter, estimate_bytes};
-use crate::shell::{ContainerAtStartup, KnownCommand, PartialText, PathEntry, TextShape};
+use crate::budget::{Meter, estimate_bytes_in_memory};
+use crate::shell::{ContainerAtStartup, ImageCommandBehaviour, PartialText, PathEntry, TextShape};
 
 /// The maximum size in bytes of the log of a script's queries about its container. A larger log is discarded.
 const MAX_BYTES: usize = 192 << 10;
@@ -25,7 +25,7 @@ pub(super) struct QueryLog {
 impl QueryLog {
     /// Returns true if `container` gives the recorded results. The queries are repeated in the script's order and stop
     /// at the first difference, so they cause no look-up that the script would not cause.
-    pub(super) fn has_same_results_in(&self, container: &dyn ContainerAtStartup) -> bool {
+    pub(super) fn replay_gives_same_results_in(&self, container: &dyn ContainerAtStartup) -> bool {
         self.checks.iter().all(|check| check(container))
     }
 }
@@ -45,7 +45,7 @@ impl<'a> QueryRecorder<'a> {
     }
 
     /// Returns the recorded queries; `None` if the log grew too large.
-    pub(super) fn into_query_log(self) -> Option<QueryLog> {
+    pub(super) fn into_query_log_unless_too_large(self) -> Option<QueryLog> {
         self.log.into_inner()
     }
 
@@ -63,9 +63,10 @@ impl<'a> QueryRecorder<'a> {
         let arguments = recorded.entry(method).or_default();
         if self.is_recording() && !arguments.contains(argument) {
             arguments.insert(argument.to_owned());
-            self.add_check_to_log((argument.to_owned(), answer.clone()), move |world, (argument, answer)| {
-                query(world, argument) == *answer
-            });
+            self.record_query_with_replay_check(
+                (argument.to_owned(), answer.clone()),
+                move |world, (argument, answer)| query(world, argument) == *answer,
+            );
         }
         answer
     }
@@ -74,12 +75,15 @@ impl<'a> QueryRecorder<'a> {
         self.log.borrow().is_some()
     }
 
-    fn add_check_to_log<T>(&self, entry: T, check: impl Fn(&dyn ContainerAtStartup, &T) -> bool + Send + Sync + 'static)
-    where
+    fn record_query_with_replay_check<T>(
+        &self,
+        entry: T,
+        check: impl Fn(&dyn ContainerAtStartup, &T) -> bool + Send + Sync + 'static,
+    ) where
         T: Hash + Send + Sync + 'static,
     {
         let Some(mut transcript) = self.log.take() else { return };
-        transcript.bytes += size_of::<(Check, T)>() + estimate_bytes(&entry);
+        transcript.bytes += size_of::<(Check, T)>() + estimate_bytes_in_memory(&entry);
         transcript.checks.push(Box::new(move |world| check(world, &entry)));
         self.log.replace((transcript.bytes <= MAX_BYTES).then_some(transcript));
     }
@@ -96,16 +100,16 @@ impl ContainerAtStartup for QueryRecorder<'_> {
         self.query_and_record("look", path, |world, path| world.look_up_path(path))
     }
 
-    fn list_folder(&self, folder: &str) -> Option<Vec<String>> {
-        self.query_and_record("list", folder, |world, folder| world.list_folder(folder))
+    fn list_folder_if_known_and_unchangeable(&self, folder: &str) -> Option<Vec<String>> {
+        self.query_and_record("list", folder, |world, folder| world.list_folder_if_known_and_unchangeable(folder))
     }
 
     fn is_in_read_only_mount(&self, path: &str) -> bool {
         self.query_and_record("is_given", path, |world, path| world.is_in_read_only_mount(path))
     }
 
-    fn is_mounted_symlink(&self, path: &str) -> bool {
-        self.query_and_record("is_link", path, |world, path| world.is_mounted_symlink(path))
+    fn is_symlink_created_by_volume_mount(&self, path: &str) -> bool {
+        self.query_and_record("is_link", path, |world, path| world.is_symlink_created_by_volume_mount(path))
     }
 
     fn is_writable(&self, path: &str) -> Option<bool> {
@@ -116,12 +120,14 @@ impl ContainerAtStartup for QueryRecorder<'_> {
         self.query_and_record("is_executable", path, |world, path| world.is_executable(path))
     }
 
-    fn locate_in_pod(&self, path: &str) -> String {
-        self.query_and_record("locate", path, |world, path| world.locate_in_pod(path))
+    fn to_volume_qualified_path(&self, path: &str) -> String {
+        self.query_and_record("locate", path, |world, path| world.to_volume_qualified_path(path))
     }
 
-    fn look_up_pod_location(&self, location: &str) -> PathEntry {
-        self.query_and_record("look_at_location", location, |world, location| world.look_up_pod_location(location))
+    fn look_up_volume_qualified_path(&self, location: &str) -> PathEntry {
+        self.query_and_record("look_at_location", location, |world, location| {
+            world.look_up_volume_qualified_path(location)
+        })
     }
 
     fn environment_variable(&self, name: &str) -> PartialText {
@@ -140,8 +146,10 @@ impl ContainerAtStartup for QueryRecorder<'_> {
         self.query_and_record("assumes_link_is_copy", "", |world, _| world.treats_symlink_as_copy())
     }
 
-    fn assumes_client_reply_has_one_address(&self) -> bool {
-        self.query_and_record("assumes_one_address", "", |world, _| world.assumes_client_reply_has_one_address())
+    fn assumes_grep_of_redis_cli_reply_is_one_address(&self) -> bool {
+        self.query_and_record("assumes_one_address", "", |world, _| {
+            world.assumes_grep_of_redis_cli_reply_is_one_address()
+        })
     }
 
     fn assumes_value_has_no_line_break(&self, line_start: &str) -> bool {
@@ -150,15 +158,15 @@ impl ContainerAtStartup for QueryRecorder<'_> {
         })
     }
 
-    fn shape_of_variable(&self, name: &str) -> TextShape {
-        self.query_and_record("shape_of_variable", name, |world, name| world.shape_of_variable(name))
+    fn shape_implied_by_variable_name(&self, name: &str) -> TextShape {
+        self.query_and_record("shape_of_variable", name, |world, name| world.shape_implied_by_variable_name(name))
     }
 
-    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<KnownCommand> {
+    fn find_known_image_command(&self, name: &str, arguments: &[PartialText]) -> Option<ImageCommandBehaviour> {
         let answer = self.world.find_known_image_command(name, arguments);
         if self.is_recording() {
             let entry = (name.to_owned(), arguments.to_vec(), answer.clone());
-            self.add_check_to_log(entry, |world, (name, arguments, answer)| {
+            self.record_query_with_replay_check(entry, |world, (name, arguments, answer)| {
                 world.find_known_image_command(name, arguments) == *answer
             });
         }

@@ -54,14 +54,15 @@ impl StartCommand {
         files: CopyOnWrite<ContainerFiles>,
         directory: Option<String>,
     ) -> Self {
-        let (argv, hidden) = render_argv_until_ambiguous(arguments, &[], true);
+        let (argv, hidden) = render_argv_until_word_may_be_unknown_option(arguments, &[], true);
         Self { argv, unknown_arguments: hidden, files, directory, ..Self::default() }
     }
 
     /// Returns the start command for a server that a simulated script starts.
-    pub(super) fn from_script_start(start: &ServerStart) -> Self {
+    pub(super) fn from_server_start_in_script(start: &ServerStart) -> Self {
         let words = start.words.get(usize::from(start.is_built_by_image)..).unwrap_or_default();
-        let (argv, hidden) = render_argv_until_ambiguous(words, &start.optional, start.is_built_by_image);
+        let (argv, hidden) =
+            render_argv_until_word_may_be_unknown_option(words, &start.optional, start.is_built_by_image);
         Self {
             argv,
             uses_image_script: start.is_built_by_image,
@@ -87,7 +88,7 @@ impl StartCommand {
 
 /// Renders a command's arguments up to the first unknown word that could be an option, and returns the missing input
 /// for the rest. An unknown word directly after an option is taken as that option's value.
-fn render_argv_until_ambiguous(
+fn render_argv_until_word_may_be_unknown_option(
     words: &[PartialText],
     branch_only_words_by_index: &[(usize, Arc<[PartialText]>)],
     words_omit_program_name: bool,
@@ -96,9 +97,9 @@ fn render_argv_until_ambiguous(
     for index in 0..=words.len() {
         let word = words.get(index);
         for (_, group) in branch_only_words_by_index.iter().filter(|(before, _)| *before == index) {
-            if let Some(value) = find_required_option_value(group, word, &argv) {
+            if let Some(value) = find_conditional_word_needed_as_option_value(group, word, &argv) {
                 argv.push(format_with_placeholders(value));
-            } else if !try_append_conditional_options(group, word, &mut argv) {
+            } else if !try_append_branch_options_with_unknown_values(group, word, &mut argv) {
                 let needs =
                     group.iter().find_map(PartialText::first_unknown_piece).map(|unknown| unknown.needs.clone());
                 return (argv, Some(needs.unwrap_or(Needs::branch("adds words"))));
@@ -125,7 +126,7 @@ fn render_argv_until_ambiguous(
 
 /// Returns a word that a script passes only on some branches, if the preceding option lacks a value without it. No
 /// server would start then, so the word counts as always present. `None` otherwise.
-fn find_required_option_value<'t>(
+fn find_conditional_word_needed_as_option_value<'t>(
     conditional_words: &'t [PartialText],
     next_word: Option<&PartialText>,
     argv: &[String],
@@ -141,7 +142,7 @@ fn find_required_option_value<'t>(
 
 /// Appends options that a script passes only on some branches, each with an unknown value. Returns false if such an
 /// option could be the previous option's value, or could take the next word as its own value.
-fn try_append_conditional_options(
+fn try_append_branch_options_with_unknown_values(
     conditional_words: &[PartialText],
     next_word: Option<&PartialText>,
     argv: &mut Vec<String>,
@@ -223,8 +224,8 @@ impl FilesAtStart<'_, '_, '_> {
     fn read_config_bundled_in_image(&self, path: &str) -> Option<FileSeen> {
         let ContainerContext { images, mounts, .. } = self.world;
         let directives = images.directives_of_bundled_config(text_at(mounts.container, "/image"), path)?;
-        let is_untouched =
-            mounts.find_mount_containing(path).is_none() && self.look_up_path(path) == self.world.look_up_path(path);
+        let is_untouched = mounts.find_mount_index_entry_and_path_below(path).is_none()
+            && self.look_up_path(path) == self.world.look_up_path(path);
         is_untouched.then(|| FileSeen::Text(directives.as_bytes().to_vec()))
     }
 
@@ -249,15 +250,15 @@ impl FilesAtStart<'_, '_, '_> {
             UnseenPart::Names => Needs::thing("the files of {}").with(&unseen.path),
             UnseenPart::Include => Needs::thing("the final text of this include"),
             UnseenPart::MoreFiles => Needs::thing("fewer or smaller configuration files")
-                .with_reason_clause("the configuration files are too many or too large"),
+                .with_custom_reason_for_unknown_fact("the configuration files are too many or too large"),
             UnseenPart::MoreLines => Needs::thing("a configuration that takes less to read")
-                .with_reason_clause("the configuration is too large to analyse"),
+                .with_custom_reason_for_unknown_fact("the configuration is too large to analyse"),
         }
     }
 
     /// Returns true if a file exists at `path`. An unreadable path on a read-only mount, such as a Secret, counts as
     /// existing.
-    pub(crate) fn has_file(&self, path: &str) -> bool {
+    pub(crate) fn has_file_or_unknown_path_on_read_only_mount(&self, path: &str) -> bool {
         match self.look_up_path(path) {
             PathEntry::File(_) => true,
             PathEntry::Unknown(_) => self.world.is_in_read_only_mount(path),
@@ -272,7 +273,7 @@ impl redis::Files for FilesAtStart<'_, '_, '_> {
     }
 
     fn list(&self, folder: &str) -> Option<Vec<String>> {
-        self.world.list_folder(folder)
+        self.world.list_folder_if_known_and_unchangeable(folder)
     }
 
     fn take_room(&self, bytes: usize) -> bool {
@@ -295,17 +296,17 @@ fn render_config_with_placeholders(content: &FileContent, context: &ContainerCon
         }
         follows_uncertain = !part.is_certain;
         if part.is_certain {
-            append_unconditional_text(&part.text, &mut text, context)?;
+            append_config_text_with_value_placeholders(&part.text, &mut text, context)?;
             continue;
         }
         for line in part.text.split_before_line_breaks().ok_or(NEEDS)? {
-            append_conditional_directive(&line, &mut text).ok_or(NEEDS)?;
+            try_append_branch_directive_with_unknown_value(&line, &mut text).ok_or(NEEDS)?;
         }
     }
     Ok(text)
 }
 
-fn append_unconditional_text(
+fn append_config_text_with_value_placeholders(
     part: &PartialText,
     rendered: &mut String,
     context: &ContainerContext,
@@ -330,7 +331,7 @@ fn append_unconditional_text(
 
 /// Appends a line that only some branches write, as its directive with an unknown value. Returns `None` if the
 /// directive is unknown or does more than set a value, as `include` does.
-fn append_conditional_directive(line: &PartialText, rendered: &mut String) -> Option<()> {
+fn try_append_branch_directive_with_unknown_value(line: &PartialText, rendered: &mut String) -> Option<()> {
     let start = line.known_prefix().trim_start();
     if (start.is_empty() && line.as_known_str().is_some()) || start.starts_with('#') {
         return Some(());

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Pointer, array_at, json, text_at};
-use crate::workload::long_names::truncate_long_name;
+use crate::workload::long_names::truncate_name_to_byte_limit;
 use crate::workload::resources::Amount;
 
 /// The longest `accessModes` list that is read. Only four modes exist, so a longer list is ignored.
@@ -40,9 +40,9 @@ impl Claim {
                 .iter()
                 .filter_map(Value::as_str)
                 .filter(|mode| !mode.is_empty())
-                .map(truncate_long_name)
+                .map(truncate_name_to_byte_limit)
                 .collect(),
-            storage_class: (!class.is_empty()).then(|| truncate_long_name(class)),
+            storage_class: (!class.is_empty()).then(|| truncate_name_to_byte_limit(class)),
         }
     }
 

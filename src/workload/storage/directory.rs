@@ -5,32 +5,32 @@ use crate::kubernetes::text_at;
 use crate::needs::Needs;
 use crate::redis::has_placeholder;
 use crate::shell::normalise_path;
-use crate::workload::config::load::missing_input_to_choose_path;
-use crate::workload::config::read::ConfigReading;
+use crate::workload::config::load::missing_input_when_execution_paths_differ;
+use crate::workload::config::read::ServerConfigWithPaths;
 use crate::workload::fact::Fact;
 use crate::workload::flavours;
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 
 /// Reads the data directory of one server. `reading` is the configuration that the server loads.
-pub(super) fn read_data_directory(startup: &Startup, reading: &ConfigReading) -> Fact<String> {
+pub(super) fn read_data_directory(startup: &Startup, reading: &ServerConfigWithPaths) -> Fact<String> {
     if let Some(needs) = &reading.config.unseen {
         return Fact::Unknown(needs.clone());
     }
     if !reading.is_same_on_all_paths(|loaded| loaded.directory.clone()) {
-        return Fact::Unknown(missing_input_to_choose_path(&reading.path_configs));
+        return Fact::Unknown(missing_input_when_execution_paths_differ(&reading.path_configs));
     }
-    let Some(loaded) = reading.first_path_config() else { return Fact::Unset };
+    let Some(loaded) = reading.config_of_first_execution_path() else { return Fact::Unset };
     let written = loaded.last("dir").and_then(|dir| dir.words.first()?.text());
     let directory = match (written, &loaded.directory) {
         (Some(written), Some(_)) if has_placeholder(written.as_bytes()) => {
             return Fact::Unknown(Needs::directive("dir"));
         }
         (Some(written), Some(directory)) => {
-            let is_seen = written.starts_with('/') || common_working_directory(startup).is_some();
+            let is_seen = written.starts_with('/') || working_directory_shared_by_all_start_commands(startup).is_some();
             is_seen.then(|| directory.clone())
         }
-        _ => common_working_directory(startup)
+        _ => working_directory_shared_by_all_start_commands(startup)
             .or_else(|| flavours::find_default_data_directory(startup).filter(|_| loaded.files.is_empty())),
     };
     if let Some(directory) = directory {
@@ -42,7 +42,7 @@ pub(super) fn read_data_directory(startup: &Startup, reading: &ConfigReading) ->
 
 /// Returns the server's working directory at startup; `None` if it is unknown or differs between the possible start
 /// commands.
-fn common_working_directory(startup: &Startup) -> Option<String> {
+fn working_directory_shared_by_all_start_commands(startup: &Startup) -> Option<String> {
     let mut directories = startup.process.start_commands.iter().map(|command| &command.directory);
     let first = directories.next()?.clone()?;
     directories.all(|other| other.as_deref() == Some(first.as_str())).then_some(first)

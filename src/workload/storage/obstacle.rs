@@ -37,25 +37,29 @@ pub(super) fn find_why_directory_is_unwritable(
     if startup.can_write_to_path(directory) == Some(false) {
         return Some(if volume.is_unset() { Obstacle::ReadOnlyRoot } else { Obstacle::ReadOnlyMount });
     }
-    let user = startup.mounts.non_root_uid().or_else(|| uid_if_entrypoint_skips_chown(startup, directory))?;
+    let user = startup
+        .mounts
+        .non_root_uid()
+        .or_else(|| server_uid_if_entrypoint_leaves_volume_root_owned(startup, directory))?;
     let volume = volume.value()?;
     let is_claim = matches!(
         volume.source,
         VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(_, _) | VolumeSource::EphemeralClaim(_)
     );
-    (is_claim && !may_change_volume_owner(startup, &volume.name)).then_some(Obstacle::OwnedByRoot { user })
+    (is_claim && !may_fs_group_or_other_container_chown_volume(startup, &volume.name))
+        .then_some(Obstacle::OwnedByRoot { user })
 }
 
 /// Returns the UID that the image's entrypoint switches to, if the entrypoint leaves the data directory owned by root.
 /// That happens only at the root of a volume, which contains `lost+found`.
-fn uid_if_entrypoint_skips_chown(startup: &Startup, directory: &str) -> Option<i64> {
-    let (_, mount, rest) = startup.mounts.find_mount_containing(directory)?;
+fn server_uid_if_entrypoint_leaves_volume_root_owned(startup: &Startup, directory: &str) -> Option<i64> {
+    let (_, mount, rest) = startup.mounts.find_mount_index_entry_and_path_below(directory)?;
     let is_root_of_volume = [rest, text_at(mount, "/subPath"), text_at(mount, "/subPathExpr")] == [""; 3];
-    if is_root_of_volume { flavours::find_uid_used_without_volume_chown(startup) } else { None }
+    if is_root_of_volume { flavours::find_uid_if_entrypoint_skips_volume_chown(startup) } else { None }
 }
 
 /// Returns true if the Pod sets `fsGroup`, or if another container mounts the volume and so may change its owner.
-fn may_change_volume_owner(startup: &Startup, volume_name: &str) -> bool {
+fn may_fs_group_or_other_container_chown_volume(startup: &Startup, volume_name: &str) -> bool {
     let spec = json_member(startup.pod.template, "spec");
     let has_group = spec
         .and_then(|spec| json_member(json_member(spec, "securityContext")?, "fsGroup"))

@@ -9,23 +9,26 @@ use super::{Storage, Volume, VolumeSource};
 use crate::kubernetes::{Pointer, array_at, text_at};
 use crate::needs::Needs;
 use crate::workload::config::Persistence;
-use crate::workload::config::read::ConfigReading;
+use crate::workload::config::read::ServerConfigWithPaths;
 use crate::workload::fact::Fact;
 use crate::workload::model::Workload;
 use crate::workload::start::Startup;
 
 /// Reads the storage of one server container. `reading` is the configuration that the server loads.
-pub(crate) fn read_data_storage(startup: &Startup, reading: &ConfigReading) -> Storage {
+pub(crate) fn read_data_storage(startup: &Startup, reading: &ServerConfigWithPaths) -> Storage {
     let volumes = VolumeReader { startup };
-    let mounts = list_writable_data_mounts(startup, &volumes);
+    let mounts = list_pointer_and_volume_name_of_writable_mounts(startup, &volumes);
     let directory = read_data_directory(startup, reading);
     // Read-only mounts count here too: a directory on a read-only claim is not in the container's root file system.
     let mounted = array_at(startup.container, "/volumeMounts").iter();
-    let has_volumes = mounted.map(|mount| text_at(mount, "/name")).any(|name| volumes.can_store_data(name));
+    let has_volumes = mounted.map(|mount| text_at(mount, "/name")).any(|name| volumes.is_writable_volume_type(name));
     let volume = match &directory {
         _ if !has_volumes => Fact::Unset,
         Fact::Set(directory) => {
-            match (find_data_volume(&volumes, directory, reading), find_unknown_file_changes(startup)) {
+            match (
+                find_data_volume(&volumes, directory, reading),
+                find_script_step_with_unknown_effect_on_files(startup),
+            ) {
                 (Fact::Unset, Some(change)) => {
                     Fact::Unknown(Needs::thing("the directory that {} is after {}").with(directory).with(change))
                 }
@@ -55,7 +58,7 @@ pub(crate) fn read_data_storage(startup: &Startup, reading: &ConfigReading) -> S
 }
 
 /// Returns the volume from which a server loads its data at startup, given its data directory.
-fn find_data_volume(volumes: &VolumeReader, directory: &str, reading: &ConfigReading) -> Fact<Volume> {
+fn find_data_volume(volumes: &VolumeReader, directory: &str, reading: &ServerConfigWithPaths) -> Fact<Volume> {
     let has_aof = matches!(reading.config.persistence.value(), Some(Persistence::Aof | Persistence::Both));
     let candidates = [
         // Since Redis 7, append-only files have their own folder, and the server ignores an RDB snapshot beside that
@@ -70,16 +73,19 @@ fn find_data_volume(volumes: &VolumeReader, directory: &str, reading: &ConfigRea
 }
 
 /// Returns a step of a start script whose effect on files is unknown. It may have made the data directory a symlink.
-fn find_unknown_file_changes<'s>(startup: &'s Startup) -> Option<&'s Needs> {
-    startup.process.start_commands.iter().find_map(|command| command.files.cause_of_unknown_changes())
+fn find_script_step_with_unknown_effect_on_files<'s>(startup: &'s Startup) -> Option<&'s Needs> {
+    startup.process.start_commands.iter().find_map(|command| command.files.reason_why_any_file_may_have_changed())
 }
 
 /// Lists the mounts that a server could write its data set to, each as its JSON pointer and its volume's name.
-fn list_writable_data_mounts<'a>(startup: &Startup<'a>, volumes: &VolumeReader) -> Vec<(Pointer, &'a str)> {
+fn list_pointer_and_volume_name_of_writable_mounts<'a>(
+    startup: &Startup<'a>,
+    volumes: &VolumeReader,
+) -> Vec<(Pointer, &'a str)> {
     let mut mounts = Vec::new();
     for (index, mount) in array_at(startup.container, "/volumeMounts").iter().enumerate() {
         let name = text_at(mount, "/name");
-        if mount.get("readOnly") != Some(&Value::Bool(true)) && volumes.can_store_data(name) {
+        if mount.get("readOnly") != Some(&Value::Bool(true)) && volumes.is_writable_volume_type(name) {
             mounts.push((startup.at.join("volumeMounts").key(index), name));
         }
     }

@@ -21,7 +21,7 @@ pub(super) struct VolumeReader<'a> {
 
 impl VolumeReader<'_> {
     /// Returns true unless the volume is a ConfigMap, Secret, projected or downward API volume, which are read-only.
-    pub(super) fn can_store_data(&self, volume_name: &str) -> bool {
+    pub(super) fn is_writable_volume_type(&self, volume_name: &str) -> bool {
         const READ_ONLY: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
         let volume = self.startup.pod.volume_by_name(volume_name);
         let is_read_only =
@@ -30,14 +30,14 @@ impl VolumeReader<'_> {
     }
 
     pub(super) fn find_volume_containing(&self, directory: &str) -> Fact<Volume> {
-        let Some((index, mount, rest)) = self.startup.mounts.find_mount_containing(directory) else {
+        let Some((index, mount, rest)) = self.startup.mounts.find_mount_index_entry_and_path_below(directory) else {
             return Fact::Unset;
         };
         let name = text_at(mount, "/name");
         match self.read_volume_source(name) {
             None => Fact::Unknown(
                 Needs::thing("volume {}, which the Pod template does not have")
-                    .with_reason_clause("the Pod template has no volume {}")
+                    .with_custom_reason_for_unknown_fact("the Pod template has no volume {}")
                     .with(name),
             ),
             Some(source) => Fact::Set(Volume {
@@ -64,7 +64,9 @@ impl VolumeReader<'_> {
         if let Some((at, template)) = self.find_claim_template(name) {
             let spec = template.get("spec").unwrap_or(&Value::Null);
             let written = Claim::from_spec(own_ref(), &at.join("spec"), spec, None);
-            return Some(VolumeSource::ClaimTemplate(self.find_smallest_existing_claim(name).unwrap_or(written)));
+            return Some(VolumeSource::ClaimTemplate(
+                self.find_smallest_claim_created_from_template(name).unwrap_or(written),
+            ));
         }
         let volume = self.startup.pod.volume_by_name(name)?;
         if let Some(claim) = get_volume_source(volume, "persistentVolumeClaim") {
@@ -107,7 +109,7 @@ impl VolumeReader<'_> {
     /// Returns the smallest existing claim that a StatefulSet created from a template. The template is immutable, but
     /// its claims can be expanded. Only the first Pod's claim is looked up; the others count if the inventory already
     /// has them.
-    fn find_smallest_existing_claim(&self, template_name: &str) -> Option<Claim> {
+    fn find_smallest_claim_created_from_template(&self, template_name: &str) -> Option<Claim> {
         let pod = self.startup.pod;
         let name = text_at(pod.object, "/metadata/name");
         if name.is_empty() || text_at(pod.object, "/kind") != "StatefulSet" {
@@ -120,7 +122,7 @@ impl VolumeReader<'_> {
         let mut claims = Vec::new();
         claims.extend(pod.inventory.object(&claim_of(first)).found());
         for ordinal in (first..first.saturating_add(count)).skip(1) {
-            claims.extend(pod.inventory.peek_object(claim_of(ordinal)));
+            claims.extend(pod.inventory.get_object_without_requesting_fetch(claim_of(ordinal)));
         }
         let claims = claims.into_iter().map(Claim::from_claim_object);
         claims.min_by_key(|claim| claim.storage.as_ref().map(|storage| storage.bytes))

@@ -26,7 +26,7 @@ pub enum Topology {
 impl Topology {
     /// Returns the first of Cluster, Sentinel, replication and standalone that is among `topologies`; `None` if none
     /// is.
-    pub(crate) fn pick_highest_precedence(topologies: impl Iterator<Item = Self>) -> Option<Self> {
+    pub(crate) fn pick_cluster_else_sentinel_else_simpler(topologies: impl Iterator<Item = Self>) -> Option<Self> {
         const FROM_STRONGEST: [Topology; 4] =
             [Topology::Cluster, Topology::Sentinel, Topology::Replication, Topology::Standalone];
         let candidates: Vec<Self> = topologies.collect();

@@ -3,14 +3,14 @@
 use super::{Sentinels, Topology, WatchedMaster};
 use crate::needs::Needs;
 use crate::redis::{Applied, has_placeholder};
-use crate::workload::config::load::{ExecutionPathConfig, missing_input_to_choose_path};
-use crate::workload::config::read::ConfigReading;
+use crate::workload::config::load::{ExecutionPathConfig, missing_input_when_execution_paths_differ};
+use crate::workload::config::read::ServerConfigWithPaths;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flavours;
 use crate::workload::start::Startup;
 
 /// Returns the topology that one server container implies. `reading` is the configuration that the server loads.
-pub(crate) fn read_server_topology(startup: &Startup, reading: &ConfigReading) -> Topology {
+pub(crate) fn read_server_topology(startup: &Startup, reading: &ServerConfigWithPaths) -> Topology {
     let from_flavour = flavours::infer_topology_from_image_and_env(startup);
     if reading.path_configs.iter().any(enables_cluster_mode) || from_flavour == Some(Topology::Cluster) {
         return Topology::Cluster;
@@ -55,7 +55,11 @@ fn is_set_to_yes(directive: &Applied) -> bool {
 const MAX_MASTERS: usize = 256;
 
 /// Builds the model of a workload's Sentinels from the configuration of its first Sentinel container.
-pub(crate) fn read_sentinels(workload_name: &str, sentinel_count: Option<u64>, reading: &ConfigReading) -> Sentinels {
+pub(crate) fn read_sentinels(
+    workload_name: &str,
+    sentinel_count: Option<u64>,
+    reading: &ServerConfigWithPaths,
+) -> Sentinels {
     let masters =
         reading.path_configs.first().map(|first| read_monitored_masters(workload_name, first)).unwrap_or_default();
     let is_alike = reading.is_same_on_all_paths(|loaded| {
@@ -63,7 +67,7 @@ pub(crate) fn read_sentinels(workload_name: &str, sentinel_count: Option<u64>, r
         monitors.map(|monitor| (monitor.name, monitor.quorum)).collect::<Vec<_>>()
     });
     let quorum = match (&reading.config.unseen, masters.first()) {
-        (_, Some(_)) if !is_alike => Fact::Unknown(missing_input_to_choose_path(&reading.path_configs)),
+        (_, Some(_)) if !is_alike => Fact::Unknown(missing_input_when_execution_paths_differ(&reading.path_configs)),
         (None, Some(master)) => Fact::Set(master.quorum.clone()),
         (Some(needs), _) => Fact::Unknown(needs.clone()),
         (None, None) => Fact::Unknown(Needs::thing("the `sentinel monitor` line, which is written at startup")),

@@ -25,7 +25,7 @@ fn read_replicaof_host(loaded_config: &ExecutionPathConfig) -> Option<&str> {
 
 impl Workload {
     /// Returns true if a server starts as a replica, or may become a replica in a failover.
-    pub(crate) fn may_be_replica(&self, server: &Container) -> bool {
+    pub(crate) fn may_start_as_or_become_replica(&self, server: &Container) -> bool {
         let follows = server
             .config
             .as_ref()
@@ -39,12 +39,14 @@ impl Workload {
             return false;
         }
         let Some(config) = &server.config else { return false };
-        config.master_host_per_start_command().all(|host| host.is_some_and(|host| !self.is_host_of_own_pod(host)))
+        config
+            .master_host_per_start_command()
+            .all(|host| host.is_some_and(|host| !self.is_hostname_of_own_stateful_set_pod(host)))
     }
 
     /// Returns true if the servers replicate from a master, and neither the master's host nor an announced address may
     /// be a Pod's DNS name under `service`.
-    pub(crate) fn replicates_without_pod_dns_names(&self, service: &str) -> bool {
+    pub(crate) fn is_replica_that_uses_no_pod_dns_name_of_service(&self, service: &str) -> bool {
         let mut follows = false;
         for config in self.servers().filter_map(|server| server.config.as_ref()) {
             let announced = config.directive("replica-announce-ip");
@@ -62,7 +64,7 @@ impl Workload {
         follows
     }
 
-    pub(crate) fn is_host_of_own_pod(&self, host: &str) -> bool {
+    pub(crate) fn is_hostname_of_own_stateful_set_pod(&self, host: &str) -> bool {
         let first = host.split('.').next().unwrap_or_default();
         stateful_set_name_of_pod(first) == Some(&self.object.name)
     }

@@ -9,11 +9,11 @@ use serde_saphyr::granit_parser::{ScalarStyle, StructureStyle};
 use super::error::EditError;
 use super::layout::{DocumentStyle, LineFormat, can_be_literal_block, format_scalar, is_non_empty_collection};
 use super::lines::{
-    Splice, apply_splices, find_line_end, is_first_on_line, line_break_at, line_indentation, line_up_to, text_after,
-    text_before,
+    Splice, apply_splices, find_line_end, is_first_on_line, line_ending_style_at, line_indentation,
+    line_text_before_offset, text_after, text_before,
 };
 use super::node::{SourceNode, SourceNodeKind, SourceTree};
-use super::string::{edit_string_in_place, insert_lines_into_literal_block};
+use super::string::{splices_for_partial_string_edit, splices_to_insert_lines_mid_literal_block};
 
 /// The old and the new value of one object in a document.
 pub(crate) struct ObjectEdit<'a> {
@@ -31,7 +31,7 @@ pub(crate) fn edit_document(text: &str, changes: &[ObjectEdit]) -> Result<String
 
 /// Works like [`edit_document`], but also edits a value that has an anchor, so that its aliases change too. An alias
 /// that is itself edited is replaced by the full value.
-pub(crate) fn edit_document_allowing_aliases(text: &str, changes: &[ObjectEdit]) -> Result<String, EditError> {
+pub(crate) fn edit_document_including_anchored_values(text: &str, changes: &[ObjectEdit]) -> Result<String, EditError> {
     let root = SourceTree::parse(text).ok_or(EditError::UnsupportedLayout)?.root;
     apply_edits_to_text(text, &root, None, changes)
 }
@@ -54,7 +54,7 @@ fn apply_edits_to_text(
             editor.reject_value_shared_by_anchor(slot)?;
             slot = slot.find_child(key)?;
         }
-        editor.edit_value(slot, change.old, change.new)?;
+        editor.record_splices_for_value_change(slot, change.old, change.new)?;
     }
     apply_splices(text, editor.splices).ok_or(EditError::UnsupportedLayout)
 }
@@ -77,7 +77,7 @@ impl NodeInContext<'_> {
                 let (key, node) = entries
                     .iter()
                     .rfind(|(key, _)| key.scalar_text() == key_or_index)
-                    .ok_or_else(|| self.shared_value_error(key_or_index))?;
+                    .ok_or_else(|| self.shared_by_anchor_error(key_or_index))?;
                 Ok(Self { key: Some(key), node, is_in_flow: *style == StructureStyle::Flow })
             }
             SourceNodeKind::Sequence(items, style) => {
@@ -92,7 +92,7 @@ impl NodeInContext<'_> {
         }
     }
 
-    fn shared_value_error(self, key: &str) -> EditError {
+    fn shared_by_anchor_error(self, key: &str) -> EditError {
         EditError::SharedByAnchor { key: key.to_owned(), byte: self.key.unwrap_or(self.node).range.start }
     }
 }
@@ -110,12 +110,17 @@ impl<'a> Editor<'a> {
     fn reject_value_shared_by_anchor(&self, target: NodeInContext) -> Result<(), EditError> {
         let Some(aliased) = &self.aliased_anchors else { return Ok(()) };
         if matches!(target.node.kind, SourceNodeKind::Alias(_)) || aliased.contains(&target.node.anchor) {
-            return Err(target.shared_value_error(target.key.map_or("-", SourceNode::scalar_text)));
+            return Err(target.shared_by_anchor_error(target.key.map_or("-", SourceNode::scalar_text)));
         }
         Ok(())
     }
 
-    fn edit_value(&mut self, target: NodeInContext, old: &Value, new: &Value) -> Result<(), EditError> {
+    fn record_splices_for_value_change(
+        &mut self,
+        target: NodeInContext,
+        old: &Value,
+        new: &Value,
+    ) -> Result<(), EditError> {
         if old == new {
             return Ok(());
         }
@@ -124,7 +129,7 @@ impl<'a> Editor<'a> {
             (SourceNodeKind::Mapping(entries, style), Value::Object(old), Value::Object(new))
                 if !entries.is_empty() =>
             {
-                self.edit_mapping(target, (entries, *style), old, new)
+                self.record_splices_for_mapping_change(target, (entries, *style), old, new)
             }
             (SourceNodeKind::Sequence(items, style), Value::Array(old), Value::Array(new))
                 if old.len() == new.len() + 1 =>
@@ -139,7 +144,7 @@ impl<'a> Editor<'a> {
             }
             (SourceNodeKind::Sequence(items, style), Value::Array(old), Value::Array(new)) if !items.is_empty() => {
                 for (index, (old, new)) in old.iter().zip(new).enumerate() {
-                    self.edit_value(target.find_child(&index.to_string())?, old, new)?;
+                    self.record_splices_for_value_change(target.find_child(&index.to_string())?, old, new)?;
                 }
                 self.append_sequence_items(
                     target.node,
@@ -151,24 +156,24 @@ impl<'a> Editor<'a> {
             (SourceNodeKind::Scalar(scalar), Value::String(old), Value::String(text))
                 if scalar.header.is_none() && !old.contains('\n') && self.can_write_as_block_scalar(target, text) =>
             {
-                self.replace_value(target, new)
+                self.replace_scalar_alias_or_empty_collection(target, new)
             }
             (SourceNodeKind::Scalar(scalar), Value::String(_), Value::String(text)) => {
-                match insert_lines_into_literal_block(self.text, scalar, text)
-                    .or_else(|| edit_string_in_place(self.text, target.node, scalar, text))
+                match splices_to_insert_lines_mid_literal_block(self.text, scalar, text)
+                    .or_else(|| splices_for_partial_string_edit(self.text, target.node, scalar, text))
                 {
                     Some(splices) => self.splices.extend(splices),
-                    None => self.replace_value(target, new)?,
+                    None => self.replace_scalar_alias_or_empty_collection(target, new)?,
                 }
                 Ok(())
             }
-            (SourceNodeKind::Alias(_), ..) => self.replace_value(target, new),
+            (SourceNodeKind::Alias(_), ..) => self.replace_scalar_alias_or_empty_collection(target, new),
             _ if is_non_empty_collection(old) => Err(EditError::UnsupportedLayout),
-            _ => self.replace_value(target, new),
+            _ => self.replace_scalar_alias_or_empty_collection(target, new),
         }
     }
 
-    fn edit_mapping(
+    fn record_splices_for_mapping_change(
         &mut self,
         target: NodeInContext,
         (entries, style): (&[(SourceNode, SourceNode)], StructureStyle),
@@ -179,7 +184,7 @@ impl<'a> Editor<'a> {
         for (key, value) in new {
             match old.get(key) {
                 Some(old) if old == value => {}
-                Some(old) => self.edit_value(target.find_child(key)?, old, value)?,
+                Some(old) => self.record_splices_for_value_change(target.find_child(key)?, old, value)?,
                 None => added.push((key, value)),
             }
         }
@@ -212,7 +217,7 @@ impl<'a> Editor<'a> {
             return Ok(());
         }
         let indent = self.spaces_up_to_column(target.node.range.start);
-        let (at, lines) = self.find_insertion_point_after(target.node.range.end, &indent);
+        let (at, lines) = self.find_insertion_offset_and_format_after_block(target.node.range.end, &indent);
         for (key, value) in added {
             let entry = self.layout.format_block_entry(key, value, lines);
             self.splices.push((at..at, format!("{}{indent}{entry}", lines.newline)));
@@ -233,7 +238,11 @@ impl<'a> Editor<'a> {
         self.layout.format_block_entry(
             member.0,
             member.1,
-            self.find_insertion_point_after(old_range.end, &self.spaces_up_to_column(old_range.start)).1,
+            self.find_insertion_offset_and_format_after_block(
+                old_range.end,
+                &self.spaces_up_to_column(old_range.start),
+            )
+            .1,
         )
     }
 
@@ -254,7 +263,8 @@ impl<'a> Editor<'a> {
             (Some(previous), _) => find_line_end(self.text, previous.end)..find_line_end(self.text, removed.end),
             (None, StructureStyle::Block) if is_first_on_line(self.text, removed.start) => {
                 let end = find_line_end(self.text, removed.end);
-                removed.start - line_up_to(self.text, removed.start).len()..end + line_break_at(self.text, end).len()
+                removed.start - line_text_before_offset(self.text, removed.start).len()
+                    ..end + line_ending_style_at(self.text, end).len()
             }
             (None, _) => removed.start..member_ranges.get(1).ok_or(EditError::UnsupportedLayout)?.start,
         };
@@ -269,7 +279,8 @@ impl<'a> Editor<'a> {
             return false;
         }
         let indent = self.spaces_up_to_column(key.range.start);
-        let (end, lines) = self.find_insertion_point_after(self.node_end_offset(target.node), &indent);
+        let (end, lines) =
+            self.find_insertion_offset_and_format_after_block(self.node_end_offset(target.node), &indent);
         lines.allows_block && end == self.node_end_offset(target.node)
     }
 
@@ -283,20 +294,20 @@ impl<'a> Editor<'a> {
             return;
         }
         let Some(last) = items.last() else { return };
-        let quotes = detect_quote_style(items);
+        let quotes = choose_quote_style_for_new_item(items);
         if style == StructureStyle::Flow {
             let lines = self.line_format_if_first_on_line(last.range.start);
             let members: Vec<String> =
                 added.iter().map(|item| self.layout.format_flow_value(item, quotes, lines)).collect();
             return self.append_to_flow_collection(sequence, last.range.end, lines, &members);
         }
-        let start = sequence.range.start - line_up_to(self.text, sequence.range.start).len();
+        let start = sequence.range.start - line_text_before_offset(self.text, sequence.range.start).len();
         let first_line = self.text.get(start..find_line_end(self.text, start)).unwrap_or_default();
         let indent = line_indentation(first_line, first_line.len());
         let rest = text_after(first_line, indent.len() + 1).trim_start();
         let dash = first_line.get(indent.len()..first_line.len() - rest.len());
         let dash = dash.filter(|dash| dash.starts_with("- ") && !rest.is_empty() && !rest.starts_with('#'));
-        let (at, lines) = self.find_insertion_point_after(sequence.range.end, indent);
+        let (at, lines) = self.find_insertion_offset_and_format_after_block(sequence.range.end, indent);
         for item in added {
             let item = self.layout.format_block_item(dash.unwrap_or("- "), item, quotes, lines);
             self.splices.push((at..at, format!("{}{indent}{item}", lines.newline)));
@@ -331,7 +342,11 @@ impl<'a> Editor<'a> {
     }
 
     /// Replaces a scalar, an alias or an empty collection with the value `new`.
-    fn replace_value(&mut self, target: NodeInContext, new: &Value) -> Result<(), EditError> {
+    fn replace_scalar_alias_or_empty_collection(
+        &mut self,
+        target: NodeInContext,
+        new: &Value,
+    ) -> Result<(), EditError> {
         let NodeInContext { key, node, is_in_flow } = target;
         let written = self.text.get(node.range.clone()).ok_or(EditError::UnsupportedLayout)?;
         let style = node.as_scalar().map_or(ScalarStyle::Plain, |scalar| scalar.style);
@@ -354,7 +369,7 @@ impl<'a> Editor<'a> {
             && (is_non_empty_collection(new) || is_lines)
         {
             let indent = self.spaces_up_to_column(key.range.start);
-            let (at, lines) = self.find_insertion_point_after(range.end, &indent);
+            let (at, lines) = self.find_insertion_offset_and_format_after_block(range.end, &indent);
             let start = text_before(self.text, range.start).trim_end_matches([' ', '\t']).len();
             let block = self.layout.format_value_after_colon(new, lines);
             self.splices.extend([(start..range.end, String::new()), (at..at, block)]);
@@ -374,14 +389,14 @@ impl<'a> Editor<'a> {
 
     /// Returns as many spaces as there are characters before `offset` on its line.
     fn spaces_up_to_column(&self, offset: usize) -> String {
-        " ".repeat(line_up_to(self.text, offset).chars().count())
+        " ".repeat(line_text_before_offset(self.text, offset).chars().count())
     }
 
     /// Returns the line break and indentation of the flow member at `offset`; `None` unless the member starts its line.
     fn line_format_if_first_on_line(&self, offset: usize) -> Option<LineFormat<'a>> {
         let text = self.text;
         is_first_on_line(text, offset).then(|| LineFormat {
-            newline: line_break_at(text, offset),
+            newline: line_ending_style_at(text, offset),
             indent: line_indentation(text, offset),
             allows_block: false,
         })
@@ -389,19 +404,23 @@ impl<'a> Editor<'a> {
 
     /// Returns the offset at which to insert lines after a block that ends at `block_end`, and the format of those
     /// lines.
-    fn find_insertion_point_after<'i>(&self, block_end: usize, indent: &'i str) -> (usize, LineFormat<'i>) {
+    fn find_insertion_offset_and_format_after_block<'i>(
+        &self,
+        block_end: usize,
+        indent: &'i str,
+    ) -> (usize, LineFormat<'i>) {
         let at = find_line_end(self.text, block_end);
         // A block scalar needs a line break after it, and would absorb a following comment or blanks that are indented
         // deeper.
         let next = text_after(self.text, at).lines().skip(1).find(|line| !line.is_empty()).unwrap_or_default();
         let allows_block = at < self.text.len() && next.len() - next.trim_start().len() <= indent.len();
-        (at, LineFormat { newline: line_break_at(self.text, at), indent, allows_block })
+        (at, LineFormat { newline: line_ending_style_at(self.text, at), indent, allows_block })
     }
 }
 
 /// Returns the quote style for a new item of a list. Some strings require quotes, so a single unquoted item shows that
 /// the author prefers no quotes.
-fn detect_quote_style(items: &[SourceNode]) -> ScalarStyle {
+fn choose_quote_style_for_new_item(items: &[SourceNode]) -> ScalarStyle {
     let mut styles = items.iter().filter_map(SourceNode::as_scalar).map(|scalar| scalar.style);
     if styles.clone().any(|style| style == ScalarStyle::Plain) {
         return ScalarStyle::Plain;

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use serde_saphyr::granit_parser::{ScalarStyle, StructureStyle};
 
-use super::lines::{is_first_on_line, line_indentation, line_up_to, text_after, text_before};
+use super::lines::{is_first_on_line, line_indentation, line_text_before_offset, text_after, text_before};
 use super::node::{SourceNode, SourceNodeKind};
 use crate::yaml::build::parse_yaml;
 
@@ -151,7 +151,7 @@ fn format_string_scalar(text: &str, style: ScalarStyle) -> String {
 /// Returns true if a string can be written without quotes in any context. `yes`, `0755` and `a, b` need quotes.
 pub(super) fn can_be_unquoted(text: &str) -> bool {
     // Other YAML parsers read a string of digits and dashes as a date.
-    has_only_plain_scalar_characters(text)
+    has_only_characters_safe_without_quotes(text)
         && !text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-')
         && text.contains(|letter: char| letter.is_ascii_alphanumeric())
         && parse_yaml(&format!("a: {text}"))
@@ -159,7 +159,7 @@ pub(super) fn can_be_unquoted(text: &str) -> bool {
 }
 
 /// Returns true if `text` has no character with a special meaning inside an unquoted YAML scalar.
-pub(super) fn has_only_plain_scalar_characters(text: &str) -> bool {
+pub(super) fn has_only_characters_safe_without_quotes(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" -_./=+".contains(&byte))
 }
 
@@ -206,15 +206,15 @@ fn detect_indentation(
                 find_first_key(value).map(|first| first.range.start)
             }
             SourceNodeKind::Sequence(_, StructureStyle::Block) if dash_indent.is_none() => {
-                let column = line_up_to(text, key.range.start).len();
+                let column = line_text_before_offset(text, key.range.start).len();
                 *dash_indent = line_indentation(text, value.range.start).len().checked_sub(column);
                 None
             }
             _ => None,
         };
         if let Some(nested) = nested.filter(|nested| is_first_on_line(text, *nested)) {
-            let indent = line_up_to(text, nested);
-            let length = indent.len().saturating_sub(line_up_to(text, key.range.start).len());
+            let indent = line_text_before_offset(text, nested);
+            let length = indent.len().saturating_sub(line_text_before_offset(text, key.range.start).len());
             *indent_step = Some(text_before(indent, length).to_owned()).filter(|indent_step| !indent_step.is_empty());
         }
         detect_indentation(text, value, indent_step, dash_indent);

@@ -32,13 +32,13 @@ pub(super) fn find_line_end(text: &str, offset: usize) -> usize {
 }
 
 /// Returns the text from the start of the line up to `offset`.
-pub(super) fn line_up_to(text: &str, offset: usize) -> &str {
+pub(super) fn line_text_before_offset(text: &str, offset: usize) -> &str {
     text_before(text, offset).rsplit('\n').next().unwrap_or_default()
 }
 
 /// Returns the indentation of the line that contains `offset`.
 pub(super) fn line_indentation(text: &str, offset: usize) -> &str {
-    let line = line_up_to(text, offset);
+    let line = line_text_before_offset(text, offset);
     text_before(line, line.len() - line.trim_start_matches([' ', '\t']).len())
 }
 
@@ -48,7 +48,7 @@ pub(super) fn is_first_on_line(text: &str, offset: usize) -> bool {
 }
 
 /// Returns the line break (LF or CRLF) of the line that contains `offset`. A file may mix both kinds.
-pub(super) fn line_break_at(text: &str, offset: usize) -> &'static str {
+pub(super) fn line_ending_style_at(text: &str, offset: usize) -> &'static str {
     let end = find_line_end(text, offset);
     let is_crlf = if end < text.len() { text_after(text, end).starts_with('\r') } else { text.contains("\r\n") };
     if is_crlf { "\r\n" } else { "\n" }

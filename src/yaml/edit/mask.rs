@@ -14,7 +14,7 @@ use super::node::{Scalar, SourceNode, SourceNodeKind, SourceTree};
 /// text is not exactly one document.
 pub(crate) fn redact_document(text: &str, placeholder: &str, redact: fn(&Value) -> Value) -> Option<String> {
     let root = SourceTree::parse(text)?.root;
-    let redacted = redact(&node_to_json(&root));
+    let redacted = redact(&node_to_json_with_unresolved_scalars(&root));
     let mut mask = YamlRedactor { text, placeholder, secret_anchors: BTreeSet::new(), splices: Vec::new() };
     // An anchor may be visited before the alias that marks it as secret, so a second pass may be needed.
     mask.redact_node(&root, &redacted, false);
@@ -26,17 +26,18 @@ pub(crate) fn redact_document(text: &str, placeholder: &str, redact: fn(&Value) 
 }
 
 /// Converts a node to JSON, in which an alias is the string `*` and every scalar but a boolean is a string.
-fn node_to_json(node: &SourceNode) -> Value {
+fn node_to_json_with_unresolved_scalars(node: &SourceNode) -> Value {
     match &node.kind {
         SourceNodeKind::Scalar(scalar) if node.range.is_empty() && scalar.header.is_none() => Value::Null,
         SourceNodeKind::Scalar(scalar) => {
             scalar.text.parse::<bool>().map_or_else(|_| Value::from(&*scalar.text), Value::from)
         }
         SourceNodeKind::Alias(_) => Value::from("*"),
-        SourceNodeKind::Mapping(entries, _) => {
-            entries.iter().map(|(key, value)| (key.scalar_text(), node_to_json(value))).collect()
-        }
-        SourceNodeKind::Sequence(items, _) => items.iter().map(node_to_json).collect(),
+        SourceNodeKind::Mapping(entries, _) => entries
+            .iter()
+            .map(|(key, value)| (key.scalar_text(), node_to_json_with_unresolved_scalars(value)))
+            .collect(),
+        SourceNodeKind::Sequence(items, _) => items.iter().map(node_to_json_with_unresolved_scalars).collect(),
     }
 }
 
@@ -66,13 +67,14 @@ impl YamlRedactor<'_> {
             }
             SourceNodeKind::Alias(anchor) if *redacted != "*" => drop(self.secret_anchors.insert(*anchor)),
             SourceNodeKind::Scalar(scalar)
-                if !node.range.is_empty() && (is_wholly_secret || node_to_json(node) != *redacted) =>
+                if !node.range.is_empty()
+                    && (is_wholly_secret || node_to_json_with_unresolved_scalars(node) != *redacted) =>
             {
                 let written = self.text.get(node.range.clone()).unwrap_or_default();
                 let masked = redacted
                     .as_str()
                     .filter(|_| !is_wholly_secret)
-                    .and_then(|redacted| format_redacted_scalar(written, scalar, redacted));
+                    .and_then(|redacted| format_redacted_scalar_keeping_line_count(written, scalar, redacted));
                 self.splices
                     .push((node.range.clone(), masked.unwrap_or_else(|| self.replace_lines_with_placeholder(written))));
             }
@@ -89,7 +91,7 @@ impl YamlRedactor<'_> {
 
 /// Formats `redacted` as the replacement for a scalar's source text; `None` if the replacement can't have the same
 /// number of lines.
-fn format_redacted_scalar(source_text: &str, scalar: &Scalar, redacted: &str) -> Option<String> {
+fn format_redacted_scalar_keeping_line_count(source_text: &str, scalar: &Scalar, redacted: &str) -> Option<String> {
     match scalar.style {
         ScalarStyle::Literal if redacted.split('\n').count() == scalar.text.split('\n').count() => {
             let pairs = scalar.text.split('\n').zip(redacted.split('\n')).skip_while(|(line, _)| line.is_empty());

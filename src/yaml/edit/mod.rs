@@ -11,7 +11,7 @@ mod mask;
 mod node;
 mod string;
 
-pub(crate) use self::editor::{ObjectEdit, edit_document, edit_document_allowing_aliases};
+pub(crate) use self::editor::{ObjectEdit, edit_document, edit_document_including_anchored_values};
 pub(crate) use self::error::EditError;
 pub(crate) use self::layout::format_as_block_yaml;
 pub(crate) use self::mask::redact_document;

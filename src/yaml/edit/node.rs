@@ -82,7 +82,8 @@ impl<'a> SourceTreeParser<'a> {
             Event::Scalar(text, style, anchor, _) => {
                 let mut scalar = Scalar { text, style, header: None };
                 let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
-                let range = if is_block { self.find_block_scalar_range(&mut scalar, range)? } else { range };
+                let range =
+                    if is_block { self.set_block_scalar_header_and_trim_range(&mut scalar, range)? } else { range };
                 SourceNode { range, anchor, kind: SourceNodeKind::Scalar(scalar) }
             }
             Event::Alias(anchor) => {
@@ -122,7 +123,7 @@ impl<'a> SourceTreeParser<'a> {
 
     /// Sets `scalar.header`, and returns the range of the block scalar without trailing blank lines that are not part
     /// of its value.
-    fn find_block_scalar_range(&self, scalar: &mut Scalar, range: Range<usize>) -> Option<Range<usize>> {
+    fn set_block_scalar_header_and_trim_range(&self, scalar: &mut Scalar, range: Range<usize>) -> Option<Range<usize>> {
         let header = self.find_block_scalar_header()?;
         let written = self.text.get(range.clone())?.trim_end_matches([' ', '\t', '\r', '\n']);
         let start = if written.is_empty() { header.end } else { range.start };

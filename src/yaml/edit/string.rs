@@ -6,20 +6,23 @@ use serde_json::Value;
 use serde_saphyr::granit_parser::ScalarStyle;
 use similar::{Algorithm, DiffTag, capture_diff_slices};
 
-use super::layout::{can_be_unquoted, has_only_plain_scalar_characters};
-use super::lines::{Splice, find_line_end, line_break_at, line_indentation, line_up_to, text_after, text_before};
+use super::layout::{can_be_unquoted, has_only_characters_safe_without_quotes};
+use super::lines::{
+    Splice, find_line_end, line_ending_style_at, line_indentation, line_text_before_offset, text_after, text_before,
+};
 use super::node::{Scalar, SourceNode};
 
 /// Returns the text replacements that change a scalar's value to `new_value`; `None` if the whole scalar must be
 /// rewritten.
-pub(super) fn edit_string_in_place(
+pub(super) fn splices_for_partial_string_edit(
     text: &str,
     node: &SourceNode,
     scalar: &Scalar,
     new_value: &str,
 ) -> Option<Vec<Splice>> {
     let old = &*scalar.text;
-    let written = AlignedScalar { text, node, scalar, characters: align_value_with_source(text, node, scalar)? };
+    let written =
+        SourceMappedScalar { text, node, scalar, characters: map_non_blank_characters_to_source(text, node, scalar)? };
     if scalar.style == ScalarStyle::Plain
         && !(new_value.contains(' ') && old.contains(' ') || can_be_unquoted(new_value))
     {
@@ -34,7 +37,7 @@ pub(super) fn edit_string_in_place(
     let (mut splices, mut start) = (Vec::new(), 0);
     for (old, new) in old_lines.iter().zip(&new_lines).take(last + 1) {
         if old != new {
-            let (range, replacement) = find_changed_range(old, new);
+            let (range, replacement) = find_changed_range_and_replacement(old, new);
             splices.push((
                 written.to_source_offset(start + range.start)?..written.to_source_offset(start + range.end)?,
                 written.escape_for_style(replacement)?,
@@ -43,14 +46,18 @@ pub(super) fn edit_string_in_place(
         start += old.len() + 1;
     }
     if !added.is_empty() {
-        splices.push(written.append_lines(start - 1, added)?);
+        splices.push(written.splice_to_append_lines(start - 1, added)?);
     }
     Some(splices)
 }
 
 /// Returns the text replacements that insert lines into a literal block (`|`). Returns `None` if the scalar has another
 /// style, if `new_value` has no more lines, or if its new lines are only appended at the end.
-pub(super) fn insert_lines_into_literal_block(text: &str, scalar: &Scalar, new_value: &str) -> Option<Vec<Splice>> {
+pub(super) fn splices_to_insert_lines_mid_literal_block(
+    text: &str,
+    scalar: &Scalar,
+    new_value: &str,
+) -> Option<Vec<Splice>> {
     let header = scalar.header.as_ref().filter(|_| scalar.style == ScalarStyle::Literal)?;
     let old = &*scalar.text;
     let [old_lines, new_lines] =
@@ -65,8 +72,8 @@ pub(super) fn insert_lines_into_literal_block(text: &str, scalar: &Scalar, new_v
         ends.push(find_line_end(text, end + text_after(text, end).find('\n')? + 1));
     }
     let (index, first) = old_lines.iter().enumerate().find(|(_, line)| !line.is_empty())?;
-    let indent = line_up_to(text, *ends.get(index + 1)?).strip_suffix(*first)?;
-    let newline = line_break_at(text, header.end);
+    let indent = line_text_before_offset(text, *ends.get(index + 1)?).strip_suffix(*first)?;
+    let newline = line_ending_style_at(text, header.end);
     let mut splices = Vec::new();
     for operation in capture_diff_slices(Algorithm::Myers, &old_lines, &new_lines) {
         let (tag, removed, inserted) = operation.as_tag_tuple();
@@ -81,31 +88,31 @@ pub(super) fn insert_lines_into_literal_block(text: &str, scalar: &Scalar, new_v
 
 /// Returns the range of `old` that differs from `new`, and its replacement. An insertion is placed directly after a
 /// word, not after a space.
-fn find_changed_range<'n>(old: &str, new: &'n str) -> (Range<usize>, &'n str) {
-    let suffix = common_prefix_bytes(old.chars().rev().zip(new.chars().rev()));
+fn find_changed_range_and_replacement<'n>(old: &str, new: &'n str) -> (Range<usize>, &'n str) {
+    let suffix = byte_length_of_leading_equal_pairs(old.chars().rev().zip(new.chars().rev()));
     let (old, new) = (text_before(old, old.len() - suffix), text_before(new, new.len() - suffix));
-    let prefix = common_prefix_bytes(old.chars().zip(new.chars()));
+    let prefix = byte_length_of_leading_equal_pairs(old.chars().zip(new.chars()));
     (prefix..old.len(), text_after(new, prefix))
 }
 
-fn common_prefix_bytes(pairs: impl Iterator<Item = (char, char)>) -> usize {
+fn byte_length_of_leading_equal_pairs(pairs: impl Iterator<Item = (char, char)>) -> usize {
     pairs.take_while(|(first, second)| first == second).map(|(letter, _)| letter.len_utf8()).sum()
 }
 
 /// A character that is not white space, with its byte range in a scalar's value and in the source text.
-struct AlignedCharacter {
+struct SourceMappedCharacter {
     value_range: Range<usize>,
     source_range: Range<usize>,
 }
 
-struct AlignedScalar<'a> {
+struct SourceMappedScalar<'a> {
     text: &'a str,
     node: &'a SourceNode<'a>,
     scalar: &'a Scalar<'a>,
-    characters: Vec<AlignedCharacter>,
+    characters: Vec<SourceMappedCharacter>,
 }
 
-impl AlignedScalar<'_> {
+impl SourceMappedScalar<'_> {
     /// Converts an offset in the scalar's value to an offset in the source text; `None` unless the offset is next to a
     /// character that is not white space.
     fn to_source_offset(&self, value_offset: usize) -> Option<usize> {
@@ -123,21 +130,21 @@ impl AlignedScalar<'_> {
             ScalarStyle::DoubleQuoted => Some(escape_for_double_quotes(text)),
             _ if text.contains(char::is_control) => None,
             ScalarStyle::SingleQuoted => Some(text.replace('\'', "''")),
-            ScalarStyle::Plain => has_only_plain_scalar_characters(text).then(|| text.to_owned()),
+            ScalarStyle::Plain => has_only_characters_safe_without_quotes(text).then(|| text.to_owned()),
             ScalarStyle::Literal | ScalarStyle::Folded => Some(text.to_owned()),
         }
     }
 
     /// Returns the text replacement that appends `lines` after the scalar's last line, which ends at `value_offset`;
     /// `None` if the scalar's style does not allow that.
-    fn append_lines(&self, value_offset: usize, lines: &[&str]) -> Option<Splice> {
+    fn splice_to_append_lines(&self, value_offset: usize, lines: &[&str]) -> Option<Splice> {
         let (first, last) = (self.characters.first()?, self.characters.last()?);
         let at = if self.scalar.header.is_some() {
             find_line_end(self.text, last.source_range.end)
         } else {
             self.to_source_offset(value_offset)?
         };
-        let newline = line_break_at(self.text, at);
+        let newline = line_ending_style_at(self.text, at);
         // The last line may be indented further than the block.
         let own_indent = line_indentation(&self.scalar.text, last.value_range.start).len();
         let indent = line_indentation(self.text, last.source_range.start);
@@ -167,16 +174,20 @@ fn escape_for_double_quotes(text: &str) -> String {
 
 /// Pairs each non-blank character of a scalar's value with its range in the source text. This works because every
 /// scalar style keeps those characters in order, and changes only white space.
-fn align_value_with_source(text: &str, node: &SourceNode, scalar: &Scalar) -> Option<Vec<AlignedCharacter>> {
+fn map_non_blank_characters_to_source(
+    text: &str,
+    node: &SourceNode,
+    scalar: &Scalar,
+) -> Option<Vec<SourceMappedCharacter>> {
     let quote = usize::from(matches!(scalar.style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted));
     let (mut at, end) = (node.range.start + quote, node.range.end.checked_sub(quote)?);
     let mut in_value = scalar.text.char_indices().filter(|(_, letter)| !letter.is_ascii_whitespace());
     let mut letters = Vec::new();
     while at < end {
-        let (length, is_blank) = measure_first_source_character(text_after(text, at), scalar.style)?;
+        let (length, is_blank) = first_character_length_and_is_blank(text_after(text, at), scalar.style)?;
         if !is_blank {
             let (start, letter) = in_value.next()?;
-            letters.push(AlignedCharacter {
+            letters.push(SourceMappedCharacter {
                 value_range: start..start + letter.len_utf8(),
                 source_range: at..at + length,
             });
@@ -187,7 +198,7 @@ fn align_value_with_source(text: &str, node: &SourceNode, scalar: &Scalar) -> Op
 }
 
 /// Returns the byte length of the first character or escape sequence of `source`, and true if that is white space.
-fn measure_first_source_character(source: &str, style: ScalarStyle) -> Option<(usize, bool)> {
+fn first_character_length_and_is_blank(source: &str, style: ScalarStyle) -> Option<(usize, bool)> {
     Some(match (style, source.as_bytes()) {
         (ScalarStyle::SingleQuoted, [b'\'', ..]) => (2, false),
         (ScalarStyle::DoubleQuoted, [b'\\', b'x', ..]) => (4, false),

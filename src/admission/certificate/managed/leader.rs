@@ -43,7 +43,7 @@ impl CertificateLeader {
                 self.watch.wait_for_change().await;
                 continue;
             };
-            self.lease.set_owner(OwnerReference {
+            self.lease.set_owner_reference(OwnerReference {
                 api_version: "v1".to_owned(),
                 kind: "Secret".to_owned(),
                 name: self.watch.api.names.secret.clone(),

@@ -17,7 +17,9 @@ use tokio::task::JoinSet;
 
 use super::issue::SecretChange;
 use super::state::{StoredSecret, Webhook};
-use crate::cluster::{ApiError, KindWatchState, await_request_with_timeout, create_watch_state_channel, watch_kind};
+use crate::cluster::{
+    ApiError, KindWatchState, await_request_with_timeout, create_watch_state_channel, watch_kind_forever,
+};
 use crate::kubernetes::{array_at, text_at};
 
 /// The timeout for one request to the API server.
@@ -181,11 +183,13 @@ impl CertificateWatch {
         let mut tasks = JoinSet::new();
         let (sender, secret) = create_watch_state_channel();
         let config = watch_config_for_name(&objects.names.secret);
-        tasks.spawn(watch_kind(objects.secrets.clone(), config, sender, |secret| Some(to_stored_secret(secret))));
+        tasks.spawn(watch_kind_forever(objects.secrets.clone(), config, sender, |secret| {
+            Some(to_stored_secret(secret))
+        }));
         let configurations = objects.configurations.clone().map(|api| {
             let (sender, receiver) = create_watch_state_channel();
             let config = watch_config_for_name(&objects.names.configuration);
-            tasks.spawn(watch_kind(api, config, sender, |object| Some(to_webhook_configuration(object))));
+            tasks.spawn(watch_kind_forever(api, config, sender, |object| Some(to_webhook_configuration(object))));
             receiver
         });
         Self { api: objects, secret, configurations, _tasks: Arc::new(tasks) }

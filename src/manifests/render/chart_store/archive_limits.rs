@@ -42,7 +42,7 @@ impl ExceededChartLimit {
 /// the damage.
 pub(crate) fn check_archive_limits(archive: &Path) -> Result<(), ExceededChartLimit> {
     match File::open(archive) {
-        Ok(mut file) => ArchiveTotals::default().count_archive_contents(&mut file, 1),
+        Ok(mut file) => ArchiveTotals::default().add_archive_contents_and_check_limits(&mut file, 1),
         Err(_) => Ok(()),
     }
 }
@@ -74,7 +74,7 @@ struct ArchiveTotals {
 }
 
 impl ArchiveTotals {
-    fn count_archive_contents(
+    fn add_archive_contents_and_check_limits(
         &mut self,
         packed: &mut dyn Read,
         nesting_depth: usize,
@@ -88,9 +88,9 @@ impl ArchiveTotals {
         for mut entry in archive.entries().into_iter().flatten().map_while(Result::ok) {
             check_path_limits(&entry.path_bytes())?;
             let path = String::from_utf8_lossy(&entry.path_bytes()).replace('\\', "/");
-            self.count_entry_and_parent_folders(&mut folders, &path)?;
+            self.add_entry_with_new_parents_and_check_limit(&mut folders, &path)?;
             if is_packaged_subchart(Path::new(&path)) {
-                self.count_archive_contents(&mut entry, nesting_depth + 1)?;
+                self.add_archive_contents_and_check_limits(&mut entry, nesting_depth + 1)?;
             }
         }
         self.bytes += allowed - archive.into_inner().limit();
@@ -98,7 +98,7 @@ impl ArchiveTotals {
     }
 
     /// Counts an entry and each parent folder not yet seen, because an archive need not list its folders.
-    fn count_entry_and_parent_folders(
+    fn add_entry_with_new_parents_and_check_limit(
         &mut self,
         seen_folders: &mut BTreeSet<String>,
         mut path: &str,

@@ -25,11 +25,11 @@ pub(crate) struct RemoteChart {
 
 impl RemoteChart {
     /// Creates a chart reference whose source object, such as `HelmRepository bitnami`, is not among the manifests.
-    pub(crate) fn with_missing_source_object(source_name: &str, name: String, version: String) -> Self {
+    pub(crate) fn from_source_object_absent_from_manifests(source_name: &str, name: String, version: String) -> Self {
         Self { repository: format!("{MISSING_SOURCE_PREFIX}{source_name}"), name, version, is_plain_http: false }
     }
 
-    pub(crate) fn missing_source_object_name(&self) -> Option<&str> {
+    pub(crate) fn source_object_name_if_absent_from_manifests(&self) -> Option<&str> {
         self.repository.strip_prefix(MISSING_SOURCE_PREFIX)
     }
 
@@ -56,7 +56,7 @@ impl RemoteChart {
     }
 
     /// Returns true if the chart's address names one of `publishers`, either in the host or as a folder of a mirror.
-    pub(crate) fn is_from_any_publisher(&self, publishers: &[String]) -> bool {
+    pub(crate) fn address_names_any_of_publishers(&self, publishers: &[String]) -> bool {
         let address = format!("{}/{}", self.repository, self.name);
         let above = address.trim_end_matches('/').rsplit_once('/').map_or("", |(above, _)| above);
         above.split(['/', '.', ':', '@', ' ']).any(|word| publishers.contains(&normalize_publisher_name(word)))

@@ -16,7 +16,7 @@ use sha2::{Digest as _, Sha256};
 use super::archive::read_chart_yaml;
 use super::archive_limits::ExceededChartLimit;
 use super::remote_chart::{RemoteChart, parse_publisher_from_url};
-use super::version::{VersionRange, measure_version_distance, parse_version};
+use super::version::{VersionRange, parse_version, version_distance_as_sort_key};
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::files::CHART;
 use crate::manifests::render::sources::paths::{ReadablePath, ResolvePathError};
@@ -94,7 +94,7 @@ impl ChartStore {
     }
 
     /// Lists the folder of the newest version of each chart, by name and publishers. Archives are omitted.
-    pub(in crate::manifests::render) fn list_folders_of_newest_charts(&self) -> Vec<ReadablePath> {
+    pub(in crate::manifests::render) fn list_newest_unpacked_folder_of_each_chart(&self) -> Vec<ReadablePath> {
         let mut charts: Vec<&StoredChart> =
             self.charts.iter().filter(|chart| !is_chart_archive(&chart.place)).collect();
         charts.sort_by_key(|&chart| (&chart.name, &chart.publishers, Reverse(&chart.version)));
@@ -104,23 +104,26 @@ impl ChartStore {
 
     /// Finds the canonical folder of the newest unpacked chart with this name; `None` if there is no such chart, or if
     /// several publishers have one.
-    pub(crate) fn find_folder_of_newest_chart(&self, chart_name: &str) -> Option<PathBuf> {
+    pub(crate) fn find_newest_unpacked_folder_if_one_publisher(&self, chart_name: &str) -> Option<PathBuf> {
         let named: Vec<&StoredChart> = self.charts.iter().filter(|chart| chart.name == chart_name).collect();
-        let mut folders = self.list_folders_of_newest_charts();
+        let mut folders = self.list_newest_unpacked_folder_of_each_chart();
         folders.retain(|folder| named.iter().any(|chart| chart.place.canonical == folder.canonical));
         if folders.len() == 1 { folders.pop().map(|folder| folder.canonical) } else { None }
     }
 
     /// Chooses the stored chart that best matches `requested` in publisher and version: the newest in the requested
     /// range, or else the nearest version. Returns `None` if no stored chart has the name.
-    pub(in crate::manifests::render) fn choose_best_match(&self, requested: &RemoteChart) -> Option<ChosenChart> {
+    pub(in crate::manifests::render) fn choose_stored_chart_closest_to_request(
+        &self,
+        requested: &RemoteChart,
+    ) -> Option<ChosenChart> {
         let range = VersionRange::parse(&requested.version);
         let is_allowed = |chart: &StoredChart| range.as_ref().is_some_and(|range| range.allows(&chart.version));
         let mut choices = Vec::new();
         for chart in self.charts.iter().filter(|chart| chart.name == requested.chart_name()) {
             let fit = match (
                 is_allowed(chart),
-                requested.is_from_any_publisher(&chart.publishers),
+                requested.address_names_any_of_publishers(&chart.publishers),
                 chart.publishers.is_empty(),
             ) {
                 (true, true, _) => ChartMatchQuality::AsRequested,
@@ -144,8 +147,10 @@ impl ChartStore {
         }
         let target = range.as_ref().and_then(VersionRange::first_mentioned_version);
         choices.into_iter().min_by_key(|ChosenChart { chart, fit, .. }| {
-            let distance =
-                target.as_ref().filter(|_| !is_allowed(chart)).map(|to| measure_version_distance(&chart.version, to));
+            let distance = target
+                .as_ref()
+                .filter(|_| !is_allowed(chart))
+                .map(|to| version_distance_as_sort_key(&chart.version, to));
             (*fit, distance, Reverse(chart.version.clone()))
         })
     }
@@ -244,12 +249,12 @@ impl StoredChart {
         let name = fields.scalar_text_at("name");
         let version = parse_version(&fields.scalar_text_at("version")).filter(|_| !name.is_empty());
         let version = version.ok_or("its Chart.yaml needs a name, and a version such as 1.2.3")?;
-        Ok(Self { place: chart_path.clone(), name, version, publishers: list_publishers(fields) })
+        Ok(Self { place: chart_path.clone(), name, version, publishers: list_publishers_from_chart_yaml_urls(fields) })
     }
 }
 
 /// Lists the publishers that appear in the home, source and maintainer URLs of a `Chart.yaml`.
-pub(crate) fn list_publishers(chart_yaml: &YamlLayer) -> Vec<String> {
+pub(crate) fn list_publishers_from_chart_yaml_urls(chart_yaml: &YamlLayer) -> Vec<String> {
     let mut addresses = vec![chart_yaml.scalar_text_at("home")];
     addresses.extend(chart_yaml.list_items_at("sources").iter().filter_map(|source| scalar_to_string(&source.value)));
     addresses.extend(chart_yaml.list_items_at("maintainers").iter().map(|maintainer| maintainer.scalar_text_at("url")));

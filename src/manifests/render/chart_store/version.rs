@@ -29,7 +29,9 @@ impl VersionRange {
     /// accepts every version that is not a prerelease.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let text = text.split('@').next().unwrap_or_default();
-        Some(Self { alternatives: text.split("||").map(parse_conditions).collect::<Option<_>>()? })
+        Some(Self {
+            alternatives: text.split("||").map(parse_version_conditions_that_must_all_hold).collect::<Option<_>>()?,
+        })
     }
 
     pub(crate) fn allows(&self, version: &Version) -> bool {
@@ -70,7 +72,7 @@ impl VersionCondition {
     }
 }
 
-fn parse_conditions(text: &str) -> Option<Vec<VersionCondition>> {
+fn parse_version_conditions_that_must_all_hold(text: &str) -> Option<Vec<VersionCondition>> {
     let text = text.split_once(" - ").map_or_else(|| text.to_owned(), |(low, high)| format!(">={low} <={high}"));
     let (mut conditions, mut operator) = (Vec::new(), String::new());
     for word in text.split([' ', ',']) {
@@ -99,7 +101,7 @@ fn parse_conditions(text: &str) -> Option<Vec<VersionCondition>> {
 
 /// Returns a sort key for the distance of `version` from `target`. The first version number that differs has the most
 /// weight.
-pub(crate) fn measure_version_distance(version: &Version, target: &Version) -> [u64; 3] {
+pub(crate) fn version_distance_as_sort_key(version: &Version, target: &Version) -> [u64; 3] {
     // Among versions below the target, higher minor and patch numbers are nearer. Above the target, lower numbers are
     // nearer.
     let towards = |number: u64| if version < target { u64::MAX - number } else { number };

@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::argo::{find_values_path_in_repository, list_application_sources, read_application_releases};
-use super::expressions::{
-    ApplicationParameters, replace_template_expressions, split_at_first_expression, strip_leading_dots,
-    substitute_default_calls, substitute_parameters,
+use super::argo::{
+    list_application_sources, read_helm_releases_of_application, resolve_value_files_path_in_repository,
 };
-use super::fields::list_source_field_paths;
-use super::file_pattern::{DirEntryKind, find_entries_matching_glob, split_glob_at_wildcard_folder};
-use super::generators::{GeneratedApplication, generate_applications};
+use super::expressions::{
+    ApplicationParameters, replace_template_expressions, split_around_first_template_expression, strip_leading_dots,
+    substitute_default_and_dig_calls, substitute_parameters,
+};
+use super::fields::list_field_paths_of_argo_sources;
+use super::file_pattern::{DirEntryKind, find_entries_matching_glob, split_glob_into_literal_folder_and_rest};
+use super::generators::{GeneratedApplication, list_application_parameters_of_generator};
 use super::release::{ChartInstaller, DeclaredRelease};
 use crate::manifests::files::CHART;
 use crate::manifests::render::obstacle::RenderError;
@@ -25,7 +27,7 @@ const STRUCTURAL_KEYWORDS: [&str; 11] =
 /// The prefixes of template expressions that are meant for the chart's `tpl` function rather than for Argo CD.
 const HELM_EXPRESSION_PREFIXES: [&str; 5] = [".Release.", ".Values.", ".Chart.", "include ", "template "];
 
-pub(crate) fn read_application_set(installer: &ChartInstaller) -> Vec<DeclaredRelease> {
+pub(crate) fn read_helm_releases_of_application_set(installer: &ChartInstaller) -> Vec<DeclaredRelease> {
     let Some(shared) = installer.object.subtree_at_path("spec/template") else { return Vec::new() };
     let mut generators = installer.object.list_items_at("spec/generators");
     if generators.is_empty() {
@@ -46,19 +48,24 @@ pub(crate) fn read_application_set(installer: &ChartInstaller) -> Vec<DeclaredRe
         let searches_files = sources
             .iter()
             .any(|source| source.subtree_at_path("helm").is_some() || source.subtree_at_path("chart").is_some())
-            || find_redis_evidence_in_parameters(&generator.value) == RedisLikelihood::Server;
+            || estimate_redis_likelihood_from_parameters(&generator.value) == RedisLikelihood::Server;
         let first = releases.len();
         for GeneratedApplication { parameters, minimum_ruleset: since, is_partial } in
-            generate_applications(installer, generator, searches_files)
+            list_application_parameters_of_generator(installer, generator, searches_files)
         {
             let filled = substitute_parameters(&template, &parameters);
             let has_defaults = !is_partial && installer.object.scalar_text_at("spec/goTemplate") == "true";
-            let application =
-                shared.with_value(if has_defaults { substitute_default_calls(&filled, &parameters) } else { filled });
+            let application = shared.with_value(if has_defaults {
+                substitute_default_and_dig_calls(&filled, &parameters)
+            } else {
+                filled
+            });
             let known_parameters =
                 if parameters.is_empty() { (*generator.value).clone() } else { Value::Object(parameters) };
-            for application in expand_application_per_values_file(installer, application) {
-                for mut release in read_generated_application(installer, &application, &known_parameters) {
+            for application in copy_application_per_file_matching_templated_name(installer, application) {
+                for mut release in
+                    read_helm_releases_of_generated_application(installer, &application, &known_parameters)
+                {
                     release.minimum_ruleset = release.minimum_ruleset.max(since);
                     releases.push(release);
                 }
@@ -78,7 +85,7 @@ pub(crate) fn read_application_set(installer: &ChartInstaller) -> Vec<DeclaredRe
 
 /// Reads the Helm releases of one Application that an ApplicationSet generates. `known_parameters` holds the
 /// Application's parameters, or the generator's own YAML if no parameter is known.
-fn read_generated_application(
+fn read_helm_releases_of_generated_application(
     installer: &ChartInstaller,
     application: &YamlLayer,
     known_parameters: &Value,
@@ -86,7 +93,7 @@ fn read_generated_application(
     let is_go = installer.object.scalar_text_at("spec/goTemplate") == "true";
     let mut unresolved = UnresolvedExpressions { uses_go_template: is_go, ..UnresolvedExpressions::default() };
     let mut value = (*application.value).clone();
-    for path in list_source_field_paths(&application.value) {
+    for path in list_field_paths_of_argo_sources(&application.value) {
         if let Some(source) = value.pointer_mut(&format!("/{path}")) {
             unresolved.insert_placeholders_into_helm_values(source);
         }
@@ -98,21 +105,22 @@ fn read_generated_application(
         // Most `templatePatch`es only set labels or the sync policy, so a patch counts only if it may change a source.
         patch.value.as_str().is_none_or(|text| ["source", "toYaml", "toJson"].iter().any(|word| text.contains(word)))
     });
-    let mut releases = read_application_releases(installer, &application.with_value(value));
+    let mut releases = read_helm_releases_of_application(installer, &application.with_value(value));
     let folder = sources.iter().map(|source| source.scalar_text_at("path")).find(|path| !path.is_empty());
     let mut names = vec![application.scalar_text_at("metadata/name"), folder.unwrap_or_default()];
     names.retain(|name| !name.is_empty() && !name.contains("{{"));
     for release in &mut releases {
         release.application = (!names.is_empty()).then(|| names.join(" in "));
         if is_patched || unresolved.is_structural || !names_chart {
-            release.compute_redis_evidence();
+            release.compute_and_cache_redis_likelihood();
             release.invocation = Err(RenderError::Unsupported("its template is filled in by Argo CD".to_owned()));
         }
         if let Ok(invocation) = &mut release.invocation {
             invocation.placeholders.clone_from(&unresolved.placeholders);
         }
         if !names_chart {
-            release.redis_evidence = release.redis_evidence.max(find_redis_evidence_in_parameters(known_parameters));
+            release.redis_evidence =
+                release.redis_evidence.max(estimate_redis_likelihood_from_parameters(known_parameters));
         }
     }
     releases
@@ -120,17 +128,20 @@ fn read_generated_application(
 
 /// Creates an Application for each existing file that matches a templated values file name, such as
 /// `values-{{env}}.yaml`. Returns only the unchanged `application` if no file matches.
-fn expand_application_per_values_file(installer: &ChartInstaller, application: YamlLayer) -> Vec<YamlLayer> {
+fn copy_application_per_file_matching_templated_name(
+    installer: &ChartInstaller,
+    application: YamlLayer,
+) -> Vec<YamlLayer> {
     for source in list_application_sources(&application) {
         for path in source.list_items_at("helm/valueFiles").iter().filter_map(|file| scalar_to_string(&file.value)) {
-            let Some((before, expression, after)) = split_at_first_expression(&path) else { continue };
+            let Some((before, expression, after)) = split_around_first_template_expression(&path) else { continue };
             let pattern = format!("{before}*{after}");
-            let Some((folder, rest)) =
-                split_glob_at_wildcard_folder(&pattern).filter(|_| !after.is_empty() && !after.contains("{{"))
+            let Some((folder, rest)) = split_glob_into_literal_folder_and_rest(&pattern)
+                .filter(|_| !after.is_empty() && !after.contains("{{"))
             else {
                 continue;
             };
-            let matching_files = find_values_path_in_repository(installer, &source, folder)
+            let matching_files = resolve_value_files_path_in_repository(installer, &source, folder)
                 .map(|folder| find_entries_matching_glob(&folder, rest, DirEntryKind::Files));
             let mut filled = Vec::new();
             for (name, _) in matching_files.into_iter().flatten().filter(|(name, _)| name != CHART) {
@@ -180,10 +191,11 @@ impl UnresolvedExpressions {
             // An expression that is alone on a line of YAML stands for a whole block.
             let mut lines = value.as_str().unwrap_or_default().lines().map(str::trim);
             self.is_structural |= lines.any(|line| {
-                split_at_first_expression(line).is_some_and(|parts| self.is_expression_a_whole_yaml_block(parts))
+                split_around_first_template_expression(line)
+                    .is_some_and(|parts| self.is_expression_a_whole_yaml_block(parts))
             });
             *value = replace_template_expressions(value, &mut |expression| {
-                self.replace_expression_with_placeholder(expression)
+                self.record_and_return_placeholder_for_expression(expression)
             });
         }
     }
@@ -200,7 +212,7 @@ impl UnresolvedExpressions {
             && (expression.contains(' ') || HELM_EXPRESSION_PREFIXES.iter().any(|start| expression.starts_with(start)))
     }
 
-    fn replace_expression_with_placeholder(&mut self, expression: &str) -> Option<String> {
+    fn record_and_return_placeholder_for_expression(&mut self, expression: &str) -> Option<String> {
         if self.is_expression_meant_for_helm(expression) {
             return None;
         }
@@ -226,11 +238,13 @@ fn parse_quoted_string(expression: &str) -> Option<&str> {
     between('`').or_else(|| between('"'))
 }
 
-fn find_redis_evidence_in_parameters(parameters: &Value) -> RedisLikelihood {
+fn estimate_redis_likelihood_from_parameters(parameters: &Value) -> RedisLikelihood {
     match parameters {
-        Value::String(text) => RedisLikelihood::from_name(text),
-        Value::Array(items) => items.iter().map(find_redis_evidence_in_parameters).max().unwrap_or_default(),
-        Value::Object(fields) => fields.values().map(find_redis_evidence_in_parameters).max().unwrap_or_default(),
+        Value::String(text) => RedisLikelihood::from_chart_or_image_name(text),
+        Value::Array(items) => items.iter().map(estimate_redis_likelihood_from_parameters).max().unwrap_or_default(),
+        Value::Object(fields) => {
+            fields.values().map(estimate_redis_likelihood_from_parameters).max().unwrap_or_default()
+        }
         _ => RedisLikelihood::Absent,
     }
 }

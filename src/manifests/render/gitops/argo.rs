@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::fields::{list_source_field_paths, minimum_ruleset_for_application};
-use super::file_pattern::{DirEntryKind, find_entries_matching_glob, split_glob_at_wildcard_folder};
+use super::fields::{list_field_paths_of_argo_sources, ruleset_required_for_application_to_fail_run};
+use super::file_pattern::{DirEntryKind, find_entries_matching_glob, split_glob_into_literal_folder_and_rest};
 use super::release::{ChartInstaller, DeclaredRelease};
 use crate::manifests::files::CHART;
 use crate::manifests::render::chart_store::remote_chart::RemoteChart;
@@ -17,7 +17,10 @@ use crate::manifests::render::trace::layer::{YamlLayer, scalar_to_string};
 
 /// Returns a release for each source of the Application that is a chart, or that is in another repository and may be a
 /// chart.
-pub(crate) fn read_application_releases(installer: &ChartInstaller, application: &YamlLayer) -> Vec<DeclaredRelease> {
+pub(crate) fn read_helm_releases_of_application(
+    installer: &ChartInstaller,
+    application: &YamlLayer,
+) -> Vec<DeclaredRelease> {
     let mut releases = Vec::new();
     for source in list_application_sources(application) {
         let (chart, path) = (source.scalar_text_at("chart"), source.scalar_text_at("path"));
@@ -36,26 +39,34 @@ pub(crate) fn read_application_releases(installer: &ChartInstaller, application:
             ("", false) => path.replace('/', " "),
             (chart, false) => chart.to_owned(),
         };
-        let values: Vec<YamlLayer> = find_inline_values(&source).into_iter().collect();
-        let chart = resolve_source_chart(installer, &source);
+        let values: Vec<YamlLayer> = find_inline_helm_values(&source).into_iter().collect();
+        let chart = resolve_chart_of_argo_source(installer, &source);
         let invocation = chart.clone().and_then(|chart| build_helm_invocation(installer, application, &source, chart));
-        let release = DeclaredRelease::new(&name, &values, invocation).with_fallback_chart(chart.ok());
-        releases
-            .push(DeclaredRelease { minimum_ruleset: minimum_ruleset_for_application(&application.value), ..release });
+        let release = DeclaredRelease::new(&name, &values, invocation).with_chart_if_invocation_is_error(chart.ok());
+        releases.push(DeclaredRelease {
+            minimum_ruleset: ruleset_required_for_application_to_fail_run(&application.value),
+            ..release
+        });
     }
     releases
 }
 
 pub(crate) fn list_application_sources(application: &YamlLayer) -> Vec<YamlLayer> {
-    list_source_field_paths(&application.value).iter().filter_map(|path| application.subtree_at_path(path)).collect()
+    list_field_paths_of_argo_sources(&application.value)
+        .iter()
+        .filter_map(|path| application.subtree_at_path(path))
+        .collect()
 }
 
 /// Returns the Helm values written inside an Argo CD source. If both fields are set, `valuesObject` replaces `values`.
-fn find_inline_values(argo_source: &YamlLayer) -> Option<YamlLayer> {
+fn find_inline_helm_values(argo_source: &YamlLayer) -> Option<YamlLayer> {
     argo_source.subtree_at_path("helm/valuesObject").or_else(|| argo_source.subtree_at_path("helm/values"))
 }
 
-fn resolve_source_chart(installer: &ChartInstaller, argo_source: &YamlLayer) -> Result<ChartSource, RenderError> {
+fn resolve_chart_of_argo_source(
+    installer: &ChartInstaller,
+    argo_source: &YamlLayer,
+) -> Result<ChartSource, RenderError> {
     let (repository, name) = (argo_source.scalar_text_at("repoURL"), argo_source.scalar_text_at("chart"));
     if name.is_empty() && !repository.starts_with("oci://") {
         return installer.find_chart_in_repository(&argo_source.scalar_text_at("path"));
@@ -66,9 +77,9 @@ fn resolve_source_chart(installer: &ChartInstaller, argo_source: &YamlLayer) -> 
 
 /// An Argo CD source, followed by the `.argocd-source*.yaml` files in its chart's folder. Later layers override earlier
 /// layers.
-struct SourceWithOverrides(Vec<YamlLayer>);
+struct ArgoSourceWithOverrideFiles(Vec<YamlLayer>);
 
-impl SourceWithOverrides {
+impl ArgoSourceWithOverrideFiles {
     fn new(source: &YamlLayer, chart: &ChartSource, application_name: &str) -> Self {
         let mut layers = vec![source.clone()];
         if let ChartSource::Local(chart) = chart {
@@ -98,7 +109,7 @@ impl SourceWithOverrides {
     }
 
     /// Returns the `valuesObject` maps of all layers, which Argo CD merges; if there is none, the `values` text.
-    fn list_inline_values(&self) -> Vec<YamlLayer> {
+    fn list_inline_helm_values(&self) -> Vec<YamlLayer> {
         let maps: Vec<YamlLayer> =
             self.0.iter().filter_map(|layer| layer.subtree_at_path("helm/valuesObject")).collect();
         if maps.is_empty() { self.find_field("helm/values").into_iter().collect() } else { maps }
@@ -113,20 +124,20 @@ fn build_helm_invocation(
 ) -> Result<HelmInvocation, RenderError> {
     let (name, destination) =
         (application.scalar_text_at("metadata/name"), application.scalar_text_at("spec/destination/namespace"));
-    let fields = SourceWithOverrides::new(argo_source, &chart, &name);
+    let fields = ArgoSourceWithOverrideFiles::new(argo_source, &chart, &name);
     if let Some(field) = ["plugin", "helm/fileParameters"].into_iter().find(|field| fields.find_field(field).is_some())
     {
         return Err(RenderError::Unsupported(format!("its `{}` can't be applied", field.replace('/', "."))));
     }
     let names = [fields.read_field_text("helm/releaseName"), name.clone(), installer.name.name.clone()];
-    let release = names.into_iter().find(|name| is_nonempty_literal(name)).unwrap_or_default();
+    let release = names.into_iter().find(|name| is_nonempty_without_template_expression(name)).unwrap_or_default();
     let namespace = [fields.read_field_text("helm/namespace"), destination.clone()]
         .into_iter()
-        .find(|name| is_nonempty_literal(name));
+        .find(|name| is_nonempty_without_template_expression(name));
     let mut invocation = HelmInvocation::new(chart, &release, &namespace.unwrap_or_default());
     invocation.application = Some(Arc::clone(&application.value));
-    invocation.capabilities.kube_version =
-        Some(fields.read_field_text("helm/kubeVersion")).filter(|version| is_nonempty_literal(version));
+    invocation.capabilities.kube_version = Some(fields.read_field_text("helm/kubeVersion"))
+        .filter(|version| is_nonempty_without_template_expression(version));
     invocation.capabilities.api_versions = fields
         .list_field_items("helm/apiVersions")
         .iter()
@@ -141,24 +152,28 @@ fn build_helm_invocation(
     ];
     let is_optional = fields.read_field_text("helm/ignoreMissingValueFiles") == "true";
     let files = fields.list_field_items("helm/valueFiles");
-    let paths: Vec<String> =
-        files.iter().map(|file| expand_build_variables(file.value.as_str().unwrap_or_default(), &variables)).collect();
+    let paths: Vec<String> = files
+        .iter()
+        .map(|file| expand_argocd_build_env_variables(file.value.as_str().unwrap_or_default(), &variables))
+        .collect();
     for path in &paths {
         let mut matching_files = resolve_values_files(installer, argo_source, &invocation, path, is_optional)?;
-        if split_glob_at_wildcard_folder(path).is_some() {
+        if split_glob_into_literal_folder_and_rest(path).is_some() {
             // A values file that is also listed without a wildcard keeps the position of that explicit entry.
-            let explicit_files: Vec<ReadablePath> =
-                paths.iter().filter_map(|path| find_values_path_in_repository(installer, argo_source, path)).collect();
+            let explicit_files: Vec<ReadablePath> = paths
+                .iter()
+                .filter_map(|path| resolve_value_files_path_in_repository(installer, argo_source, path))
+                .collect();
             let is_explicit =
                 |file: &ReadablePath| explicit_files.iter().any(|explicit| explicit.canonical == file.canonical);
             matching_files.retain(|values| !matches!(values, ValuesArgument::File(file) if is_explicit(file)));
         }
         invocation.values.extend(matching_files);
     }
-    invocation.values.extend(fields.list_inline_values().into_iter().map(ValuesArgument::Inline));
+    invocation.values.extend(fields.list_inline_helm_values().into_iter().map(ValuesArgument::Inline));
     for parameter in fields.list_field_items("helm/parameters") {
         let Some(mut value) = parameter.subtree_at_path("value") else { continue };
-        if let Some(expanded) = value.value.as_str().map(|text| expand_build_variables(text, &variables)) {
+        if let Some(expanded) = value.value.as_str().map(|text| expand_argocd_build_env_variables(text, &variables)) {
             value = value.with_value(Value::from(expanded));
         }
         invocation.values.push(ValuesArgument::from_key_and_value(
@@ -192,18 +207,18 @@ fn resolve_values_files(
         return refuse("is not in this repository");
     }
     let is_in_download = invocation.local_chart().is_none() && !path.starts_with('$');
-    let files: Vec<ReadablePath> = match split_glob_at_wildcard_folder(path) {
+    let files: Vec<ReadablePath> = match split_glob_into_literal_folder_and_rest(path) {
         Some(_) if is_in_download => return refuse("is a pattern in a remote chart"),
         None if is_in_download => return Ok(vec![ValuesArgument::InChart(path.to_owned(), is_optional)]),
         Some((folder, pattern)) => {
-            let folder = find_values_path_in_repository(installer, argo_source, folder);
+            let folder = resolve_value_files_path_in_repository(installer, argo_source, folder);
             folder
                 .iter()
                 .flat_map(|folder| find_entries_matching_glob(folder, pattern, DirEntryKind::Files))
                 .map(|(_, file)| file)
                 .collect()
         }
-        None => find_values_path_in_repository(installer, argo_source, path).into_iter().collect(),
+        None => resolve_value_files_path_in_repository(installer, argo_source, path).into_iter().collect(),
     };
     if files.is_empty() && !is_optional {
         return refuse("is not in this repository");
@@ -212,7 +227,7 @@ fn resolve_values_files(
 }
 
 /// Resolves a path from Argo CD's `valueFiles` to a file or folder of this repository; `None` if there is none.
-pub(crate) fn find_values_path_in_repository(
+pub(crate) fn resolve_value_files_path_in_repository(
     installer: &ChartInstaller,
     argo_source: &YamlLayer,
     path: &str,
@@ -229,14 +244,14 @@ pub(crate) fn find_values_path_in_repository(
 
 /// Replaces the variables of Argo CD's build environment in `text`. If one variable's name is a prefix of another's,
 /// the longer name must come first in `variables`.
-fn expand_build_variables(text: &str, variables: &[(&str, String)]) -> String {
+fn expand_argocd_build_env_variables(text: &str, variables: &[(&str, String)]) -> String {
     let mut text = text.to_owned();
-    for (name, value) in variables.iter().filter(|(_, value)| is_nonempty_literal(value)) {
+    for (name, value) in variables.iter().filter(|(_, value)| is_nonempty_without_template_expression(value)) {
         text = text.replace(&format!("${{{name}}}"), value).replace(&format!("${name}"), value);
     }
     text
 }
 
-fn is_nonempty_literal(text: &str) -> bool {
+fn is_nonempty_without_template_expression(text: &str) -> bool {
     !text.is_empty() && !text.contains("{{")
 }

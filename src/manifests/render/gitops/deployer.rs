@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
 
-use super::fields::list_source_field_paths;
+use super::fields::list_field_paths_of_argo_sources;
 use super::variables::FluxVariables;
 use crate::kubernetes::{ObjectRef, json};
 use crate::manifests::boundary::{PathBoundary, find_repository_root};
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::files::{CHART, KUSTOMIZATIONS, parent_folder};
-use crate::manifests::render::kustomize::kustomization::DraftFiles;
+use crate::manifests::render::kustomize::kustomization::EditedFileContents;
 use crate::manifests::render::kustomize::kustomize_options::{
     argo_options_to_kustomization_fields, flux_spec_to_kustomization_fields,
 };
@@ -46,7 +46,7 @@ pub(crate) fn is_flux_kustomization_or_application(name: &ObjectRef) -> bool {
 }
 
 /// Returns true if `text` may contain a Flux Kustomization or an Argo CD Application.
-pub(crate) fn may_contain_deployer(text: &str) -> bool {
+pub(crate) fn may_contain_flux_kustomization_or_application(text: &str) -> bool {
     text.contains(FLUX_GROUP) && text.contains("sourceRef") || text.contains(ARGO_GROUP) && text.contains("repoURL")
 }
 
@@ -67,14 +67,18 @@ pub(crate) fn read_folder_deployers(
         let sources = if document.name.group() == FLUX_GROUP {
             vec!["spec".to_owned()]
         } else {
-            list_source_field_paths(document.load_object())
+            list_field_paths_of_argo_sources(document.load_object())
         };
         for source in sources {
-            let Some(mut deployer) = FolderDeployer::from_document(document, set, &source, boundary) else { continue };
+            let Some(mut deployer) =
+                FolderDeployer::read_if_source_is_local_manifest_folder(document, set, &source, boundary)
+            else {
+                continue;
+            };
             let references = deployer.options.list_items_at("postBuild/substituteFrom");
             deployer.referenced_variables.may_inherit = references.is_empty() && patches_sources;
             for reference in references {
-                deployer.add_referenced_variables(&reference, set, all_sets);
+                deployer.add_variables_of_substitute_from_entry(&reference, set, all_sets);
             }
             deployers.push(deployer);
         }
@@ -85,7 +89,7 @@ pub(crate) fn read_folder_deployers(
 impl FolderDeployer {
     /// Reads the source at `source_field_path` in a Flux Kustomization or Argo CD Application; `None` if the source is
     /// a chart, or is not in this repository.
-    pub(crate) fn from_document(
+    pub(crate) fn read_if_source_is_local_manifest_folder(
         document: &ManifestDocument,
         set: &ManifestSet,
         source_field_path: &str,
@@ -105,7 +109,7 @@ impl FolderDeployer {
         if is_flux && path.is_empty() && source.subtree_at_path("sourceRef").is_none() {
             return None;
         }
-        let location = locate_object_source(document, set);
+        let location = locate_object_in_original_file(document, set);
         let file = ReadablePath::new(Path::new(&*location.file), boundary)?;
         let folder =
             ReadablePath::new(&parent_folder(&file.display_path), boundary)?.resolve_from_repository_root(&path)?;
@@ -126,7 +130,7 @@ impl FolderDeployer {
         let mut options =
             object.subtree_at_path(&options_path).unwrap_or_else(|| YamlLayer::new(Value::Null.into(), None));
         if !is_flux {
-            options = apply_argocd_source_files(options, &folder, &document.name.name);
+            options = override_options_with_argocd_source_files(options, &folder, &document.name.name);
         }
         let keys = options_path.split('/').map(str::to_owned).collect();
         let (owner, inherited) = (document.name.clone(), FluxVariables::default());
@@ -143,7 +147,7 @@ impl FolderDeployer {
     }
 
     /// Adds the variables of the ConfigMap or Secret that one entry of Flux's `substituteFrom` refers to.
-    fn add_referenced_variables(
+    fn add_variables_of_substitute_from_entry(
         &mut self,
         substitute_from_entry: &YamlLayer,
         own_set: &ManifestSet,
@@ -195,7 +199,7 @@ impl FolderDeployer {
     /// Returns true if this deployer was read from `document`, rather than from an object of the same name in another
     /// file or namespace.
     pub(crate) fn was_read_from(&self, document: &ManifestDocument, set: &ManifestSet) -> bool {
-        document.name == self.object_name && locate_object_source(document, set).file == self.location.file
+        document.name == self.object_name && locate_object_in_original_file(document, set).file == self.location.file
     }
 
     fn is_flux_kustomization(&self) -> bool {
@@ -203,7 +207,7 @@ impl FolderDeployer {
     }
 
     /// Returns the fields that Flux or Argo CD adds to the kustomization of the deployed folder.
-    pub(crate) fn kustomization_fields(&self) -> Map<String, Value> {
+    pub(crate) fn fields_added_to_deployed_kustomization(&self) -> Map<String, Value> {
         let options = &self.options.value;
         let mut fields = if self.is_flux_kustomization() {
             flux_spec_to_kustomization_fields(options)
@@ -226,12 +230,12 @@ impl FolderDeployer {
         let mut variables = self.referenced_variables.clone();
         variables.set_from_map(&self.options.value.get("postBuild")?["substitute"]);
         let is_forced = self.options.scalar_text_at("postBuild/substituteStrategy") == "Always";
-        if variables.is_empty() && !is_forced { None } else { Some(variables) }
+        if variables.is_certainly_empty() && !is_forced { None } else { Some(variables) }
     }
 
     /// Finds the Kustomization or Application in the text of its file, and returns its document index and its Kustomize
     /// options; `None` unless exactly one document matches.
-    pub(crate) fn find_document_index_and_options(&self, file_text: &str) -> Option<(usize, Value)> {
+    pub(crate) fn find_own_document_index_and_kustomize_options(&self, file_text: &str) -> Option<(usize, Value)> {
         let mut occurrences = Vec::new();
         for (index, object) in YamlLayer::parse_documents(file_text, self.file.display_name()).iter().enumerate() {
             let ObjectRef { kind, name, .. } = ObjectRef::of(&object.value);
@@ -245,9 +249,11 @@ impl FolderDeployer {
 
     /// Returns a copy of this deployer with the Kustomize patches and Flux variables from the edited version of its
     /// file in `drafts`. A value that differs from the file on disk, because an overlay changed it, is kept.
-    pub(crate) fn with_edits_from_drafts(&self, drafts: &DraftFiles) -> Self {
-        let new = drafts.get(&self.file.canonical).and_then(|text| self.find_document_index_and_options(text));
-        let old = new.as_ref().and_then(|_| self.find_document_index_and_options(&self.file.read_text()?));
+    pub(crate) fn with_patches_and_variables_from_edited_file(&self, drafts: &EditedFileContents) -> Self {
+        let new =
+            drafts.get(&self.file.canonical).and_then(|text| self.find_own_document_index_and_kustomize_options(text));
+        let old =
+            new.as_ref().and_then(|_| self.find_own_document_index_and_kustomize_options(&self.file.read_text()?));
         let Some(((_, old), (_, new))) = old.zip(new) else { return self.clone() };
         let mut options = self.options.value.as_object().cloned().unwrap_or_default();
         if options.get("patches") == old.get("patches") {
@@ -264,7 +270,7 @@ impl FolderDeployer {
 }
 
 /// Returns the location of an object in the file that it was rendered from, or else in the file that it was read from.
-pub(crate) fn locate_object_source(document: &ManifestDocument, set: &ManifestSet) -> Location {
+pub(crate) fn locate_object_in_original_file(document: &ManifestDocument, set: &ManifestSet) -> Location {
     let start = Position { line: document.line, ..Position::START };
     let traced = set
         .origin()
@@ -274,7 +280,7 @@ pub(crate) fn locate_object_source(document: &ManifestDocument, set: &ManifestSe
 
 /// Overrides the Kustomize options of an Application with the `.argocd-source*.yaml` files in its folder, as Argo CD
 /// does.
-fn apply_argocd_source_files(
+fn override_options_with_argocd_source_files(
     mut kustomize_options: YamlLayer,
     folder: &ReadablePath,
     application_name: &str,

@@ -15,18 +15,19 @@ pub(crate) fn substitute_parameters(template: &Value, parameters: &ApplicationPa
 
 /// Replaces calls of the template functions `default` and `dig` with their results. The caller must know that a
 /// parameter which is not in `parameters` is really absent.
-pub(crate) fn substitute_default_calls(template: &Value, parameters: &ApplicationParameters) -> Value {
+pub(crate) fn substitute_default_and_dig_calls(template: &Value, parameters: &ApplicationParameters) -> Value {
     replace_template_expressions(template, &mut |expression| {
-        evaluate_default_or_dig(expression, parameters).filter(|value| !value.is_empty())
+        evaluate_default_or_dig_template_call(expression, parameters).filter(|value| !value.is_empty())
     })
 }
 
 /// Evaluates a call of the template function `default` or `dig`; `None` for any other expression.
-fn evaluate_default_or_dig(expression: &str, parameters: &ApplicationParameters) -> Option<String> {
+fn evaluate_default_or_dig_template_call(expression: &str, parameters: &ApplicationParameters) -> Option<String> {
     let mut expression = expression.to_owned();
     while let Some((before, rest)) = expression.rsplit_once('(') {
         let (inner, after) = rest.split_once(')')?;
-        let value = evaluate_default_or_dig(inner, parameters).filter(|value| !value.contains(['(', ')']))?;
+        let value =
+            evaluate_default_or_dig_template_call(inner, parameters).filter(|value| !value.contains(['(', ')']))?;
         expression = format!("{before}\"{value}\"{after}");
     }
     let look_up = |name: &str| find_parameter(parameters, name).map_or(Some(String::new()), scalar_to_string);
@@ -59,7 +60,7 @@ pub(crate) fn replace_template_expressions(value: &Value, replace: &mut dyn FnMu
     match value {
         Value::String(text) => {
             let (mut filled, mut text) = (String::new(), text.as_str());
-            while let Some((before, expression, after)) = split_at_first_expression(text) {
+            while let Some((before, expression, after)) = split_around_first_template_expression(text) {
                 match replace(expression) {
                     Some(value) => filled.extend([before, &value]),
                     None => filled.push_str(text.strip_suffix(after).unwrap_or(text)),
@@ -78,7 +79,7 @@ pub(crate) fn replace_template_expressions(value: &Value, replace: &mut dyn FnMu
 
 /// Splits `text` into the part before its first `{{ … }}`, the expression without braces, and the part after it; `None`
 /// if there is no expression.
-pub(crate) fn split_at_first_expression(text: &str) -> Option<(&str, &str, &str)> {
+pub(crate) fn split_around_first_template_expression(text: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = text.split_once("{{")?;
     let rest = rest.trim_start_matches([' ', '-']);
     // A `}}` inside a quoted string does not end the expression.
@@ -92,7 +93,7 @@ pub(crate) fn split_at_first_expression(text: &str) -> Option<(&str, &str, &str)
 mod tests {
     use serde_json::json;
 
-    use super::evaluate_default_or_dig;
+    use super::evaluate_default_or_dig_template_call;
 
     #[test]
     fn uses_the_default_only_if_the_parameter_is_absent() {
@@ -106,7 +107,7 @@ mod tests {
             (r#"default "web" (.name"#, None),
         ] {
             assert_eq!(
-                evaluate_default_or_dig(expression, parameters.as_object().unwrap()).as_deref(),
+                evaluate_default_or_dig_template_call(expression, parameters.as_object().unwrap()).as_deref(),
                 expected,
                 "{expression}"
             );

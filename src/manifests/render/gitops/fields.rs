@@ -113,36 +113,38 @@ const GENERATOR: KnownFields = &[
 
 /// Lists the field paths of an Application's sources. `sourceHydrator` takes precedence over `sources`, and `sources`
 /// over `source`.
-pub(crate) fn list_source_field_paths(application: &Value) -> Vec<String> {
+pub(crate) fn list_field_paths_of_argo_sources(application: &Value) -> Vec<String> {
     match array_at(application, "/spec/sources").len() {
-        _ if has_source_hydrator(application) => vec!["spec/sourceHydrator/drySource".to_owned()],
+        _ if has_argo_source_hydrator_field(application) => vec!["spec/sourceHydrator/drySource".to_owned()],
         0 => vec!["spec/source".to_owned()],
         count => (0..count).map(|index| format!("spec/sources/{index}")).collect(),
     }
 }
 
-pub(crate) fn has_source_hydrator(application: &Value) -> bool {
+pub(crate) fn has_argo_source_hydrator_field(application: &Value) -> bool {
     application["spec"]["sourceHydrator"].is_object()
 }
 
 /// Returns true if the name of a plugin suggests that the plugin only creates or fills in Secrets.
-pub(crate) fn is_secret_plugin(name: &str) -> bool {
+pub(crate) fn is_named_like_secrets_plugin(name: &str) -> bool {
     ["secret", "sops", "vault", "avp"].iter().any(|keyword| name.to_ascii_lowercase().contains(keyword))
 }
 
 /// Lists the fields that a Flux or Argo CD object sets and that Plimsoll's rendering does not apply, such as
 /// `spec.upgrade.preserveValues`.
-pub(crate) fn list_unapplied_fields(object: &Value) -> Vec<String> {
+pub(crate) fn list_fields_that_rendering_does_not_apply(object: &Value) -> Vec<String> {
     let name = ObjectRef::of(object);
     let mut fields = Vec::new();
     match (name.group(), name.kind.as_str()) {
-        ("helm.toolkit.fluxcd.io", "HelmRelease") => add_unknown_fields(&mut fields, object, "spec", HELM_RELEASE),
+        ("helm.toolkit.fluxcd.io", "HelmRelease") => {
+            add_paths_of_fields_absent_from_schema(&mut fields, object, "spec", HELM_RELEASE)
+        }
         ("kustomize.toolkit.fluxcd.io", "Kustomization") => {
-            add_unknown_fields(&mut fields, object, "spec", KUSTOMIZATION);
+            add_paths_of_fields_absent_from_schema(&mut fields, object, "spec", KUSTOMIZATION);
         }
         ("argoproj.io", "Application") => add_unknown_application_fields(&mut fields, object),
         ("argoproj.io", "ApplicationSet") => {
-            add_unknown_fields(&mut fields, object, "spec", APPLICATION_SET);
+            add_paths_of_fields_absent_from_schema(&mut fields, object, "spec", APPLICATION_SET);
             add_unknown_application_fields(&mut fields, &object["spec"]["template"]);
             add_unknown_generator_fields(&mut fields, &object["spec"]);
         }
@@ -154,17 +156,17 @@ pub(crate) fn list_unapplied_fields(object: &Value) -> Vec<String> {
 }
 
 fn add_unknown_application_fields(unknown_fields: &mut Vec<String>, application: &Value) {
-    add_unknown_fields(unknown_fields, application, "spec", APPLICATION);
-    for path in list_source_field_paths(application) {
-        add_unknown_fields(unknown_fields, application, &path, SOURCE);
-        if is_secret_plugin(text_at(application, &format!("/{path}/plugin/name"))) {
+    add_paths_of_fields_absent_from_schema(unknown_fields, application, "spec", APPLICATION);
+    for path in list_field_paths_of_argo_sources(application) {
+        add_paths_of_fields_absent_from_schema(unknown_fields, application, &path, SOURCE);
+        if is_named_like_secrets_plugin(text_at(application, &format!("/{path}/plugin/name"))) {
             unknown_fields.retain(|field| *field != format!("{path}/plugin").replace('/', "."));
         }
     }
 }
 
 fn add_unknown_generator_fields(unknown_fields: &mut Vec<String>, parent: &Value) {
-    add_unknown_fields(unknown_fields, parent, "generators", GENERATOR);
+    add_paths_of_fields_absent_from_schema(unknown_fields, parent, "generators", GENERATOR);
     for generator in
         array_at(parent, "/generators").iter().filter_map(Value::as_object).flat_map(|kinds| kinds.values())
     {
@@ -173,12 +175,17 @@ fn add_unknown_generator_fields(unknown_fields: &mut Vec<String>, parent: &Value
     }
 }
 
-fn add_unknown_fields(unknown_fields: &mut Vec<String>, object: &Value, path: &str, schema: KnownFields) {
+fn add_paths_of_fields_absent_from_schema(
+    unknown_fields: &mut Vec<String>,
+    object: &Value,
+    path: &str,
+    schema: KnownFields,
+) {
     let Some(top) = object.pointer(&format!("/{path}")) else { return };
     for (pointer, known) in schema {
-        let mut maps: Vec<&Value> = as_slice_of_values(top).iter().collect();
+        let mut maps: Vec<&Value> = array_items_or_single_value(top).iter().collect();
         for key in pointer.split('/').skip(1) {
-            maps = maps.into_iter().flat_map(|map| as_slice_of_values(&map[key])).collect();
+            maps = maps.into_iter().flat_map(|map| array_items_or_single_value(&map[key])).collect();
         }
         for key in maps.into_iter().flat_map(list_nonempty_option_names) {
             if !known.split(' ').any(|field| field == key) {
@@ -188,12 +195,12 @@ fn add_unknown_fields(unknown_fields: &mut Vec<String>, object: &Value, path: &s
     }
 }
 
-fn as_slice_of_values(value: &Value) -> &[Value] {
+fn array_items_or_single_value(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
 }
 
 /// Returns the lowest ruleset that the user must opt into before findings in an Application's Helm releases can fail a
 /// run; `None` if they can under every ruleset.
-pub(crate) fn minimum_ruleset_for_application(application: &Value) -> Option<Ruleset> {
-    if has_source_hydrator(application) { Some(Ruleset::V0_4) } else { None }
+pub(crate) fn ruleset_required_for_application_to_fail_run(application: &Value) -> Option<Ruleset> {
+    if has_argo_source_hydrator_field(application) { Some(Ruleset::V0_4) } else { None }
 }

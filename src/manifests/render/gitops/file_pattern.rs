@@ -19,7 +19,7 @@ pub(crate) enum DirEntryKind {
 }
 
 /// Splits a glob pattern into the folder before its first wildcard and the remainder; `None` if it has no wildcard.
-pub(crate) fn split_glob_at_wildcard_folder(path: &str) -> Option<(&str, &str)> {
+pub(crate) fn split_glob_into_literal_folder_and_rest(path: &str) -> Option<(&str, &str)> {
     let first = path.find(WILDCARDS)?;
     Some(path.split_at(path.get(..first)?.rfind('/').map_or(0, |slash| slash + 1)))
 }

@@ -43,7 +43,7 @@ pub(crate) fn read_helm_release(installer: &ChartInstaller) -> DeclaredRelease {
     let invocation =
         chart_and_template.clone().and_then(|(chart, template)| build_helm_invocation(installer, chart, &template));
     DeclaredRelease::new(&chart, object.subtree_at_path("spec/values").as_slice(), invocation)
-        .with_fallback_chart(chart_and_template.ok().map(|(chart, _)| chart))
+        .with_chart_if_invocation_is_error(chart_and_template.ok().map(|(chart, _)| chart))
 }
 
 fn build_helm_invocation(
@@ -59,7 +59,7 @@ fn build_helm_invocation(
         _ => format!("{target}-{name}"),
     };
     let namespace = if target.is_empty() { &installer.name.namespace } else { &target };
-    let mut invocation = HelmInvocation::new(chart, &shorten_release_name(release), namespace);
+    let mut invocation = HelmInvocation::new(chart, &shorten_release_name_with_hash_if_too_long(release), namespace);
     let is_optional = chart_spec.scalar_text_at("ignoreMissingValuesFiles") == "true";
     for file in chart_spec.subtree_at_path("valuesFile").into_iter().chain(chart_spec.list_items_at("valuesFiles")) {
         invocation.replaces_defaults = true;
@@ -72,14 +72,18 @@ fn build_helm_invocation(
     }
     let first_reference = invocation.values.len();
     for reference in object.list_items_at("spec/valuesFrom") {
-        add_values_from_reference(&mut invocation, installer, &reference)?;
+        add_helm_values_of_values_from_entry(&mut invocation, installer, &reference)?;
     }
     invocation.values.extend(object.subtree_at_path("spec/values").map(ValuesArgument::Inline));
-    drop_overridden_assignments(&mut invocation.values, first_reference, &object.value["spec"]["values"]);
+    drop_set_arguments_overridden_by_later_values(
+        &mut invocation.values,
+        first_reference,
+        &object.value["spec"]["values"],
+    );
     invocation.common_metadata = object.subtree_at_path("spec/commonMetadata");
     for renderer in object.list_items_at("spec/postRenderers") {
         // Only inline patches are accepted, because any other field of a patch could name a file to fetch.
-        let is_inline = renderer.list_items_at("kustomize/patches").iter().all(is_inline_patch);
+        let is_inline = renderer.list_items_at("kustomize/patches").iter().all(has_only_patch_and_target_keys);
         let is_old = ["patchesStrategicMerge", "patchesJson6902"]
             .iter()
             .any(|old| renderer.value["kustomize"].get(old).is_some());
@@ -94,7 +98,7 @@ fn build_helm_invocation(
 }
 
 /// Replaces the end of a long release name with its hash, as Flux does.
-fn shorten_release_name(name: String) -> String {
+fn shorten_release_name_with_hash_if_too_long(name: String) -> String {
     if name.len() <= MAX_RELEASE_NAME {
         return name;
     }
@@ -102,13 +106,13 @@ fn shorten_release_name(name: String) -> String {
     format!("{name:.40}-{}", hash.concat())
 }
 
-fn is_inline_patch(patch: &YamlLayer) -> bool {
+fn has_only_patch_and_target_keys(patch: &YamlLayer) -> bool {
     patch.value.as_object().is_some_and(|fields| fields.keys().all(|key| key == "patch" || key == "target"))
 }
 
 fn find_referenced_object(installer: &ChartInstaller, reference: &YamlLayer) -> Result<YamlLayer, RenderError> {
     let (kind, name) = (reference.scalar_text_at("kind"), reference.scalar_text_at("name"));
-    let object = installer.find_object(&kind, &reference.scalar_text_at("namespace"), &name);
+    let object = installer.find_object_in_nearest_file(&kind, &reference.scalar_text_at("namespace"), &name);
     object.ok_or_else(|| RenderError::MissingSource(format!("{kind} {name}")))
 }
 
@@ -146,7 +150,7 @@ fn resolve_chart_source(installer: &ChartInstaller, spec: &YamlLayer) -> Result<
             let is_plain_http = source.scalar_text_at("spec/insecure") == "true";
             RemoteChart { repository: source.scalar_text_at("spec/url"), name, version, is_plain_http }
         }
-        Err(_) => RemoteChart::with_missing_source_object(
+        Err(_) => RemoteChart::from_source_object_absent_from_manifests(
             &format!("HelmRepository {}", reference.scalar_text_at("name")),
             name,
             version,
@@ -155,7 +159,7 @@ fn resolve_chart_source(installer: &ChartInstaller, spec: &YamlLayer) -> Result<
 }
 
 /// Adds the values of one entry of a HelmRelease's `valuesFrom` to the invocation. Secrets are never read.
-fn add_values_from_reference(
+fn add_helm_values_of_values_from_entry(
     invocation: &mut HelmInvocation,
     installer: &ChartInstaller,
     values_from_entry: &YamlLayer,
@@ -169,18 +173,18 @@ fn add_values_from_reference(
         .filter(|key| !key.is_empty())
         .unwrap_or_else(|| "values.yaml".into());
     let is_config_map = kind == "ConfigMap";
-    let config_map = is_config_map.then(|| installer.find_object(&kind, "", &name)).flatten();
+    let config_map = is_config_map.then(|| installer.find_object_in_nearest_file(&kind, "", &name)).flatten();
     let generated = (is_config_map && config_map.is_none())
-        .then(|| installer.find_config_map_generator_file(&name, &key))
+        .then(|| installer.find_file_that_generates_config_map_key(&name, &key))
         .flatten();
     let unwritten = |text: &str| YamlLayer::new(Arc::new(Value::from(text)), None);
     let is_optional = values_from_entry.scalar_text_at("optional") == "true";
     let values =
         match (config_map.as_ref().and_then(|object| object.subtree_at_keys(&["data".to_owned(), key])), generated) {
             (Some(values), _) if target.is_empty() => ValuesArgument::Inline(values),
-            (Some(value), _) => build_target_path_assignment(values_from_entry, value),
+            (Some(value), _) => build_set_argument_for_target_path(values_from_entry, value),
             (None, Some(file)) if target.is_empty() => ValuesArgument::File(file),
-            (None, Some(file)) => build_target_path_assignment(
+            (None, Some(file)) => build_set_argument_for_target_path(
                 values_from_entry,
                 unwritten(file.read_text().unwrap_or_default().trim_end()),
             ),
@@ -188,7 +192,7 @@ fn add_values_from_reference(
             (None, None) if !target.is_empty() => {
                 ValuesArgument::from_key_and_value(&target, unwritten(SECRET_PLACEHOLDER), true)
             }
-            (None, None) if is_optional && !is_object_in_manifests(installer, &kind, &name) => {
+            (None, None) if is_optional && !is_object_in_manifest_sets_or_release_file(installer, &kind, &name) => {
                 invocation.caveats.assumptions.push(format!("that the optional {kind} {name} does not exist"));
                 return Ok(());
             }
@@ -204,21 +208,21 @@ fn add_values_from_reference(
 
 /// Returns true if an object of this kind and name is in a manifest set or in the HelmRelease's own file. That file is
 /// read again because Secrets from plain manifests are not kept in memory.
-fn is_object_in_manifests(installer: &ChartInstaller, kind: &str, name: &str) -> bool {
+fn is_object_in_manifest_sets_or_release_file(installer: &ChartInstaller, kind: &str, name: &str) -> bool {
     let file = ReadablePath::new(Path::new(&*installer.location.file), installer.boundary);
     let mut objects = file.iter().flat_map(YamlLayer::read_documents);
     objects.any(|object| object.scalar_text_at("kind") == kind && object.scalar_text_at("metadata/name") == name)
-        || installer.find_object(kind, "", name).is_some()
+        || installer.find_object_in_nearest_file(kind, "", name).is_some()
 }
 
 /// Returns the `--set` assignment for a `valuesFrom` entry with a `targetPath`. Flux strips the quotes from a quoted
 /// value and treats it as a string.
-fn build_target_path_assignment(values_from_entry: &YamlLayer, value: YamlLayer) -> ValuesArgument {
+fn build_set_argument_for_target_path(values_from_entry: &YamlLayer, value: YamlLayer) -> ValuesArgument {
     let target = &values_from_entry.scalar_text_at("targetPath");
     let text = value.value.as_str().unwrap_or_default();
     if values_from_entry.scalar_text_at("literal") == "true" {
         let escaped = text.replace('\\', "\\\\").replace(',', "\\,").replace('{', "\\{");
-        return ValuesArgument::Set(format!("{target}={escaped}"), true, value.with_target_path(target, '.'));
+        return ValuesArgument::Set(format!("{target}={escaped}"), true, value.assigned_to_key_path(target, '.'));
     }
     match ['\'', '"'].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote)) {
         Some(bare) => ValuesArgument::from_key_and_value(target, value.with_value(Value::from(bare)), true),
@@ -231,14 +235,14 @@ fn build_target_path_assignment(values_from_entry: &YamlLayer, value: YamlLayer)
 /// Flux merges `inline_values` before the first assignment and again at the end. The first assignment survives if it
 /// writes into a map that no earlier `valuesFrom` entry has, since Flux then modifies the map of the inline values in
 /// place.
-fn drop_overridden_assignments(
+fn drop_set_arguments_overridden_by_later_values(
     values: &mut Vec<ValuesArgument>,
     first_values_from_index: usize,
     inline_values: &Value,
 ) {
     let Some(first) = values.iter().position(|source| matches!(source, ValuesArgument::Set(..))) else { return };
     let earlier: Vec<YamlLayer> =
-        values.iter().take(first).skip(first_values_from_index).flat_map(read_values_maps).collect();
+        values.iter().take(first).skip(first_values_from_index).flat_map(read_yaml_of_inline_or_file_values).collect();
     let is_only_inline = |keys: &[String]| {
         find_value_by_keys(inline_values, keys).is_some_and(Value::is_object)
             && earlier.iter().all(|layer| find_value_by_keys(&layer.value, keys).is_none())
@@ -246,7 +250,7 @@ fn drop_overridden_assignments(
     let mut later: Vec<YamlLayer> = Vec::new();
     for index in (first..values.len()).rev() {
         let Some(ValuesArgument::Set(_, _, set)) = values.get(index) else {
-            later.extend(values.get(index).into_iter().flat_map(read_values_maps));
+            later.extend(values.get(index).into_iter().flat_map(read_yaml_of_inline_or_file_values));
             continue;
         };
         let mut parents = (1..set.target.len()).filter_map(|depth| set.target.get(..depth));
@@ -257,7 +261,7 @@ fn drop_overridden_assignments(
     }
 }
 
-fn read_values_maps(values: &ValuesArgument) -> Vec<YamlLayer> {
+fn read_yaml_of_inline_or_file_values(values: &ValuesArgument) -> Vec<YamlLayer> {
     match values {
         ValuesArgument::Inline(layer) => [layer.parse_embedded_yaml(), vec![layer.clone()]].concat(),
         ValuesArgument::File(file) => YamlLayer::read_documents(file),
@@ -269,7 +273,7 @@ pub(crate) fn read_k3s_helm_chart(installer: &ChartInstaller) -> DeclaredRelease
     let object = &installer.object;
     let (chart, repository) = (object.scalar_text_at("spec/chart"), object.scalar_text_at("spec/repo"));
     // A HelmChartConfig of the same name overrides the values.
-    let config = installer.find_object("HelmChartConfig", "", &installer.name.name);
+    let config = installer.find_object_in_nearest_file("HelmChartConfig", "", &installer.name.name);
     let chart_and_config = || std::iter::once(object).chain(&config);
     let values: Vec<YamlLayer> = chart_and_config()
         .flat_map(|source| [source.subtree_at_path("spec/valuesContent"), source.subtree_at_path("spec/values")])

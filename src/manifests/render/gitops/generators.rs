@@ -5,7 +5,7 @@ use serde_json::{Map, Value, json};
 
 use super::expressions::{ApplicationParameters, find_parameter, substitute_parameters};
 use super::file_pattern::{
-    DirEntryKind, find_entries_matching_glob, find_files_by_git_pathspec, split_glob_at_wildcard_folder,
+    DirEntryKind, find_entries_matching_glob, find_files_by_git_pathspec, split_glob_into_literal_folder_and_rest,
 };
 use super::release::ChartInstaller;
 use crate::kubernetes::{array_at, selector_matches_labels, text_at};
@@ -28,7 +28,7 @@ pub(crate) struct GeneratedApplication {
 }
 
 /// A file or folder that the `git` generator of an ApplicationSet finds.
-struct GitPath {
+struct GitGeneratorMatch {
     path: String,
     entry: ReadablePath,
     /// True if the path matches its pattern only because a wildcard matched a `/`.
@@ -37,12 +37,13 @@ struct GitPath {
 
 /// Lists the parameters of each Application that a generator produces. A generator that queries the cluster or another
 /// server yields one Application with incomplete parameters.
-pub(crate) fn generate_applications(
+pub(crate) fn list_application_parameters_of_generator(
     installer: &ChartInstaller,
     generator: &YamlLayer,
     expands_git_generators: bool,
 ) -> Vec<GeneratedApplication> {
-    let generate_child = |child: &YamlLayer| generate_applications(installer, child, expands_git_generators);
+    let generate_child =
+        |child: &YamlLayer| list_application_parameters_of_generator(installer, child, expands_git_generators);
     let mut applications = if let [first, second] = generator.list_items_at("matrix/generators").as_slice() {
         expand_matrix_generator(&generate_child(first), second, &generate_child)
     } else if let [base, overrides @ ..] = generator.list_items_at("merge/generators").as_slice() {
@@ -85,7 +86,7 @@ impl GeneratedApplication {
         }
     }
 
-    fn find_resolved_parameter(&self, name: &str) -> Option<String> {
+    fn find_parameter_without_template_expression(&self, name: &str) -> Option<String> {
         find_parameter(&self.parameters, name).and_then(scalar_to_string).filter(|value| !value.contains("{{"))
     }
 
@@ -97,7 +98,7 @@ impl GeneratedApplication {
         }
         terms.iter().all(|term| {
             let key = text_at(term, "/key");
-            let value = self.find_resolved_parameter(key);
+            let value = self.find_parameter_without_template_expression(key);
             let is_unknown = (self.is_partial && value.is_none()) || term.to_string().contains("{{");
             is_unknown
                 || selector_matches_labels(Some(&json!({"matchExpressions": [term]})), json!({key: value}).as_object())
@@ -163,7 +164,12 @@ fn expand_merge_generator(
             let mut pairs: Vec<_> = merge_keys
                 .iter()
                 .filter_map(Value::as_str)
-                .map(|key| [base.find_resolved_parameter(key), other.find_resolved_parameter(key)])
+                .map(|key| {
+                    [
+                        base.find_parameter_without_template_expression(key),
+                        other.find_parameter_without_template_expression(key),
+                    ]
+                })
                 .collect();
             pairs.retain(|[base_value, override_value]| {
                 (base_value.is_some() || !base.is_partial) && (override_value.is_some() || !other.is_partial)
@@ -191,16 +197,16 @@ fn expand_git_generator(installer: &ChartInstaller, git_generator: &YamlLayer) -
     let since = if has_prefix { Some(Ruleset::V0_4) } else { None };
     let name = if has_prefix { format!("{prefix}.path") } else { "path".to_owned() };
     let mut applications = Vec::new();
-    for GitPath { path, .. } in
+    for GitGeneratorMatch { path, .. } in
         find_git_generator_paths(installer, &git_generator.list_items_at("directories"), DirEntryKind::Folders)
     {
         applications.push(GeneratedApplication {
-            parameters: build_path_parameters(&name, &path),
+            parameters: build_git_generator_path_parameters(&name, &path),
             is_partial: false,
             minimum_ruleset: since,
         });
     }
-    for GitPath { path, entry, is_nested } in
+    for GitGeneratorMatch { path, entry, is_nested } in
         find_git_generator_paths(installer, &git_generator.list_items_at("files"), DirEntryKind::Files)
     {
         let since = if is_nested { Some(Ruleset::V0_4) } else { since };
@@ -208,7 +214,7 @@ fn expand_git_generator(installer: &ChartInstaller, git_generator: &YamlLayer) -
         for mut parameters in
             YamlLayer::read_documents(&entry).iter().filter_map(|layer| layer.value.as_object().cloned())
         {
-            parameters.extend(build_path_parameters(&name, folder));
+            parameters.extend(build_git_generator_path_parameters(&name, folder));
             parameters.insert(format!("{name}.filename"), file.into());
             parameters.insert(format!("{name}.filenameNormalized"), normalize_to_dns_name(file).into());
             applications.push(GeneratedApplication { parameters, is_partial: false, minimum_ruleset: since });
@@ -218,14 +224,18 @@ fn expand_git_generator(installer: &ChartInstaller, git_generator: &YamlLayer) -
 }
 
 /// Lists the paths that match an entry of a `git` generator and that no `exclude` entry matches.
-fn find_git_generator_paths(installer: &ChartInstaller, entries: &[YamlLayer], wanted: DirEntryKind) -> Vec<GitPath> {
+fn find_git_generator_paths(
+    installer: &ChartInstaller,
+    entries: &[YamlLayer],
+    wanted: DirEntryKind,
+) -> Vec<GitGeneratorMatch> {
     let mut included = Vec::new();
     let mut excluded = Vec::new();
     for entry in entries {
         let pattern = entry.scalar_text_at("path");
         let paths = if entry.scalar_text_at("exclude") == "true" { &mut excluded } else { &mut included };
-        let Some((folder, rest)) = split_glob_at_wildcard_folder(&pattern) else {
-            paths.extend(installer.find_path_in_repository(&pattern).map(|entry| GitPath {
+        let Some((folder, rest)) = split_glob_into_literal_folder_and_rest(&pattern) else {
+            paths.extend(installer.find_path_in_repository(&pattern).map(|entry| GitGeneratorMatch {
                 path: pattern.clone(),
                 entry,
                 is_nested: false,
@@ -236,7 +246,7 @@ fn find_git_generator_paths(installer: &ChartInstaller, entries: &[YamlLayer], w
         // By default Argo CD lists files with git's pattern rules; an option of its controller switches to globs.
         let by_git = if wanted == DirEntryKind::Files { find_files_by_git_pathspec(&above, rest) } else { Vec::new() };
         for (matching, is_nested) in [(find_entries_matching_glob(&above, rest, wanted), false), (by_git, true)] {
-            paths.extend(matching.into_iter().map(|(path, entry)| GitPath {
+            paths.extend(matching.into_iter().map(|(path, entry)| GitGeneratorMatch {
                 path: format!("{folder}{path}"),
                 entry,
                 is_nested,
@@ -250,7 +260,7 @@ fn find_git_generator_paths(installer: &ChartInstaller, entries: &[YamlLayer], w
 }
 
 /// Returns the parameters that a `git` generator sets for a folder, named for both of Argo CD's template syntaxes.
-fn build_path_parameters(parameter_prefix: &str, folder_path: &str) -> ApplicationParameters {
+fn build_git_generator_path_parameters(parameter_prefix: &str, folder_path: &str) -> ApplicationParameters {
     let name = folder_path.rsplit('/').next().unwrap_or_default();
     let mut parameters = ApplicationParameters::new();
     for (key, value) in [

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use super::deployer::FLUX_GROUP;
-use super::fields::list_source_field_paths;
+use super::fields::list_field_paths_of_argo_sources;
 use crate::engine::{self, IGNORE, IGNORE_REASON};
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::boundary::PathBoundary;
@@ -25,26 +25,35 @@ pub(crate) const DEPLOYING_KINDS: [&str; 5] =
 /// The ignore annotations on a project's GitOps objects that deploy folders. The annotation of a Helm release is stored
 /// with the release's rendering instead.
 #[derive(Default)]
-pub(crate) struct DeployedIgnores {
+pub(crate) struct DeployerIgnoreAnnotations {
     /// The ignored rules, each limited to the folders that the annotated object deploys.
     pub(crate) ignored: Vec<IgnoredRule>,
     pub(crate) mistakes: Vec<Diagnostic>,
 }
 
-impl DeployedIgnores {
+impl DeployerIgnoreAnnotations {
     pub(crate) fn from_manifest_sets<'a>(sets: impl Iterator<Item = &'a ManifestSet>, boundary: &PathBoundary) -> Self {
         let mut ignores = Self::default();
         for set in sets {
             for document in DEPLOYING_KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
                 if string_in_map(document.load_object(), "/metadata/annotations", IGNORE).is_some() {
-                    ignores.add_annotated_object(document, &layer_from_document(document, set.origin()), boundary);
+                    ignores.add_ignored_rules_and_mistakes_of_object(
+                        document,
+                        &layer_from_document(document, set.origin()),
+                        boundary,
+                    );
                 }
             }
         }
         ignores
     }
 
-    fn add_annotated_object(&mut self, document: &ManifestDocument, object: &YamlLayer, boundary: &PathBoundary) {
+    fn add_ignored_rules_and_mistakes_of_object(
+        &mut self,
+        document: &ManifestDocument,
+        object: &YamlLayer,
+        boundary: &PathBoundary,
+    ) {
         let location = object.locate_value(&["metadata", "annotations", IGNORE].map(str::to_owned), None);
         for message in list_ignore_annotation_mistakes(&object.value) {
             let diagnostic =
@@ -55,9 +64,9 @@ impl DeployedIgnores {
             });
         }
         let file = location.as_ref().map_or(&*document.file, |location| &*location.file);
-        let paths = list_deployed_folders(document, object, file, boundary);
+        let paths = list_deployed_non_chart_folders(document, object, file, boundary);
         if !paths.is_empty() {
-            let ignored = read_ignored_rules(&object.value).into_iter();
+            let ignored = read_ignored_rules_if_reason_is_given(&object.value).into_iter();
             self.ignored.extend(ignored.map(|ignored| IgnoredRule { paths: paths.clone(), ..ignored }));
         }
     }
@@ -65,7 +74,7 @@ impl DeployedIgnores {
 
 /// Lists the canonical folders that a Flux or Argo CD object, written in `object_file`, deploys. Helm charts and the
 /// repository's root are omitted.
-pub(crate) fn list_deployed_folders(
+pub(crate) fn list_deployed_non_chart_folders(
     document: &ManifestDocument,
     object: &YamlLayer,
     object_file: &str,
@@ -77,7 +86,7 @@ pub(crate) fn list_deployed_folders(
     let sources = if document.name.group() == FLUX_GROUP {
         vec!["spec".to_owned()]
     } else {
-        list_source_field_paths(&object.value)
+        list_field_paths_of_argo_sources(&object.value)
     };
     let mut paths = Vec::new();
     // Every repository has a root folder, so a path to the root does not show that this repository is meant.
@@ -94,7 +103,7 @@ pub(crate) fn list_deployed_folders(
 }
 
 /// Lists the rules that an object's ignore annotation switches off. The list is empty if the object gives no reason.
-pub(crate) fn read_ignored_rules(object: &Value) -> Vec<IgnoredRule> {
+pub(crate) fn read_ignored_rules_if_reason_is_given(object: &Value) -> Vec<IgnoredRule> {
     let reason = engine::read_ignore_reason(object);
     if reason.is_empty() {
         return Vec::new();

@@ -9,14 +9,14 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::deployer::{FLUX_GROUP, FolderDeployer};
-use super::ignores::{DEPLOYING_KINDS, list_deployed_folders};
+use super::ignores::{DEPLOYING_KINDS, list_deployed_non_chart_folders};
 use crate::kubernetes::may_be_same_namespace;
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::render::helm::rendered_again::{HelmRelease, InstalledRelease};
 use crate::manifests::render::kustomize::built::ProjectOverlays;
 use crate::manifests::render::project::Project;
-use crate::manifests::render::sources::signs::is_gitops_release_kind;
+use crate::manifests::render::sources::signs::is_gitops_release_source_or_deployer_kind;
 use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 
@@ -84,14 +84,14 @@ impl<'a> DeployingObjects<'a> {
         };
         for &set in sets {
             let documents = DEPLOYING_KINDS.iter().flat_map(|kind| set.documents_of_kind(kind));
-            for document in documents.filter(|document| is_gitops_release_kind(&document.name)) {
+            for document in documents.filter(|document| is_gitops_release_source_or_deployer_kind(&document.name)) {
                 let folders = if document.name.group() == FLUX_GROUP {
                     Vec::from_iter(
-                        FolderDeployer::from_document(document, set, "spec", boundary)
+                        FolderDeployer::read_if_source_is_local_manifest_folder(document, set, "spec", boundary)
                             .map(|deployer| deployer.folder.canonical),
                     )
                 } else {
-                    list_deployed_folders(
+                    list_deployed_non_chart_folders(
                         document,
                         &layer_from_document(document, set.origin()),
                         &document.file,
@@ -136,7 +136,7 @@ impl<'a> DeployingObjects<'a> {
 
     /// Returns the Helm release whose rendering is `set`. Returns `None` for a Kustomize overlay, whose charts Helm
     /// only renders and does not install.
-    pub(crate) fn find_release_that_rendered(&self, set: &ManifestSet) -> Option<InstalledRelease> {
+    pub(crate) fn find_installed_release_that_rendered_set(&self, set: &ManifestSet) -> Option<InstalledRelease> {
         if self.overlays.find_overlay_that_built(set).is_some() {
             return None;
         }
@@ -145,7 +145,7 @@ impl<'a> DeployingObjects<'a> {
 
     /// Lists the canonical paths of the files that `set` was rendered from: the inputs of its overlay, or else its
     /// `Chart.yaml` and values files.
-    pub(crate) fn list_source_files(&self, set: &ManifestSet) -> Vec<PathBuf> {
+    pub(crate) fn list_input_files_of_rendered_set(&self, set: &ManifestSet) -> Vec<PathBuf> {
         if let Some(overlay) = self.overlays.find_overlay_that_built(set) {
             return overlay.list_input_paths().map(Path::to_owned).collect();
         }
@@ -161,7 +161,7 @@ impl<'a> DeployingObjects<'a> {
         if self.all.is_empty() {
             return Vec::new();
         }
-        if let Some(release) = self.find_release_that_rendered(set) {
+        if let Some(release) = self.find_installed_release_that_rendered_set(set) {
             let Some(installer) = release.installer else { return Vec::new() };
             return self
                 .all
@@ -171,15 +171,17 @@ impl<'a> DeployingObjects<'a> {
                 .collect();
         }
         if let Some(overlay) = self.overlays.find_overlay_that_built(set) {
-            let mut deployers =
-                self.list_deployers_of_nearest_folder(&overlay.folder.canonical, &overlay.file.canonical).to_vec();
+            let mut deployers = self
+                .list_deployers_of_nearest_ancestor_including_file(&overlay.folder.canonical, &overlay.file.canonical)
+                .to_vec();
             if let Some(deployer) = &overlay.deployer {
                 deployers.retain(|owner| owner.document.name.name == deployer.object_name.name);
                 if deployers.len() > 1 {
                     deployers.retain(|owner| deployer.was_read_from(owner.document, owner.set));
                 }
             } else {
-                deployers.retain(|owner| !self.is_folder_built_with_options_of(*owner, &overlay.folder.canonical));
+                deployers
+                    .retain(|owner| !self.is_folder_built_with_kustomize_options_of(*owner, &overlay.folder.canonical));
             }
             return deployers;
         }
@@ -193,7 +195,7 @@ impl<'a> DeployingObjects<'a> {
             .copied()
             .chain([file.as_path()])
         {
-            for owner in self.list_deployers_of_nearest_folder(start, &file) {
+            for owner in self.list_deployers_of_nearest_ancestor_including_file(start, &file) {
                 if !deployers.contains(owner) {
                     deployers.push(*owner);
                 }
@@ -203,7 +205,7 @@ impl<'a> DeployingObjects<'a> {
     }
 
     /// Returns true if `folder` was built with the Kustomize options of the Flux or Argo CD object `deploying_object`.
-    fn is_folder_built_with_options_of(&self, deploying_object: DeployingObject, folder: &Path) -> bool {
+    fn is_folder_built_with_kustomize_options_of(&self, deploying_object: DeployingObject, folder: &Path) -> bool {
         let mut deployers = self.overlays.rendered.iter().filter_map(|(overlay, _)| overlay.deployer.as_ref());
         deployers.any(|deployer| {
             deployer.folder.canonical == folder
@@ -213,7 +215,11 @@ impl<'a> DeployingObjects<'a> {
 
     /// Lists the Flux or Argo CD objects that deploy `start_path` or its nearest deployed ancestor folder. The list is
     /// empty if a kustomization in between does not include `file`.
-    fn list_deployers_of_nearest_folder(&self, start_path: &Path, file: &Path) -> &[DeployingObject<'a>] {
+    fn list_deployers_of_nearest_ancestor_including_file(
+        &self,
+        start_path: &Path,
+        file: &Path,
+    ) -> &[DeployingObject<'a>] {
         for folder in start_path.ancestors().take_while(|folder| !self.kustomization_omits_file(folder, file)) {
             if let Some(owners) = self.by_folder.get(folder) {
                 return owners;
@@ -228,7 +234,7 @@ impl<'a> DeployingObjects<'a> {
 
     /// Returns true for an unrendered file that no GitOps object deploys, and that the kustomization in its folder does
     /// not list.
-    pub(crate) fn is_unlisted_and_undeployed_file(&self, set: &ManifestSet, file: &str) -> bool {
+    pub(crate) fn is_file_omitted_by_kustomization_and_undeployed(&self, set: &ManifestSet, file: &str) -> bool {
         let real = fs::canonicalize(file).unwrap_or_default();
         set.origin().is_none()
             && real.parent().is_some_and(|folder| self.kustomization_omits_file(folder, &real))
@@ -242,7 +248,11 @@ impl<'a> DeployingObjects<'a> {
 
     /// Lists the chains of GitOps objects that lead to a file. In a chain, the first object deploys the file and each
     /// later object deploys its predecessor. A file that no object deploys has one empty chain.
-    pub(crate) fn list_deployment_chains(&self, set: &ManifestSet, file: &str) -> Vec<Vec<DeployingObject<'a>>> {
+    pub(crate) fn list_chains_of_deployers_from_file_upwards(
+        &self,
+        set: &ManifestSet,
+        file: &str,
+    ) -> Vec<Vec<DeployingObject<'a>>> {
         let mut unfinished: Vec<Vec<DeployingObject<'a>>> = vec![Vec::new()];
         let mut chains = Vec::new();
         while let Some(chain) = unfinished.pop() {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 
-use super::fields::list_source_field_paths;
+use super::fields::list_field_paths_of_argo_sources;
 use crate::kubernetes::{Lookup, ObjectRef};
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::document::ManifestDocument;
@@ -31,9 +31,9 @@ type AppliedDeployers = BTreeSet<(ObjectRef, PathBuf)>;
 
 /// The Kustomize options of all Flux Kustomizations and Argo CD Applications that Plimsoll could not apply.
 #[derive(Default)]
-pub(crate) struct UnappliedKustomizeOptions(Vec<PatchedFolder>);
+pub(crate) struct UnappliedKustomizeOptions(Vec<FolderWithUnappliedOptions>);
 
-struct PatchedFolder {
+struct FolderWithUnappliedOptions {
     /// The Flux Kustomization or Argo CD Application that deploys the folder.
     owner: ManifestDocument,
     /// The canonical paths of the deployed folder, its Kustomize components, and the Kustomize bases that they use.
@@ -61,17 +61,16 @@ impl UnappliedKustomizeOptions {
         let mut folders = Vec::new();
         for set in sets {
             for kind in ["Kustomization", "Application", "ApplicationSet"] {
-                folders.extend(
-                    set.documents_of_kind(kind)
-                        .flat_map(|document| read_patched_folders(document, applied_deployers, boundary)),
-                );
+                folders.extend(set.documents_of_kind(kind).flat_map(|document| {
+                    read_folders_with_unapplied_kustomize_options(document, applied_deployers, boundary)
+                }));
             }
         }
         Self(folders)
     }
 
     /// Returns the workloads and Services in `set` that an unapplied patch may change.
-    pub(crate) fn find_possibly_patched_documents(
+    pub(crate) fn find_possibly_patched_workloads_and_services(
         &self,
         set: &ManifestSet,
         policies: &Policies,
@@ -81,14 +80,15 @@ impl UnappliedKustomizeOptions {
             return changed;
         }
         for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
-            if self.0.iter().any(|folder| folder.may_change_workload(set, &workload)) {
+            if self.0.iter().any(|folder| folder.may_patch_workload_or_its_config_map_or_service(set, &workload)) {
                 changed.extend(set.find_document_id_for_workload(&workload, workload.name()));
             }
         }
         for id in set.ids_of_kind("Service") {
             let Some(service) = set.document(id) else { continue };
             if self.0.iter().any(|folder| {
-                folder.has_patch_that_may_select(set, &service.name, Some(id)) && folder.deploys_document(set, id)
+                folder.has_patch_that_may_select_object(set, &service.name, Some(id))
+                    && folder.deploys_document(set, id)
             }) {
                 changed.insert(id);
             }
@@ -97,7 +97,7 @@ impl UnappliedKustomizeOptions {
     }
 
     /// Returns a note for each Kustomization or Application that may patch a Redis workload.
-    pub(crate) fn list_notes_on_patched_workloads<'a>(
+    pub(crate) fn report_deployers_that_may_change_redis<'a>(
         &self,
         sets: impl Iterator<Item = &'a ManifestSet>,
     ) -> Vec<Diagnostic> {
@@ -112,7 +112,9 @@ impl UnappliedKustomizeOptions {
                         set.find_document_id_for_workload(workload, workload.name())
                             .is_some_and(|id| folder.deploys_document(set, id))
                     };
-                    if folder.may_change_workload(set, workload) || !folder.other_options.is_empty() && is_deployed() {
+                    if folder.may_patch_workload_or_its_config_map_or_service(set, workload)
+                        || !folder.other_options.is_empty() && is_deployed()
+                    {
                         changed.entry(index).or_default().push(workload.name().to_string());
                     }
                 }
@@ -140,18 +142,18 @@ impl UnappliedKustomizeOptions {
 }
 
 /// Reads the folders that a Flux or Argo CD object patches. The list is empty for an object of another API group.
-fn read_patched_folders(
+fn read_folders_with_unapplied_kustomize_options(
     document: &ManifestDocument,
     applied_deployers: &AppliedDeployers,
     boundary: &PathBoundary,
-) -> Vec<PatchedFolder> {
+) -> Vec<FolderWithUnappliedOptions> {
     let object = YamlLayer::new(document.load_object().clone(), None);
     let mut folders = Vec::new();
     match document.name.group() {
         "kustomize.toolkit.fluxcd.io" => {
             let spec = object.subtree_at_path("spec");
             folders.extend(spec.and_then(|spec| {
-                PatchedFolder::from_kustomize_options(
+                FolderWithUnappliedOptions::read_if_options_were_not_applied(
                     document,
                     &spec.scalar_text_at("path"),
                     &spec,
@@ -162,11 +164,12 @@ fn read_patched_folders(
         }
         "argoproj.io" => {
             let application = object.subtree_at_path("spec/template").unwrap_or(object);
-            for source in
-                list_source_field_paths(&application.value).iter().filter_map(|path| application.subtree_at_path(path))
+            for source in list_field_paths_of_argo_sources(&application.value)
+                .iter()
+                .filter_map(|path| application.subtree_at_path(path))
             {
                 let Some(fields) = source.subtree_at_path("kustomize") else { continue };
-                folders.extend(PatchedFolder::from_kustomize_options(
+                folders.extend(FolderWithUnappliedOptions::read_if_options_were_not_applied(
                     document,
                     &source.scalar_text_at("path"),
                     &fields,
@@ -180,10 +183,10 @@ fn read_patched_folders(
     folders
 }
 
-impl PatchedFolder {
+impl FolderWithUnappliedOptions {
     /// Reads the Kustomize `options` with which a Flux or Argo CD object deploys the folder `path`. Returns `None` if
     /// there is no option that Plimsoll left unapplied, or if `path` is not in this repository.
-    fn from_kustomize_options(
+    fn read_if_options_were_not_applied(
         owner: &ManifestDocument,
         path: &str,
         options: &YamlLayer,
@@ -224,7 +227,7 @@ impl PatchedFolder {
     }
 
     /// Returns true if a patch may select the workload, a ConfigMap that it reads, or its governing Service.
-    fn may_change_workload(&self, set: &ManifestSet, workload: &ManifestWorkload) -> bool {
+    fn may_patch_workload_or_its_config_map_or_service(&self, set: &ManifestSet, workload: &ManifestWorkload) -> bool {
         let mut names = vec![workload.name()];
         for reference in &workload.workload.references {
             match reference {
@@ -236,7 +239,7 @@ impl PatchedFolder {
         names.extend(service.map(|service| &service.object));
         set.find_document_id_for_workload(workload, workload.name()).is_some_and(|id| self.deploys_document(set, id))
             && names.into_iter().any(|name| {
-                self.has_patch_that_may_select(set, name, set.find_document_id_for_workload(workload, name))
+                self.has_patch_that_may_select_object(set, name, set.find_document_id_for_workload(workload, name))
             })
     }
 
@@ -244,7 +247,7 @@ impl PatchedFolder {
     fn deploys_document(&self, set: &ManifestSet, id: DocumentId) -> bool {
         let Some(document) = set.document(id) else { return false };
         let file = match set.origin() {
-            Some(_) => set.find_base_resource(&document.name).map(|(file, _)| file),
+            Some(_) => set.find_file_and_name_of_base_resource(&document.name).map(|(file, _)| file),
             None => Some(document.file.clone()),
         };
         let real = file.and_then(|file| fs::canonicalize(&*file).ok());
@@ -253,9 +256,9 @@ impl PatchedFolder {
 
     /// Returns true if one of the folder's patches may select the object. Kustomize matches a name both before and
     /// after an overlay adds its prefix, and matches a generated ConfigMap's name without the hash suffix.
-    fn has_patch_that_may_select(&self, set: &ManifestSet, name: &ObjectRef, id: Option<DocumentId>) -> bool {
+    fn has_patch_that_may_select_object(&self, set: &ManifestSet, name: &ObjectRef, id: Option<DocumentId>) -> bool {
         let mut names = vec![name.name.as_str()];
-        match set.find_base_resource(name) {
+        match set.find_file_and_name_of_base_resource(name) {
             Some((_, base)) => names.push(&base.name),
             None if set.origin().is_some() => names.extend(name.name.rsplit_once('-').map(|(start, _)| start)),
             None => {}

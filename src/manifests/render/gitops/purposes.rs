@@ -1,7 +1,7 @@
 //! Reads Plimsoll's purpose annotation from the objects that deploy other objects: Helm releases, Argo CD Applications
 //! and Flux Kustomizations.
 
-use super::ignores::{DEPLOYING_KINDS, list_deployed_folders};
+use super::ignores::{DEPLOYING_KINDS, list_deployed_non_chart_folders};
 use crate::kubernetes::string_in_map;
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::render::trace::origin::layer_from_document;
@@ -12,7 +12,7 @@ use crate::yaml::Diagnostic;
 
 /// Adds a purpose declaration for the folders that each annotated GitOps object deploys, and returns the errors for
 /// invalid annotations. The purpose of a Helm release is stored with the release's rendering instead.
-pub(crate) fn add_purposes_of_deployed_folders(
+pub(crate) fn add_folder_purpose_annotations_and_return_errors(
     declarations: &mut Vec<PurposeDeclaration>,
     set: &ManifestSet,
     boundary: &PathBoundary,
@@ -27,7 +27,7 @@ pub(crate) fn add_purposes_of_deployed_folders(
         match annotation.parse::<Purpose>() {
             Ok(value) => {
                 let file = location.as_ref().map_or(&*document.file, |location| &*location.file);
-                let paths = list_deployed_folders(document, &object, file, boundary);
+                let paths = list_deployed_non_chart_folders(document, &object, file, boundary);
                 if !paths.is_empty() {
                     let purpose = KnownPurpose::from_declaration(value, PurposeSource::Release);
                     declarations.push(PurposeDeclaration { purpose, paths, workloads: Vec::new() });

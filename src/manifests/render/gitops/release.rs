@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::ignores::read_ignored_rules;
+use super::ignores::read_ignored_rules_if_reason_is_given;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::files::{CHART, parent_folder};
@@ -10,7 +10,7 @@ use crate::manifests::render::helm::chart::{ChartSource, LocalChart};
 use crate::manifests::render::helm::helm_invocation::HelmInvocation;
 use crate::manifests::render::obstacle::RenderError;
 use crate::manifests::render::sources::bundled::{
-    has_dependency_with_bundled_redis, has_enabled_bundled_redis, read_default_values,
+    has_dependency_with_enabled_bundled_redis, has_enabled_bundled_redis, read_default_values,
 };
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::sources::signs::RedisLikelihood;
@@ -72,31 +72,35 @@ impl DeclaredRelease {
 
     /// Estimates, stores and returns the likelihood that the release runs Redis. This reads the whole chart, so it is
     /// deferred until the release is needed.
-    pub(crate) fn compute_redis_evidence(&mut self) -> RedisLikelihood {
+    pub(crate) fn compute_and_cache_redis_likelihood(&mut self) -> RedisLikelihood {
         let Some(values) = self.inline_values.take() else { return self.redis_evidence };
         let (chart, invocation) = (&self.chart_address, &self.invocation);
         let last = chart.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-        let mut evidence = RedisLikelihood::from_name(last);
+        let mut evidence = RedisLikelihood::from_chart_or_image_name(last);
         let written: Vec<YamlLayer> =
             values.iter().flat_map(YamlLayer::parse_embedded_yaml).chain(values.iter().cloned()).collect();
         for layer in &written {
             evidence = evidence.max(RedisLikelihood::from_chart_values(&layer.value));
         }
         if let Ok(invocation) = invocation {
-            evidence = evidence.max(invocation.estimate_redis_evidence());
+            evidence = evidence.max(invocation.estimate_redis_likelihood());
         }
-        let mut layers = invocation.as_ref().map(HelmInvocation::read_values_layers).unwrap_or_default();
+        let mut layers = invocation.as_ref().map(HelmInvocation::read_user_values_as_yaml_maps).unwrap_or_default();
         layers.extend(written);
         let is_bundled = match invocation.as_ref().ok().and_then(HelmInvocation::local_chart) {
-            Some(local) => has_dependency_with_bundled_redis(local, &layers),
+            Some(local) => has_dependency_with_enabled_bundled_redis(local, &layers),
             None => has_enabled_bundled_redis(chart, &layers),
         };
         if is_bundled {
-            evidence = evidence.raise_for_bundled_redis();
+            evidence = evidence.raise_to_implied_server();
         }
         if invocation.is_err() {
             evidence = evidence.max(
-                self.chart.as_ref().and_then(ChartSource::as_local).map(LocalChart::redis_evidence).unwrap_or_default(),
+                self.chart
+                    .as_ref()
+                    .and_then(ChartSource::as_local)
+                    .map(LocalChart::cached_redis_likelihood)
+                    .unwrap_or_default(),
             );
         }
         self.redis_evidence = self.redis_evidence.max(evidence);
@@ -105,19 +109,25 @@ impl DeclaredRelease {
 
     /// Returns true if the release's chart is in this repository and mentions Redis, but its values enable no Redis
     /// server.
-    pub(crate) fn is_only_redis_client(&self) -> bool {
+    pub(crate) fn local_chart_mentions_redis_but_enables_no_server(&self) -> bool {
         let Some(chart) = self.chart.as_ref().and_then(ChartSource::as_local) else { return false };
-        let mut layers = self.invocation.as_ref().map(HelmInvocation::read_values_layers).unwrap_or_default();
+        let mut layers =
+            self.invocation.as_ref().map(HelmInvocation::read_user_values_as_yaml_maps).unwrap_or_default();
         layers.extend(read_default_values(chart));
-        let evidence =
-            self.invocation.as_ref().map_or_else(|_| chart.redis_evidence(), HelmInvocation::estimate_redis_evidence);
+        let evidence = self
+            .invocation
+            .as_ref()
+            .map_or_else(|_| chart.cached_redis_likelihood(), HelmInvocation::estimate_redis_likelihood);
         evidence == RedisLikelihood::Mention
             && layers.iter().all(|layer| RedisLikelihood::from_chart_values(&layer.value) == RedisLikelihood::Absent)
     }
 
     /// Lists the rules that the ignore annotation on the release's installing object switches off.
     pub(crate) fn list_ignored_rules(&self) -> Vec<IgnoredRule> {
-        self.installer.as_ref().map(|installer| read_ignored_rules(&installer.value)).unwrap_or_default()
+        self.installer
+            .as_ref()
+            .map(|installer| read_ignored_rules_if_reason_is_given(&installer.value))
+            .unwrap_or_default()
     }
 
     /// Returns the purpose that the annotation on the release's HelmRelease or Application declares; `None` if the
@@ -128,7 +138,7 @@ impl DeclaredRelease {
 
     /// Sets the release's chart if no `helm template` call could be built for the release. Such a release is not
     /// rendered, so the chart's files decide if it is reported as a possible Redis.
-    pub(crate) fn with_fallback_chart(mut self, chart: Option<ChartSource>) -> Self {
+    pub(crate) fn with_chart_if_invocation_is_error(mut self, chart: Option<ChartSource>) -> Self {
         if self.invocation.is_err() {
             self.chart = chart;
         }
@@ -152,7 +162,7 @@ impl ChartInstaller<'_> {
     /// Finds an object that this HelmRelease or Application refers to, preferring the nearest file. An empty
     /// `namespace` means the referring object's own. An unset namespace matches every namespace, because Flux or
     /// Kustomize sets it later.
-    pub(crate) fn find_object(&self, kind: &str, namespace: &str, name: &str) -> Option<YamlLayer> {
+    pub(crate) fn find_object_in_nearest_file(&self, kind: &str, namespace: &str, name: &str) -> Option<YamlLayer> {
         let namespace = if namespace.is_empty() { self.name.namespace.as_str() } else { namespace };
         for set in self.sets {
             let named = set.documents_of_kind(kind).filter(|document| document.name.name == name);
@@ -162,7 +172,7 @@ impl ChartInstaller<'_> {
             // Several clusters may share one repository, so the file with the nearest path is assumed to be this
             // cluster's.
             if let Some(nearest) =
-                matching.max_by_key(|document| count_common_path_segments(&document.file, &self.location.file))
+                matching.max_by_key(|document| count_common_leading_path_segments(&document.file, &self.location.file))
             {
                 return Some(layer_from_document(nearest, set.origin()));
             }
@@ -171,7 +181,11 @@ impl ChartInstaller<'_> {
     }
 
     /// Finds the file from which an unbuilt kustomization generates the entry `key` of the ConfigMap `config_map_name`.
-    pub(crate) fn find_config_map_generator_file(&self, config_map_name: &str, key: &str) -> Option<ReadablePath> {
+    pub(crate) fn find_file_that_generates_config_map_key(
+        &self,
+        config_map_name: &str,
+        key: &str,
+    ) -> Option<ReadablePath> {
         let mut files = Vec::new();
         for file in self
             .unbuilt_kustomizations
@@ -209,7 +223,8 @@ impl ChartInstaller<'_> {
         }
         // If several files are equally near the installing object, there is no way to know which belongs to this
         // cluster.
-        let nearness = |file: &ReadablePath| count_common_path_segments(&file.display_name(), &self.location.file);
+        let nearness =
+            |file: &ReadablePath| count_common_leading_path_segments(&file.display_name(), &self.location.file);
         let nearest = files.iter().max_by_key(|file| nearness(file))?;
         files
             .iter()
@@ -232,6 +247,6 @@ impl ChartInstaller<'_> {
     }
 }
 
-fn count_common_path_segments(first: &str, second: &str) -> usize {
+fn count_common_leading_path_segments(first: &str, second: &str) -> usize {
     first.split('/').zip(second.split('/')).take_while(|(first, second)| first == second).count()
 }

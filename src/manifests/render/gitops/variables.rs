@@ -36,7 +36,7 @@ pub(crate) struct SubstitutedRendering {
 
 impl FluxVariables {
     /// Returns true if it is certain that no variable is set.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub(crate) fn is_certainly_empty(&self) -> bool {
         self.values.is_empty() && !self.has_unknown_source
     }
 
@@ -66,12 +66,15 @@ impl FluxVariables {
             while !is_disabled && let Some((before, after)) = rest.split_once('$') {
                 filled.push_str(before);
                 let expression = after.strip_prefix('{');
-                if let Some((value, after)) = expression.and_then(|expression| self.expand_leading_variable(expression))
+                if let Some((value, after)) =
+                    expression.and_then(|expression| self.expand_leading_variable_and_return_rest(expression))
                 {
                     filled.push_str(value);
                     rest = after;
                 } else {
-                    names.extend(expression.and_then(|expression| self.find_undefined_variable_name(expression)));
+                    names.extend(
+                        expression.and_then(|expression| self.leading_variable_name_if_certainly_undefined(expression)),
+                    );
                     filled.push('$');
                     // In Flux's syntax, `$$` is the escape for a literal `$`.
                     rest = after.strip_prefix('$').unwrap_or(after);
@@ -100,7 +103,7 @@ impl FluxVariables {
 
     /// Returns the variable name at the start of `expression`, if that variable certainly has neither a value nor a
     /// default.
-    fn find_undefined_variable_name<'a>(&self, expression: &'a str) -> Option<&'a str> {
+    fn leading_variable_name_if_certainly_undefined<'a>(&self, expression: &'a str) -> Option<&'a str> {
         let (name, rest) = expression.split_at(expression.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?);
         let has_default = rest.trim_start_matches(':').starts_with(['=', '-', '+', '?']);
         let may_be_set = self.has_unknown_source || self.may_inherit || self.values.contains_key(name);
@@ -109,7 +112,7 @@ impl FluxVariables {
 
     /// Parses a Flux variable, `NAME}` or `NAME:=default}`, at the start of `text`. Returns its value and the text
     /// after the brace; `None` if the value is unknown or undefined.
-    fn expand_leading_variable<'a>(&'a self, text: &'a str) -> Option<(&'a str, &'a str)> {
+    fn expand_leading_variable_and_return_rest<'a>(&'a self, text: &'a str) -> Option<(&'a str, &'a str)> {
         let (name, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?);
         let (operation, after) = rest.split_at(rest.find(['}', '$', '\n'])?);
         let after = after.strip_prefix('}')?;

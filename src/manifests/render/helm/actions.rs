@@ -8,7 +8,7 @@ const CONTROL_KEYWORDS: [&str; 7] = ["if", "else", "end", "range", "with", "defi
 
 /// Replaces each Go template action (`{{ … }}`) that prints a value with underscores, and every other action with
 /// spaces.
-pub(crate) fn mask_go_template_actions(text: &str) -> String {
+pub(crate) fn overwrite_go_template_actions_with_filler(text: &str) -> String {
     let (mut masked, mut rest) = (String::with_capacity(text.len()), text);
     while let Some(start) = rest.find("{{") {
         let (before, from) = rest.split_at(start);
@@ -20,7 +20,7 @@ pub(crate) fn mask_go_template_actions(text: &str) -> String {
         let starts_line = masked.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|last| last == '\n');
         let next = after.trim_start_matches([' ', '\t']);
         let is_alone = starts_line && (next.is_empty() || next.starts_with(['\n', '\r']) || next.starts_with("{{"));
-        let mut filler = if is_alone || is_comment || !action_prints_value(action) { ' ' } else { '_' };
+        let mut filler = if is_alone || is_comment || !go_template_action_prints_scalar(action) { ' ' } else { '_' };
         for byte in action.bytes() {
             if byte == b'\n' {
                 filler = ' ';
@@ -32,7 +32,7 @@ pub(crate) fn mask_go_template_actions(text: &str) -> String {
     masked + rest
 }
 
-fn action_prints_value(action: &str) -> bool {
+fn go_template_action_prints_scalar(action: &str) -> bool {
     let first = action.trim_matches(['{', '}', '-', ' ']).split([' ', '(']).next().unwrap_or_default();
     !CONTROL_KEYWORDS.contains(&first) && !action.contains(":=") && !action.contains("indent ")
 }
@@ -57,7 +57,7 @@ mod tests {
     #[test]
     fn masking_keeps_byte_positions() {
         let text = "{{- if .a }}\nb: {{ .ü }}-c\nd: {{- toYaml . | nindent 2 }}\n{{/* }}\n*/}}\ne: {{";
-        let masked = mask_go_template_actions(text);
+        let masked = overwrite_go_template_actions_with_filler(text);
         assert_eq!(masked.len(), text.len());
         let lines: Vec<&str> = masked.lines().map(str::trim_end).collect();
         assert_eq!(lines, ["", "b: _________-c", "d:", "", "", "e: {{"]);

@@ -34,7 +34,7 @@ pub(crate) enum ChartSource {
 
 impl ChartSource {
     /// Returns the chart's folder, and first downloads the chart if necessary.
-    pub(crate) fn fetch_folder(&self, tools: &RenderTools) -> Result<ReadablePath, RenderError> {
+    pub(crate) fn find_or_download_chart_folder(&self, tools: &RenderTools) -> Result<ReadablePath, RenderError> {
         match self {
             Self::Local(chart) => Ok(chart.folder.clone()),
             Self::Remote(chart) => Ok(tools.find_or_download_chart(chart)?.folder),
@@ -48,10 +48,15 @@ impl ChartSource {
         copier: &mut RenderInputCopier,
         destination: &Path,
     ) -> Result<(), RenderError> {
-        self.fetch_and_read(tools)?.copy_with_dependencies(tools, copier, destination, MAX_DEPENDENCY_DEPTH)
+        self.find_or_download_and_read_chart(tools)?.copy_with_dependencies(
+            tools,
+            copier,
+            destination,
+            MAX_DEPENDENCY_DEPTH,
+        )
     }
 
-    fn fetch_and_read(&self, tools: &RenderTools) -> Result<LocalChart, RenderError> {
+    fn find_or_download_and_read_chart(&self, tools: &RenderTools) -> Result<LocalChart, RenderError> {
         match self {
             Self::Local(chart) => Ok(chart.clone()),
             Self::Remote(chart) => Ok(LocalChart::from_folder(tools.find_or_download_chart(chart)?.folder)),
@@ -60,7 +65,10 @@ impl ChartSource {
 
     /// Makes this local chart use the entry for its folder in `caches`, so that a chart with a release in each
     /// environment has its files scanned only once.
-    pub(crate) fn share_scan_cache(&mut self, caches: &mut BTreeMap<PathBuf, Arc<ChartScanCache>>) {
+    pub(crate) fn share_scan_cache_with_charts_of_same_folder(
+        &mut self,
+        caches: &mut BTreeMap<PathBuf, Arc<ChartScanCache>>,
+    ) {
         if let Self::Local(chart) = self {
             chart.scan_cache = Arc::clone(caches.entry(chart.folder.canonical.clone()).or_default());
         }
@@ -85,18 +93,18 @@ impl ChartSource {
     pub(crate) fn list_charts_to_download(&self) -> Vec<RemoteChart> {
         match self {
             Self::Remote(chart) => vec![chart.clone()],
-            Self::Local(chart) => chart.remote_dependencies().cloned().collect(),
+            Self::Local(chart) => chart.unvendored_remote_dependencies().cloned().collect(),
         }
     }
 
     /// Lists, for each chart that was used in place of this chart or of a dependency, the assumption that both render
     /// the same objects.
-    pub(crate) fn list_stand_in_assumptions(&self, tools: &RenderTools) -> Vec<RenderAssumption> {
+    pub(crate) fn list_assumptions_about_substitute_charts(&self, tools: &RenderTools) -> Vec<RenderAssumption> {
         let (mut assumptions, mut visited) = (Vec::new(), BTreeSet::new());
         // Each pending chart is paired with the name and aliases of the top chart's dependency that contains it.
         let mut pending = vec![(self.clone(), Vec::new())];
         while let Some((source, names)) = pending.pop() {
-            let Ok(chart) = source.fetch_and_read(tools) else { continue };
+            let Ok(chart) = source.find_or_download_and_read_chart(tools) else { continue };
             if let Some(text) =
                 source.as_remote().and_then(|remote| tools.find_or_download_chart(remote).ok()?.assumption)
             {
@@ -105,7 +113,7 @@ impl ChartSource {
                 let dependency = if chart.is_library { Vec::new() } else { names.clone() };
                 assumptions.push(RenderAssumption {
                     dependency_names: dependency,
-                    ..RenderAssumption::about_substitute_chart(text)
+                    ..RenderAssumption::that_substitute_chart_renders_the_same(text)
                 });
             }
             if !visited.insert(chart.folder.canonical.clone()) {
@@ -115,7 +123,7 @@ impl ChartSource {
                 .list_local_dependency_folders()
                 .into_iter()
                 .map(|folder| Self::Local(LocalChart::from_folder(folder)));
-            for child in local.chain(chart.remote_dependencies().cloned().map(Self::Remote)) {
+            for child in local.chain(chart.unvendored_remote_dependencies().cloned().map(Self::Remote)) {
                 let names =
                     if names.is_empty() { chart.list_dependency_name_and_aliases(child.name()) } else { names.clone() };
                 pending.push((child, names));
@@ -204,7 +212,7 @@ impl LocalChart {
     }
 
     /// Returns the dependencies that come from a chart repository and have no copy in `charts/`.
-    pub(crate) fn remote_dependencies(&self) -> impl Iterator<Item = &RemoteChart> {
+    pub(crate) fn unvendored_remote_dependencies(&self) -> impl Iterator<Item = &RemoteChart> {
         self.dependencies.iter().filter(|RemoteChart { name, repository, .. }| {
             !repository.is_empty() && !repository.starts_with("file://") && !self.has_vendored_dependency(name)
         })
@@ -212,7 +220,7 @@ impl LocalChart {
 
     /// Returns true if the chart's templates may render Argo CD Application or Flux HelmRelease objects, as an "app of
     /// apps" chart does.
-    pub(crate) fn may_render_gitops_releases(&self) -> bool {
+    pub(crate) fn may_render_applications_or_helm_releases(&self) -> bool {
         let templates = ChartFiles::list_in_chart(&self.folder, &["templates"]).files;
         let mut texts = templates.iter().filter_map(|template| template.file.read_text());
         texts.any(|text| {
@@ -222,8 +230,9 @@ impl LocalChart {
 
     /// Lists the name of one of the chart's dependencies together with its aliases.
     fn list_dependency_name_and_aliases(&self, name: &str) -> Vec<String> {
-        let declarations =
-            list_dependencies(self).into_iter().filter(|dependency| dependency.scalar_text_at("name") == name);
+        let declarations = read_declared_dependency_entries(self)
+            .into_iter()
+            .filter(|dependency| dependency.scalar_text_at("name") == name);
         declarations.map(|dependency| dependency.scalar_text_at("alias")).chain([name.to_owned()]).collect()
     }
 
@@ -236,13 +245,13 @@ impl LocalChart {
     }
 
     /// Returns the likelihood that the chart runs Redis, estimated from its files. The result is cached.
-    pub(crate) fn redis_evidence(&self) -> RedisLikelihood {
-        *self.scan_cache.redis_evidence.get_or_init(|| self.scan_files_for_redis_evidence())
+    pub(crate) fn cached_redis_likelihood(&self) -> RedisLikelihood {
+        *self.scan_cache.redis_evidence.get_or_init(|| self.estimate_redis_likelihood_from_files())
     }
 
-    fn scan_files_for_redis_evidence(&self) -> RedisLikelihood {
+    fn estimate_redis_likelihood_from_files(&self) -> RedisLikelihood {
         let names = self.dependencies.iter().map(|dependency| &dependency.name).chain([&self.name]);
-        let mut evidence = names.map(|name| RedisLikelihood::from_name(name)).max().unwrap_or_default();
+        let mut evidence = names.map(|name| RedisLikelihood::from_chart_or_image_name(name)).max().unwrap_or_default();
         // Any dependency may bundle Redis, so it is faint evidence. An empty name means that `Chart.yaml` is broken, so
         // its text is searched instead.
         if !self.dependencies.is_empty() {
@@ -260,7 +269,7 @@ impl LocalChart {
             for file in &listed.files {
                 // A library chart such as Bitnami's `common` has Redis helpers even if the chart that uses it runs no
                 // Redis.
-                let file_evidence = find_redis_evidence_in_file(file);
+                let file_evidence = estimate_redis_likelihood_from_chart_file(file);
                 let is_helper = file_evidence == RedisLikelihood::Mention
                     && libraries.iter().any(|library| file.path.starts_with(library));
                 evidence = evidence.max(if is_helper { RedisLikelihood::Faint } else { file_evidence });
@@ -301,7 +310,13 @@ impl LocalChart {
                 }
                 Err(ResolvePathError::Absent) => pulled.push((
                     dependency,
-                    copy_remote_dependency(dependency, tools, copier, &destination, remaining_depth)?,
+                    copy_remote_dependency_or_stub_and_return_version(
+                        dependency,
+                        tools,
+                        copier,
+                        &destination,
+                        remaining_depth,
+                    )?,
                 )),
             }
         }
@@ -365,7 +380,7 @@ fn is_archive_of_chart(file_name: &str, chart_name: &str) -> bool {
     version.is_empty() || version.trim_start_matches(['-', 'v']).starts_with(|c: char| c.is_ascii_digit())
 }
 
-pub(crate) fn list_dependencies(chart: &LocalChart) -> Vec<YamlLayer> {
+pub(crate) fn read_declared_dependency_entries(chart: &LocalChart) -> Vec<YamlLayer> {
     let files = [Some(chart.chart_yaml_file()), chart.folder.join_existing("requirements.yaml")];
     files
         .iter()
@@ -377,7 +392,7 @@ pub(crate) fn list_dependencies(chart: &LocalChart) -> Vec<YamlLayer> {
 
 /// Copies a remote dependency, or writes an empty chart if the dependency is unavailable, and returns the version of
 /// the copy.
-fn copy_remote_dependency(
+fn copy_remote_dependency_or_stub_and_return_version(
     dependency: &RemoteChart,
     tools: &RenderTools,
     copier: &mut RenderInputCopier,
@@ -413,12 +428,14 @@ fn list_library_chart_folders(files: &[ChartFile]) -> Vec<&Path> {
     folders
 }
 
-fn find_redis_evidence_in_file(ChartFile { path, file }: &ChartFile) -> RedisLikelihood {
+fn estimate_redis_likelihood_from_chart_file(ChartFile { path, file }: &ChartFile) -> RedisLikelihood {
     match path.extension().and_then(|ending| ending.to_str()) {
         Some("md" | "txt") => RedisLikelihood::Absent,
         _ if path.as_os_str() == CHART => RedisLikelihood::Absent,
-        Some("tgz") => RedisLikelihood::from_name(&path.file_name().unwrap_or_default().to_string_lossy())
-            .max(RedisLikelihood::Faint),
+        Some("tgz") => {
+            RedisLikelihood::from_chart_or_image_name(&path.file_name().unwrap_or_default().to_string_lossy())
+                .max(RedisLikelihood::Faint)
+        }
         _ => file.read_text().map_or(RedisLikelihood::Absent, |text| RedisLikelihood::from_text(&text)),
     }
 }

@@ -21,7 +21,7 @@ pub(crate) struct StandaloneChartPlanner<'a> {
 impl StandaloneChartPlanner<'_> {
     /// Lists the Helm jobs for a chart that renders no GitOps releases: one for each guessed environment, unless the
     /// user or a release supplies values.
-    pub(crate) fn list_jobs_with_guessed_environments(
+    pub(crate) fn list_jobs_guessing_values_files_if_none_given(
         &self,
         chart: &LocalChart,
         values_files_by_chart: &ValuesFilesByChart,
@@ -34,7 +34,7 @@ impl StandaloneChartPlanner<'_> {
         let external_files =
             values_files_by_chart.get(&chart.folder.canonical).map_or(&[] as &[ReadablePath], Vec::as_slice);
         if !has_values && !chart.is_library && (!external_files.is_empty() || !self.is_in_vendored_folder(chart)) {
-            let environments = GuessedEnvironment::list_for_ordinary_chart(
+            let environments = GuessedEnvironment::list_for_non_app_of_apps_chart(
                 chart,
                 external_files,
                 !self.options.judges_only_deployed_manifests(),
@@ -45,15 +45,15 @@ impl StandaloneChartPlanner<'_> {
                 return self.build_helm_job(chart, values).build_job_per_environment(environments);
             }
         }
-        self.list_jobs_with_given_values(std::slice::from_ref(chart))
+        self.list_jobs_with_user_or_default_values(std::slice::from_ref(chart))
     }
 
     /// Lists the Helm jobs that render `charts` with the values that the user passes, or else with their default
     /// values.
-    pub(crate) fn list_jobs_with_given_values(&self, charts: &[LocalChart]) -> Vec<HelmJob> {
+    pub(crate) fn list_jobs_with_user_or_default_values(&self, charts: &[LocalChart]) -> Vec<HelmJob> {
         let mut jobs = Vec::new();
         for chart in charts.iter().filter(|chart| !chart.is_library) {
-            for values in self.list_configured_values(chart) {
+            for values in self.list_value_sets_from_cli_settings_or_defaults(chart) {
                 jobs.push(self.build_helm_job(chart, values));
             }
         }
@@ -78,7 +78,7 @@ impl StandaloneChartPlanner<'_> {
 
     /// Lists the sets of values to render a chart with. `--values` replaces the values from plimsoll.toml, and `--set`
     /// adds to them.
-    fn list_configured_values(&self, chart: &LocalChart) -> Vec<UserChartValues> {
+    fn list_value_sets_from_cli_settings_or_defaults(&self, chart: &LocalChart) -> Vec<UserChartValues> {
         let command_line = &self.options.command_line_values;
         let configured = self.options.charts.iter().filter(|(folder, _)| *folder == chart.folder.canonical);
         let mut value_sets: Vec<UserChartValues> = configured.map(|(_, values)| values.clone()).collect();

@@ -3,14 +3,14 @@
 
 use super::environment::ChartKind;
 use super::job::STANDALONE_CHART_TITLE;
-use crate::manifests::chart_entry::ChartEntry;
+use crate::manifests::chart_entry::SettingsChartEntry;
 use crate::manifests::render::project::Project;
 use crate::manifests::render::sources::paths::ReadablePath;
 
 impl Project {
     /// Lists a `[[chart]]` entry for every environment of each chart that runs Redis in at least one guessed
     /// environment.
-    pub(crate) fn list_chart_settings_for_guessed_environments(&self) -> Vec<ChartEntry> {
+    pub(crate) fn list_entries_for_guessed_redis_chart_environments(&self) -> Vec<SettingsChartEntry> {
         let mut charts = Vec::new();
         for set in &self.renderings {
             let Some(guess) = set.origin().and_then(|origin| origin.environment.as_ref()) else { continue };
@@ -23,7 +23,7 @@ impl Project {
             if let Some(chart) =
                 release.invocation.local_chart().filter(|chart| charts.contains(&&chart.folder.canonical))
             {
-                entries.push(ChartEntry::new(
+                entries.push(SettingsChartEntry::new(
                     &chart.folder.display_name(),
                     release.invocation.list_values_files().map(ReadablePath::display_name),
                 ));

@@ -96,9 +96,9 @@ impl HelmInvocation {
     }
 
     /// Estimates from the user's own chart and values files how likely the rendering is to contain Redis.
-    pub(crate) fn estimate_redis_evidence(&self) -> RedisLikelihood {
-        let mut evidence = self.local_chart().map(LocalChart::redis_evidence).unwrap_or_default();
-        for layer in self.read_values_layers() {
+    pub(crate) fn estimate_redis_likelihood(&self) -> RedisLikelihood {
+        let mut evidence = self.local_chart().map(LocalChart::cached_redis_likelihood).unwrap_or_default();
+        for layer in self.read_user_values_as_yaml_maps() {
             evidence = evidence.max(RedisLikelihood::from_chart_values(&layer.value));
             // A general-purpose chart may accept its image under any key, so the whole text of the values is searched.
             evidence = evidence.max(match RedisLikelihood::from_text(&layer.value.to_string()) {
@@ -111,7 +111,7 @@ impl HelmInvocation {
     }
 
     /// Reads the user's Helm values as one YAML map for each source.
-    pub(crate) fn read_values_layers(&self) -> Vec<YamlLayer> {
+    pub(crate) fn read_user_values_as_yaml_maps(&self) -> Vec<YamlLayer> {
         let mut layers = Vec::new();
         for values in &self.values {
             layers.extend(match values {
@@ -131,7 +131,7 @@ impl HelmInvocation {
     }
 
     /// Returns all the user's Helm values and post-renderers as one string, for text searches.
-    pub(crate) fn read_values_as_text(&self) -> String {
+    pub(crate) fn read_values_and_post_renderers_as_text(&self) -> String {
         let mut texts = Vec::new();
         for values in &self.values {
             texts.extend(match values {
@@ -200,10 +200,12 @@ impl HelmInvocation {
     }
 
     /// Lists the reasons why `rendering` may differ from the objects that are deployed in the cluster.
-    pub(crate) fn list_rendering_caveats(&self, tools: &RenderTools, rendering: &str) -> RenderCaveats {
+    pub(crate) fn list_possible_differences_from_cluster(&self, tools: &RenderTools, rendering: &str) -> RenderCaveats {
         let mut caveats = self.caveats.clone();
-        caveats.substitute_chart_assumptions.extend(self.chart.list_stand_in_assumptions(tools));
-        MissingValueWorkarounds::parse_from_rendering(rendering).unwrap_or_default().add_to_caveats(&mut caveats);
+        caveats.substitute_chart_assumptions.extend(self.chart.list_assumptions_about_substitute_charts(tools));
+        MissingValueWorkarounds::parse_from_last_comment_of_rendering(rendering)
+            .unwrap_or_default()
+            .add_to_caveats(&mut caveats);
         // A placeholder that is absent from the output may still have been used in a condition or a calculation.
         // Passwords are exempt, because charts only encode them.
         let is_secret = |name: &str| ["PASS", "SECRET", "TOKEN"].iter().any(|keyword| name.contains(keyword));
@@ -226,7 +228,7 @@ impl HelmInvocation {
         // Schemas are kept if there are post-renderers, because a post-renderer may patch a schema.
         copier.drops_schemas = self.post_renderers.is_empty();
         self.chart.copy_with_dependencies(tools, &mut copier, &copy)?;
-        let folder = self.chart.fetch_folder(tools)?;
+        let folder = self.chart.find_or_download_chart_folder(tools)?;
         let mut arguments: Vec<OsString> = vec![format!("--namespace={}", self.namespace).into()];
         arguments.extend(self.capabilities.to_helm_arguments().into_iter().map(OsString::from));
         if self.replaces_defaults {
@@ -264,14 +266,14 @@ impl HelmInvocation {
             tools.run_helm_template(&arguments)
         };
         let text = rendered.map_err(|error| {
-            self.attribute_error_to_stand_in(
+            self.blame_error_on_substituted_chart_or_placeholder(
                 tools,
                 self.replace_temporary_paths_in_error(error, scratch, &folder),
                 copier.left_out.first(),
             )
         })?;
         let text = self.apply_post_renderers(tools, scratch, text)?;
-        Ok(text + missing.to_trailing_comment().as_str())
+        Ok(text + missing.serialize_as_yaml_comment().as_str())
     }
 
     fn apply_post_renderers(
@@ -298,7 +300,11 @@ impl HelmInvocation {
     }
 
     /// Parses the output of Helm into a set of manifests, and adds Flux's common labels and annotations.
-    pub(crate) fn parse_rendering(&self, rendering: &str, origin: RenderingOrigin) -> ManifestSet {
+    pub(crate) fn parse_rendering_and_add_common_metadata(
+        &self,
+        rendering: &str,
+        origin: RenderingOrigin,
+    ) -> ManifestSet {
         let mut set = ManifestSet::from_rendered_output(rendering, origin, Some(&self.namespace));
         let Some(common) = &self.common_metadata else { return set };
         let mut metadata = common.value.as_object().cloned().unwrap_or_default();
@@ -310,14 +316,14 @@ impl HelmInvocation {
             .collect();
         for (id, mut object) in objects {
             json_patch::merge(&mut object, &patch);
-            set.replace_object(id, Arc::new(object));
+            set.replace_object_and_return_previous(id, Arc::new(object));
         }
         set
     }
 
     /// Attributes a Helm error to an omitted dependency, a substituted chart or a placeholder value, if the rendering
     /// used one of these.
-    fn attribute_error_to_stand_in(
+    fn blame_error_on_substituted_chart_or_placeholder(
         &self,
         tools: &RenderTools,
         render_error: RenderError,
@@ -330,7 +336,7 @@ impl HelmInvocation {
         {
             return omitted_dependency.clone();
         }
-        if let Some(assumption) = self.chart.list_stand_in_assumptions(tools).first() {
+        if let Some(assumption) = self.chart.list_assumptions_about_substitute_charts(tools).first() {
             return RenderError::NeedsDownload(format!("assuming {assumption} failed ({error}), so that chart"));
         }
         if !self.placeholders.is_empty() {
@@ -361,7 +367,7 @@ impl HelmInvocation {
 
     /// Reads the chart's files and values into a `RenderingOrigin`, which traces findings in the rendering back to the
     /// user's files.
-    pub(crate) fn build_rendering_origin(&self, release_location: Location) -> RenderingOrigin {
+    pub(crate) fn build_origin_for_tracing_findings_to_files(&self, release_location: Location) -> RenderingOrigin {
         let chart = self.local_chart().map(|chart| chart.folder.clone());
         let mut origin = RenderingOrigin {
             chart,
@@ -406,7 +412,7 @@ impl ValuesArgument {
         Self::Set(
             assignment.to_owned(),
             false,
-            YamlLayer::new(Value::from(value).into(), None).with_target_path(path, '.'),
+            YamlLayer::new(Value::from(value).into(), None).assigned_to_key_path(path, '.'),
         )
     }
 
@@ -416,7 +422,7 @@ impl ValuesArgument {
         let text = scalar_to_string(&value.value).unwrap_or_default();
         // Helm reads `{a,b}` as a list. Any other comma must be escaped, or it would start the next assignment.
         let text = if text.starts_with('{') && text.ends_with('}') { text } else { text.replace(',', "\\,") };
-        Self::Set(format!("{key_path}={text}"), uses_set_string, value.with_target_path(key_path, '.'))
+        Self::Set(format!("{key_path}={text}"), uses_set_string, value.assigned_to_key_path(key_path, '.'))
     }
 }
 

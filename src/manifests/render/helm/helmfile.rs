@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::actions::{ACTION_MASK, mask_go_template_actions};
+use super::actions::{ACTION_MASK, overwrite_go_template_actions_with_filler};
 use super::chart::{ChartSource, LocalChart};
 use super::helm_invocation::{HelmInvocation, ValuesArgument};
 use super::job::HelmJob;
@@ -59,19 +59,20 @@ struct Helmfile {
 
 impl LiteralHelmfileReleases {
     /// Returns a Helm job for each literal release in the helmfiles among `paths`, and records those releases.
-    pub(crate) fn read_jobs_from_helmfiles<'a>(
+    pub(crate) fn record_releases_and_return_helm_jobs<'a>(
         &mut self,
         paths: impl Iterator<Item = &'a PathBuf>,
         boundary: &PathBoundary,
     ) -> Vec<HelmJob> {
         let mut jobs = Vec::new();
         for path in paths.filter(|path| has_extension(path, &HELMFILE_EXTENSIONS)) {
-            let Some(helmfile) = ReadablePath::new(path, boundary).and_then(|file| Helmfile::from_file(file, boundary))
+            let Some(helmfile) = ReadablePath::new(path, boundary)
+                .and_then(|file| Helmfile::read_unless_templating_or_defaults_add_inputs(file, boundary))
             else {
                 continue;
             };
             for release_entry in helmfile.documents.iter().flat_map(|document| document.list_items_at("releases")) {
-                if let Some(job) = helmfile.build_job_for_release(&release_entry) {
+                if let Some(job) = helmfile.build_job_if_release_is_literal_and_installed(&release_entry) {
                     self.0.insert((helmfile.file.canonical.clone(), release_entry.value.to_string()));
                     jobs.push(job);
                 }
@@ -88,9 +89,10 @@ impl LiteralHelmfileReleases {
 impl Helmfile {
     /// Reads a helmfile; `None` if the file is not one, or if Go templating or `helmDefaults` may add values or
     /// post-renderers to all of its releases.
-    fn from_file(file: ReadablePath, boundary: &PathBoundary) -> Option<Self> {
+    fn read_unless_templating_or_defaults_add_inputs(file: ReadablePath, boundary: &PathBoundary) -> Option<Self> {
         let text = file.read_text().filter(|text| has_releases_key(text) && !template_may_add_or_hide_lines(text))?;
-        let documents = YamlLayer::parse_documents(&mask_go_template_actions(&text), file.display_name());
+        let documents =
+            YamlLayer::parse_documents(&overwrite_go_template_actions_with_filler(&text), file.display_name());
         let adds_inputs = documents.iter().any(|document| {
             document.subtree_at_path("helmDefaults/postRenderer").is_some()
                 || document.list_items_at("helmDefaults/args").iter().any(is_values_or_post_renderer_argument)
@@ -101,10 +103,10 @@ impl Helmfile {
 
     /// Returns the Helm job for a helmfile release; `None` unless the release is installed and the helmfile states all
     /// inputs of Helm literally.
-    fn build_job_for_release(&self, release_entry: &YamlLayer) -> Option<HelmJob> {
+    fn build_job_if_release_is_literal_and_installed(&self, release_entry: &YamlLayer) -> Option<HelmJob> {
         let parts = list_release_and_inherited_templates(release_entry, &self.documents);
         let is_whole = parts.len() == release_entry.list_items_at("inherit").len() + 1
-            && parts.iter().all(has_only_known_literal_fields);
+            && parts.iter().all(has_only_supported_keys_with_literal_values);
         let (name, address) = (find_first_nonempty_field(&parts, "name"), find_first_nonempty_field(&parts, "chart"));
         if !is_whole
             || name.is_empty()
@@ -123,10 +125,10 @@ impl Helmfile {
         }
         let chart = self.resolve_chart_address(&address, find_first_nonempty_field(&parts, "version"))?;
         let mut invocation = HelmInvocation::new(chart, &name, &namespace);
-        for values in find_list_defined_at_most_once(&parts, "values")? {
-            invocation.values.push(self.read_values_entry(values)?);
+        for values in read_list_unless_several_layers_define_it(&parts, "values")? {
+            invocation.values.push(self.read_values_entry_if_inline_or_literal_file(values)?);
         }
-        for set in find_list_defined_at_most_once(&parts, "set")? {
+        for set in read_list_unless_several_layers_define_it(&parts, "set")? {
             let value = set.subtree_at_path("value").filter(|value| scalar_to_string(&value.value).is_some())?;
             invocation.values.push(ValuesArgument::from_key_and_value(&set.scalar_text_at("name"), value, false));
         }
@@ -161,14 +163,18 @@ impl Helmfile {
                     let is_plain_http = repository.scalar_text_at("plainHttp") == "true";
                     RemoteChart { repository: repository.scalar_text_at("url"), name, version, is_plain_http }
                 }
-                None => RemoteChart::with_missing_source_object(&format!("the repository {alias}"), name, version),
+                None => RemoteChart::from_source_object_absent_from_manifests(
+                    &format!("the repository {alias}"),
+                    name,
+                    version,
+                ),
             },
         ))
     }
 
     /// Reads one entry of a helmfile release's `values`; `None` if it names a missing file, a glob pattern or a
     /// template.
-    fn read_values_entry(&self, entry: YamlLayer) -> Option<ValuesArgument> {
+    fn read_values_entry_if_inline_or_literal_file(&self, entry: YamlLayer) -> Option<ValuesArgument> {
         let Some(path) = entry.value.as_str() else { return Some(ValuesArgument::Inline(entry)) };
         let file = self.folder.join_existing(path)?;
         let text = file.read_text()?;
@@ -206,7 +212,7 @@ pub(crate) fn find_first_nonempty_field(release_and_templates: &[YamlLayer], key
 
 /// Returns true if a helmfile release or release template has only known keys, and no template actions or secret
 /// references.
-fn has_only_known_literal_fields(release: &YamlLayer) -> bool {
+fn has_only_supported_keys_with_literal_values(release: &YamlLayer) -> bool {
     let Some(fields) = release.value.as_object() else { return false };
     let is_inherited_whole =
         release.list_items_at("inherit").iter().all(|inherited| inherited.subtree_at_path("except").is_none());
@@ -222,7 +228,7 @@ fn has_only_known_literal_fields(release: &YamlLayer) -> bool {
 
 /// Returns the list under `key` in a helmfile release or in a template that it inherits; empty if none defines it.
 /// Returns `None` if several do, since helmfile's merge order is not modelled.
-fn find_list_defined_at_most_once(release_and_templates: &[YamlLayer], key: &str) -> Option<Vec<YamlLayer>> {
+fn read_list_unless_several_layers_define_it(release_and_templates: &[YamlLayer], key: &str) -> Option<Vec<YamlLayer>> {
     let mut lists =
         release_and_templates.iter().map(|layer| layer.list_items_at(key)).filter(|items| !items.is_empty());
     let first = lists.next().unwrap_or_default();

@@ -6,12 +6,12 @@ use std::path::PathBuf;
 use super::chart::{ChartSource, LocalChart};
 use super::environment::{ChartKind, GuessedEnvironment};
 use super::helm_invocation::{HelmInvocation, ValuesArgument};
-use super::missing_values::list_missing_keys_from_error;
+use super::missing_values::list_possibly_missing_value_keys_from_helm_error;
 use crate::manifests::boundary::PathBoundary;
-use crate::manifests::chart_entry::ChartEntry;
+use crate::manifests::chart_entry::SettingsChartEntry;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::render::chart_store::remote_chart::RemoteChart;
-use crate::manifests::render::gitops::deployer::locate_object_source;
+use crate::manifests::render::gitops::deployer::locate_object_in_original_file;
 use crate::manifests::render::gitops::release::{ChartInstaller, DeclaredRelease};
 use crate::manifests::render::gitops::{application_set, argo, flux};
 use crate::manifests::render::obstacle::{HELM_EXECUTION_ERROR_PREFIX, RenderError};
@@ -76,7 +76,7 @@ impl HelmJob {
         for environment in environments {
             let mut invocation = invocation.clone();
             invocation.values = environment.files.iter().cloned().map(ValuesArgument::File).collect();
-            invocation.caveats.notes.extend(environment.format_assumption_note());
+            invocation.caveats.notes.extend(environment.format_note_on_assumed_values_files());
             let mut release = DeclaredRelease::new("", &[], Ok(invocation));
             if !environment.files.is_empty() && environment.kind != ChartKind::ThirdPartyCopy {
                 release.minimum_ruleset = Some(Ruleset::V0_4);
@@ -103,7 +103,7 @@ impl HelmJob {
 
     /// Lists the canonical paths by which plimsoll.toml may refer to a chart that no release installs: its `Chart.yaml`
     /// and its last values file.
-    pub(crate) fn list_files_identifying_standalone_chart(&self) -> Vec<PathBuf> {
+    pub(crate) fn list_chart_yaml_and_last_values_if_standalone(&self) -> Vec<PathBuf> {
         let (Ok(invocation), None) = (&self.release.invocation, &self.release.installer) else { return Vec::new() };
         let chart = invocation.local_chart().map(LocalChart::chart_yaml_file);
         chart.iter().chain(invocation.list_values_files().last()).map(|file| file.canonical.clone()).collect()
@@ -111,7 +111,10 @@ impl HelmJob {
 
     /// Returns a `[[chart]]` entry for plimsoll.toml with a `KEY=VALUE` to fill in for each value whose absence made
     /// Helm fail; `None` if the error names no such value, or if a release installs the chart.
-    pub(crate) fn suggest_chart_settings_for_error(&self, render_error: &RenderError) -> Option<ChartEntry> {
+    pub(crate) fn suggest_chart_entry_that_sets_missing_values(
+        &self,
+        render_error: &RenderError,
+    ) -> Option<SettingsChartEntry> {
         let (RenderError::Failed(error), Ok(invocation), None) =
             (render_error, &self.release.invocation, &self.release.installer)
         else {
@@ -121,29 +124,29 @@ impl HelmJob {
             return None;
         }
         let chart = invocation.local_chart()?;
-        let set: Vec<String> = list_missing_keys_from_error(error, &chart.folder.canonical)
+        let set: Vec<String> = list_possibly_missing_value_keys_from_helm_error(error, &chart.folder.canonical)
             .iter()
             .map(|key| format!("{key}=VALUE"))
             .collect();
-        let entry = ChartEntry::new(
+        let entry = SettingsChartEntry::new(
             &chart.folder.display_name(),
             invocation.list_values_files().map(ReadablePath::display_name),
         );
-        (!set.is_empty()).then_some(ChartEntry { set, ..entry })
+        (!set.is_empty()).then_some(SettingsChartEntry { set, ..entry })
     }
 
     /// Returns a note that an "app of apps" chart rendered no release; `None` for any other kind of job.
-    pub(crate) fn report_empty_app_of_apps_chart(&self) -> Option<Diagnostic> {
+    pub(crate) fn format_no_releases_note_if_app_of_apps_chart(&self) -> Option<Diagnostic> {
         if self.title != STANDALONE_CHART_TITLE || self.environment.as_ref()?.kind != ChartKind::AppOfApps {
             return None;
         }
         let note = Diagnostic::of_file(&self.location.file, "the chart makes no release with these values".to_owned());
-        Some(note.with_help(self.environment.as_ref()?.format_settings_advice()))
+        Some(note.with_help(self.environment.as_ref()?.format_advice_to_name_values_files_in_settings()))
     }
 
     /// Returns true if this job comes from a chart's default values, and `environment_job` is the same release in a
     /// guessed environment.
-    pub(crate) fn is_default_values_version_of(&self, environment_job: &Self) -> bool {
+    pub(crate) fn is_same_release_but_with_default_values(&self, environment_job: &Self) -> bool {
         let (Some(own), Some(others)) = (&self.environment, &environment_job.environment) else { return false };
         if !own.files.is_empty() || others.files.is_empty() {
             return false;
@@ -177,10 +180,11 @@ pub(crate) fn drop_duplicate_environment_jobs(jobs: &mut Vec<HelmJob>) {
     }
 }
 
-pub(crate) fn flag_jobs_replaced_by_environments(jobs: &mut [HelmJob]) {
+pub(crate) fn flag_default_values_jobs_replaced_by_environments(jobs: &mut [HelmJob]) {
     let is_replaced = |job: &HelmJob| {
-        jobs.iter()
-            .any(|other| job.is_default_values_version_of(other) && !other.is_guessed_environment_of_user_chart())
+        jobs.iter().any(|other| {
+            job.is_same_release_but_with_default_values(other) && !other.is_guessed_environment_of_user_chart()
+        })
     };
     let flags: Vec<bool> = jobs.iter().map(is_replaced).collect();
     for (job, is_replaced) in jobs.iter_mut().zip(flags) {
@@ -188,7 +192,7 @@ pub(crate) fn flag_jobs_replaced_by_environments(jobs: &mut [HelmJob]) {
     }
 }
 
-pub(crate) fn list_remote_charts(job: &HelmJob) -> Vec<RemoteChart> {
+pub(crate) fn list_charts_that_job_must_download(job: &HelmJob) -> Vec<RemoteChart> {
     job.release.chart.as_ref().map(ChartSource::list_charts_to_download).unwrap_or_default()
 }
 
@@ -213,21 +217,25 @@ pub(crate) fn append_advice_to_helm_error(render_error: RenderError, job: &HelmJ
     RenderError::Failed(format!("{}; {advice}", error.trim_end_matches('.')))
 }
 
-pub(crate) fn may_render_gitops_releases(job: &HelmJob) -> bool {
-    job.release.chart.as_ref().and_then(ChartSource::as_local).is_some_and(LocalChart::may_render_gitops_releases)
+pub(crate) fn may_job_render_applications_or_helm_releases(job: &HelmJob) -> bool {
+    job.release
+        .chart
+        .as_ref()
+        .and_then(ChartSource::as_local)
+        .is_some_and(LocalChart::may_render_applications_or_helm_releases)
 }
 
 pub(crate) fn find_local_chart_folder(job: &HelmJob) -> Option<&PathBuf> {
     Some(&job.release.chart.as_ref()?.as_local()?.folder.canonical)
 }
 
-pub(crate) fn lacks_local_chart_invocation(job: &HelmJob) -> bool {
+pub(crate) fn has_remote_chart_or_cannot_be_rendered(job: &HelmJob) -> bool {
     job.release.invocation.as_ref().ok().and_then(HelmInvocation::local_chart).is_none()
 }
 
 /// Returns a Helm job for each chart that a Flux, Argo CD or k3s object installs. The list is empty for any other
 /// object.
-pub(crate) fn read_jobs_from_gitops_object(
+pub(crate) fn read_helm_jobs_for_charts_that_object_installs(
     document: &ManifestDocument,
     set: &ManifestSet,
     sets: &[&ManifestSet],
@@ -235,13 +243,13 @@ pub(crate) fn read_jobs_from_gitops_object(
     unbuilt_kustomizations: &[ReadablePath],
 ) -> Vec<HelmJob> {
     let object = layer_from_document(document, set.origin());
-    let location = locate_object_source(document, set);
+    let location = locate_object_in_original_file(document, set);
     let installer = ChartInstaller { name: &document.name, object, location, sets, boundary, unbuilt_kustomizations };
     let releases = match (document.name.group(), document.name.kind.as_str()) {
         ("helm.toolkit.fluxcd.io" | "helm.fluxcd.io", "HelmRelease") => vec![flux::read_helm_release(&installer)],
         ("helm.cattle.io", "HelmChart") => vec![flux::read_k3s_helm_chart(&installer)],
-        ("argoproj.io", "Application") => argo::read_application_releases(&installer, &installer.object),
-        ("argoproj.io", "ApplicationSet") => application_set::read_application_set(&installer),
+        ("argoproj.io", "Application") => argo::read_helm_releases_of_application(&installer, &installer.object),
+        ("argoproj.io", "ApplicationSet") => application_set::read_helm_releases_of_application_set(&installer),
         _ => Vec::new(),
     };
     let mut jobs = Vec::with_capacity(releases.len());

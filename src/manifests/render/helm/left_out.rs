@@ -33,7 +33,8 @@ impl OmittedDependency {
                 fields.remove("global");
             }
             dependencies.push(Self {
-                redis_evidence: RedisLikelihood::from_name(&title).max(RedisLikelihood::from_chart_values(&values)),
+                redis_evidence: RedisLikelihood::from_chart_or_image_name(&title)
+                    .max(RedisLikelihood::from_chart_values(&values)),
                 title,
             });
         }

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::chart::{LocalChart, list_dependencies};
+use super::chart::{LocalChart, read_declared_dependency_entries};
 use super::environment::{
-    is_common_values_file_for, is_example_test_or_secret_path, is_generic_path_word, is_named_as_common_values,
-    names_deployment_stage, split_path_into_words,
+    is_example_test_or_secret_path, is_named_like_shared_base_values_file, is_path_word_that_names_no_application,
+    is_shared_base_values_file_of_environment, mentions_environment_like_prod_or_dev, split_path_into_words,
 };
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::files::CHART;
@@ -85,7 +85,7 @@ pub(crate) fn pair_values_files_with_charts(
     }
     for chart in charts.iter().filter(|chart| !is_redis_server_name(&chart.name)) {
         if let Some(files) = pairs.get_mut(&chart.folder.canonical) {
-            drop_files_used_by_no_environment(files, chart);
+            keep_only_values_environment_or_shared_files(files, chart);
         }
     }
     pairs.retain(|_, files| !files.is_empty());
@@ -96,14 +96,14 @@ pub(crate) fn pair_values_files_with_charts(
 
 /// Drops a values file, such as `common/shop.yaml`, unless its path contains `values` or an environment such as `prod`,
 /// or it is the shared base of another of the files.
-fn drop_files_used_by_no_environment(files: &mut Vec<ReadablePath>, chart: &LocalChart) {
+fn keep_only_values_environment_or_shared_files(files: &mut Vec<ReadablePath>, chart: &LocalChart) {
     let name = |file: &ReadablePath| chart.folder.relative_path_to(file).to_ascii_lowercase();
     let paths: Vec<String> = files.iter().map(name).collect();
     files.retain(|file| {
         let path = name(file);
         path.contains("values")
-            || names_deployment_stage(&path)
-            || paths.iter().any(|other| is_common_values_file_for(&path, other))
+            || mentions_environment_like_prod_or_dev(&path)
+            || paths.iter().any(|other| is_shared_base_values_file_of_environment(&path, other))
     });
 }
 
@@ -125,7 +125,7 @@ fn find_best_chart_for_values_file<'a>(
         .value;
     let keys = values.as_object().map(serde_json::Map::len).filter(|keys| *keys > 0)?;
     let is_of_server =
-        looks_like_redis_chart_values(&values, &list_file_stem_and_parent_names(&file.display_path), text);
+        looks_like_redis_chart_values(&values, &list_lowercase_stem_and_two_parent_names(&file.display_path), text);
     let mut ranked = Vec::new();
     for chart in charts.iter().filter(|chart| !chart.is_library) {
         let path = chart.folder.relative_path_to(file).to_ascii_lowercase();
@@ -151,10 +151,11 @@ fn find_best_chart_for_values_file<'a>(
 fn is_named_like_values_of_chart(relative_path: &str, chart: &LocalChart) -> bool {
     let names = format!("{}/{}", chart.name, chart.folder.canonical.file_name().unwrap_or_default().display());
     (relative_path.contains("values")
-        || names_deployment_stage(relative_path)
-        || is_named_as_common_values(relative_path))
+        || mentions_environment_like_prod_or_dev(relative_path)
+        || is_named_like_shared_base_values_file(relative_path))
         && split_path_into_words(relative_path).all(|word| {
-            is_generic_path_word(word) || split_path_into_words(&names).any(|chart_word| chart_word == word)
+            is_path_word_that_names_no_application(word)
+                || split_path_into_words(&names).any(|chart_word| chart_word == word)
         })
 }
 
@@ -166,7 +167,7 @@ pub(crate) fn count_keys_unknown_to_chart(chart: &LocalChart, values: &Value) ->
     for defaults in read_default_values(chart) {
         keys.retain(|key| defaults.value.get(key).is_none());
     }
-    for dependency in list_dependencies(chart) {
+    for dependency in read_declared_dependency_entries(chart) {
         keys.retain(|key| **key != dependency.scalar_text_at("name") && **key != dependency.scalar_text_at("alias"));
     }
     for template in ChartFiles::list_in_chart(&chart.folder, &["templates"]).files {
@@ -182,13 +183,13 @@ pub(crate) fn is_manifest_or_other_tool_config(values: &Value) -> bool {
 }
 
 /// Lists the stem of a file's name, then the names of its two parent folders, all in lower case.
-pub(crate) fn list_file_stem_and_parent_names(path: &Path) -> Vec<String> {
+pub(crate) fn list_lowercase_stem_and_two_parent_names(path: &Path) -> Vec<String> {
     let path = path.with_extension("");
     path.iter().rev().take(3).map(|name| name.to_string_lossy().to_ascii_lowercase()).collect()
 }
 
 pub(crate) fn looks_like_redis_chart_values(values: &Value, path_names: &[String], text: &str) -> bool {
-    if PublicChart::has_conclusive_redis_chart_keys(values) {
+    if PublicChart::values_have_keys_unique_to_redis_charts(values) {
         return true;
     }
     if !CHART_KEYS.iter().any(|key| values.get(key).is_some()) {

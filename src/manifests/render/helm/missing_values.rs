@@ -10,7 +10,7 @@ use std::path::Path;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
-use super::template::list_referenced_value_keys;
+use super::template::list_helm_value_paths_in_template;
 use crate::manifests::render::caveats::RenderCaveats;
 use crate::manifests::render::obstacle::{HELM_EXECUTION_ERROR_PREFIX, RenderError};
 use crate::manifests::render::sources::signs::{RedisLikelihood, is_redis_server_name};
@@ -75,10 +75,11 @@ impl MissingValueWorkarounds {
             if self.lacks_dependency && !self.error.contains(HELM_EXECUTION_ERROR_PREFIX) {
                 break;
             }
-            let mut keys = list_missing_keys_from_error(&self.error, chart_copy);
+            let mut keys = list_possibly_missing_value_keys_from_helm_error(&self.error, chart_copy);
             keys.retain(|key| {
                 !self.keys.contains(key)
-                    && (is_password_key(key) || is_error_unrelated_to_redis(&self.error, chart_copy))
+                    && (is_password_or_token_key(key)
+                        || is_error_in_non_redis_document_or_b64enc(&self.error, chart_copy))
             });
             if keys.is_empty() {
                 break;
@@ -90,14 +91,14 @@ impl MissingValueWorkarounds {
 
     /// Returns the YAML comment that records, at the end of a rendering, which templates were omitted and which values
     /// got placeholders; empty if Helm succeeded at once.
-    pub(crate) fn to_trailing_comment(&self) -> String {
+    pub(crate) fn serialize_as_yaml_comment(&self) -> String {
         if self.error.is_empty() {
             return String::new();
         }
         serde_json::to_string(self).map(|json| format!("\n{COMMENT_PREFIX}{json}\n")).unwrap_or_default()
     }
 
-    pub(crate) fn parse_from_rendering(rendering: &str) -> Option<Self> {
+    pub(crate) fn parse_from_last_comment_of_rendering(rendering: &str) -> Option<Self> {
         serde_json::from_str(rendering.lines().next_back()?.strip_prefix(COMMENT_PREFIX)?).ok()
     }
 
@@ -117,7 +118,7 @@ impl MissingValueWorkarounds {
 
 /// Lists the value keys whose absence may have caused a Helm error: the keys in the failing template line, and the
 /// password keys in the message.
-pub(crate) fn list_missing_keys_from_error(error: &str, chart_folder: &Path) -> Vec<String> {
+pub(crate) fn list_possibly_missing_value_keys_from_helm_error(error: &str, chart_folder: &Path) -> Vec<String> {
     let innermost =
         list_templates_named_in_error(error, chart_folder).into_iter().rfind(|template| template.line.is_some());
     // Only the top chart's templates count, because a subchart's value keys differ from the keys that the user sets.
@@ -125,26 +126,28 @@ pub(crate) fn list_missing_keys_from_error(error: &str, chart_folder: &Path) -> 
         return Vec::new();
     };
     let line = template.line.and_then(|line| template.text.lines().nth(line.checked_sub(1)?)).unwrap_or_default();
-    let mut keys: BTreeSet<String> = list_referenced_value_keys(line).iter().map(|keys| keys.join(".")).collect();
+    let mut keys: BTreeSet<String> =
+        list_helm_value_paths_in_template(line).iter().map(|keys| keys.join(".")).collect();
     let words = error.split(|letter: char| !letter.is_alphanumeric() && !"._".contains(letter));
     let named = words.map(|word| word.trim_start_matches(".Values").trim_matches('.'));
-    keys.extend(named.filter(|word| word.contains('.') && is_password_key(word)).map(str::to_owned));
+    keys.extend(named.filter(|word| word.contains('.') && is_password_or_token_key(word)).map(str::to_owned));
     keys.into_iter().collect()
 }
 
 /// Returns true if Helm failed in a YAML document that is unrelated to Redis, or failed only while encoding a value as
 /// base64.
-fn is_error_unrelated_to_redis(error: &str, chart_folder: &Path) -> bool {
+fn is_error_in_non_redis_document_or_b64enc(error: &str, chart_folder: &Path) -> bool {
     let Some(template) = list_templates_named_in_error(error, chart_folder).into_iter().next() else { return false };
     let mut lines = 0;
     let document = template.text.split("\n---").find(|document| {
         lines += document.matches('\n').count() + 1;
         template.line.is_some_and(|line| line <= lines)
     });
-    error.contains("<b64enc>") || document.is_some_and(|document| !template_may_define_redis(&template.path, document))
+    error.contains("<b64enc>")
+        || document.is_some_and(|document| !template_may_define_redis_object_or_pvc(&template.path, document))
 }
 
-fn is_password_key(key: &str) -> bool {
+fn is_password_or_token_key(key: &str) -> bool {
     let last = key.rsplit('.').next().unwrap_or_default().to_ascii_lowercase();
     ["password", "pass", "token"].iter().any(|end| last.ends_with(end))
 }
@@ -156,12 +159,12 @@ fn find_failed_template_unrelated_to_redis(error: &str, chart_folder: &Path) -> 
         .into_iter()
         .rfind(|template| !template.path.contains("/_"))?;
     let is_notes = template.path.ends_with("/NOTES.txt");
-    (is_notes || !template_may_define_redis(&template.path, &template.text)).then_some(template.path)
+    (is_notes || !template_may_define_redis_object_or_pvc(&template.path, &template.text)).then_some(template.path)
 }
 
 /// Returns true if a template may define a Redis server, an object that is named after Redis, or a
 /// PersistentVolumeClaim.
-fn template_may_define_redis(path: &str, text: &str) -> bool {
+fn template_may_define_redis_object_or_pvc(path: &str, text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
     is_redis_server_name(&path.to_ascii_lowercase())
         || RedisLikelihood::from_text(text) == RedisLikelihood::Server
@@ -190,7 +193,7 @@ fn list_templates_named_in_error(error: &str, chart_folder: &Path) -> Vec<Failed
 
 #[cfg(test)]
 mod tests {
-    use super::template_may_define_redis;
+    use super::template_may_define_redis_object_or_pvc;
 
     #[test]
     fn distinguishes_redis_templates_from_clients_and_unrelated_templates() {
@@ -203,7 +206,7 @@ mod tests {
             ("templates/services.yaml", "ports:\n  - port: 6379", true),
             ("templates/data.yaml", "kind: PersistentVolumeClaim", true),
         ] {
-            assert_eq!(template_may_define_redis(path, text), expected, "{path}: {text}");
+            assert_eq!(template_may_define_redis_object_or_pvc(path, text), expected, "{path}: {text}");
         }
     }
 }

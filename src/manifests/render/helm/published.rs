@@ -1,12 +1,12 @@
 //! Renders a release from a local chart folder if the release installs the published version of that same chart.
 
-use super::chart::{ChartSource, LocalChart, list_dependencies};
+use super::chart::{ChartSource, LocalChart, read_declared_dependency_entries};
 use super::helm_invocation::HelmInvocation;
 use super::loose_values::count_keys_unknown_to_chart;
 use super::public_charts::is_third_party_chart;
 use crate::manifests::assumption::RenderAssumption;
 use crate::manifests::render::chart_store::remote_chart::RemoteChart;
-use crate::manifests::render::chart_store::store::{ChartMatchQuality, list_publishers};
+use crate::manifests::render::chart_store::store::{ChartMatchQuality, list_publishers_from_chart_yaml_urls};
 use crate::manifests::render::gitops::release::DeclaredRelease;
 use crate::manifests::render::options::RenderOptions;
 use crate::manifests::render::sources::bundled::is_public_chart_with_redis;
@@ -15,7 +15,7 @@ use crate::rules::Ruleset;
 
 /// Replaces a release's remote chart with the repository's only chart of that name, unless the published chart is
 /// available locally or can be downloaded.
-pub(crate) fn replace_remote_chart_with_local_source(
+pub(crate) fn replace_unavailable_remote_chart_with_its_source(
     release: &mut DeclaredRelease,
     charts: &[LocalChart],
     options: &RenderOptions,
@@ -23,8 +23,11 @@ pub(crate) fn replace_remote_chart_with_local_source(
     let (Ok(invocation), Some(ChartSource::Remote(remote))) = (&mut release.invocation, &release.chart) else { return };
     let namesakes: Vec<&LocalChart> = charts.iter().filter(|chart| chart.name == remote.chart_name()).collect();
     let &[chart] = namesakes.as_slice() else { return };
-    let is_available = (options.allows_download && remote.missing_source_object_name().is_none())
-        || options.store.choose_best_match(remote).is_some_and(|choice| choice.fit != ChartMatchQuality::SameNameOnly);
+    let is_available = (options.allows_download && remote.source_object_name_if_absent_from_manifests().is_none())
+        || options
+            .store
+            .choose_stored_chart_closest_to_request(remote)
+            .is_some_and(|choice| choice.fit != ChartMatchQuality::SameNameOnly);
     let Some(fields) = YamlLayer::read_documents(&chart.chart_yaml_file()).pop() else { return };
     if is_available || !is_source_of_published_chart(chart, &fields, remote, invocation) {
         return;
@@ -37,7 +40,10 @@ pub(crate) fn replace_remote_chart_with_local_source(
         remote.format_name_and_version()
     };
     let text = format!("that chart {title} renders like its source in this repository");
-    invocation.caveats.substitute_chart_assumptions.push(RenderAssumption::about_substitute_chart(text));
+    invocation
+        .caveats
+        .substitute_chart_assumptions
+        .push(RenderAssumption::that_substitute_chart_renders_the_same(text));
     invocation.chart = ChartSource::Local(chart.clone());
     release.chart = Some(invocation.chart.clone());
     release.minimum_ruleset = release.minimum_ruleset.max(Some(Ruleset::V0_4));
@@ -53,15 +59,17 @@ fn is_source_of_published_chart(
 ) -> bool {
     if chart.is_library
         || is_third_party_chart(chart)
-        || list_dependencies(chart).iter().any(|dependency| dependency.scalar_text_at("name") == chart.name)
+        || read_declared_dependency_entries(chart)
+            .iter()
+            .any(|dependency| dependency.scalar_text_at("name") == chart.name)
     {
         return false;
     }
-    if remote.is_from_any_publisher(&list_publishers(chart_yaml)) {
+    if remote.address_names_any_of_publishers(&list_publishers_from_chart_yaml_urls(chart_yaml)) {
         return true;
     }
     !is_public_chart_with_redis(&chart.name)
-        && invocation.read_values_layers().iter().all(|layer| {
+        && invocation.read_user_values_as_yaml_maps().iter().all(|layer| {
             count_keys_unknown_to_chart(chart, &layer.value) * 4
                 <= layer.value.as_object().map_or(0, serde_json::Map::len)
         })

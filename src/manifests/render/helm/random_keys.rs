@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::kubernetes::{array_at, text_at};
-use crate::manifests::render::gitops::ignores::list_deployed_folders;
+use crate::manifests::render::gitops::ignores::list_deployed_non_chart_folders;
 use crate::manifests::render::kustomize::built::BuiltOverlay;
 use crate::manifests::render::options::RenderOptions;
 use crate::manifests::render::tools::command::RenderTools;
@@ -19,7 +19,7 @@ const REFERENCES: [&str; 3] = ["/secretKeyRef/name", "/secretRef/name", "/secret
 
 /// Returns true if Argo CD deploys a Redis workload that reads a rendered Secret, so that rendering twice to detect a
 /// random password is worth its cost. Helm and Flux are exempt because they let a chart look up its existing Secret.
-pub(crate) fn may_have_random_password(deployer: &Value, set: &ManifestSet) -> bool {
+pub(crate) fn is_argo_deployed_redis_using_rendered_secret(deployer: &Value, set: &ManifestSet) -> bool {
     let secrets: Vec<&str> = set.documents_of_kind("Secret").map(|secret| secret.name.name.as_str()).collect();
     text_at(deployer, "/apiVersion").starts_with("argoproj.io/")
         && !secrets.is_empty()
@@ -55,7 +55,7 @@ pub(crate) fn list_secret_keys_regenerated_on_sync(
 
 /// Builds each overlay with `helmCharts` that an Argo CD Application deploys a second time, and records the Secret keys
 /// that differ.
-pub(crate) fn record_random_secret_keys_of_overlays(
+pub(crate) fn rebuild_overlays_to_record_random_secret_keys(
     built: &mut [BuiltOverlay],
     plain_manifests: &ManifestSet,
     tools: &RenderTools,
@@ -65,7 +65,7 @@ pub(crate) fn record_random_secret_keys_of_overlays(
     for set in built.iter().filter_map(|built| built.result.as_ref().ok()).chain([plain_manifests]) {
         for document in set.documents_of_kind("Application") {
             let application = layer_from_document(document, set.origin());
-            for folder in list_deployed_folders(document, &application, &document.file, &options.boundary) {
+            for folder in list_deployed_non_chart_folders(document, &application, &document.file, &options.boundary) {
                 applications.insert(folder, application.clone());
             }
         }
@@ -76,7 +76,7 @@ pub(crate) fn record_random_secret_keys_of_overlays(
             None => overlay.run_kustomize(tools),
         };
         if let (Ok(set), Some(application)) = (result, applications.get(&overlay.folder.canonical))
-            && may_have_random_password(&application.value, set)
+            && is_argo_deployed_redis_using_rendered_secret(&application.value, set)
             && let Some(first) = set.documents().first().and_then(|document| document.source.in_memory_text())
             && let Ok(second) = build_again().and_then(|text| overlay.substitute_flux_variables(text))
         {

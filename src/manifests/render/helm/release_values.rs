@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::kubernetes::string_in_map;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::render::sources::bundled::parse_chart_name;
-use crate::manifests::render::sources::signs::{has_server_address, is_redis_section_disabled};
+use crate::manifests::render::sources::signs::{has_nonempty_host_or_url_key, is_redis_section_disabled};
 use crate::manifests::set::ManifestSet;
 use crate::manifests::subchart::list_subcharts_in_template_path;
 use crate::workload::{RenderingFacts, UserReleaseValues};
@@ -17,12 +17,12 @@ const SERVER_CHARTS: [&str; 7] =
 impl ManifestSet {
     /// Returns the facts about this rendering that the rules need for `workload`, including its release's Helm values.
     pub(in crate::manifests) fn collect_rendering_facts(&self, workload: &ManifestDocument) -> RenderingFacts {
-        RenderingFacts { values: self.read_release_values(workload), ..self.facts.clone() }
+        RenderingFacts { values: self.read_helm_values_for_workload(workload), ..self.facts.clone() }
     }
 
-    fn read_release_values(&self, workload: &ManifestDocument) -> Option<UserReleaseValues> {
+    fn read_helm_values_for_workload(&self, workload: &ManifestDocument) -> Option<UserReleaseValues> {
         let origin = self.origin()?.origin_for_document(workload);
-        let label = read_chart_label(workload.load_object())?;
+        let label = read_helm_chart_label(workload.load_object())?;
         let template = workload.find_helm_template_path();
         let archive = format!("{label}.tgz");
         let subcharts = match &template {
@@ -36,13 +36,13 @@ impl ManifestSet {
         let values =
             if subcharts.is_empty() { origin.merge_values_without_defaults()? } else { origin.merge_chart_values()? };
         Some(UserReleaseValues {
-            prefix: to_values_key_prefix(&subcharts),
+            prefix: subchart_names_to_values_prefix(&subcharts),
             stray_prefixes: if template.is_some() {
                 self.list_unused_redis_value_prefixes(&values, &subcharts)
             } else {
                 Vec::new()
             },
-            makes_secret: self.objects_of_kind("Secret").any(|secret| read_chart_label(secret) == Some(label)),
+            makes_secret: self.objects_of_kind("Secret").any(|secret| read_helm_chart_label(secret) == Some(label)),
             values,
         })
     }
@@ -55,15 +55,16 @@ impl ManifestSet {
             let parents = subcharts.get(..depth).unwrap_or_default();
             for name in SERVER_CHARTS {
                 let section = &parents.iter().fold(values, |values, key| &values[key])[name];
-                let is_for_server =
-                    section.is_object() && !is_redis_section_disabled(section) && !has_server_address(section);
+                let is_for_server = section.is_object()
+                    && !is_redis_section_disabled(section)
+                    && !has_nonempty_host_or_url_key(section);
                 if is_for_server
                     && (subcharts.is_empty()
                         || !self
                             .redis_candidate_documents()
-                            .any(|workload| is_rendered_by_subchart(workload, parents, name)))
+                            .any(|workload| is_from_subchart_or_named_after_it(workload, parents, name)))
                 {
-                    prefixes.push(format!("{}{name}.", to_values_key_prefix(parents)));
+                    prefixes.push(format!("{}{name}.", subchart_names_to_values_prefix(parents)));
                 }
             }
         }
@@ -79,7 +80,11 @@ impl ManifestSet {
 
 /// Returns true if a workload comes from the subchart `name` below the chart path `parents`, or comes from that parent
 /// chart and has `name` in its own or its template's name.
-fn is_rendered_by_subchart(workload: &ManifestDocument, parent_charts: &[&str], subchart_name: &str) -> bool {
+fn is_from_subchart_or_named_after_it(
+    workload: &ManifestDocument,
+    parent_charts: &[&str],
+    subchart_name: &str,
+) -> bool {
     let template = workload.find_helm_template_path().unwrap_or_default();
     match list_subcharts_in_template_path(&template).strip_prefix(parent_charts) {
         Some([subchart, ..]) => *subchart == subchart_name,
@@ -88,10 +93,10 @@ fn is_rendered_by_subchart(workload: &ManifestDocument, parent_charts: &[&str], 
     }
 }
 
-fn read_chart_label(object: &Value) -> Option<&str> {
+fn read_helm_chart_label(object: &Value) -> Option<&str> {
     ["helm.sh/chart", "chart"].iter().find_map(|key| string_in_map(object, "/metadata/labels", key))
 }
 
-fn to_values_key_prefix(subcharts: &[&str]) -> String {
+fn subchart_names_to_values_prefix(subcharts: &[&str]) -> String {
     subcharts.iter().flat_map(|name| [name, "."]).collect()
 }

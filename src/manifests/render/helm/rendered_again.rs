@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 
 use super::helm_invocation::{HelmInvocation, ValuesArgument};
 use super::job::STANDALONE_CHART_TITLE;
-use super::missing_values::{MissingValueWorkarounds, list_missing_keys_from_error};
+use super::missing_values::{MissingValueWorkarounds, list_possibly_missing_value_keys_from_helm_error};
 use super::public_charts::VENDOR_FOLDERS;
-use crate::manifests::chart_entry::ChartEntry;
+use crate::manifests::chart_entry::SettingsChartEntry;
 use crate::manifests::files::CHART;
 use crate::manifests::parallel::map_in_parallel_batches;
 use crate::manifests::render::gitops::release::DeclaredRelease;
-use crate::manifests::render::kustomize::overlay_chart::OverlayChart;
+use crate::manifests::render::kustomize::overlay_chart::OverlayHelmChart;
 use crate::manifests::render::obstacle::RenderError;
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::tools::command::RenderTools;
@@ -36,7 +36,7 @@ pub(crate) struct HelmRelease {
     pub(in crate::manifests::render) invocation: HelmInvocation,
     installer: Option<YamlLayer>,
     /// The entry in a Kustomize overlay's `helmCharts`, if the release comes from such an entry.
-    pub(in crate::manifests::render) in_overlay: Option<OverlayChart>,
+    pub(in crate::manifests::render) in_overlay: Option<OverlayHelmChart>,
     /// False if only the release's chart is known, and its Helm values are not.
     has_values: bool,
     /// The origin of the release's rendering, which also identifies that rendering; `None` if the release was not
@@ -57,22 +57,28 @@ pub(crate) struct InstalledRelease {
 impl HelmRelease {
     /// Returns a `[[chart]]` entry for plimsoll.toml that sets the values which were missing when the release was
     /// judged.
-    fn suggest_chart_settings_for_error(&self, tools: &RenderTools, error: &str) -> Option<ChartEntry> {
+    fn suggest_settings_entry_for_missing_values(
+        &self,
+        tools: &RenderTools,
+        error: &str,
+    ) -> Option<SettingsChartEntry> {
         if self.installer.is_some() || !self.invocation.tolerates_missing_values {
             return None;
         }
         let chart = self.invocation.local_chart()?;
-        let missing = MissingValueWorkarounds::parse_from_rendering(&self.invocation.run_helm_template(tools).ok()?)?;
+        let missing = MissingValueWorkarounds::parse_from_last_comment_of_rendering(
+            &self.invocation.run_helm_template(tools).ok()?,
+        )?;
         let mut keys: BTreeSet<String> = missing.keys.into_iter().collect();
         for error in [error, missing.error.as_str()] {
-            keys.extend(list_missing_keys_from_error(error, &chart.folder.canonical));
+            keys.extend(list_possibly_missing_value_keys_from_helm_error(error, &chart.folder.canonical));
         }
         let set: Vec<String> = keys.iter().map(|key| format!("{key}=VALUE")).collect();
-        let entry = ChartEntry::new(
+        let entry = SettingsChartEntry::new(
             &chart.folder.display_name(),
             self.invocation.list_values_files().map(ReadablePath::display_name),
         );
-        (!set.is_empty()).then_some(ChartEntry { set, ..entry })
+        (!set.is_empty()).then_some(SettingsChartEntry { set, ..entry })
     }
 
     /// Creates a release from its declaration, such as a Flux HelmRelease; `None` if neither its Helm invocation nor
@@ -92,12 +98,12 @@ impl HelmRelease {
         Some(Self {
             installer: release.installer.clone(),
             origin: rendering.and_then(ManifestSet::origin).cloned(),
-            ..Self::without_rendering(title.to_owned(), location.clone(), invocation, release.invocation.is_ok())
+            ..Self::new_unrendered(title.to_owned(), location.clone(), invocation, release.invocation.is_ok())
         })
     }
 
     /// Creates a release that is rendered only to verify an edit of `fix`, such as a release of helmfile or Terraform.
-    pub(in crate::manifests::render) fn without_rendering(
+    pub(in crate::manifests::render) fn new_unrendered(
         title: String,
         location: Location,
         invocation: HelmInvocation,
@@ -116,18 +122,18 @@ impl HelmRelease {
     }
 
     pub(in crate::manifests::render) fn from_overlay_chart(
-        chart: OverlayChart,
+        chart: OverlayHelmChart,
         invocation: HelmInvocation,
         rendering: Option<&ManifestSet>,
     ) -> Self {
         let title = format!("chart {}", invocation.chart.name());
-        let release = Self::without_rendering(title, chart.overlay.location.clone(), invocation, true);
+        let release = Self::new_unrendered(title, chart.overlay.location.clone(), invocation, true);
         Self { in_overlay: Some(chart), origin: rendering.and_then(ManifestSet::origin).cloned(), ..release }
     }
 
     /// Returns the location of the `spec` of the object that installs the release. `self.location` may instead point at
     /// a Kustomize patch of that object.
-    pub(crate) fn locate_installer_spec(&self) -> Location {
+    pub(crate) fn locate_spec_of_installing_object(&self) -> Location {
         let spec = self.installer.as_ref().and_then(|object| object.locate_value(&["spec".to_owned()], None));
         spec.unwrap_or_else(|| self.location.clone())
     }
@@ -152,7 +158,7 @@ impl HelmRelease {
             .into_iter()
             .flat_map(|local| local.list_local_dependency_folders().into_iter().chain([local.folder.clone()]));
         let mut inside = folders.filter_map(|folder| canonical_path.strip_prefix(folder.canonical).ok());
-        inside.any(is_part_of_chart)
+        inside.any(is_chart_content_rather_than_extra_yaml)
             || self.in_overlay.as_ref().is_some_and(|chart| chart.kustomization.canonical == canonical_path)
             || self
                 .invocation
@@ -175,7 +181,7 @@ impl HelmRelease {
         }
     }
 
-    fn to_assumed_release_with_values(&self, title: String, values: Vec<ValuesArgument>) -> Self {
+    fn to_hypothetical_release_with_values(&self, title: String, values: Vec<ValuesArgument>) -> Self {
         let mut invocation =
             HelmInvocation { values, replaces_defaults: false, post_renderers: Vec::new(), ..self.invocation.clone() };
         invocation.tolerates_missing_values = false;
@@ -183,13 +189,13 @@ impl HelmRelease {
             .invocation
             .local_chart()
             .map_or_else(|| self.location.clone(), |chart| chart.chart_yaml_file().first_line_location());
-        Self { is_assumed: true, ..Self::without_rendering(title, anchor, invocation, true) }
+        Self { is_assumed: true, ..Self::new_unrendered(title, anchor, invocation, true) }
     }
 }
 
 /// Returns true if a path inside a chart's folder belongs to the chart itself. Other YAML files there are extra values
 /// files or manifests.
-fn is_part_of_chart(path_in_chart: &Path) -> bool {
+fn is_chart_content_rather_than_extra_yaml(path_in_chart: &Path) -> bool {
     let is_yaml = path_in_chart.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
     !is_yaml
         || path_in_chart == Path::new(DEFAULTS)
@@ -229,7 +235,7 @@ impl ValuesSource {
         Self { file: is_user_file.then(|| file.display_name()), ..Self::new(kind, value.unwrap_or_default()) }
     }
 
-    fn from_kustomization(chart: &OverlayChart, value: Value) -> Self {
+    fn from_kustomization(chart: &OverlayHelmChart, value: Value) -> Self {
         Self {
             file: Some(chart.kustomization.display_name()),
             keys: chart.inline_keys.clone(),
@@ -250,7 +256,7 @@ pub(crate) struct ChartFolder(ReadablePath);
 
 impl ChartFolder {
     /// Returns the name that messages use for a file inside the chart; `None` if the file does not exist.
-    pub(crate) fn find_file_name(&self, path_in_chart: &str) -> Option<Arc<str>> {
+    pub(crate) fn display_name_if_file_exists(&self, path_in_chart: &str) -> Option<Arc<str>> {
         Some(self.0.join_without_leaving_folder(path_in_chart)?.display_name())
     }
 }
@@ -275,8 +281,8 @@ impl HelmReleases {
         &self.all
     }
 
-    pub(crate) fn find_chart_folder(&self, release: &HelmRelease) -> Option<ChartFolder> {
-        release.invocation.chart.fetch_folder(&self.tools).ok().map(ChartFolder)
+    pub(crate) fn find_or_download_chart_folder(&self, release: &HelmRelease) -> Option<ChartFolder> {
+        release.invocation.chart.find_or_download_chart_folder(&self.tools).ok().map(ChartFolder)
     }
 
     /// Returns true if the release's chart is in the repository and does not look like a copy of a third party's chart.
@@ -293,7 +299,7 @@ impl HelmReleases {
 
     /// Adds the releases that a script might install from the repository's charts: one for each values file beside a
     /// chart that no release uses, and one with the default values if this run used other values.
-    pub(crate) fn add_assumed_releases_of_local_charts(&mut self) {
+    pub(crate) fn add_hypothetical_releases_of_local_charts(&mut self) {
         let (mut assumed, mut visited) = (Vec::new(), BTreeSet::new());
         for release in &self.all {
             let Some(chart) =
@@ -301,17 +307,18 @@ impl HelmReleases {
             else {
                 continue;
             };
-            for file in list_values_files(&chart.folder) {
+            for file in list_extra_values_files_in_chart(&chart.folder) {
                 if !self.all.iter().any(|other| other.depends_on_file(&file.canonical)) {
-                    assumed.push(release.to_assumed_release_with_values(
+                    assumed.push(release.to_hypothetical_release_with_values(
                         format!("the chart with {}", file.display_name()),
                         vec![ValuesArgument::File(file)],
                     ));
                 }
             }
             if release.title == STANDALONE_CHART_TITLE && !release.invocation.values.is_empty() {
-                assumed
-                    .push(release.to_assumed_release_with_values("the chart with its defaults".to_owned(), Vec::new()));
+                assumed.push(
+                    release.to_hypothetical_release_with_values("the chart with its defaults".to_owned(), Vec::new()),
+                );
             }
         }
         self.all.extend(assumed);
@@ -320,7 +327,7 @@ impl HelmReleases {
     /// Lists the sources of a release's Helm values. A later source overrides an earlier source.
     pub(crate) fn list_values_sources(&self, release: &HelmRelease) -> Vec<ValuesSource> {
         let (invocation, is_local) = (&release.invocation, release.invocation.local_chart().is_some());
-        let folder = self.find_chart_folder(release).map(|folder| folder.0);
+        let folder = self.find_or_download_chart_folder(release).map(|folder| folder.0);
         let defaults = folder.as_ref().and_then(|folder| folder.join_without_leaving_folder(DEFAULTS));
         let mut sources = Vec::new();
         if !invocation.replaces_defaults
@@ -379,8 +386,10 @@ impl HelmReleases {
             if let Some(chart) = &release.in_overlay {
                 let release_files = edits.files.iter().filter(|(file, _)| release.depends_on_file(file));
                 let drafts = release_files.map(|(file, text)| (file.clone(), text.to_string())).collect();
-                let origin =
-                    RenderingOrigin { anchor: anchor.clone(), ..release.invocation.build_rendering_origin(anchor) };
+                let origin = RenderingOrigin {
+                    anchor: anchor.clone(),
+                    ..release.invocation.build_origin_for_tracing_findings_to_files(anchor)
+                };
                 return chart
                     .build_overlay_and_keep_chart_objects(&self.tools, drafts, origin)
                     .map_err(format_render_error);
@@ -400,7 +409,7 @@ impl HelmReleases {
             invocation.values.extend(edits.inline.get(&release.invocation.values.len()).cloned().map(inline));
             let text = invocation.run_helm_template(&self.tools).map_err(|render_error| {
                 let error = format_render_error(render_error);
-                match release.suggest_chart_settings_for_error(&self.tools, &error) {
+                match release.suggest_settings_entry_for_missing_values(&self.tools, &error) {
                     Some(entry) => format!(
                         "{error}. An edit needs a stand-in for what your pipeline passes: {}, or add that `set` to the entry \
                          that the chart has",
@@ -409,12 +418,16 @@ impl HelmReleases {
                     None => error,
                 }
             })?;
-            let mut origin = RenderingOrigin { anchor: anchor.clone(), ..invocation.build_rendering_origin(anchor) };
+            let mut origin = RenderingOrigin {
+                anchor: anchor.clone(),
+                ..invocation.build_origin_for_tracing_findings_to_files(anchor)
+            };
             origin.ignored = release.origin.iter().flat_map(|first| &first.ignored).cloned().collect();
             origin.other_names = release.origin.iter().flat_map(|first| &first.other_names).cloned().collect();
             origin.purpose = release.origin.as_ref().and_then(|first| first.purpose);
-            let mut set = invocation.parse_rendering(&text, origin);
-            set.assumptions = invocation.list_rendering_caveats(&self.tools, &text).substitute_chart_assumptions;
+            let mut set = invocation.parse_rendering_and_add_common_metadata(&text, origin);
+            set.assumptions =
+                invocation.list_possible_differences_from_cluster(&self.tools, &text).substitute_chart_assumptions;
             Ok(set)
         })
     }
@@ -428,7 +441,7 @@ pub(in crate::manifests::render) fn format_render_error(error: RenderError) -> S
 }
 
 /// Lists the extra values files in a chart's folder, such as `values-prod.yaml` and `values/prod.yaml`.
-fn list_values_files(chart_folder: &ReadablePath) -> Vec<ReadablePath> {
+fn list_extra_values_files_in_chart(chart_folder: &ReadablePath) -> Vec<ReadablePath> {
     let mut files = Vec::new();
     for folder in [Some(chart_folder.clone()), chart_folder.join_existing("values")].into_iter().flatten() {
         let entries = fs::read_dir(&folder.canonical).into_iter().flatten().flatten();
@@ -437,7 +450,9 @@ fn list_values_files(chart_folder: &ReadablePath) -> Vec<ReadablePath> {
     files.retain(|file| {
         let path = file.canonical.strip_prefix(&chart_folder.canonical);
         file.canonical.is_file()
-            && path.is_ok_and(|path| !is_part_of_chart(path) && path.to_string_lossy().contains("values"))
+            && path.is_ok_and(|path| {
+                !is_chart_content_rather_than_extra_yaml(path) && path.to_string_lossy().contains("values")
+            })
     });
     files.sort_by(|first, second| first.canonical.cmp(&second.canonical));
     files

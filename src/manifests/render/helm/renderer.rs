@@ -9,22 +9,23 @@ use super::chart::LocalChart;
 use super::environment::GuessedEnvironment;
 use super::helm_invocation::HelmInvocation;
 use super::job::{
-    CHART_INSTALLER_KINDS, HelmJob, append_advice_to_helm_error, find_local_chart_folder, lacks_local_chart_invocation,
-    list_remote_charts, may_render_gitops_releases,
+    CHART_INSTALLER_KINDS, HelmJob, append_advice_to_helm_error, find_local_chart_folder,
+    has_remote_chart_or_cannot_be_rendered, list_charts_that_job_must_download,
+    may_job_render_applications_or_helm_releases,
 };
 use super::left_out::OmittedDependency;
 use super::missing_values::MissingValueWorkarounds;
-use super::random_keys::{list_secret_keys_regenerated_on_sync, may_have_random_password};
+use super::random_keys::{is_argo_deployed_redis_using_rendered_secret, list_secret_keys_regenerated_on_sync};
 use super::rendered_again::HelmRelease;
-use super::unrelated::{RedisFreeChart, RedisFreeChartCache, has_redis_service_with_generic_name};
+use super::unrelated::{RedisFreeChart, RedisFreeChartCache, has_redis_service_not_named_after_redis};
 use crate::manifests::assumption::RenderAssumption;
 use crate::manifests::parallel::map_in_parallel_batches;
 use crate::manifests::render::chart_store::remote_chart::RemoteChart;
-use crate::manifests::render::gitops::unapplied::report_unapplied_release_fields;
+use crate::manifests::render::gitops::unapplied::report_unapplied_fields_of_redis_release;
 use crate::manifests::render::obstacle::RenderError;
 use crate::manifests::render::options::RenderOptions;
 use crate::manifests::render::reach::trail::ChangeStatus;
-use crate::manifests::render::sources::bundled::{disables_bundled_redis, is_public_chart_with_redis};
+use crate::manifests::render::sources::bundled::{is_public_chart_with_redis, values_disable_or_replace_bundled_redis};
 use crate::manifests::render::sources::signs::{RedisLikelihood, is_redis_section_disabled};
 use crate::manifests::render::tools::command::RenderTools;
 use crate::manifests::render::unrendered::UnrenderedInput;
@@ -64,43 +65,44 @@ impl<'a> HelmRenderer<'a> {
         }
     }
 
-    pub(crate) fn render_jobs(&mut self, mut jobs: Vec<HelmJob>) {
+    pub(crate) fn render_or_defer_jobs_that_may_have_redis(&mut self, mut jobs: Vec<HelmJob>) {
         let mut scan_caches = BTreeMap::new();
         for job in &mut jobs {
             let invoked = job.release.invocation.iter_mut().map(|invocation| &mut invocation.chart);
             for chart in invoked.chain(&mut job.release.chart) {
-                chart.share_scan_cache(&mut scan_caches);
+                chart.share_scan_cache_with_charts_of_same_folder(&mut scan_caches);
             }
             // A job with only default values gets no workarounds for missing values: if it fails and the chart has
             // per-environment values files, the defaults are probably not deployed.
             let is_deployed = job.environment.as_ref().is_none_or(|guess| !guess.files.is_empty()) && !job.is_replaced;
-            if job.release.compute_redis_evidence().is_server_likely()
+            if job.release.compute_and_cache_redis_likelihood().is_server_likely()
                 && is_deployed
                 && should_render_charts_with_missing_values(self.options.ruleset)
-                && !may_render_gitops_releases(job)
+                && !may_job_render_applications_or_helm_releases(job)
                 && let Ok(invocation) = &mut job.release.invocation
             {
                 invocation.tolerates_missing_values = invocation.local_chart().is_some();
             }
         }
-        self.tools
-            .prefetch_charts(jobs.iter().filter(|job| job.release.invocation.is_ok()).flat_map(list_remote_charts));
+        self.tools.prefetch_charts(
+            jobs.iter().filter(|job| job.release.invocation.is_ok()).flat_map(list_charts_that_job_must_download),
+        );
         self.add_redis_evidence_from_remote_charts(&mut jobs);
-        keep_one_environment_of_unlikely_redis_charts(&mut jobs);
-        let jobs = self.defer_jobs_without_redis(jobs);
+        keep_first_environment_if_redis_is_unlikely(&mut jobs);
+        let jobs = self.defer_redis_free_jobs_and_return_rest(jobs);
         self.render_jobs_with_redis_evidence(jobs);
     }
 
     /// Renders the deferred jobs if they may contain a client of a known Redis server. Otherwise completes them without
     /// running Helm.
-    pub(crate) fn finish_deferred_jobs(&mut self, plain_manifests: &ManifestSet) {
+    pub(crate) fn render_deferred_jobs_if_possible_clients(&mut self, plain_manifests: &ManifestSet) {
         let sets = self.renderings.iter().map(|(set, _)| set);
-        let may_be_clients =
-            !self.deferred_jobs.is_empty() && sets.chain([plain_manifests]).any(has_redis_service_with_generic_name);
+        let may_be_clients = !self.deferred_jobs.is_empty()
+            && sets.chain([plain_manifests]).any(has_redis_service_not_named_after_redis);
         let mut jobs = Vec::new();
         for (mut job, redis_free_chart) in std::mem::take(&mut self.deferred_jobs) {
             if !may_be_clients {
-                self.complete_job_without_helm(&mut job, redis_free_chart);
+                self.record_redis_free_result_without_helm(&mut job, redis_free_chart);
             }
             jobs.push(job);
         }
@@ -116,7 +118,7 @@ impl<'a> HelmRenderer<'a> {
         for (job, result) in jobs.iter().zip(rendered) {
             let is_replaced = job.is_replaced
                 || jobs.iter().any(|other| {
-                    job.is_default_values_version_of(other) && self.find_cached_helm_output(other).is_ok()
+                    job.is_same_release_but_with_default_values(other) && self.find_cached_helm_output(other).is_ok()
                 });
             self.record_job_result(job, result, is_replaced);
         }
@@ -125,7 +127,7 @@ impl<'a> HelmRenderer<'a> {
 
     /// Defers the jobs whose chart and dependencies contain no Redis, to avoid running Helm for them. Returns the other
     /// jobs.
-    fn defer_jobs_without_redis(&mut self, jobs: Vec<HelmJob>) -> Vec<HelmJob> {
+    fn defer_redis_free_jobs_and_return_rest(&mut self, jobs: Vec<HelmJob>) -> Vec<HelmJob> {
         let (mut charts, mut kept) = (RedisFreeChartCache::default(), Vec::new());
         for mut job in jobs {
             let redis_free_chart = match &job.release.invocation {
@@ -138,7 +140,7 @@ impl<'a> HelmRenderer<'a> {
             };
             match redis_free_chart {
                 Some(redis_free_chart) if redis_free_chart.is_always_incomplete => {
-                    self.complete_job_without_helm(&mut job, redis_free_chart);
+                    self.record_redis_free_result_without_helm(&mut job, redis_free_chart);
                     kept.push(job);
                 }
                 // A job is not deferred if only changed files are checked, because the servers in unchanged files then
@@ -154,7 +156,7 @@ impl<'a> HelmRenderer<'a> {
 
     /// Records the result that Helm would give for a chart without Redis: an error for its missing dependency, or else
     /// no evidence of Redis.
-    fn complete_job_without_helm(&mut self, job: &mut HelmJob, redis_free_chart: RedisFreeChart) {
+    fn record_redis_free_result_without_helm(&mut self, job: &mut HelmJob, redis_free_chart: RedisFreeChart) {
         if let (Ok(invocation), Some(missing)) = (&job.release.invocation, redis_free_chart.missing_dependency) {
             self.helm_outputs.insert(invocation.cache_key(), Err(missing));
         } else {
@@ -185,12 +187,12 @@ impl<'a> HelmRenderer<'a> {
             Err(error) => return self.record_unrendered_job(job, job.release.redis_evidence, error),
         };
         if set.object_count == 0 && !is_superseded_by_environment {
-            set.notes.extend(job.report_empty_app_of_apps_chart());
+            set.notes.extend(job.format_no_releases_note_if_app_of_apps_chart());
         }
         self.unapplied_field_notes
-            .extend(report_unapplied_release_fields(job, &set).map(|note| (note, job.trail.clone())));
+            .extend(report_unapplied_fields_of_redis_release(job, &set).map(|note| (note, job.trail.clone())));
         set.mark_affected_by_change(|_| job.trail.is_changed);
-        if let Some(assumption) = find_stand_in_chart_without_redis(&set) {
+        if let Some(assumption) = find_substitute_chart_missing_expected_redis(&set) {
             let subject = format!("assuming {assumption} gives no Redis, so that chart");
             self.record_unrendered_job(job, RedisLikelihood::Implied, RenderError::NeedsDownload(subject));
         }
@@ -214,20 +216,23 @@ impl<'a> HelmRenderer<'a> {
             self.failed_chart_folders.extend(find_local_chart_folder(job).cloned());
         }
         let entry = job
-            .suggest_chart_settings_for_error(&error)
+            .suggest_chart_entry_that_sets_missing_values(&error)
             .map(|entry| format!("give it the missing value: {}", entry.format_advice_to_add_entry()));
         let error = if entry.is_some() { error } else { append_advice_to_helm_error(error, job) };
         let has_chart = match &job.release.invocation {
             _ if self.options.is_rendering_disabled => false,
-            Ok(invocation) => invocation.chart.fetch_folder(&self.tools).is_ok(),
+            Ok(invocation) => invocation.chart.find_or_download_chart_folder(&self.tools).is_ok(),
             Err(_) => find_local_chart_folder(job).is_some(),
         };
         self.unrendered.push(UnrenderedInput {
             has_chart,
             since: job.release.minimum_ruleset,
-            advice: entry.or_else(|| job.environment.as_ref().map(GuessedEnvironment::format_settings_advice)),
-            is_external: self.options.is_rendering_disabled || lacks_local_chart_invocation(job),
-            is_client: evidence == RedisLikelihood::Mention && job.release.is_only_redis_client(),
+            advice: entry.or_else(|| {
+                job.environment.as_ref().map(GuessedEnvironment::format_advice_to_name_values_files_in_settings)
+            }),
+            is_external: self.options.is_rendering_disabled || has_remote_chart_or_cannot_be_rendered(job),
+            is_client: evidence == RedisLikelihood::Mention
+                && job.release.local_chart_mentions_redis_but_enables_no_server(),
             ..UnrenderedInput::new(&job.title, job.location.clone(), evidence, error, job.trail.clone())
         });
     }
@@ -236,11 +241,17 @@ impl<'a> HelmRenderer<'a> {
     /// offline.
     pub(crate) fn report_missing_redis_dependency(&mut self, job: &HelmJob) {
         let (Ok(invocation), false) = (&job.release.invocation, self.tools.allows_download) else { return };
-        for remote in list_remote_charts(job).iter().filter(|remote| is_public_chart_with_redis(&remote.name)) {
+        for remote in
+            list_charts_that_job_must_download(job).iter().filter(|remote| is_public_chart_with_redis(&remote.name))
+        {
             let Err(error) = self.tools.find_or_download_chart(remote) else { continue };
-            let values =
-                invocation.build_rendering_origin(job.location.clone()).merge_chart_values().unwrap_or_default();
-            if !is_redis_section_disabled(&values[&remote.name]) && !disables_bundled_redis(&values[&remote.name]) {
+            let values = invocation
+                .build_origin_for_tracing_findings_to_files(job.location.clone())
+                .merge_chart_values()
+                .unwrap_or_default();
+            if !is_redis_section_disabled(&values[&remote.name])
+                && !values_disable_or_replace_bundled_redis(&values[&remote.name])
+            {
                 return self.record_unrendered_job(job, RedisLikelihood::Implied, error);
             }
         }
@@ -256,7 +267,7 @@ impl<'a> HelmRenderer<'a> {
                     && matches!(self.find_cached_helm_output(job), Err(RenderError::Failed(_)))
             }) && let Some(mut defaults) = chart_jobs.first().and_then(HelmJob::with_only_default_values)
             {
-                defaults.release.compute_redis_evidence();
+                defaults.release.compute_and_cache_redis_likelihood();
                 self.run_helm_and_cache_outputs(std::slice::from_ref(&defaults));
                 self.record_job_result(&defaults, self.parse_cached_rendering(&defaults), true);
             }
@@ -270,12 +281,14 @@ impl<'a> HelmRenderer<'a> {
             job.release.redis_evidence < RedisLikelihood::Mention && !self.options.is_rendering_disabled
         };
         let mut undecided_jobs: Vec<&mut HelmJob> = jobs.iter_mut().filter(is_undecided).collect();
-        let charts: BTreeSet<RemoteChart> = undecided_jobs.iter().flat_map(|job| list_remote_charts(job)).collect();
+        let charts: BTreeSet<RemoteChart> =
+            undecided_jobs.iter().flat_map(|job| list_charts_that_job_must_download(job)).collect();
         let charts: Vec<RemoteChart> = charts.into_iter().collect();
         let evidence_by_chart =
             map_in_parallel_batches(&charts, 1, |chart| match self.tools.find_or_download_chart(chart) {
                 Ok(pulled)
-                    if LocalChart::from_folder(pulled.folder.clone()).redis_evidence() == RedisLikelihood::Server =>
+                    if LocalChart::from_folder(pulled.folder.clone()).cached_redis_likelihood()
+                        == RedisLikelihood::Server =>
                 {
                     RedisLikelihood::Mention
                 }
@@ -286,10 +299,14 @@ impl<'a> HelmRenderer<'a> {
             });
         let evidence_by_chart: BTreeMap<&RemoteChart, RedisLikelihood> = charts.iter().zip(evidence_by_chart).collect();
         for job in &mut undecided_jobs {
-            let chart_evidence =
-                list_remote_charts(job).iter().filter_map(|chart| evidence_by_chart.get(chart).copied()).max();
+            let chart_evidence = list_charts_that_job_must_download(job)
+                .iter()
+                .filter_map(|chart| evidence_by_chart.get(chart).copied())
+                .max();
             job.release.redis_evidence = job.release.redis_evidence.max(chart_evidence.unwrap_or_default());
-            if job.release.redis_evidence == RedisLikelihood::Absent && may_render_gitops_releases(job) {
+            if job.release.redis_evidence == RedisLikelihood::Absent
+                && may_job_render_applications_or_helm_releases(job)
+            {
                 job.release.redis_evidence = RedisLikelihood::Faint;
             }
         }
@@ -306,12 +323,16 @@ impl<'a> HelmRenderer<'a> {
         invocations.retain(|key, _| !self.helm_outputs.contains_key(key));
         let invocations: Vec<(String, &HelmInvocation)> = invocations.into_iter().collect();
         let texts = map_in_parallel_batches(&invocations, 1, |(key, invocation)| {
-            (key.clone(), self.run_helm_once(invocation, 1))
+            (key.clone(), self.run_helm_or_reuse_other_checkout_output(invocation, 1))
         });
         self.helm_outputs.extend(texts);
     }
 
-    fn run_helm_once(&self, invocation: &HelmInvocation, run_number: u8) -> Result<String, RenderError> {
+    fn run_helm_or_reuse_other_checkout_output(
+        &self,
+        invocation: &HelmInvocation,
+        run_number: u8,
+    ) -> Result<String, RenderError> {
         match &self.options.changed {
             Some(changed) => changed.run_helm_cached(invocation, &self.tools, run_number),
             None => invocation.run_helm_template(&self.tools),
@@ -329,14 +350,14 @@ impl<'a> HelmRenderer<'a> {
     pub(crate) fn parse_cached_rendering(&self, job: &HelmJob) -> Result<ManifestSet, RenderError> {
         let (text, invocation) =
             (self.find_cached_helm_output(job)?, job.release.invocation.as_ref().map_err(RenderError::clone)?);
-        let mut origin = invocation.build_rendering_origin(job.location.clone());
+        let mut origin = invocation.build_origin_for_tracing_findings_to_files(job.location.clone());
         origin.ignored = job.release.list_ignored_rules();
         origin.purpose = job.release.read_declared_purpose();
-        origin.other_names = job.list_files_identifying_standalone_chart();
+        origin.other_names = job.list_chart_yaml_and_last_values_if_standalone();
         origin.environment.clone_from(&job.environment);
-        let mut set = invocation.parse_rendering(text, origin);
+        let mut set = invocation.parse_rendering_and_add_common_metadata(text, origin);
         set.since = job.release.minimum_ruleset;
-        let mut caveats = invocation.list_rendering_caveats(&self.tools, text);
+        let mut caveats = invocation.list_possible_differences_from_cluster(&self.tools, text);
         let omitted = OmittedDependency::list_in_rendering(text);
         if let Some(first) = omitted.first() {
             let has_releases = CHART_INSTALLER_KINDS.iter().any(|kind| set.documents_of_kind(kind).next().is_some());
@@ -348,14 +369,14 @@ impl<'a> HelmRenderer<'a> {
                 .notes
                 .push(format!("it is judged without {}; pass --charts or --allow-download", titles.join(", ")));
         }
-        if let Some(assumption) = invocation.chart.list_stand_in_assumptions(&self.tools).first()
+        if let Some(assumption) = invocation.chart.list_assumptions_about_substitute_charts(&self.tools).first()
             && job.release.redis_evidence == RedisLikelihood::Server
             && set.redis_workloads().is_empty()
         {
             return Err(RenderError::NeedsDownload(format!("assuming {assumption} gives no Redis, so that chart")));
         }
-        if let Some(missing) =
-            MissingValueWorkarounds::parse_from_rendering(text).filter(|missing| !missing.files.is_empty())
+        if let Some(missing) = MissingValueWorkarounds::parse_from_last_comment_of_rendering(text)
+            .filter(|missing| !missing.files.is_empty())
         {
             // A general-purpose template builds its workloads from the values alone, so an omitted template may have
             // been the Redis.
@@ -372,8 +393,8 @@ impl<'a> HelmRenderer<'a> {
         set.facts.guessed_name = is_guessed.then(|| invocation.release.clone());
         set.facts.has_hidden_variables = job.release.has_hidden_variables;
         if let Some(installer) = &job.release.installer
-            && may_have_random_password(&installer.value, &set)
-            && let Ok(second) = self.run_helm_once(invocation, 2)
+            && is_argo_deployed_redis_using_rendered_secret(&installer.value, &set)
+            && let Ok(second) = self.run_helm_or_reuse_other_checkout_output(invocation, 2)
         {
             set.facts.random_keys = list_secret_keys_regenerated_on_sync(&installer.value, text, &second);
         }
@@ -383,7 +404,7 @@ impl<'a> HelmRenderer<'a> {
 
 /// Finds a chart that was substituted for a dependency and rendered no Redis server, although the dependency's values
 /// enable a server.
-fn find_stand_in_chart_without_redis(set: &ManifestSet) -> Option<&RenderAssumption> {
+fn find_substitute_chart_missing_expected_redis(set: &ManifestSet) -> Option<&RenderAssumption> {
     set.assumptions.iter().filter(|assumption| !assumption.dependency_names.is_empty()).find(|assumption| {
         let values = merge_values_of_rendering(set);
         assumption
@@ -399,7 +420,7 @@ fn merge_values_of_rendering(set: &ManifestSet) -> Value {
 }
 
 /// Keeps only the first guessed environment of each chart that has only faint evidence of Redis.
-fn keep_one_environment_of_unlikely_redis_charts(jobs: &mut Vec<HelmJob>) {
+fn keep_first_environment_if_redis_is_unlikely(jobs: &mut Vec<HelmJob>) {
     let mut charts = BTreeSet::new();
     jobs.retain(|job| {
         job.release.redis_evidence != RedisLikelihood::Faint

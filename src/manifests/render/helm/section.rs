@@ -48,23 +48,23 @@ impl<'a> ValuesSectionSearch<'a> {
 
     /// Returns the location of the most deeply nested section of Helm values that matches the rendered field; `None` if
     /// no section matches. On a tie, the first layer wins.
-    pub(crate) fn locate_deepest_section(&self, values_layers: &[YamlLayer]) -> Option<Location> {
+    pub(crate) fn locate_deepest_matching_section(&self, values_layers: &[YamlLayer]) -> Option<Location> {
         let mut sections = Vec::new();
         for layer in values_layers.iter().rev().filter(|layer| layer.target.is_empty()) {
-            sections.push((layer, self.find_section_keys(&layer.value)));
+            sections.push((layer, self.find_key_path_of_matching_section(&layer.value)));
         }
         let (layer, keys) = sections.into_iter().max_by_key(|(_, keys)| keys.len())?;
         if keys.is_empty() { None } else { layer.locate_value(&keys, None) }
     }
 
-    fn find_section_keys(&self, mut helm_values: &Value) -> Vec<String> {
+    fn find_key_path_of_matching_section(&self, mut helm_values: &Value) -> Vec<String> {
         let mut keys: Vec<String> = Vec::new();
         // If a chart only bundles Redis, top-level keys such as `resources` configure the application and must not
         // match.
         let mut is_in_redis_section = self.folders.first().is_some_and(|chart| is_redis_server_name(chart));
         while let Some(map) = helm_values.as_object() {
             let Some((key, below)) = self.choose_best_matching_key(map, &keys, is_in_redis_section) else { break };
-            is_in_redis_section |= self.has_user_chosen_keys(&keys) || is_redis_server_name(key);
+            is_in_redis_section |= self.is_map_keyed_by_user_chosen_names(&keys) || is_redis_server_name(key);
             keys.push(key.clone());
             helm_values = below;
         }
@@ -73,7 +73,7 @@ impl<'a> ValuesSectionSearch<'a> {
 
     /// Returns true if the keys of the values map at `values_path` are names that the user chose, as under
     /// `controllers`.
-    fn has_user_chosen_keys(&self, values_path: &[String]) -> bool {
+    fn is_map_keyed_by_user_chosen_names(&self, values_path: &[String]) -> bool {
         values_path.last().is_some_and(|key| self.lists.contains(&key.as_str()))
     }
 
@@ -85,7 +85,7 @@ impl<'a> ValuesSectionSearch<'a> {
         values_path: &[String],
         is_in_redis_section: bool,
     ) -> Option<(&'v String, &'v Value)> {
-        let (is_list, mut rated) = (self.has_user_chosen_keys(values_path), Vec::new());
+        let (is_list, mut rated) = (self.is_map_keyed_by_user_chosen_names(values_path), Vec::new());
         for (key, value) in map.iter().filter(|(_, value)| value.is_object()) {
             let is_dependency =
                 !values_path.contains(key) && self.folders.windows(2).any(|pair| pair == ["charts", key.as_str()]);

@@ -1,6 +1,6 @@
 //! The template in the user's repository that a rendered object came from.
 
-use super::actions::{ACTION_MASK, mask_go_template_actions, masked_text_may_render_as};
+use super::actions::{ACTION_MASK, masked_text_may_render_as, overwrite_go_template_actions_with_filler};
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::trace::layer::YamlLayer;
@@ -27,7 +27,8 @@ impl ChartTemplate {
     ) -> Option<Self> {
         let rendered = &document.name;
         let text = template_file.read_text()?;
-        let mut objects = YamlLayer::parse_documents(&mask_go_template_actions(&text), template_file.display_name());
+        let mut objects =
+            YamlLayer::parse_documents(&overwrite_go_template_actions_with_filler(&text), template_file.display_name());
         objects.retain(|object| {
             let name = object.scalar_text_at("metadata/name");
             masked_text_may_render_as(&object.scalar_text_at("kind"), &rendered.kind)
@@ -46,13 +47,13 @@ impl ChartTemplate {
 
     /// Lists the keys of the Helm values that the template line at `location` prints; empty if the line may also print
     /// other values.
-    pub(crate) fn list_value_keys_printed_at(&self, location: &Location) -> Vec<Vec<String>> {
+    pub(crate) fn list_helm_value_paths_printed_at(&self, location: &Location) -> Vec<Vec<String>> {
         let line = self.text.get(location.span.start.byte..).and_then(|rest| rest.lines().next());
         let line = line.unwrap_or_default().replace("$.Values", ".Values");
         if self.is_dependency || INDIRECTIONS.iter().any(|indirection| line.contains(indirection)) {
             return Vec::new();
         }
-        list_referenced_value_keys(&line)
+        list_helm_value_paths_in_template(&line)
     }
 
     /// Returns the location of the first `kind:` line that contains `kind`, or else the start of the template file.
@@ -82,7 +83,7 @@ impl ChartTemplate {
                 continue;
             };
             let before = line.get(..offset)?;
-            let context = format!("{} {before}", list_parent_lines_of_last_line(lines.get(..=index)?).join(" "));
+            let context = format!("{} {before}", list_yaml_ancestors_of_last_line(lines.get(..=index)?).join(" "));
             let is_own_line = line.trim() == sought.text;
             if is_own_line || sought.fields.iter().rev().take(2).all(|field| context.contains(field.as_str())) {
                 positions.push((index + 1, before.chars().count() + 1));
@@ -95,7 +96,7 @@ impl ChartTemplate {
 }
 
 /// Lists the path of keys in each reference of the form `.Values.a.b` in `text`.
-pub(crate) fn list_referenced_value_keys(text: &str) -> Vec<Vec<String>> {
+pub(crate) fn list_helm_value_paths_in_template(text: &str) -> Vec<Vec<String>> {
     let mut key_paths = Vec::new();
     for rest in text.split(".Values.").skip(1) {
         let path = rest.split(|letter: char| !letter.is_alphanumeric() && !"._".contains(letter)).next();
@@ -115,7 +116,7 @@ fn find_whole_word_offset(line: &str, word: &str) -> Option<usize> {
 }
 
 /// Returns the lines that the last line is nested in, by indentation.
-fn list_parent_lines_of_last_line<'a>(lines: &[&'a str]) -> Vec<&'a str> {
+fn list_yaml_ancestors_of_last_line<'a>(lines: &[&'a str]) -> Vec<&'a str> {
     let mut parents = Vec::new();
     let mut depth = usize::MAX;
     for line in lines.iter().rev() {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::chart::{LocalChart, list_dependencies};
+use super::chart::{LocalChart, read_declared_dependency_entries};
 use super::helm_invocation::HelmInvocation;
 use crate::engine::list_all_service_names;
 use crate::manifests::render::chart_store::archive_limits::{check_archive_limits, is_packaged_subchart};
@@ -41,7 +41,7 @@ impl RedisFreeChartCache {
         tools: &RenderTools,
     ) -> Option<RedisFreeChart> {
         let chart = invocation.local_chart()?;
-        if [&invocation.release, &invocation.namespace, &invocation.read_values_as_text()]
+        if [&invocation.release, &invocation.namespace, &invocation.read_values_and_post_renderers_as_text()]
             .iter()
             .any(|text| mentions_redis_or_gitops_api(text))
         {
@@ -49,21 +49,21 @@ impl RedisFreeChartCache {
         }
         self.0
             .entry(chart.folder.canonical.clone())
-            .or_insert_with(|| check_chart_tree_is_redis_free(chart, tools))
+            .or_insert_with(|| check_chart_and_dependencies_are_redis_free(chart, tools))
             .clone()
     }
 }
 
 /// Returns true if a Redis server has a Service with a name such as `cache`, so that a client can connect without
 /// mentioning Redis.
-pub(crate) fn has_redis_service_with_generic_name(set: &ManifestSet) -> bool {
+pub(crate) fn has_redis_service_not_named_after_redis(set: &ManifestSet) -> bool {
     set.redis_workloads().iter().any(|server| {
         let services = list_all_service_names(&server.workload, server.object(), server.inventory());
         services.iter().any(|name| RedisLikelihood::from_text(name) == RedisLikelihood::Absent)
     })
 }
 
-fn check_chart_tree_is_redis_free(top_chart: &LocalChart, tools: &RenderTools) -> Option<RedisFreeChart> {
+fn check_chart_and_dependencies_are_redis_free(top_chart: &LocalChart, tools: &RenderTools) -> Option<RedisFreeChart> {
     let (mut pending, mut visited) = (vec![top_chart.clone()], BTreeSet::new());
     let mut redis_free_chart = RedisFreeChart::default();
     while let Some(chart) = pending.pop() {
@@ -72,7 +72,7 @@ fn check_chart_tree_is_redis_free(top_chart: &LocalChart, tools: &RenderTools) -
         }
         pending.extend(unpack_subcharts_if_files_are_redis_free(&chart, tools)?);
         pending.extend(chart.list_local_dependency_folders().into_iter().map(LocalChart::from_folder));
-        for remote in chart.remote_dependencies() {
+        for remote in chart.unvendored_remote_dependencies() {
             match tools.find_or_download_chart(remote) {
                 Ok(pulled) => pending.push(LocalChart::from_folder(pulled.folder)),
                 Err(RenderError::NeedsDownload(_)) => {
@@ -89,7 +89,7 @@ fn check_chart_tree_is_redis_free(top_chart: &LocalChart, tools: &RenderTools) -
 }
 
 fn is_dependency_always_enabled(chart: &LocalChart, dependency: &str) -> bool {
-    list_dependencies(chart).iter().any(|declaration| {
+    read_declared_dependency_entries(chart).iter().any(|declaration| {
         declaration.scalar_text_at("name") == dependency
             && declaration.subtree_at_path("condition").is_none()
             && declaration.subtree_at_path("tags").is_none()
@@ -100,7 +100,7 @@ fn is_dependency_always_enabled(chart: &LocalChart, dependency: &str) -> bool {
 /// can't be read.
 fn unpack_subcharts_if_files_are_redis_free(chart: &LocalChart, tools: &RenderTools) -> Option<Vec<LocalChart>> {
     let listed = ChartFiles::list_in_chart(&chart.folder, &[]);
-    if listed.refusal.is_some() || chart.lacks_local_dependency() || chart.may_render_gitops_releases() {
+    if listed.refusal.is_some() || chart.lacks_local_dependency() || chart.may_render_applications_or_helm_releases() {
         return None;
     }
     let mut packaged = Vec::new();

@@ -20,9 +20,11 @@ use crate::manifests::boundary::PathBoundary;
 use crate::manifests::files::KUSTOMIZATIONS;
 use crate::manifests::parallel::map_in_parallel_batches;
 use crate::manifests::read::{Manifests, ObjectRetention};
-use crate::manifests::read_bounded::read_file;
+use crate::manifests::read_bounded::read_file_unless_too_large;
 use crate::manifests::render::caveats::RenderCaveats;
-use crate::manifests::render::gitops::deployer::{FolderDeployer, may_contain_deployer, read_folder_deployers};
+use crate::manifests::render::gitops::deployer::{
+    FolderDeployer, may_contain_flux_kustomization_or_application, read_folder_deployers,
+};
 use crate::manifests::render::gitops::variables::FluxVariables;
 use crate::manifests::render::obstacle::RenderError;
 use crate::manifests::render::reach::files::ChangedFiles;
@@ -73,15 +75,15 @@ struct BuildCandidate {
 
 /// Identifies a build by its folder and, if Flux or Argo CD deploys the folder, by the deploying object, its options
 /// and its variables.
-type CandidateKey = (PathBuf, Option<(ObjectRef, String, Option<FluxVariables>)>);
+type OverlayBuildKey = (PathBuf, Option<(ObjectRef, String, Option<FluxVariables>)>);
 
-struct BuildSelection {
+struct OverlayBuildSelection {
     discovered_overlays: Vec<Arc<KustomizeOverlay>>,
     files: Vec<PathBuf>,
     /// The overlays that may be built. An entry is `None` if its Flux or Argo CD object needs no build of its own.
-    candidates: BTreeMap<CandidateKey, Option<BuildCandidate>>,
-    outermost: Vec<CandidateKey>,
-    chosen: Vec<CandidateKey>,
+    candidates: BTreeMap<OverlayBuildKey, Option<BuildCandidate>>,
+    outermost: Vec<OverlayBuildKey>,
+    chosen: Vec<OverlayBuildKey>,
     /// The names of the ConfigMaps and Secrets from which Flux Kustomizations take `postBuild` variables.
     variable_source_names: BTreeSet<String>,
     /// The Secrets among the plain manifests, whose keys show which Flux variables exist; `None` until a Flux
@@ -92,7 +94,7 @@ struct BuildSelection {
 impl OverlayBuilder<'_> {
     /// Builds the overlays that may matter for Redis. Returns the plain manifests, the result of each build, and a
     /// record of all overlays.
-    pub(crate) fn build_all_overlays(
+    pub(crate) fn build_overlays_and_read_plain_manifests(
         &self,
         inputs: DiscoveredInputs,
     ) -> (ManifestSet, Vec<BuiltOverlay>, ProjectOverlays) {
@@ -107,9 +109,9 @@ impl OverlayBuilder<'_> {
             units.iter().filter(|unit| unit.redis_evidence == RedisLikelihood::Absent).map(|unit| &*unit.overlay),
         ));
         let mut plain = ManifestSet::read_found_files(&files, errors.clone(), self.namespace);
-        let keys: Vec<CandidateKey> =
+        let keys: Vec<OverlayBuildKey> =
             outermost.iter().map(|overlay| (overlay.folder.canonical.clone(), None)).collect();
-        let mut selection = BuildSelection {
+        let mut selection = OverlayBuildSelection {
             discovered_overlays: outermost.into_iter().chain(inner.into_iter().map(Arc::new)).collect(),
             files,
             candidates: keys.iter().cloned().zip(units.into_iter().map(Some)).collect(),
@@ -121,7 +123,7 @@ impl OverlayBuilder<'_> {
         for round in (0..MAX_ROUNDS).rev().filter(|_| !self.is_rendering_disabled) {
             let before = selection.chosen.clone();
             selection.select_overlays_to_build(&plain, self);
-            if !self.build_next_batch(&mut selection, round == 0) && selection.chosen == before {
+            if !self.build_next_batch_if_any(&mut selection, round == 0) && selection.chosen == before {
                 break;
             }
         }
@@ -136,12 +138,12 @@ impl OverlayBuilder<'_> {
 
     /// Builds the overlays that other builds may depend on, or else all remaining overlays. Returns false if there was
     /// none to build.
-    fn build_next_batch(&self, selection: &mut BuildSelection, is_last_round: bool) -> bool {
-        let mut pending: Vec<(&CandidateKey, &BuildCandidate)> =
+    fn build_next_batch_if_any(&self, selection: &mut OverlayBuildSelection, is_last_round: bool) -> bool {
+        let mut pending: Vec<(&OverlayBuildKey, &BuildCandidate)> =
             selection.chosen.iter().filter_map(|key| Some((key, selection.find_candidate(key)?))).collect();
         pending.retain(|(_, unit)| unit.result.is_none() && selection.needs_build(unit));
-        if !is_last_round && pending.iter().any(|(_, unit)| selection.must_be_built_first(unit)) {
-            pending.retain(|(_, unit)| selection.must_be_built_first(unit));
+        if !is_last_round && pending.iter().any(|(_, unit)| selection.may_other_builds_depend_on(unit)) {
+            pending.retain(|(_, unit)| selection.may_other_builds_depend_on(unit));
         }
         let scans = pending.iter().map(|(_, unit)| &unit.overlay.scan).filter(|scan| scan.refusal.is_none());
         self.tools.prefetch_charts(
@@ -205,8 +207,10 @@ impl BuildCandidate {
             }
         }
         let resources = overlay.scan.inputs.iter().filter(|input| input.role == InputRole::Resource);
-        let changes_deployers =
-            may_change && resources.filter_map(|input| input.file.read_text()).any(|text| may_contain_deployer(&text));
+        let changes_deployers = may_change
+            && resources
+                .filter_map(|input| input.file.read_text())
+                .any(|text| may_contain_flux_kustomization_or_application(&text));
         Self { overlay, redis_evidence: evidence, changes_deployers, generated_config_maps: generated, result: None }
     }
 
@@ -215,12 +219,12 @@ impl BuildCandidate {
     }
 }
 
-impl BuildSelection {
-    fn find_candidate(&self, key: &CandidateKey) -> Option<&BuildCandidate> {
+impl OverlayBuildSelection {
+    fn find_candidate(&self, key: &OverlayBuildKey) -> Option<&BuildCandidate> {
         self.candidates.get(key)?.as_ref()
     }
 
-    fn must_be_built_first(&self, candidate: &BuildCandidate) -> bool {
+    fn may_other_builds_depend_on(&self, candidate: &BuildCandidate) -> bool {
         candidate.changes_deployers
             || candidate.generated_config_maps.iter().any(|name| self.variable_source_names.contains(name))
     }
@@ -228,7 +232,7 @@ impl BuildSelection {
     fn needs_build(&self, candidate: &BuildCandidate) -> bool {
         candidate.redis_evidence > RedisLikelihood::Absent
             || candidate.result.is_some()
-            || self.must_be_built_first(candidate)
+            || self.may_other_builds_depend_on(candidate)
     }
 
     /// Lists the source files that must not be judged as plain manifests, because the output of a build replaces them.
@@ -259,7 +263,7 @@ impl BuildSelection {
             }
         }
         if wants_secrets && self.secrets.is_none() {
-            self.secrets = Some(read_secrets(&self.files));
+            self.secrets = Some(read_only_secret_manifests(&self.files));
         }
         sets.extend(self.secrets.as_ref());
         let covered = self.list_files_replaced_by_builds();
@@ -278,8 +282,9 @@ impl BuildSelection {
         for deployer in &deployers {
             let mut same_folder = deployers.iter().filter(|other| other.folder.canonical == deployer.folder.canonical);
             let is_shared = same_folder.clone().count() > 1
-                && same_folder
-                    .any(|other| !other.kustomization_fields().is_empty() || other.post_build_variables().is_some());
+                && same_folder.any(|other| {
+                    !other.fields_added_to_deployed_kustomization().is_empty() || other.post_build_variables().is_some()
+                });
             let key = self.add_candidate_for_deployer(deployer, is_shared, builder);
             let unit = self.find_candidate(&key);
             if unit.is_some_and(|unit| self.needs_build(unit) && !matches!(unit.result, Some(Err(_)))) {
@@ -296,7 +301,7 @@ impl BuildSelection {
                 overlay.scan.inputs.iter().filter(|input| input.file.canonical.starts_with(&overlay.folder.canonical));
             included.extend(own.map(|input| &input.file.canonical));
         }
-        let is_not_included = |key: &&CandidateKey| {
+        let is_not_included = |key: &&OverlayBuildKey| {
             self.find_candidate(key).is_some_and(|unit| !included.contains(&unit.overlay.file.canonical))
         };
         chosen.extend(self.outermost.iter().filter(is_not_included).cloned().collect::<Vec<_>>());
@@ -307,7 +312,7 @@ impl BuildSelection {
 
     /// Adds a folder's kustomization as a build candidate without options of Flux or Argo CD; `None` if the file search
     /// found no kustomization there.
-    fn add_candidate_without_deployer(&mut self, folder: &Path, builder: &OverlayBuilder) -> Option<CandidateKey> {
+    fn add_candidate_without_deployer(&mut self, folder: &Path, builder: &OverlayBuilder) -> Option<OverlayBuildKey> {
         let overlay = self.discovered_overlays.iter().find(|overlay| overlay.folder.canonical == folder)?;
         let key = (folder.to_owned(), None);
         self.candidates
@@ -321,18 +326,19 @@ impl BuildSelection {
         deployer: &FolderDeployer,
         has_other_deployers_with_options: bool,
         builder: &OverlayBuilder,
-    ) -> CandidateKey {
+    ) -> OverlayBuildKey {
         let options = format!(
             "{} {has_other_deployers_with_options} {}",
             deployer.location.file,
-            Value::from(deployer.kustomization_fields())
+            Value::from(deployer.fields_added_to_deployed_kustomization())
         );
         let key = (
             deployer.folder.canonical.clone(),
             Some((deployer.object_name.clone(), options, deployer.post_build_variables())),
         );
         if !self.candidates.contains_key(&key) {
-            let overlay = self.read_overlay_for_deployer(deployer, has_other_deployers_with_options, builder.boundary);
+            let overlay =
+                self.read_overlay_if_deployer_changes_it(deployer, has_other_deployers_with_options, builder.boundary);
             self.candidates.insert(
                 key.clone(),
                 overlay.map(|overlay| BuildCandidate::new(Arc::new(overlay), builder.wants_releases)),
@@ -343,7 +349,7 @@ impl BuildSelection {
 
     /// Returns the overlay with the options of `deployer` added; `None` if the options change no object, or the file
     /// search found no manifests in the folder.
-    fn read_overlay_for_deployer(
+    fn read_overlay_if_deployer_changes_it(
         &self,
         deployer: &FolderDeployer,
         is_folder_shared: bool,
@@ -351,7 +357,7 @@ impl BuildSelection {
     ) -> Option<KustomizeOverlay> {
         let folder = &deployer.folder;
         let written = self.discovered_overlays.iter().find(|overlay| overlay.folder.canonical == folder.canonical);
-        let has_fields = !deployer.kustomization_fields().is_empty();
+        let has_fields = !deployer.fields_added_to_deployed_kustomization().is_empty();
         // If any Flux or Argo CD object changes a folder of plain manifests, the builds replace those files. Every
         // other object that deploys the folder then needs a build too.
         let is_needed = has_fields || is_folder_shared && written.is_none();
@@ -367,7 +373,7 @@ impl BuildSelection {
             }
             None if has_kustomization(&folder.canonical) => return None,
             None => {
-                let listed = Some(self.list_resources_of_generated_kustomization(folder, boundary))
+                let listed = Some(self.list_resources_of_flux_generated_kustomization(folder, boundary))
                     .filter(|listed| !listed.is_empty())?;
                 KustomizeOverlay::for_deployer(deployer, &deployer.file, deployer.location.clone(), listed)
             }
@@ -378,7 +384,11 @@ impl BuildSelection {
 
     /// Lists the resources of the kustomization that Flux generates for a folder without one: the manifest files, and
     /// the subfolders that have their own kustomization.
-    fn list_resources_of_generated_kustomization(&self, folder: &ReadablePath, boundary: &PathBoundary) -> Vec<String> {
+    fn list_resources_of_flux_generated_kustomization(
+        &self,
+        folder: &ReadablePath,
+        boundary: &PathBoundary,
+    ) -> Vec<String> {
         let used = self
             .discovered_overlays
             .iter()
@@ -436,11 +446,13 @@ impl BuildSelection {
     }
 }
 
-fn read_secrets(files: &[PathBuf]) -> ManifestSet {
+fn read_only_secret_manifests(files: &[PathBuf]) -> ManifestSet {
     let mut files = files.to_vec();
     let may_contain_secret = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains("Secret");
-    files.retain(|file| file.as_os_str() != "-" && file.is_file() && read_file(file).is_ok_and(may_contain_secret));
-    let read = Manifests::read_with_retention(&files, |name, _, _| {
+    files.retain(|file| {
+        file.as_os_str() != "-" && file.is_file() && read_file_unless_too_large(file).is_ok_and(may_contain_secret)
+    });
+    let read = Manifests::read_keeping_only_chosen_objects(&files, |name, _, _| {
         if name.kind == "Secret" { ObjectRetention::WholeObject } else { ObjectRetention::Nothing }
     });
     ManifestSet::from_documents(read.documents)

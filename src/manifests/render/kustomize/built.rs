@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::kustomization::{DraftFiles, InputRole, KustomizeInput};
-use super::loose_patches::is_patched_redis_missing_from_build;
+use super::kustomization::{EditedFileContents, InputRole, KustomizeInput};
+use super::loose_patches::is_redis_patched_but_missing_from_build;
 use super::missing_parts::{MissingBuildInputKind, PartialBuildPlan};
 use super::overlay::KustomizeOverlay;
-use super::unnamed::find_overlays_outside_given_paths;
+use super::unnamed::find_outside_overlays_that_use_given_files;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::excludes::Excludes;
@@ -34,7 +34,7 @@ pub(crate) struct BuiltOverlay {
 impl BuiltOverlay {
     /// Lists the entries to report as not rendered: the overlay itself if its build failed, or else the missing
     /// resources and charts that no note on the build mentions.
-    pub(crate) fn list_unrendered_parts(
+    pub(crate) fn list_build_failure_or_missing_inputs(
         &self,
         tools: &RenderTools,
         overlay_status: &ChangeStatus,
@@ -65,14 +65,14 @@ impl BuiltOverlay {
         let mut unrendered = Vec::new();
         for mut part in parts {
             if (part.redis_evidence.is_server_likely() || !has_suspect)
-                && is_patched_redis_missing_from_build(&overlay.scan, &part.kustomization_folder, set)
+                && is_redis_patched_but_missing_from_build(&overlay.scan, &part.kustomization_folder, set)
             {
-                part.redis_evidence = part.redis_evidence.max(*evidence).raise_for_bundled_redis();
+                part.redis_evidence = part.redis_evidence.max(*evidence).raise_to_implied_server();
             }
             if part.redis_evidence.is_server_likely() || !has_note {
                 let location =
                     part.locate_referring_kustomization(&overlay.scan).unwrap_or_else(|| overlay.location.clone());
-                let trail = trail(changes.is_some_and(|changes| changes.affects_missing_part(&part)));
+                let trail = trail(changes.is_some_and(|changes| changes.affects_missing_build_input(&part)));
                 unrendered.push(UnrenderedInput::new(
                     OVERLAY_PART_TITLE,
                     location,
@@ -103,7 +103,7 @@ pub(crate) struct ProjectOverlays {
     /// The notes that explain why the Kustomize options of a Flux or Argo CD object were not applied.
     pub(crate) notes: Vec<Diagnostic>,
     /// The contents of the files in which `fix` has edited `helmCharts` values. Later edits start from these contents.
-    pub(crate) drafts: DraftFiles,
+    pub(crate) drafts: EditedFileContents,
     pub(in crate::manifests::render) namespace: Option<String>,
 }
 
@@ -130,7 +130,7 @@ impl ProjectOverlays {
 
     /// Fills `outside_given_paths` with the repository's other overlays that use `files_under_roots`. `roots` are the
     /// paths on the command line. All paths are canonical.
-    pub(crate) fn load_overlays_outside_given_paths(
+    pub(crate) fn load_outside_overlays_that_use_given_files(
         &mut self,
         roots: &BTreeSet<PathBuf>,
         files_under_roots: &BTreeSet<PathBuf>,
@@ -138,7 +138,7 @@ impl ProjectOverlays {
         settings_declare_purposes: bool,
     ) {
         self.outside_given_paths =
-            find_overlays_outside_given_paths(roots, files_under_roots, boundary, settings_declare_purposes);
+            find_outside_overlays_that_use_given_files(roots, files_under_roots, boundary, settings_declare_purposes);
         // An outside overlay may already be built, because the given paths include its patch, its Flux or Argo CD
         // object, or an overlay that uses it.
         self.outside_given_paths.retain(|overlay| {

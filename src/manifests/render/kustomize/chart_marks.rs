@@ -11,7 +11,7 @@ const SOURCE: &str = "# Source: ";
 
 /// Adds the fields `plimsollChart` and `plimsollSource`, with the chart's number and the template's path, to each
 /// object that Helm rendered.
-pub(crate) fn add_chart_source_fields(helm_output: &str, chart_number: usize) -> String {
+pub(crate) fn tag_objects_with_chart_and_template(helm_output: &str, chart_number: usize) -> String {
     let mut pieces = Vec::new();
     let (mut source, mut is_at_start) = ("", false);
     for line in helm_output.split_inclusive('\n') {
@@ -36,7 +36,7 @@ pub(crate) fn add_chart_source_fields(helm_output: &str, chart_number: usize) ->
 }
 
 /// Turns the fields `plimsollChart` and `plimsollSource` in the output of Kustomize back into comments.
-pub(crate) fn turn_chart_source_fields_into_comments(kustomize_output: &str) -> String {
+pub(crate) fn turn_chart_and_template_tags_into_comments(kustomize_output: &str) -> String {
     kustomize_output
         .replace(&format!("\n{NUMBER_FIELD}"), &format!("\n{CHART_NUMBER_PREFIX}"))
         .replace(&format!("\n{SOURCE_FIELD}"), &format!("\n{SOURCE}"))
@@ -51,7 +51,7 @@ mod tests {
     fn adds_source_fields_in_every_yaml_style_and_skips_empty_documents() {
         let bodies = ["kind: A", "# Nothing.", "\n  kind: B\n  data: {}", "{\"kind\": \"C\"}"];
         let rendering = bodies.map(|body| format!("---\n# Source: kv/templates/a b.yaml\n{body}\n")).concat();
-        let read = parse_objects("", &add_chart_source_fields(&rendering, 3));
+        let read = parse_objects("", &tag_objects_with_chart_and_template(&rendering, 3));
         assert!(read.errors.is_empty() && read.objects.len() == 3);
         for object in read.objects {
             assert_eq!(object.value["plimsollChart"], 3);

@@ -53,12 +53,13 @@ impl HelmChartsEntry {
     pub(crate) fn estimate_redis_evidence(&self) -> RedisLikelihood {
         let invocation = self.to_helm_invocation();
         let text_evidence = invocation
-            .read_values_layers()
+            .read_user_values_as_yaml_maps()
             .iter()
             .map(|layer| RedisLikelihood::from_text(&layer.value.to_string()))
             .max();
-        let release_evidence = DeclaredRelease::new(self.source.name(), &[], Ok(invocation)).compute_redis_evidence();
+        let release_evidence =
+            DeclaredRelease::new(self.source.name(), &[], Ok(invocation)).compute_and_cache_redis_likelihood();
         let evidence = release_evidence.max(text_evidence.unwrap_or_default());
-        if release_evidence.is_server_likely() { evidence.raise_for_bundled_redis() } else { evidence }
+        if release_evidence.is_server_likely() { evidence.raise_to_implied_server() } else { evidence }
     }
 }

@@ -15,10 +15,10 @@ use crate::manifests::boundary::join_paths_lexically;
 use crate::manifests::excludes::is_ignored_by_git;
 use crate::manifests::files::KUSTOMIZATIONS;
 use crate::manifests::render::chart_store::remote_chart::RemoteChart;
-use crate::manifests::render::gitops::fields::is_secret_plugin;
+use crate::manifests::render::gitops::fields::is_named_like_secrets_plugin;
 use crate::manifests::render::helm::chart::{ChartSource, LocalChart};
 use crate::manifests::render::obstacle::{RenderError, redact_credentials_and_quoted_input};
-use crate::manifests::render::sources::paths::{ReadablePath, ResolvePathError, normalize_path};
+use crate::manifests::render::sources::paths::{ReadablePath, ResolvePathError, normalize_path_lexically};
 use crate::manifests::render::trace::layer::{YamlLayer, scalar_to_string};
 use crate::yaml::parse_objects;
 
@@ -55,7 +55,7 @@ const CHART_HOME: &str = ".plimsoll-charts";
 const MAX_DEPTH: usize = 64;
 
 /// The contents that files would have after a fix, by canonical path. A file may not exist on disk yet.
-pub(crate) type DraftFiles = BTreeMap<PathBuf, String>;
+pub(crate) type EditedFileContents = BTreeMap<PathBuf, String>;
 
 /// The purpose for which a kustomization refers to a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -127,7 +127,7 @@ pub(crate) struct KustomizationScan {
     /// True if a kustomization refers to a file outside its own folder.
     pub(crate) has_outside_file: bool,
     pub(crate) copy: CopyPlan,
-    pub(crate) drafts: DraftFiles,
+    pub(crate) drafts: EditedFileContents,
     /// The `namePrefix` and the `nameSuffix` of the outermost kustomization; empty strings if unset.
     pub(crate) name_prefix_and_suffix: [String; 2],
     /// Maps each kustomization's folder to the folders that modify its objects: including kustomizations, components
@@ -152,12 +152,16 @@ struct ScanPosition<'a> {
 impl KustomizationScan {
     /// Scans the kustomization in `folder` with `extra_fields` merged in. If `extra_fields` has `resources`, the folder
     /// needs no kustomization file.
-    pub(crate) fn from_folder(folder: &ReadablePath, extra_fields: Map<String, Value>, drafts: DraftFiles) -> Self {
+    pub(crate) fn from_folder(
+        folder: &ReadablePath,
+        extra_fields: Map<String, Value>,
+        drafts: EditedFileContents,
+    ) -> Self {
         let mut scan = Self { drafts, ..Self::default() };
         let scope = ScanPosition { folder, namespace: "", plugin_user_folder: None, depth: 0 };
         if extra_fields.contains_key("resources") {
             let namespace = extra_fields.get("namespace").and_then(scalar_to_string).unwrap_or_default();
-            scan.scan_and_store_kustomization(
+            scan.scan_kustomization_and_add_to_copy(
                 merge_into_kustomization(Map::new(), extra_fields),
                 ScanPosition { namespace: &namespace, depth: 1, ..scope },
             );
@@ -176,7 +180,7 @@ impl KustomizationScan {
 
     /// Lists the folders of all kustomizations whose fields apply to the objects of the kustomization in `folder`,
     /// including `folder` itself.
-    pub(crate) fn list_kustomizations_applied_to_folder<'a>(&'a self, folder: &'a Path) -> BTreeSet<&'a Path> {
+    pub(crate) fn list_kustomization_folders_that_modify<'a>(&'a self, folder: &'a Path) -> BTreeSet<&'a Path> {
         let (mut folders, mut pending) = (BTreeSet::new(), vec![folder]);
         while let Some(folder) = pending.pop() {
             if folders.insert(folder) {
@@ -229,10 +233,10 @@ impl KustomizationScan {
             }
             return;
         };
-        self.scan_and_store_kustomization(fields, scope);
+        self.scan_kustomization_and_add_to_copy(fields, scope);
     }
 
-    fn scan_and_store_kustomization(&mut self, mut fields: Map<String, Value>, scope: ScanPosition) {
+    fn scan_kustomization_and_add_to_copy(&mut self, mut fields: Map<String, Value>, scope: ScanPosition) {
         if scope.depth == 1 {
             self.name_prefix_and_suffix =
                 ["namePrefix", "nameSuffix"].map(|key| fields.get(key).and_then(scalar_to_string).unwrap_or_default());
@@ -242,7 +246,7 @@ impl KustomizationScan {
     }
 
     fn scan_kustomization_fields(&mut self, fields: &mut Map<String, Value>, scope: ScanPosition) {
-        self.refuse_non_ascii_keys(fields);
+        self.refuse_build_if_key_is_not_ascii(fields);
         for (key, value) in &*fields {
             let key = key.to_ascii_lowercase();
             if key == "helmchartinflationgenerator" {
@@ -303,7 +307,7 @@ impl KustomizationScan {
 
     /// Refuses the build if a key is not ASCII. When Go matches field names, it treats some letters, such as `ſ`, as
     /// ASCII letters.
-    fn refuse_non_ascii_keys(&mut self, fields: &Map<String, Value>) {
+    fn refuse_build_if_key_is_not_ascii(&mut self, fields: &Map<String, Value>) {
         if let Some(key) = fields.keys().find(|key| !key.is_ascii()) {
             self.has_unread_inputs = true;
             self.record_reason_not_to_build(RenderError::Unsupported(format!(
@@ -321,13 +325,13 @@ impl KustomizationScan {
                 }
             }
             Value::Object(fields) => {
-                self.refuse_non_ascii_keys(fields);
+                self.refuse_build_if_key_is_not_ascii(fields);
                 for (key, value) in fields {
                     let key = key.to_ascii_lowercase();
                     if let ("files", Value::Array(sources)) = (key.as_str(), &mut *value) {
                         // An entry in a generator's `files` may have the form `key=path`.
                         for source in sources.iter().filter_map(scalar_to_string) {
-                            self.scan_path_and_return_copy_path(
+                            self.scan_path_and_return_path_in_temp_copy(
                                 source.split_once('=').map_or(&source, |(_, path)| path),
                                 role,
                                 scope,
@@ -344,9 +348,9 @@ impl KustomizationScan {
                     && text.contains(':')
                     && (text.contains(' ') || !is_url_or_git_address(&text));
                 let path = if is_inline {
-                    self.move_inline_plugins_to_file(&text, scope)
+                    self.move_inline_plugins_and_return_file_name(&text, scope)
                 } else {
-                    self.scan_path_and_return_copy_path(&text, role, scope)
+                    self.scan_path_and_return_path_in_temp_copy(&text, role, scope)
                 };
                 *entry = Value::from(path);
             }
@@ -358,14 +362,14 @@ impl KustomizationScan {
     fn scan_possible_resource_path(&mut self, token: &str, scope: ScanPosition) {
         let refusal = self.refusal.clone();
         if !token.starts_with('/') {
-            self.scan_path_and_return_copy_path(token, InputRole::Resource, scope);
+            self.scan_path_and_return_path_in_temp_copy(token, InputRole::Resource, scope);
         }
         self.refusal = refusal;
     }
 
     /// Scans the file or folder at `path`, and returns the path to use in the temporary copy. `path` may also be the
     /// text of an inline patch.
-    fn scan_path_and_return_copy_path(&mut self, path: &str, role: InputRole, scope: ScanPosition) -> String {
+    fn scan_path_and_return_path_in_temp_copy(&mut self, path: &str, role: InputRole, scope: ScanPosition) -> String {
         let is_built = matches!(role, InputRole::Resource | InputRole::Plugin);
         let resolved = if path.contains("://") && !path.contains('\n') {
             Err(ResolvePathError::Absent)
@@ -399,13 +403,13 @@ impl KustomizationScan {
                 if role == InputRole::Resource
                     && seems_deliberately_uncommitted(&scope.folder.canonical.join(path)) =>
             {
-                self.uncommitted_resources.insert(normalize_path(&scope.folder.canonical.join(path)));
+                self.uncommitted_resources.insert(normalize_path_lexically(&scope.folder.canonical.join(path)));
             }
             Err(ResolvePathError::Absent) if is_built => {
                 self.missing.push(path.to_owned());
                 self.record_reason_not_to_build(RenderError::Failed(format!(
                     "{} does not exist",
-                    normalize_path(&scope.folder.display_path.join(path)).display()
+                    normalize_path_lexically(&scope.folder.display_path.join(path)).display()
                 )));
             }
             Ok(_) | Err(ResolvePathError::Absent) => {}
@@ -436,7 +440,7 @@ impl KustomizationScan {
 
     /// Moves the plugin configurations that are written inline in a kustomization to a file in the temporary copy, and
     /// returns the file's name.
-    fn move_inline_plugins_to_file(&mut self, text: &str, scope: ScanPosition) -> String {
+    fn move_inline_plugins_and_return_file_name(&mut self, text: &str, scope: ScanPosition) -> String {
         let name = format!(".plimsoll-plugins-{}.yaml", self.copy.rewritten.len());
         self.scan_plugin_configurations(
             text,
@@ -469,7 +473,7 @@ impl KustomizationScan {
             let kind = configuration["kind"].as_str().unwrap_or_default().to_owned();
             let is_plain = kind.ends_with("Transformer")
                 || matches!(&*kind, "ConfigMapGenerator" | "SecretGenerator" | "IAMPolicyGenerator");
-            if configuration["apiVersion"] != "builtin" && is_secret_plugin(&kind) {
+            if configuration["apiVersion"] != "builtin" && is_named_like_secrets_plugin(&kind) {
                 self.secret_plugins.insert(kind);
                 continue;
             }
@@ -545,7 +549,7 @@ impl KustomizationScan {
 
 /// Returns true if a file that does not exist seems to be kept out of git on purpose.
 pub(crate) fn seems_deliberately_uncommitted(file: &Path) -> bool {
-    has_secret_in_file_name(file) || is_ignored_by_git(&normalize_path(file))
+    has_secret_in_file_name(file) || is_ignored_by_git(&normalize_path_lexically(file))
 }
 
 pub(crate) fn has_secret_in_file_name(file: &Path) -> bool {

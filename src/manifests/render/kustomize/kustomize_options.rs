@@ -36,7 +36,7 @@ pub(crate) const ARGO_OPTIONS: [&str; 9] = [
 /// Lists the keys of `options` whose values are not null, false or empty.
 pub(crate) fn list_nonempty_option_names(options: &Value) -> impl Iterator<Item = &str> {
     let members = options.as_object().into_iter().flatten();
-    members.filter(|(_, value)| is_nonempty_value(value)).map(|(key, _)| key.as_str())
+    members.filter(|(_, value)| is_not_null_false_or_empty(value)).map(|(key, _)| key.as_str())
 }
 
 pub(crate) fn flux_spec_to_kustomization_fields(spec: &Value) -> Map<String, Value> {
@@ -63,7 +63,7 @@ pub(crate) fn flux_spec_to_kustomization_fields(spec: &Value) -> Map<String, Val
         patches.push(json!({"target": {"name": ".*"}, "patch": patch.to_string()}));
     }
     fields.insert("patches".to_owned(), patches.into());
-    fields.retain(|_, value| is_nonempty_value(value));
+    fields.retain(|_, value| is_not_null_false_or_empty(value));
     fields
 }
 
@@ -83,7 +83,8 @@ pub(crate) fn argo_options_to_kustomization_fields(options: &Value) -> Map<Strin
         options,
         &["patches", "components", "namespace", "namePrefix", "nameSuffix", "commonAnnotations"],
     );
-    let images = list_items_at_key(options, "images").iter().filter_map(Value::as_str).map(parse_image_override);
+    let images =
+        list_items_at_key(options, "images").iter().filter_map(Value::as_str).map(image_override_to_kustomize_image);
     fields.insert("images".to_owned(), images.collect());
     let mut replicas = Vec::new();
     for entry in list_items_at_key(options, "replicas") {
@@ -92,7 +93,7 @@ pub(crate) fn argo_options_to_kustomization_fields(options: &Value) -> Map<Strin
             .push(json!({"name": entry["name"], "count": count.map_or_else(|| entry["count"].clone(), Value::from)}));
     }
     fields.insert("replicas".to_owned(), replicas.into());
-    if is_nonempty_value(&options["commonLabels"]) {
+    if is_not_null_false_or_empty(&options["commonLabels"]) {
         let labels = json!([{
             "pairs": options["commonLabels"],
             "includeSelectors": options["labelWithoutSelector"] != true,
@@ -100,12 +101,12 @@ pub(crate) fn argo_options_to_kustomization_fields(options: &Value) -> Map<Strin
         }]);
         fields.insert("labels".to_owned(), labels);
     }
-    fields.retain(|_, value| is_nonempty_value(value));
+    fields.retain(|_, value| is_not_null_false_or_empty(value));
     fields
 }
 
 /// Reads an argument of `kustomize edit set image`, such as `redis:8` or `redis=mirror/redis@sha256:…`.
-fn parse_image_override(text: &str) -> Value {
+fn image_override_to_kustomize_image(text: &str) -> Value {
     let (name, image) = text.split_once('=').map_or((None, text), |(name, image)| (Some(name), image));
     let (image, digest) = image.split_once('@').unwrap_or((image, ""));
     let (image, tag) = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, ""));
@@ -114,7 +115,8 @@ fn parse_image_override(text: &str) -> Value {
 }
 
 fn copy_nonempty_fields(options: &Value, keys: &[&str]) -> Map<String, Value> {
-    let set = keys.iter().filter_map(|key| Some((*key, options.get(key).filter(|value| is_nonempty_value(value))?)));
+    let set =
+        keys.iter().filter_map(|key| Some((*key, options.get(key).filter(|value| is_not_null_false_or_empty(value))?)));
     set.map(|(key, value)| (key.to_owned(), value.clone())).collect()
 }
 
@@ -122,7 +124,7 @@ fn list_items_at_key<'a>(options: &'a Value, key: &str) -> &'a [Value] {
     options.get(key).and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }
 
-fn is_nonempty_value(value: &Value) -> bool {
+fn is_not_null_false_or_empty(value: &Value) -> bool {
     match value {
         Value::Null => false,
         Value::Bool(is_on) => *is_on,
@@ -142,7 +144,7 @@ pub(crate) fn merge_into_kustomization(
     for (key, mut new) in extra_fields {
         let old = remove_field_ignoring_case(&mut kustomization, &key);
         if key == "images" {
-            fill_image_wildcards_from_kustomization(&mut new, old.as_ref());
+            replace_image_wildcards_with_existing_values(&mut new, old.as_ref());
         }
         let merged = match (old, new) {
             (Some(Value::Array(mut old)), Value::Array(new)) => {
@@ -157,7 +159,7 @@ pub(crate) fn merge_into_kustomization(
     kustomization
 }
 
-fn fill_image_wildcards_from_kustomization(images: &mut Value, existing_images: Option<&Value>) {
+fn replace_image_wildcards_with_existing_values(images: &mut Value, existing_images: Option<&Value>) {
     for image in images.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
         let old = existing_images
             .and_then(Value::as_array)

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::kustomization::{InputRole, KustomizationScan};
 use crate::kubernetes::{array_at, text_at};
-use crate::manifests::render::sources::paths::{ReadablePath, normalize_path};
+use crate::manifests::render::sources::paths::{ReadablePath, normalize_path_lexically};
 use crate::manifests::render::sources::signs::is_redis_server_name;
 use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::set::ManifestSet;
@@ -20,7 +20,7 @@ pub(crate) fn make_patches_tolerate_missing_objects(
     scan: &KustomizationScan,
     also_modifies_helm_chart: bool,
 ) {
-    let patches = list_patches_with_explicit_targets(kustomization, folder, scan);
+    let patches = list_patches_and_make_targets_explicit(kustomization, folder, scan);
     json_patch::merge(kustomization, &json!({"patchesStrategicMerge": null, "patches": patches}));
     if also_modifies_helm_chart {
         return;
@@ -37,12 +37,12 @@ pub(crate) fn make_patches_tolerate_missing_objects(
 
 /// Returns true if a kustomization that applies to the objects of `kustomization_folder` modifies a Redis server that
 /// is missing from `build`.
-pub(crate) fn is_patched_redis_missing_from_build(
+pub(crate) fn is_redis_patched_but_missing_from_build(
     scan: &KustomizationScan,
     kustomization_folder: &Path,
     build: &ManifestSet,
 ) -> bool {
-    let modifying_folders = scan.list_kustomizations_applied_to_folder(kustomization_folder);
+    let modifying_folders = scan.list_kustomization_folders_that_modify(kustomization_folder);
     let is_absent = |name: &str| {
         is_redis_server_name(name)
             && build.redis_candidate_documents().all(|workload| !workload.name.name.contains(name))
@@ -50,8 +50,9 @@ pub(crate) fn is_patched_redis_missing_from_build(
     for (folder, fields) in
         scan.parse_kustomizations_by_folder().iter().filter(|(folder, _)| modifying_folders.contains(*folder))
     {
-        for patch in
-            list_patches_with_explicit_targets(fields, folder, scan).iter().chain(array_at(fields, "/patchesJson6902"))
+        for patch in list_patches_and_make_targets_explicit(fields, folder, scan)
+            .iter()
+            .chain(array_at(fields, "/patchesJson6902"))
         {
             let is_workload = matches!(text_at(patch, "/target/kind"), "Deployment" | "StatefulSet");
             if is_workload
@@ -71,7 +72,11 @@ pub(crate) fn is_patched_redis_missing_from_build(
 
 /// Lists the patches of a kustomization in the order in which they apply, and gives each patch an explicit `target` if
 /// possible.
-fn list_patches_with_explicit_targets(kustomization: &Value, folder: &Path, scan: &KustomizationScan) -> Vec<Value> {
+fn list_patches_and_make_targets_explicit(
+    kustomization: &Value,
+    folder: &Path,
+    scan: &KustomizationScan,
+) -> Vec<Value> {
     let mut entries = Vec::new();
     for written in array_at(kustomization, "/patchesStrategicMerge").iter().filter_map(Value::as_str) {
         entries.push(if written.contains(':') { json!({"patch": written}) } else { json!({"path": written}) });
@@ -79,8 +84,8 @@ fn list_patches_with_explicit_targets(kustomization: &Value, folder: &Path, scan
     entries.extend_from_slice(array_at(kustomization, "/patches"));
     let mut patches = Vec::new();
     for entry in entries {
-        let file = scan.copy.files.get(&normalize_path(&folder.join(text_at(&entry, "/path"))));
-        let written = file.and_then(|file| read_draft_or_file(scan, file));
+        let file = scan.copy.files.get(&normalize_path_lexically(&folder.join(text_at(&entry, "/path"))));
+        let written = file.and_then(|file| read_edited_or_original_file(scan, file));
         let documents = YamlLayer::parse_documents(written.as_deref().unwrap_or(text_at(&entry, "/patch")), "".into());
         let is_named = !documents.is_empty()
             && documents.iter().all(|document| !document.scalar_text_at("metadata/name").is_empty());
@@ -100,7 +105,7 @@ fn list_patches_with_explicit_targets(kustomization: &Value, folder: &Path, scan
     patches
 }
 
-fn read_draft_or_file(scan: &KustomizationScan, file: &ReadablePath) -> Option<String> {
+fn read_edited_or_original_file(scan: &KustomizationScan, file: &ReadablePath) -> Option<String> {
     scan.drafts.get(&file.canonical).cloned().or_else(|| file.read_text())
 }
 

@@ -11,7 +11,7 @@ use super::loose_patches::make_patches_tolerate_missing_objects;
 use crate::manifests::files::KUSTOMIZATIONS;
 use crate::manifests::render::obstacle::{RenderError, redact_credentials_and_quoted_input};
 use crate::manifests::render::sources::bundled::remote_base_bundles_redis;
-use crate::manifests::render::sources::paths::normalize_path;
+use crate::manifests::render::sources::paths::normalize_path_lexically;
 use crate::manifests::render::sources::signs::RedisLikelihood;
 use crate::manifests::render::tools::command::RenderTools;
 use crate::yaml::Location;
@@ -66,7 +66,7 @@ impl<'a> PartialBuildPlan<'a> {
             plan.missing_inputs.iter().map(|part| part.kustomization_folder.as_path()).collect();
         for folder in owners
             .into_iter()
-            .flat_map(|owner| scan.list_kustomizations_applied_to_folder(owner))
+            .flat_map(|owner| scan.list_kustomization_folders_that_modify(owner))
             .collect::<BTreeSet<_>>()
         {
             let Some(mut fields) = kustomizations.get(folder).cloned() else { continue };
@@ -74,7 +74,7 @@ impl<'a> PartialBuildPlan<'a> {
                 let mut charts = scan.copy.charts.iter().enumerate();
                 let has_chart = charts.any(|(number, chart)| {
                     !plan.omits_chart(number)
-                        && scan.list_kustomizations_applied_to_folder(&chart.folder.canonical).contains(folder)
+                        && scan.list_kustomization_folders_that_modify(&chart.folder.canonical).contains(folder)
                 });
                 make_patches_tolerate_missing_objects(&mut fields, folder, scan, has_chart);
             }
@@ -101,7 +101,7 @@ impl<'a> PartialBuildPlan<'a> {
     }
 
     /// Finds a remote address that the kustomizations still refer to after the missing inputs were removed.
-    pub(crate) fn find_required_remote_address(&self) -> Option<&String> {
+    pub(crate) fn find_remote_address_that_build_still_needs(&self) -> Option<&String> {
         self.scan.remote.iter().find(|address| {
             let quoted = Value::from(address.as_str()).to_string();
             self.missing_inputs.is_empty()
@@ -110,7 +110,7 @@ impl<'a> PartialBuildPlan<'a> {
     }
 
     /// Returns the error of the omitted resource or chart that is most likely to run Redis; `None` if none is omitted.
-    pub(crate) fn find_error_of_likeliest_redis_input(&self) -> Option<RenderError> {
+    pub(crate) fn error_of_omitted_input_likeliest_to_run_redis(&self) -> Option<RenderError> {
         let parts = self.missing_inputs.iter().filter(|part| part.kind != MissingBuildInputKind::Data);
         parts.max_by_key(|part| part.redis_evidence).map(|part| part.error.clone())
     }
@@ -143,7 +143,8 @@ impl<'a> PartialBuildPlan<'a> {
             let Some(entries) = find_array_mut(kustomization, field) else { continue };
             entries.retain(|entry| {
                 let path = entry.as_str().unwrap_or_default();
-                let is_private = self.scan.uncommitted_resources.contains(&normalize_path(&folder.join(path)));
+                let is_private =
+                    self.scan.uncommitted_resources.contains(&normalize_path_lexically(&folder.join(path)));
                 let is_missing = is_private || (self.is_remote_address(path) && !self.allows_download);
                 if is_missing {
                     let is_secret = is_private && has_secret_in_file_name(Path::new(path));
@@ -190,7 +191,7 @@ impl<'a> PartialBuildPlan<'a> {
     ) -> bool {
         let entry = entry.as_str().unwrap_or_default();
         let path = entry.split_once('=').map_or(entry, |(_, path)| path);
-        let file = normalize_path(&folder.join(path));
+        let file = normalize_path_lexically(&folder.join(path));
         let is_missing = if self.is_remote_address(path) {
             !self.allows_download
         } else {
@@ -216,7 +217,7 @@ impl<'a> PartialBuildPlan<'a> {
         let evidence = match kind {
             MissingBuildInputKind::Data => RedisLikelihood::Absent,
             _ if remote_base_bundles_redis(path) => RedisLikelihood::Implied,
-            _ => RedisLikelihood::from_name(path),
+            _ => RedisLikelihood::from_chart_or_image_name(path),
         };
         self.missing_inputs.push(MissingBuildInput {
             title,
@@ -239,7 +240,7 @@ impl MissingBuildInput {
 
 /// Removes the generated ConfigMaps and Secrets that lack keys from the output of Kustomize, so that no rule reports
 /// such a key as absent.
-pub(crate) fn drop_incomplete_generated_objects(kustomize_output: &str) -> String {
+pub(crate) fn drop_generated_objects_with_missing_keys(kustomize_output: &str) -> String {
     let annotation = format!("\n    {INCOMPLETE_ANNOTATION}: ");
     let is_data = |document: &str| document.contains("\nkind: Secret\n") || document.contains("\nkind: ConfigMap\n");
     kustomize_output

@@ -6,9 +6,9 @@ use std::sync::OnceLock;
 
 use serde_json::{Map, Value};
 
-use super::chart_marks::turn_chart_source_fields_into_comments;
-use super::kustomization::{DraftFiles, InputRole, KustomizationScan, KustomizeInput, has_secret_in_file_name};
-use super::missing_parts::{PartialBuildPlan, drop_incomplete_generated_objects};
+use super::chart_marks::turn_chart_and_template_tags_into_comments;
+use super::kustomization::{EditedFileContents, InputRole, KustomizationScan, KustomizeInput, has_secret_in_file_name};
+use super::missing_parts::{PartialBuildPlan, drop_generated_objects_with_missing_keys};
 use crate::kubernetes::{ObjectRef, text_at};
 use crate::manifests::assumption::RenderAssumption;
 use crate::manifests::boundary::PathBoundary;
@@ -58,7 +58,7 @@ impl KustomizeOverlay {
             return None;
         }
         let (scan, is_component) =
-            (KustomizationScan::from_folder(&folder, Map::new(), DraftFiles::new()), kind == "Component");
+            (KustomizationScan::from_folder(&folder, Map::new(), EditedFileContents::new()), kind == "Component");
         Some(Self {
             location: file.first_line_location(),
             file,
@@ -79,7 +79,7 @@ impl KustomizeOverlay {
         location: Location,
         generated_resources: Vec<String>,
     ) -> Self {
-        let scan = scan_with_deployer_options(deployer, &generated_resources, DraftFiles::new());
+        let scan = scan_with_deployer_options(deployer, &generated_resources, EditedFileContents::new());
         let (file, folder, deployer) = (file.clone(), deployer.folder.clone(), Some(deployer.clone()));
         Self {
             file,
@@ -94,8 +94,9 @@ impl KustomizeOverlay {
     }
 
     /// Scans the overlay again as if the edited files in `drafts` were written to disk.
-    pub(in crate::manifests::render) fn rescan_with_draft_files(&self, drafts: DraftFiles) -> Self {
-        let deployer = self.deployer.as_ref().map(|deployer| deployer.with_edits_from_drafts(&drafts));
+    pub(in crate::manifests::render) fn rescan_with_draft_files(&self, drafts: EditedFileContents) -> Self {
+        let deployer =
+            self.deployer.as_ref().map(|deployer| deployer.with_patches_and_variables_from_edited_file(&drafts));
         let scan = match &deployer {
             Some(deployer) => scan_with_deployer_options(deployer, &self.generated_resources, drafts),
             None => KustomizationScan::from_folder(&self.folder, Map::new(), drafts),
@@ -145,8 +146,12 @@ impl KustomizeOverlay {
         if *is_blind {
             return RedisLikelihood::Server;
         }
-        let mut evidence =
-            remote.iter().chain(missing).map(|name| RedisLikelihood::from_name(name)).max().unwrap_or_default();
+        let mut evidence = remote
+            .iter()
+            .chain(missing)
+            .map(|name| RedisLikelihood::from_chart_or_image_name(name))
+            .max()
+            .unwrap_or_default();
         let resources = self
             .scan
             .uncommitted_resources
@@ -154,7 +159,7 @@ impl KustomizeOverlay {
             .filter(|file| !has_secret_in_file_name(file))
             .filter_map(|file| file.file_name());
         evidence = resources
-            .map(|name| RedisLikelihood::from_name(&name.to_string_lossy()))
+            .map(|name| RedisLikelihood::from_chart_or_image_name(&name.to_string_lossy()))
             .fold(evidence, RedisLikelihood::max);
         let has_unread =
             !remote.is_empty() || !missing.is_empty() || matches!(refusal, Some(RenderError::OutsideBoundary(_)));
@@ -162,10 +167,13 @@ impl KustomizeOverlay {
             evidence = evidence.max(RedisLikelihood::Faint);
         }
         for chart in self.scan.copy.charts.iter().filter_map(|chart| chart.source.as_remote()) {
-            evidence = evidence.max(RedisLikelihood::from_name(&chart.name)).max(RedisLikelihood::Faint);
+            evidence = evidence.max(RedisLikelihood::from_chart_or_image_name(&chart.name)).max(RedisLikelihood::Faint);
         }
         let variables = self.deployer.as_ref().and_then(FolderDeployer::post_build_variables);
-        let options = self.deployer.as_ref().map(|deployer| Value::from(deployer.kustomization_fields()).to_string());
+        let options = self
+            .deployer
+            .as_ref()
+            .map(|deployer| Value::from(deployer.fields_added_to_deployed_kustomization()).to_string());
         for text in inputs.iter().filter_map(|input| input.file.read_text()).chain(options) {
             let text = variables
                 .as_ref()
@@ -180,10 +188,10 @@ impl KustomizeOverlay {
         }
         evidence = charts
             .iter()
-            .map(|folder| LocalChart::from_folder(folder.clone()).redis_evidence())
+            .map(|folder| LocalChart::from_folder(folder.clone()).cached_redis_likelihood())
             .fold(evidence, RedisLikelihood::max);
         if evidence < RedisLikelihood::Server && overlay_likely_deploys_redis(&self.scan) {
-            evidence.raise_for_bundled_redis()
+            evidence.raise_to_implied_server()
         } else {
             evidence
         }
@@ -218,7 +226,7 @@ impl KustomizeOverlay {
             return Err(refusal.clone());
         }
         let build_plan = PartialBuildPlan::from_scan(&self.scan, tools);
-        let access = match build_plan.find_required_remote_address() {
+        let access = match build_plan.find_remote_address_that_build_still_needs() {
             None => NetworkAccess::Offline,
             Some(_) if tools.allows_download => NetworkAccess::Download,
             Some(remote) => return Err(RenderError::NeedsDownload(redact_credentials_and_quoted_input(remote))),
@@ -231,28 +239,29 @@ impl KustomizeOverlay {
                 chart.source.copy_with_dependencies(
                     tools,
                     &mut copier,
-                    &map_path_into_copy(root.path(), &chart.path_in_copy),
+                    &map_path_into_temp_copy(root.path(), &chart.path_in_copy),
                 )?;
             }
         }
         for (path, file) in &copy.files {
-            copier.copy_file(file, &map_path_into_copy(root.path(), path))?;
+            copier.copy_file(file, &map_path_into_temp_copy(root.path(), path))?;
         }
         for (path, text) in drafts.iter().filter(|(path, _)| !path.exists()) {
-            create_file_with_parents(&map_path_into_copy(root.path(), path))?.write_all(text.as_bytes())?;
+            create_file_with_parents(&map_path_into_temp_copy(root.path(), path))?.write_all(text.as_bytes())?;
         }
         // The rewritten kustomizations are written last, so that they overwrite any unchanged copy at the same path.
         for (path, text) in &build_plan.rewritten {
-            create_file_with_parents(&map_path_into_copy(root.path(), path))?.write_all(text.as_bytes())?;
+            create_file_with_parents(&map_path_into_temp_copy(root.path(), path))?.write_all(text.as_bytes())?;
         }
         let build = KustomizeBuild {
-            folder: &map_path_into_copy(root.path(), &self.folder.canonical),
+            folder: &map_path_into_temp_copy(root.path(), &self.folder.canonical),
             access,
             uses_helm: (0..copy.charts.len()).any(|number| !build_plan.omits_chart(number)),
             // Flux also lets a build load files outside its folder. This is safe as long as every input is known.
             may_leave_folder: *has_outside_file && access == NetworkAccess::Offline,
         };
-        let text = match (tools.run_kustomize_build(&build), build_plan.find_error_of_likeliest_redis_input()) {
+        let text = match (tools.run_kustomize_build(&build), build_plan.error_of_omitted_input_likeliest_to_run_redis())
+        {
             (Ok(text), None) => text,
             (Ok(text), Some(_)) if !text.trim().is_empty() => text,
             // The missing input is reported as the cause, because the remaining build is empty or may have failed for
@@ -260,7 +269,7 @@ impl KustomizeOverlay {
             (_, Some(missing)) => return Err(missing),
             (Err(error), None) => return Err(error.replace_temporary_path(root.path(), "")),
         };
-        Ok(drop_incomplete_generated_objects(&turn_chart_source_fields_into_comments(&text)))
+        Ok(drop_generated_objects_with_missing_keys(&turn_chart_and_template_tags_into_comments(&text)))
     }
 
     /// Lists one assumption for each chart that was substituted for a chart in the overlay's `helmCharts`.
@@ -270,7 +279,7 @@ impl KustomizeOverlay {
     ) -> Vec<RenderAssumption> {
         let mut assumptions = Vec::new();
         for (number, chart) in self.scan.copy.charts.iter().enumerate() {
-            for assumption in chart.source.list_stand_in_assumptions(tools) {
+            for assumption in chart.source.list_assumptions_about_substitute_charts(tools) {
                 assumptions.push(RenderAssumption { chart_number: Some(number), ..assumption });
             }
         }
@@ -286,10 +295,12 @@ impl KustomizeOverlay {
             .copy
             .charts
             .iter()
-            .map(|chart| chart.to_helm_invocation().build_rendering_origin(chart.locate_in_kustomization()))
+            .map(|chart| {
+                chart.to_helm_invocation().build_origin_for_tracing_findings_to_files(chart.locate_in_kustomization())
+            })
             .collect();
         if let Some(FolderDeployer { options, file, .. }) = &self.deployer {
-            add_kustomization_fields_to_origin(
+            add_inline_patches_and_overrides_to_origin(
                 &mut origin,
                 options,
                 &KustomizeInput {
@@ -305,11 +316,11 @@ impl KustomizeOverlay {
             match input.role {
                 InputRole::Kustomization => {
                     for fields in YamlLayer::read_documents(&input.file) {
-                        add_kustomization_fields_to_origin(&mut origin, &fields, input);
+                        add_inline_patches_and_overrides_to_origin(&mut origin, &fields, input);
                     }
                 }
                 InputRole::Resource | InputRole::Patch => {
-                    add_documents_to_origin(&mut origin, YamlLayer::read_documents(&input.file), input);
+                    add_resources_or_patches_to_origin(&mut origin, YamlLayer::read_documents(&input.file), input);
                 }
                 InputRole::ConfigMapFile => origin.generator_files.push(input.file.clone()),
                 InputRole::Values | InputRole::Plugin | InputRole::Other => {}
@@ -322,9 +333,9 @@ impl KustomizeOverlay {
 fn scan_with_deployer_options(
     deployer: &FolderDeployer,
     generated_resources: &[String],
-    drafts: DraftFiles,
+    drafts: EditedFileContents,
 ) -> KustomizationScan {
-    let mut fields = deployer.kustomization_fields();
+    let mut fields = deployer.fields_added_to_deployed_kustomization();
     if !generated_resources.is_empty() {
         fields.insert("resources".to_owned(), generated_resources.into());
     }
@@ -332,10 +343,14 @@ fn scan_with_deployer_options(
 }
 
 /// Adds the inline patches, images, replicas and ConfigMap generators of a kustomization to `origin`.
-fn add_kustomization_fields_to_origin(origin: &mut RenderingOrigin, fields: &YamlLayer, input: &KustomizeInput) {
+fn add_inline_patches_and_overrides_to_origin(
+    origin: &mut RenderingOrigin,
+    fields: &YamlLayer,
+    input: &KustomizeInput,
+) {
     for field in ["patchesJson6902", "patches", "patchesStrategicMerge"] {
         for patch in fields.list_items_at(field).into_iter().rev() {
-            add_documents_to_origin(
+            add_resources_or_patches_to_origin(
                 origin,
                 patch.subtree_at_path("patch").unwrap_or(patch).parse_embedded_yaml(),
                 input,
@@ -343,15 +358,17 @@ fn add_kustomization_fields_to_origin(origin: &mut RenderingOrigin, fields: &Yam
         }
     }
     for field in ["images", "replicas", "configMapGenerator"] {
-        origin.values.extend(fields.subtree_at_path(field).map(|value| value.with_target_path(field, '/')));
+        origin.values.extend(fields.subtree_at_path(field).map(|value| value.assigned_to_key_path(field, '/')));
     }
 }
 
-fn add_documents_to_origin(origin: &mut RenderingOrigin, documents: Vec<YamlLayer>, input: &KustomizeInput) {
+fn add_resources_or_patches_to_origin(origin: &mut RenderingOrigin, documents: Vec<YamlLayer>, input: &KustomizeInput) {
     for layer in documents.into_iter().rev() {
         if layer.value.get("op").is_some() {
             origin.values.extend(
-                layer.subtree_at_path("value").map(|value| value.with_target_path(text_at(&layer.value, "/path"), '/')),
+                layer
+                    .subtree_at_path("value")
+                    .map(|value| value.assigned_to_key_path(text_at(&layer.value, "/path"), '/')),
             );
             continue;
         }
@@ -365,6 +382,6 @@ fn add_documents_to_origin(origin: &mut RenderingOrigin, documents: Vec<YamlLaye
 
 /// Returns the path below `copy_root` that mirrors an absolute path. Relative references then resolve to the same files
 /// in the copy as in the original.
-fn map_path_into_copy(copy_root: &Path, path: &Path) -> PathBuf {
+fn map_path_into_temp_copy(copy_root: &Path, path: &Path) -> PathBuf {
     copy_root.join(path.components().filter(|component| matches!(component, Component::Normal(_))).collect::<PathBuf>())
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::kustomization::DraftFiles;
+use super::kustomization::EditedFileContents;
 use super::overlay::KustomizeOverlay;
 use crate::manifests::document::CHART_NUMBER_PREFIX;
 use crate::manifests::render::obstacle::RenderError;
@@ -16,7 +16,7 @@ use crate::manifests::set::ManifestSet;
 const SUPPORTING_KINDS: [&str; 6] =
     ["ConfigMap", "LimitRange", "PersistentVolumeClaim", "ResourceQuota", "Secret", "Service"];
 
-pub(crate) struct OverlayChart {
+pub(crate) struct OverlayHelmChart {
     pub(crate) overlay: Arc<KustomizeOverlay>,
     pub(crate) number: usize,
     pub(crate) kustomization: ReadablePath,
@@ -27,24 +27,26 @@ pub(crate) struct OverlayChart {
     pub(crate) namespace: Option<String>,
 }
 
-impl OverlayChart {
+impl OverlayHelmChart {
     /// Builds the whole overlay, so that its patches apply, and returns the objects of this chart with the objects that
     /// they depend on.
     pub(crate) fn build_overlay_and_keep_chart_objects(
         &self,
         tools: &RenderTools,
-        drafts: DraftFiles,
+        drafts: EditedFileContents,
         origin: RenderingOrigin,
     ) -> Result<ManifestSet, RenderError> {
         let build = self.overlay.rescan_with_draft_files(drafts).build_and_substitute_variables(tools)?.text;
-        let relevant: String =
-            build.split_inclusive("\n---\n").filter(|document| self.is_document_relevant_to_chart(document)).collect();
+        let relevant: String = build
+            .split_inclusive("\n---\n")
+            .filter(|document| self.is_document_from_chart_or_needed_by_fixes(document))
+            .collect();
         let mut set = ManifestSet::from_rendered_output(&relevant, origin, self.namespace.as_deref());
         set.assumptions = self.overlay.list_stand_in_chart_assumptions(tools);
         Ok(set)
     }
 
-    fn is_document_relevant_to_chart(&self, document: &str) -> bool {
+    fn is_document_from_chart_or_needed_by_fixes(&self, document: &str) -> bool {
         let find = |start: &str| document.lines().find_map(|line| line.strip_prefix(start));
         match find(CHART_NUMBER_PREFIX) {
             Some(number) => number.parse() == Ok(self.number),

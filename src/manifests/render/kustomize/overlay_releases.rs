@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::kustomization::DraftFiles;
+use super::kustomization::EditedFileContents;
 use super::overlay::KustomizeOverlay;
-use super::overlay_chart::OverlayChart;
+use super::overlay_chart::OverlayHelmChart;
 use crate::manifests::render::helm::rendered_again::HelmRelease;
 use crate::manifests::render::project::Project;
 use crate::manifests::set::ManifestSet;
@@ -24,7 +24,7 @@ impl Project {
             let redis_chart_numbers = set
                 .redis_workloads()
                 .iter()
-                .filter_map(|workload| workload.document().find_kustomize_chart_number())
+                .filter_map(|workload| workload.document().find_number_of_helm_charts_entry_that_rendered())
                 .collect();
             overlays.push((Arc::clone(overlay), redis_chart_numbers));
         }
@@ -43,7 +43,7 @@ impl Project {
     ) {
         for (number, listed) in overlay.scan.copy.charts.iter().enumerate() {
             let Some(entry) = listed.read_helm_charts_entry() else { continue };
-            let chart = OverlayChart {
+            let chart = OverlayHelmChart {
                 overlay: Arc::clone(overlay),
                 number,
                 kustomization: listed.kustomization_file(),
@@ -55,7 +55,7 @@ impl Project {
                 chart
                     .build_overlay_and_keep_chart_objects(
                         &self.releases.tools,
-                        DraftFiles::new(),
+                        EditedFileContents::new(),
                         overlay.build_rendering_origin(),
                     )
                     .ok()
@@ -69,7 +69,11 @@ impl Project {
 
     /// Removes the releases that were added for `helmCharts`, and truncates `renderings` to `renderings_to_keep`. The
     /// overlays are rebuilt with the `edits` to the files of those releases.
-    pub(crate) fn remove_overlay_releases_and_keep_edits(&mut self, renderings_to_keep: usize, mut edits: DraftFiles) {
+    pub(crate) fn remove_chart_releases_and_rebuild_overlays(
+        &mut self,
+        renderings_to_keep: usize,
+        mut edits: EditedFileContents,
+    ) {
         self.renderings.truncate(renderings_to_keep);
         let releases: Vec<HelmRelease> =
             self.releases.all.extract_if(.., |release| release.in_overlay.is_some()).collect();

@@ -15,7 +15,7 @@ use crate::manifests::files::{KUSTOMIZATIONS, search_for_manifests};
 const MAX_LEVELS: usize = 4;
 
 /// Returns true if a kustomization in the file's folder or in a parent folder refers to the file.
-pub(crate) fn is_listed_by_nearby_kustomization(file: &Path) -> bool {
+pub(crate) fn is_used_by_kustomization_in_ancestor_folder(file: &Path) -> bool {
     let Ok(real) = fs::canonicalize(file) else { return false };
     let boundary = PathBoundary::from_enclosing_repositories([&real]);
     for folder in real.ancestors().skip(1).take(MAX_LEVELS) {
@@ -32,7 +32,7 @@ pub(crate) fn is_listed_by_nearby_kustomization(file: &Path) -> bool {
 
 /// Lists the overlays that are outside `roots`, read one of `files_under_roots`, and may set another memory size or
 /// purpose. If plimsoll.toml declares purposes, every overlay may have another purpose. All paths are canonical.
-pub(crate) fn find_overlays_outside_given_paths(
+pub(crate) fn find_outside_overlays_that_use_given_files(
     roots: &BTreeSet<PathBuf>,
     files_under_roots: &BTreeSet<PathBuf>,
     boundary: &PathBoundary,
@@ -50,7 +50,8 @@ pub(crate) fn find_overlays_outside_given_paths(
                     KustomizeOverlay::from_kustomization_file(file.strip_prefix(&working).unwrap_or(&file), boundary)
                 && !files_under_roots.contains(&overlay.file.canonical)
                 && overlay.list_input_paths().any(|input| files_under_roots.contains(input))
-                && (settings_declare_purposes || may_override_memory_or_purpose(&overlay, files_under_roots))
+                && (settings_declare_purposes
+                    || outside_files_may_override_memory_or_purpose(&overlay, files_under_roots))
             {
                 overlays.push(overlay);
             }
@@ -59,7 +60,10 @@ pub(crate) fn find_overlays_outside_given_paths(
     overlays
 }
 
-fn may_override_memory_or_purpose(overlay: &KustomizeOverlay, files_under_roots: &BTreeSet<PathBuf>) -> bool {
+fn outside_files_may_override_memory_or_purpose(
+    overlay: &KustomizeOverlay,
+    files_under_roots: &BTreeSet<PathBuf>,
+) -> bool {
     let mut patches = overlay
         .scan
         .inputs

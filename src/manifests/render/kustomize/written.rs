@@ -61,7 +61,7 @@ pub(crate) struct OverlayFragment {
 pub(crate) struct OverlayFragments(Vec<OverlayFragment>);
 
 /// The position in the user's files at which `fix` adds a new patch to an overlay.
-pub(crate) struct PatchList {
+pub(crate) struct PatchInsertionPoint {
     /// The address of the kustomization, or of the Kustomize options in the Flux or Argo CD object.
     pub(crate) address: YamlAddress,
     /// True if the patches belong to a Flux or Argo CD object, which contains its patches inline.
@@ -135,11 +135,11 @@ impl KustomizeOverlay {
 
     /// Returns the position for a new patch; `None` if the patch belongs in a Flux or Argo CD object that is not
     /// written literally in a file.
-    pub(crate) fn find_list_for_new_patches(&self) -> Option<PatchList> {
+    pub(crate) fn find_insertion_point_for_new_patches(&self) -> Option<PatchInsertionPoint> {
         // Kustomize applies the folder's own patches before those of Flux or Argo CD, and the folder's patches can't
         // depend on Flux's variables.
         let is_inline = self.deployer.as_ref().is_some_and(|deployer| {
-            let fields = deployer.kustomization_fields();
+            let fields = deployer.fields_added_to_deployed_kustomization();
             let comes_later = fields.contains_key("patches") || fields.contains_key("components");
             comes_later
                 || self.location != self.file.first_line_location()
@@ -150,14 +150,18 @@ impl KustomizeOverlay {
         } else {
             YamlAddress::for_whole_file(&self.file).join_document(0)
         };
-        Some(PatchList { address, is_inline, name_prefix_and_suffix: self.scan.name_prefix_and_suffix.clone() })
+        Some(PatchInsertionPoint {
+            address,
+            is_inline,
+            name_prefix_and_suffix: self.scan.name_prefix_and_suffix.clone(),
+        })
     }
 
     /// Returns the address and the value of the Kustomize options in the file of the Flux or Argo CD object; `None` if
     /// no such object is written in a file.
     fn find_deployer_options_in_file(&self) -> Option<(YamlAddress, Value)> {
         let deployer = self.deployer.as_ref()?;
-        let (index, options) = deployer.find_document_index_and_options(&deployer.file.read_text()?)?;
+        let (index, options) = deployer.find_own_document_index_and_kustomize_options(&deployer.file.read_text()?)?;
         Some((
             YamlAddress::for_whole_file(&deployer.file).join_document(index).join_keys(&deployer.options_path),
             options,
@@ -176,7 +180,7 @@ impl OverlayFragment {
 
     /// Returns true if this fragment may describe the rendered object. Kustomize may have added a prefix and a suffix
     /// to the object's name.
-    fn may_name_rendered_object(&self, rendered: &ObjectRef) -> bool {
+    fn may_refer_to_rendered_object(&self, rendered: &ObjectRef) -> bool {
         let own_name = self.object_name();
         let namespace = if self.namespace.is_empty() { &own_name.namespace } else { &self.namespace };
         own_name.kind == rendered.kind
@@ -190,7 +194,7 @@ impl OverlayFragment {
             return false;
         }
         let Some(target) = &self.target else {
-            return self.may_name_rendered_object(&name)
+            return self.may_refer_to_rendered_object(&name)
                 && base_resource_name
                     .is_none_or(|base_resource_name| self.object_name().name.contains(base_resource_name));
         };
@@ -236,10 +240,9 @@ impl OverlayFragments {
     /// Returns the resource that a rendered object was built from; `None` if a generator or a chart produced the
     /// object.
     pub(crate) fn find_base_resource(&self, rendered: &ObjectRef) -> Option<&OverlayFragment> {
-        let bases = self
-            .0
-            .iter()
-            .filter(|fragment| fragment.kind == FragmentKind::Resource && fragment.may_name_rendered_object(rendered));
+        let bases = self.0.iter().filter(|fragment| {
+            fragment.kind == FragmentKind::Resource && fragment.may_refer_to_rendered_object(rendered)
+        });
         bases.max_by_key(|fragment| fragment.object_name().name.len())
     }
 

@@ -11,14 +11,14 @@ use crate::manifests::set::ManifestSet;
 impl ChangedFiles {
     /// Formats the chains of GitOps objects that deploy `document` as a string for comparisons. File paths are added if
     /// the object names are ambiguous.
-    pub(crate) fn format_deployer_chains(
+    pub(crate) fn format_deployer_chains_for_comparison(
         &self,
         deployers: &DeployingObjects,
         document: &ManifestDocument,
         set: &ManifestSet,
     ) -> String {
         let mut chain_names = Vec::new();
-        for chain in deployers.list_deployment_chains(set, &document.file) {
+        for chain in deployers.list_chains_of_deployers_from_file_upwards(set, &document.file) {
             let mut parts = Vec::new();
             for owner in &chain {
                 parts.push(format!("{} {}", owner.document.name, owner.object()["spec"]["destination"]));

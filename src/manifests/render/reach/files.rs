@@ -9,7 +9,7 @@ use crate::manifests::base_checkout::BaseCheckout;
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::files::{CHART, parent_folder, search_for_manifests};
-use crate::manifests::read_bounded::read_file;
+use crate::manifests::read_bounded::read_file_unless_too_large;
 use crate::manifests::render::helm::chart::LocalChart;
 use crate::manifests::render::helm::helm_invocation::{HelmInvocation, ValuesArgument};
 use crate::manifests::render::obstacle::RenderError;
@@ -48,7 +48,7 @@ impl ChangedFiles {
 
     /// Returns two views of the differences between the checkouts: first from the checked folder, then from the base
     /// checkout.
-    pub(crate) fn between_checkouts(checkout: &BaseCheckout) -> [Arc<Self>; 2] {
+    pub(crate) fn for_new_and_base_checkout(checkout: &BaseCheckout) -> [Arc<Self>; 2] {
         let outputs = Arc::default();
         [[&checkout.checked_root, &checkout.folder], [&checkout.folder, &checkout.checked_root]].map(
             |[this_root, other_root]| {
@@ -58,7 +58,7 @@ impl ChangedFiles {
         )
     }
 
-    pub(crate) fn are_named_by_user(&self) -> bool {
+    pub(crate) fn is_explicit_list_rather_than_diff(&self) -> bool {
         self.checkout_roots.is_none()
     }
 
@@ -134,7 +134,7 @@ impl ChangedFiles {
                 paths.extend(changed_paths);
             }
             paths.iter().any(|path| may_chart_file_affect_every_release(path))
-                || (!paths.is_empty() && folders.iter().any(may_template_read_any_file))
+                || (!paths.is_empty() && folders.iter().any(may_templates_read_arbitrary_chart_files))
         })
     }
 
@@ -162,7 +162,7 @@ impl ChangedFiles {
         key: String,
         run: impl FnOnce() -> Result<String, RenderError>,
     ) -> Result<String, RenderError> {
-        if self.are_named_by_user() { run() } else { get_or_compute_once(&self.output_cache, key, run) }
+        if self.is_explicit_list_rather_than_diff() { run() } else { get_or_compute_once(&self.output_cache, key, run) }
     }
 }
 
@@ -233,7 +233,7 @@ fn may_chart_file_affect_every_release(path_in_chart: &Path) -> bool {
 }
 
 /// Returns true if a template of the chart may use `.Files` to read a file outside `files/`.
-fn may_template_read_any_file(chart_folder: &ReadablePath) -> bool {
+fn may_templates_read_arbitrary_chart_files(chart_folder: &ReadablePath) -> bool {
     let chart_files = ChartFiles::list_in_chart(chart_folder, &["templates", "charts", "values.yaml"]).files;
     let mut texts = chart_files.iter().filter_map(|chart_file| chart_file.file.read_text());
     texts.any(|text| text.lines().any(|line| line.contains(".Files") && !line.contains("\"files/")))
@@ -244,5 +244,7 @@ fn may_template_read_any_file(chart_folder: &ReadablePath) -> bool {
 fn have_equal_contents(first_file: &Path, second_file: &Path) -> bool {
     let [size, other_size] = [first_file, second_file]
         .map(|file| fs::metadata(file).ok().filter(fs::Metadata::is_file).map(|metadata| metadata.len()));
-    size.is_some() && size == other_size && read_file(first_file).ok() == read_file(second_file).ok()
+    size.is_some()
+        && size == other_size
+        && read_file_unless_too_large(first_file).ok() == read_file_unless_too_large(second_file).ok()
 }

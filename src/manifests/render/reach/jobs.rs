@@ -12,7 +12,7 @@ use crate::manifests::document::ManifestDocument;
 use crate::manifests::files::parent_folder;
 use crate::manifests::render::helm::chart::ChartSource;
 use crate::manifests::render::helm::helm_invocation::HelmInvocation;
-use crate::manifests::render::helm::job::{HelmJob, lacks_local_chart_invocation};
+use crate::manifests::render::helm::job::{HelmJob, has_remote_chart_or_cannot_be_rendered};
 use crate::manifests::render::obstacle::RenderError;
 use crate::manifests::render::tools::command::RenderTools;
 use crate::manifests::set::ManifestSet;
@@ -26,8 +26,8 @@ impl ChangedFiles {
                 identity: invocation.cache_key_relative_to(self.checkout_root()),
             },
             (Err(_), Some(ChartSource::Local(chart))) => {
-                let is_changed =
-                    self.affects_chart(chart) || self.affects_any_folder(std::slice::from_ref(&chart.folder.canonical));
+                let is_changed = self.affects_chart(chart)
+                    || self.has_non_documentation_change_in_folders(std::slice::from_ref(&chart.folder.canonical));
                 ChangeStatus { is_changed, identity: self.format_relative_to_checkout(&chart.folder.canonical) }
             }
             (Err(_), chart) => ChangeStatus { is_changed: false, identity: format!("{chart:?}") },
@@ -46,19 +46,19 @@ impl ChangedFiles {
         let spec = &installer.load_object()["spec"];
         // These checks are needed only for an explicit list of changed files. In a comparison of checkouts, `identity`
         // already reveals changed objects.
-        if self.are_named_by_user() {
+        if self.is_explicit_list_rather_than_diff() {
             is_changed |= installer.is_affected_by_change
-                || refers_to_affected_object(installer, sets)
-                || self.affects_git_generators(&spec["generators"]);
+                || is_values_or_chart_source_affected_by_change(installer, sets)
+                || self.affects_application_set_git_generators(&spec["generators"]);
         }
         if job.release.invocation.is_err() && !is_changed {
             let folder = parent_folder(&fs::canonicalize(&*job.location.file).unwrap_or_default());
-            is_changed = refers_to_affected_object(installer, sets)
+            is_changed = is_values_or_chart_source_affected_by_change(installer, sets)
                 || self.affects_paths_mentioned_in(&spec.to_string(), &folder)
                 || (spec.get("valuesFrom").is_some() && self.affects_values_files_below(&folder));
         }
-        let referenced_objects = if lacks_local_chart_invocation(job) {
-            list_objects_used_by_release(job, installer, sets)
+        let referenced_objects = if has_remote_chart_or_cannot_be_rendered(job) {
+            serialize_namespace_and_objects_used_by_release(job, installer, sets)
         } else {
             BTreeSet::new()
         };
@@ -77,12 +77,14 @@ impl ChangedFiles {
     }
 
     /// Returns true if a git generator of an ApplicationSet may read a changed file.
-    fn affects_git_generators(&self, generators: &Value) -> bool {
+    fn affects_application_set_git_generators(&self, generators: &Value) -> bool {
         generators.as_array().into_iter().flatten().any(|generator| {
             let mut patterns = array_at(generator, "/git/files").iter().map(|entry| text_at(entry, "/path"));
             patterns.any(|pattern| {
                 self.list_changed_paths().iter().any(|file| may_match_glob(pattern, &file.to_string_lossy()))
-            }) || ["matrix", "merge"].iter().any(|key| self.affects_git_generators(&generator[key]["generators"]))
+            }) || ["matrix", "merge"]
+                .iter()
+                .any(|key| self.affects_application_set_git_generators(&generator[key]["generators"]))
         })
     }
 
@@ -117,13 +119,13 @@ fn without_reconcile_timing_fields(release_object: &Value) -> Value {
 
 /// Returns, as text, the release's Namespace and the PersistentVolumeClaims and ConfigMaps that its values name.
 /// Removing any of these objects harms the Redis server, even if the chart is not available.
-fn list_objects_used_by_release(
+fn serialize_namespace_and_objects_used_by_release(
     job: &HelmJob,
     release_object: &ManifestDocument,
     sets: &[&ManifestSet],
 ) -> BTreeSet<String> {
     let (namespace, values) = match &job.release.invocation {
-        Ok(invocation) => (&invocation.namespace, invocation.read_values_as_text()),
+        Ok(invocation) => (&invocation.namespace, invocation.read_values_and_post_renderers_as_text()),
         Err(_) => (&release_object.name.namespace, release_object.load_object()["spec"].to_string()),
     };
     // Charts take the names of existing objects under keys such as `existingClaim`.
@@ -148,7 +150,7 @@ fn list_objects_used_by_release(
 }
 
 /// Returns true if a change affects an object from which `release_object` gets its Helm values or its chart.
-fn refers_to_affected_object(release_object: &ManifestDocument, sets: &[&ManifestSet]) -> bool {
+fn is_values_or_chart_source_affected_by_change(release_object: &ManifestDocument, sets: &[&ManifestSet]) -> bool {
     let (spec, release_name) = (&release_object.load_object()["spec"], &release_object.name);
     let config = serde_json::json!({"kind": "HelmChartConfig", "name": release_name.name});
     let others = [&spec["chartRef"], &spec["chart"]["spec"]["sourceRef"], &config];

@@ -9,8 +9,8 @@ use crate::engine::IGNORE;
 use crate::kubernetes::{NamedClient, string_in_map};
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::purposes::index_redis_clients;
-use crate::manifests::render::gitops::fields::list_unapplied_fields;
-use crate::manifests::render::gitops::ignores::{DEPLOYING_KINDS, list_deployed_folders};
+use crate::manifests::render::gitops::fields::list_fields_that_rendering_does_not_apply;
+use crate::manifests::render::gitops::ignores::{DEPLOYING_KINDS, list_deployed_non_chart_folders};
 use crate::manifests::render::helm::job::HelmJob;
 use crate::manifests::render::tools::vetted_copy::ChartFiles;
 use crate::manifests::render::trace::origin::layer_from_document;
@@ -21,7 +21,7 @@ use crate::purpose::PURPOSE;
 /// The facts of one checkout that can affect workloads in other manifest sets. They are stored as text, so that two
 /// checkouts can be compared.
 #[derive(Default)]
-pub(crate) struct CrossSetFacts {
+pub(crate) struct FactsAffectingOtherReleases {
     /// The namespaces that contain both a Redis workload and an object that a change affects.
     affected_server_namespaces: BTreeSet<String>,
     /// For each namespace, the clients of its Services, its PersistentVolumeClaims and its Namespace object, as text.
@@ -37,12 +37,12 @@ pub(crate) struct CrossSetFacts {
 }
 
 /// The selection of Helm releases that are rendered although no change affects them.
-pub(crate) enum RelatedReleases {
+pub(crate) enum UnchangedReleasesToRender {
     All,
     OfNamespaces(BTreeSet<String>),
 }
 
-impl CrossSetFacts {
+impl FactsAffectingOtherReleases {
     /// Adds the facts of a manifest set. If `compares_checkouts` is false, only the objects that a change affects
     /// count.
     pub(crate) fn add_manifest_set(&mut self, set: &ManifestSet, compares_checkouts: bool, boundary: &PathBoundary) {
@@ -56,7 +56,7 @@ impl CrossSetFacts {
         index_redis_clients(&mut repository, set);
         for (service, summaries) in repository.clients {
             for summary in summaries {
-                let client = NamedClient::from_workload_or_summary(&summary);
+                let client = NamedClient::from_workload_or_stub_object(&summary);
                 if client.client.proxy.is_some() {
                     self.proxies.push([client.name.namespace.clone(), service.namespace.clone()]);
                 }
@@ -87,8 +87,8 @@ impl CrossSetFacts {
             let object = document.load_object();
             let is_annotated =
                 [PURPOSE, IGNORE].iter().any(|key| string_in_map(object, "/metadata/annotations", key).is_some());
-            if is_annotated || !list_unapplied_fields(object).is_empty() {
-                for folder in list_deployed_folders(
+            if is_annotated || !list_fields_that_rendering_does_not_apply(object).is_empty() {
+                for folder in list_deployed_non_chart_folders(
                     document,
                     &layer_from_document(document, set.origin()),
                     &document.file,
@@ -102,8 +102,11 @@ impl CrossSetFacts {
     }
 }
 
-impl RelatedReleases {
-    pub(crate) fn from_differing_facts(checkout_facts: &CrossSetFacts, other_checkout_facts: &CrossSetFacts) -> Self {
+impl UnchangedReleasesToRender {
+    pub(crate) fn from_differing_facts(
+        checkout_facts: &FactsAffectingOtherReleases,
+        other_checkout_facts: &FactsAffectingOtherReleases,
+    ) -> Self {
         if checkout_facts.deployers != other_checkout_facts.deployers {
             return Self::All;
         }
@@ -128,8 +131,11 @@ impl RelatedReleases {
             return false;
         }
         let Ok(invocation) = &job.release.invocation else { return false };
-        let mut texts =
-            vec![invocation.namespace.clone(), invocation.release.clone(), invocation.read_values_as_text()];
+        let mut texts = vec![
+            invocation.namespace.clone(),
+            invocation.release.clone(),
+            invocation.read_values_and_post_renderers_as_text(),
+        ];
         for folder in invocation.local_chart().iter().flat_map(|chart| chart.list_own_and_local_dependency_folders()) {
             let chart_files =
                 ChartFiles::list_in_chart(&folder, &["values.yaml", "templates", "files", "config", "charts"]).files;

@@ -59,11 +59,12 @@ impl ChangedFiles {
             parts.push(format!(
                 "{} {} {:?}",
                 deployer.object_name,
-                Value::from(deployer.kustomization_fields()),
+                Value::from(deployer.fields_added_to_deployed_kustomization()),
                 deployer.post_build_variables()
             ));
             let mut files = deployer.variable_files.iter().chain([&deployer.file.canonical]);
-            is_changed = self.are_named_by_user() && files.any(|file| self.is_canonical_path_changed(file));
+            is_changed =
+                self.is_explicit_list_rather_than_diff() && files.any(|file| self.is_canonical_path_changed(file));
         }
         ChangeStatus { is_changed, identity: Value::from(parts).to_string() }
     }
@@ -126,7 +127,7 @@ impl<'a> OverlayChanges<'a> {
                         .into_iter()
                         .map(|name| ChangedModifier { owner: &input.kustomization_folder, name }),
                 );
-                reach.mark_replacement_targets_as_modified(input, &kustomizations);
+                reach.mark_all_modified_if_values_may_be_copied(input, &kustomizations);
             }
         }
         reach
@@ -134,12 +135,12 @@ impl<'a> OverlayChanges<'a> {
 
     /// Marks all objects of a kustomization as modified if it has `replacements`, `vars` or `transformers`, which may
     /// copy a value from the changed `input` into any object.
-    fn mark_replacement_targets_as_modified(
+    fn mark_all_modified_if_values_may_be_copied(
         &mut self,
         input: &'a KustomizeInput,
         kustomizations: &BTreeMap<&Path, Value>,
     ) {
-        for owner in self.scan.list_kustomizations_applied_to_folder(&input.kustomization_folder) {
+        for owner in self.scan.list_kustomization_folders_that_modify(&input.kustomization_folder) {
             let has_key = |key: &&str| kustomizations.get(owner).is_some_and(|fields| fields.get(key).is_some());
             if ["replacements", "vars", "transformers"].iter().any(has_key) {
                 self.changed_modifiers.push(ChangedModifier { owner, name: String::new() });
@@ -153,7 +154,7 @@ impl<'a> OverlayChanges<'a> {
         }
         let ObjectRef { kind, namespace, name, .. } = &document.name;
         let is_target = |target: &str| target.is_empty() || may_render_as_name(target, name);
-        if let Some(number) = document.find_kustomize_chart_number() {
+        if let Some(number) = document.find_number_of_helm_charts_entry_that_rendered() {
             let chart = self.scan.copy.charts.get(number);
             return self.is_helm_chart_changed(number)
                 || chart.is_none_or(|chart| self.has_changed_patch_for_target(&chart.folder.canonical, is_target));
@@ -173,7 +174,7 @@ impl<'a> OverlayChanges<'a> {
                 .any(|source| source.is_changed || self.has_changed_patch_for_target(source.owner, is_target))
     }
 
-    pub(in crate::manifests::render) fn affects_missing_part(&self, part: &MissingBuildInput) -> bool {
+    pub(in crate::manifests::render) fn affects_missing_build_input(&self, part: &MissingBuildInput) -> bool {
         let is_elsewhere = |target: &str| {
             self.objects.iter().all(|object| object.name.name != target || object.name.kind == "ConfigMap")
         };
@@ -190,7 +191,7 @@ impl<'a> OverlayChanges<'a> {
     }
 
     fn has_changed_patch_for_target(&self, kustomization_folder: &Path, is_target: impl Fn(&str) -> bool) -> bool {
-        let changers = self.scan.list_kustomizations_applied_to_folder(kustomization_folder);
+        let changers = self.scan.list_kustomization_folders_that_modify(kustomization_folder);
         self.changed_modifiers.iter().any(|edit| changers.contains(edit.owner) && is_target(&edit.name))
     }
 }

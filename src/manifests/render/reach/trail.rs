@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 /// The `ChangeStatus::identity` strings of all charts, releases and overlays of one checkout.
-pub(crate) type InputIdentities = BTreeSet<String>;
+pub(crate) type RenderInputIdentities = BTreeSet<String>;
 
 #[derive(Clone, Default)]
 pub(crate) struct ChangeStatus {
@@ -17,7 +17,7 @@ pub(crate) struct ChangeStatus {
 impl ChangeStatus {
     /// Returns true if the input reads a changed file, or if the other checkout has no input with the same identity.
     /// `identities_in_other_checkout` is `None` if no checkouts are compared.
-    pub(crate) fn is_affected_by_change(&self, identities_in_other_checkout: Option<&InputIdentities>) -> bool {
+    pub(crate) fn is_affected_by_change(&self, identities_in_other_checkout: Option<&RenderInputIdentities>) -> bool {
         self.is_changed || identities_in_other_checkout.is_some_and(|identities| !identities.contains(&self.identity))
     }
 }

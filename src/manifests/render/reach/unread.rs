@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use super::files::{ChangedFiles, is_documentation_file};
 use crate::manifests::boundary::find_repository_root;
 use crate::manifests::files::{CHART, KUSTOMIZATIONS, has_extension, parent_folder};
-use crate::manifests::read_bounded::read_file;
-use crate::manifests::render::sources::paths::normalize_path;
+use crate::manifests::read_bounded::read_file_unless_too_large;
+use crate::manifests::render::sources::paths::normalize_path_lexically;
 
 /// The file extensions, grouped by language, of files that may import each other from any folder.
 const IMPORTING_LANGUAGE_EXTENSIONS: [&[&str]; 3] = [&["jsonnet", "libsonnet"], &["cue"], &["pkl"]];
@@ -30,14 +30,15 @@ struct MentionedPath {
 impl ChangedFiles {
     /// Returns true if a change outside the canonical paths `ignored_changes` affects a helmfile or Terraform file, or
     /// if `file` itself has changed.
-    pub(crate) fn affects_tool_file_ignoring(&self, file: &Path, ignored_changes: &BTreeSet<PathBuf>) -> bool {
+    pub(crate) fn affects_deploy_tool_file_ignoring(&self, file: &Path, ignored_changes: &BTreeSet<PathBuf>) -> bool {
         self.is_path_changed(file)
-            || Self::from_paths(self.list_changed_paths() - ignored_changes).affects_tool_file(file)
+            || Self::from_paths(self.list_changed_paths() - ignored_changes)
+                .affects_deploy_tool_file_or_its_inputs(file)
     }
 
     /// Returns true if the file of a tool such as helmfile or Terraform has changed, or any file that it may read or be
     /// included by.
-    pub(crate) fn affects_tool_file(&self, file: &Path) -> bool {
+    pub(crate) fn affects_deploy_tool_file_or_its_inputs(&self, file: &Path) -> bool {
         let Ok(canonical_path) = fs::canonicalize(file) else { return true };
         let folder = parent_folder(&canonical_path);
         if self.is_path_changed(file)
@@ -76,7 +77,7 @@ impl ChangedFiles {
     }
 
     /// Returns true if any file other than documentation has changed in these canonical folders.
-    pub(crate) fn affects_any_folder(&self, folders: &[PathBuf]) -> bool {
+    pub(crate) fn has_non_documentation_change_in_folders(&self, folders: &[PathBuf]) -> bool {
         self.list_changed_paths()
             .iter()
             .any(|changed| !is_documentation_file(changed) && folders.iter().any(|folder| changed.starts_with(folder)))
@@ -120,7 +121,7 @@ fn list_mentioned_paths(text: &str, folder: &Path) -> Vec<MentionedPath> {
             let path = path.trim_matches(['/', '$']);
             paths.extend(
                 [folder, repository_root]
-                    .map(|start| MentionedPath { path: normalize_path(&start.join(path)), is_cut }),
+                    .map(|start| MentionedPath { path: normalize_path_lexically(&start.join(path)), is_cut }),
             );
         }
     }
@@ -129,7 +130,7 @@ fn list_mentioned_paths(text: &str, folder: &Path) -> Vec<MentionedPath> {
 }
 
 fn read_text_or_empty(file: &Path) -> String {
-    let bytes = if file.is_file() { read_file(file).unwrap_or_default() } else { Vec::new() };
+    let bytes = if file.is_file() { read_file_unless_too_large(file).unwrap_or_default() } else { Vec::new() };
     String::from_utf8_lossy(&bytes).into_owned()
 }
 

@@ -3,8 +3,8 @@
 
 use serde_json::Value;
 
-use super::signs::{RedisLikelihood, has_server_address, is_redis_section_disabled};
-use crate::manifests::render::helm::chart::{LocalChart, list_dependencies};
+use super::signs::{RedisLikelihood, has_nonempty_host_or_url_key, is_redis_section_disabled};
+use crate::manifests::render::helm::chart::{LocalChart, read_declared_dependency_entries};
 use crate::manifests::render::kustomize::kustomization::{InputRole, KustomizationScan};
 use crate::manifests::render::trace::layer::YamlLayer;
 
@@ -49,12 +49,12 @@ pub(crate) fn parse_chart_name(chart_address: &str) -> &str {
 /// Returns true if the chart at `chart_address` bundles a Redis that none of the `values` disables.
 pub(crate) fn has_enabled_bundled_redis(chart_address: &str, values: &[YamlLayer]) -> bool {
     CHARTS_WITH_BUNDLED_REDIS.contains(&parse_chart_name(chart_address))
-        && !values.iter().any(|layer| disables_bundled_redis(&layer.value))
+        && !values.iter().any(|layer| values_disable_or_replace_bundled_redis(&layer.value))
 }
 
 /// Returns true if a dependency of `chart` bundles a Redis that neither the defaults nor `values` disable.
-pub(crate) fn has_dependency_with_bundled_redis(chart: &LocalChart, values: &[YamlLayer]) -> bool {
-    for dependency in list_dependencies(chart) {
+pub(crate) fn has_dependency_with_enabled_bundled_redis(chart: &LocalChart, values: &[YamlLayer]) -> bool {
+    for dependency in read_declared_dependency_entries(chart) {
         let (name, alias) = (dependency.scalar_text_at("name"), dependency.scalar_text_at("alias"));
         if !CHARTS_WITH_BUNDLED_REDIS.contains(&name.as_str()) {
             continue;
@@ -98,7 +98,8 @@ pub(crate) fn remote_base_bundles_redis(base_url: &str) -> bool {
 
 /// Returns true if `chart_name` is the name of a public chart that runs or bundles Redis.
 pub(crate) fn is_public_chart_with_redis(chart_name: &str) -> bool {
-    CHARTS_WITH_BUNDLED_REDIS.contains(&chart_name) || RedisLikelihood::from_name(chart_name) == RedisLikelihood::Server
+    CHARTS_WITH_BUNDLED_REDIS.contains(&chart_name)
+        || RedisLikelihood::from_chart_or_image_name(chart_name) == RedisLikelihood::Server
 }
 
 pub(crate) fn read_default_values(chart: &LocalChart) -> Vec<YamlLayer> {
@@ -106,7 +107,7 @@ pub(crate) fn read_default_values(chart: &LocalChart) -> Vec<YamlLayer> {
 }
 
 /// Returns true if chart values disable the bundled Redis, or configure an external Redis.
-pub(crate) fn disables_bundled_redis(values: &Value) -> bool {
+pub(crate) fn values_disable_or_replace_bundled_redis(values: &Value) -> bool {
     BUNDLED_REDIS_KEYS.iter().filter_map(|key| values.get(key)).any(is_redis_section_disabled)
-        || values.get("externalRedis").is_some_and(has_server_address)
+        || values.get("externalRedis").is_some_and(has_nonempty_host_or_url_key)
 }

@@ -49,7 +49,7 @@ pub(crate) fn find_manifests_overlays_and_charts(
     excludes: &Excludes,
     boundary: &PathBoundary,
 ) -> ProjectSources {
-    let (mut listing, absent) = search_and_merge_paths(paths, excludes, boundary, true);
+    let (mut listing, absent) = search_paths_and_detect_missing_path(paths, excludes, boundary, true);
     let (kustomizations, folders) = (take(&mut listing.kustomizations), take(&mut listing.charts));
     let mut sources = sources_from_listing(listing, absent);
     let mut overlays = BTreeMap::new();
@@ -86,7 +86,7 @@ pub(crate) fn find_manifests_overlays_and_charts(
     }
     sources.remove_files(&used);
     sources.charts = charts.into_iter().filter(|chart| used.insert(chart.folder.canonical.clone())).collect();
-    (sources.overlays, sources.included_overlays) = split_outermost_from_included(overlays);
+    (sources.overlays, sources.included_overlays) = split_into_buildable_and_included_only(overlays);
     sources
 }
 
@@ -96,7 +96,7 @@ pub(crate) fn find_all_as_plain_files(
     excludes: &Excludes,
     boundary: &PathBoundary,
 ) -> ProjectSources {
-    let (listing, absent) = search_and_merge_paths(paths, excludes, boundary, false);
+    let (listing, absent) = search_paths_and_detect_missing_path(paths, excludes, boundary, false);
     sources_from_listing(listing, absent)
 }
 
@@ -159,7 +159,7 @@ pub(crate) fn list_overlay_resource_files<'a>(
     resources.map(|input| input.file.display_path.clone()).collect()
 }
 
-fn search_and_merge_paths(
+fn search_paths_and_detect_missing_path(
     paths: &[PathBuf],
     excludes: &Excludes,
     boundary: &PathBoundary,
@@ -228,7 +228,7 @@ fn find_overlays_using_files_as_patches(
 
 /// Splits overlays into those that are built and those that are only included by other overlays. One overlay of each
 /// cycle is built, so that Kustomize reports the cycle.
-fn split_outermost_from_included(
+fn split_into_buildable_and_included_only(
     mut overlays: Vec<KustomizeOverlay>,
 ) -> (Vec<KustomizeOverlay>, Vec<KustomizeOverlay>) {
     overlays.retain(|overlay| !overlay.is_component);
@@ -242,7 +242,7 @@ fn split_outermost_from_included(
     let outermost: Vec<&KustomizeOverlay> =
         overlays.iter().filter(|overlay| !used.contains(&overlay.file.canonical)).collect();
     for overlay in &overlays {
-        if used.contains(&overlay.file.canonical) && is_separate_environment(overlay, &outermost) {
+        if used.contains(&overlay.file.canonical) && is_included_overlay_its_own_environment(overlay, &outermost) {
             used.remove(&overlay.file.canonical);
         }
     }
@@ -251,7 +251,10 @@ fn split_outermost_from_included(
 
 /// Returns true if an included overlay is an environment of its own, as when `dev` includes `prod`. Such an overlay
 /// builds on a base outside its folder, and the including overlay is its sibling or overrides its namespace.
-fn is_separate_environment(overlay: &KustomizeOverlay, outermost_overlays: &[&KustomizeOverlay]) -> bool {
+fn is_included_overlay_its_own_environment(
+    overlay: &KustomizeOverlay,
+    outermost_overlays: &[&KustomizeOverlay],
+) -> bool {
     let (folder, inputs) = (&overlay.folder.canonical, &overlay.scan.inputs);
     let name = folder.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
     let is_shared = name.split(['-', '_', '.']).any(|word| SHARED_FOLDER_WORDS.contains(&word))

@@ -14,7 +14,7 @@ const DATA_KEY_PARTS: [&str; 4] = ["configmap", "secret", "dashboard", "datasour
 
 /// Returns true for a document that is a dashboard, an alert or a scrape target.
 pub(crate) fn is_monitoring_document(document: &str) -> bool {
-    let kind = find_single_kind(document);
+    let kind = read_kind_if_unique_or_empty(document);
     let is_json = document.trim_start().starts_with('{') && !document.contains("apiversion");
     MONITORING_KINDS.contains(&kind) || (document.contains("\"panels\"") && (is_json || kind == "configmap"))
 }
@@ -28,7 +28,7 @@ pub(crate) struct ParentKeyTracker<'a> {
 
 impl<'a> ParentKeyTracker<'a> {
     pub(crate) fn new(document: &str) -> Self {
-        Self { is_data_kind: DATA_KINDS.contains(&find_single_kind(document)), keys: Vec::new() }
+        Self { is_data_kind: DATA_KINDS.contains(&read_kind_if_unique_or_empty(document)), keys: Vec::new() }
     }
 
     pub(crate) fn advance_to_line(&mut self, line: &'a str) {
@@ -47,7 +47,7 @@ impl<'a> ParentKeyTracker<'a> {
 }
 
 /// Returns the `kind` of a document; an empty string if there is no `kind`, or several as in a template.
-fn find_single_kind(document: &str) -> &str {
+fn read_kind_if_unique_or_empty(document: &str) -> &str {
     let mut kinds = document.lines().filter_map(|line| line.strip_prefix("kind:"));
     match (kinds.next(), kinds.next()) {
         (Some(kind), None) => kind.trim(),

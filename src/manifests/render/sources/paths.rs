@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::manifests::boundary::{PathBoundary, find_repository_root, join_paths_lexically};
 use crate::manifests::files::{CHART, KUSTOMIZATIONS, parent_folder};
-use crate::manifests::read_bounded::read_file;
+use crate::manifests::read_bounded::read_file_unless_too_large;
 use crate::yaml::{Location, Position, Span, decode_file};
 
 /// A file or folder that exists and that Plimsoll may read.
@@ -47,12 +47,13 @@ impl ReadablePath {
         let written = join_paths_lexically(&self.canonical, relative_path).ok_or(ResolvePathError::Outside)?;
         let found = fs::canonicalize(&written).ok();
         let real = found.as_ref().unwrap_or(&written);
-        if !(self.boundary.allows_canonical_path(real) || (*real == written && self.is_chart_or_base_outside_git(real)))
+        if !(self.boundary.allows_canonical_path(real)
+            || (*real == written && self.is_in_chart_or_kustomization_without_git(real)))
         {
             return Err(ResolvePathError::Outside);
         }
         let real = found.ok_or(ResolvePathError::Absent)?;
-        let name = normalize_path(&self.display_path.join(relative_path));
+        let name = normalize_path_lexically(&self.display_path.join(relative_path));
         // The shortened display path is used only if it names the same file, because `..` after a symlink may lead
         // elsewhere.
         let is_same = fs::canonicalize(&name).is_ok_and(|resolved| resolved == real);
@@ -97,7 +98,7 @@ impl ReadablePath {
     /// Returns true if neither this folder nor `canonical_path` is in a git repository, and `canonical_path` belongs to
     /// a kustomization or a chart. Without git the extent of a project is unknown, and users often name an overlay
     /// without its base.
-    fn is_chart_or_base_outside_git(&self, canonical_path: &Path) -> bool {
+    fn is_in_chart_or_kustomization_without_git(&self, canonical_path: &Path) -> bool {
         let is_project = |folder: &Path| KUSTOMIZATIONS.iter().chain(&[CHART]).any(|name| folder.join(name).is_file());
         find_repository_root(&self.canonical).is_none()
             && find_repository_root(canonical_path).is_none()
@@ -145,13 +146,13 @@ impl ReadablePath {
 
     /// Reads the file as text; `None` if it is not a readable text file.
     pub(crate) fn read_text(&self) -> Option<String> {
-        let bytes = self.canonical.is_file().then(|| read_file(&self.canonical))?.ok()?;
+        let bytes = self.canonical.is_file().then(|| read_file_unless_too_large(&self.canonical))?.ok()?;
         decode_file(bytes).ok().map(|(text, _)| text)
     }
 }
 
 /// Resolves each `..` in a path lexically, without reading the file system.
-pub(crate) fn normalize_path(path: &Path) -> PathBuf {
+pub(crate) fn normalize_path_lexically(path: &Path) -> PathBuf {
     let mut kept: Vec<Component> = Vec::new();
     for component in path.components() {
         match (component, kept.last()) {

@@ -44,14 +44,14 @@ pub(crate) enum RedisLikelihood {
 impl RedisLikelihood {
     pub(crate) fn from_text(text: &str) -> Self {
         let text = text.to_ascii_lowercase();
-        if !has_redis_keyword(text.as_bytes()) && !contains_server_name(&text) {
+        if !has_redis_keyword(text.as_bytes()) && !mentions_redis_or_compatible_server(&text) {
             return Self::Absent;
         }
         let documents = text.split("\n---").filter(|document| !is_monitoring_document(document));
-        documents.map(Self::from_document).fold(Self::Faint, Self::max)
+        documents.map(Self::from_lowercase_yaml_document).fold(Self::Faint, Self::max)
     }
 
-    fn from_document(document: &str) -> Self {
+    fn from_lowercase_yaml_document(document: &str) -> Self {
         let mut likelihood = Self::Faint;
         let mut parent_keys = ParentKeyTracker::new(document);
         for indented in document.lines() {
@@ -63,7 +63,7 @@ impl RedisLikelihood {
             if SERVER_WORDS.iter().any(|word| line.contains(word)) || line_names_redis_server(line, &parent_keys) {
                 return Self::Server;
             }
-            if contains_server_name(line) {
+            if mentions_redis_or_compatible_server(line) {
                 likelihood = Self::Mention;
             }
         }
@@ -71,17 +71,17 @@ impl RedisLikelihood {
     }
 
     /// Estimates the likelihood of Redis from the name or address of a chart or remote base.
-    pub(crate) fn from_name(name: &str) -> Self {
+    pub(crate) fn from_chart_or_image_name(name: &str) -> Self {
         if is_redis_server_name(&name.to_ascii_lowercase()) { Self::Server } else { Self::Absent }
     }
 
     /// Estimates the likelihood of Redis from chart values, which may enable a bundled Redis or give a generic chart a
     /// Redis image.
     pub(crate) fn from_chart_values(values: &Value) -> Self {
-        Self::from_nested_values(values, true)
+        Self::from_chart_values_recursively(values, true)
     }
 
-    fn from_nested_values(values: &Value, is_top_level: bool) -> Self {
+    fn from_chart_values_recursively(values: &Value, is_top_level: bool) -> Self {
         let mut likelihood = Self::Absent;
         for (key, value) in values.as_object().into_iter().flatten() {
             let key = key.to_ascii_lowercase();
@@ -100,13 +100,13 @@ impl RedisLikelihood {
             if is_section {
                 likelihood = likelihood.max(Self::from_redis_values_section(value, is_top_level));
             }
-            likelihood = likelihood.max(Self::from_nested_values(value, false));
+            likelihood = likelihood.max(Self::from_chart_values_recursively(value, false));
         }
         values
             .as_array()
             .into_iter()
             .flatten()
-            .map(|item| Self::from_nested_values(item, false))
+            .map(|item| Self::from_chart_values_recursively(item, false))
             .fold(likelihood, Self::max)
     }
 
@@ -116,7 +116,7 @@ impl RedisLikelihood {
         // A scalar `master`, `primary` or `replica` is no evidence of a server, because clients use it for a name or an
         // address.
         let has_server_key = SERVER_KEYS.iter().any(|key| match section.get(key) {
-            Some(value) if value.is_object() => !has_server_address(value),
+            Some(value) if value.is_object() => !has_nonempty_host_or_url_key(value),
             Some(_) => !["master", "primary", "replica"].contains(key),
             None => false,
         });
@@ -124,7 +124,7 @@ impl RedisLikelihood {
         let is_internal = ENABLING_KEYS.iter().any(|key| section[key] == true)
             || section["type"] == "internal"
             || section["internal"]["enabled"] == true;
-        let is_client = has_server_address(section) && !is_internal;
+        let is_client = has_nonempty_host_or_url_key(section) && !is_internal;
         if has_server_key || (is_enabled && !is_client) {
             Self::Server
         } else if is_enabled && is_top_level {
@@ -139,7 +139,7 @@ impl RedisLikelihood {
     }
 
     /// Raises the likelihood to at least `Implied`, for a chart that is known to bundle a Redis server.
-    pub(crate) fn raise_for_bundled_redis(self) -> Self {
+    pub(crate) fn raise_to_implied_server(self) -> Self {
         self.max(if self >= Self::Mention { Self::ImpliedMention } else { Self::Implied })
     }
 
@@ -157,16 +157,16 @@ pub(crate) fn is_redis_section_disabled(section: &Value) -> bool {
         || section["external"]["enabled"] == true
 }
 
-pub(crate) fn has_server_address(section: &Value) -> bool {
+pub(crate) fn has_nonempty_host_or_url_key(section: &Value) -> bool {
     ADDRESS_KEYS.iter().filter_map(|key| section.get(key)).any(|address| !address.is_null() && address != "")
 }
 
-fn contains_server_name(text: &str) -> bool {
+fn mentions_redis_or_compatible_server(text: &str) -> bool {
     SERVER_NAMES.iter().any(|server| text.contains(server))
 }
 
 pub(crate) fn is_redis_server_name(name: &str) -> bool {
-    contains_server_name(name) && !COMPANION_NAME_PARTS.iter().any(|companion| name.contains(companion))
+    mentions_redis_or_compatible_server(name) && !COMPANION_NAME_PARTS.iter().any(|companion| name.contains(companion))
 }
 
 /// Returns true if a line such as `image: redis:7` names a Redis server. A line in YAML flow style may have several
@@ -193,7 +193,7 @@ fn line_names_redis_server(line: &str, parent_keys: &ParentKeyTracker) -> bool {
 }
 
 /// Returns true for the GitOps kinds that install a chart, define a chart's source, or patch the manifests of a folder.
-pub(crate) fn is_gitops_release_kind(name: &ObjectRef) -> bool {
+pub(crate) fn is_gitops_release_source_or_deployer_kind(name: &ObjectRef) -> bool {
     match name.group() {
         "helm.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" | "helm.fluxcd.io" | "helm.cattle.io" => true,
         "kustomize.toolkit.fluxcd.io" => name.kind == "Kustomization",

@@ -12,7 +12,7 @@ use crate::manifests::excludes::Excludes;
 use crate::manifests::files::KUSTOMIZATIONS;
 use crate::manifests::parallel::map_in_parallel;
 use crate::manifests::read_bounded::read_start_of_file;
-use crate::manifests::render::gitops::deployer::{FLUX_GROUP, may_contain_deployer};
+use crate::manifests::render::gitops::deployer::{FLUX_GROUP, may_contain_flux_kustomization_or_application};
 use crate::manifests::render::helm::chart::LocalChart;
 use crate::manifests::render::helm::public_charts::is_third_party_chart;
 use crate::manifests::render::options::RenderOptions;
@@ -32,7 +32,7 @@ struct DeployedPaths {
 
 /// Searches `paths` with `find`, and skips the folders that are not deployed. `undeployed` in the result lists the
 /// skipped folders that may define a Redis server.
-pub(crate) fn find_deployed_sources(
+pub(crate) fn find_sources_skipping_undeployed_folders(
     find: fn(&[PathBuf], &Excludes, &PathBoundary) -> ProjectSources,
     paths: &[PathBuf],
     excludes: &Excludes,
@@ -60,7 +60,7 @@ pub(crate) fn find_deployed_sources(
         if sources.undeployed.is_empty() && !sources.charts.iter().any(is_unnamed_copy) {
             return sources;
         }
-        let installations = read_deployed_paths(&sources, &options.boundary);
+        let installations = read_paths_deployed_by_gitops_files(&sources, &options.boundary);
         let mut deployed: Vec<PathBuf> =
             sources.undeployed.iter().filter_map(|path| fs::canonicalize(path).ok()).collect();
         deployed.retain(|folder| {
@@ -78,7 +78,7 @@ pub(crate) fn find_deployed_sources(
         if !installations.is_empty() {
             sources.public_chart_copies = sources.charts.extract_if(.., |chart| is_unnamed_copy(chart)).collect();
             let with_server =
-                sources.public_chart_copies.iter().filter(|chart| chart.redis_evidence().is_server_likely());
+                sources.public_chart_copies.iter().filter(|chart| chart.cached_redis_likelihood().is_server_likely());
             folders.extend(with_server.map(|chart| chart.folder.display_path.clone()));
         }
         return ProjectSources { undeployed: folders, ..sources };
@@ -128,13 +128,13 @@ fn may_skipped_folder_define_redis(
         || heads.any(|text| RedisLikelihood::from_text(&text).is_server_likely())
 }
 
-fn read_deployed_paths(sources: &ProjectSources, boundary: &PathBoundary) -> Vec<DeployedPaths> {
+fn read_paths_deployed_by_gitops_files(sources: &ProjectSources, boundary: &PathBoundary) -> Vec<DeployedPaths> {
     let mut files = [sources.files.as_slice(), &sources.tool_files, &sources.list_overlay_resource_files()].concat();
     files.retain(|file| file.as_os_str() != "-");
     let read =
         map_in_parallel(&files, |file| DeployedPaths::from_file_text(&ReadablePath::new(file, boundary)?.read_text()?));
     let mut installations: Vec<DeployedPaths> = read.into_iter().flatten().collect();
-    for chart in sources.charts.iter().filter(|chart| chart.may_render_gitops_releases()) {
+    for chart in sources.charts.iter().filter(|chart| chart.may_render_applications_or_helm_releases()) {
         let chart_files = ChartFiles::list_in_chart(&chart.folder, &["templates", "values.yaml"]).files;
         let texts: Vec<String> = chart_files.iter().filter_map(|chart_file| chart_file.file.read_text()).collect();
         installations.extend(DeployedPaths::from_file_text(&texts.join("\n")));
@@ -146,12 +146,12 @@ impl DeployedPaths {
     fn from_file_text(text: &str) -> Option<Self> {
         let has_releases = ["kind: HelmRelease", "\"helm_release\""].iter().any(|word| text.contains(word))
             || text.lines().any(|line| line.starts_with("releases:"));
-        if !has_releases && !may_contain_deployer(text) {
+        if !has_releases && !may_contain_flux_kustomization_or_application(text) {
             return None;
         }
         let mut paths = Vec::new();
         // A `path:` in the values of a Helm release does not refer to a deployed folder.
-        if !may_contain_deployer(text) {
+        if !may_contain_flux_kustomization_or_application(text) {
             return Some(Self { paths, is_recursive: false });
         }
         for line in text.lines().filter(|line| !line.trim_start().starts_with('#')) {

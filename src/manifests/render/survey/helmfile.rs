@@ -8,7 +8,10 @@ use regex::Regex;
 use serde_json::{Value, json};
 
 use super::command::{PIPE_TO_CHECK, diagnostic_with_suggested_command, quote_for_shell};
-use super::inventory::{HelmfileOrTerraformRelease, SurveyContext, parse_templated_values, read_templated_values};
+use super::inventory::{
+    HelmfileOrTerraformRelease, UnrenderedRedisSearch, parse_values_with_template_syntax_masked,
+    read_values_with_template_syntax_masked,
+};
 use crate::kubernetes::json::mentions;
 use crate::manifests::files::has_extension;
 use crate::manifests::render::helm::actions::{ACTION_MASK, masked_text_may_render_as};
@@ -17,7 +20,7 @@ use crate::manifests::render::helm::helmfile::{
     template_may_add_or_hide_lines,
 };
 use crate::manifests::render::helm::rendered_again::HelmRelease;
-use crate::manifests::render::sources::paths::{ReadablePath, normalize_path};
+use crate::manifests::render::sources::paths::{ReadablePath, normalize_path_lexically};
 use crate::manifests::render::sources::signs::RedisLikelihood;
 use crate::manifests::render::trace::layer::YamlLayer;
 use crate::yaml::{Diagnostic, Location, Span};
@@ -33,7 +36,7 @@ const UNSUPPORTED_RELEASE_KEYS: [&str; 6] =
 /// Returns a message for each unrendered helmfile release that may run Redis. Adds to `irrelevant_values_files` the
 /// canonical paths that only rendered releases or releases without Redis read.
 pub(super) fn report_unrendered_helmfile_releases(
-    context: &mut SurveyContext,
+    context: &mut UnrenderedRedisSearch,
     irrelevant_values_files: &mut BTreeSet<PathBuf>,
 ) -> Vec<Diagnostic> {
     let (mut diagnostics, mut used) = (Vec::new(), Vec::new());
@@ -41,17 +44,17 @@ pub(super) fn report_unrendered_helmfile_releases(
     let mut may_read_any = false;
     for file in context.files.iter().filter(|file| has_extension(&file.display_path, &HELMFILE_EXTENSIONS)) {
         let text = file.read_text().unwrap_or_default();
-        if !has_releases_key(&text) || !(text.contains("chart:") || has_helmfile_in_path(file)) {
+        if !has_releases_key(&text) || !(text.contains("chart:") || path_contains_word_helmfile(file)) {
             continue;
         }
         used.push(file.canonical.clone());
-        let documents = parse_templated_values(file, &unescape_template_actions(&text));
+        let documents = parse_values_with_template_syntax_masked(file, &unescape_actions_and_mask_release_name(&text));
         let releases: Vec<YamlLayer> =
             documents.iter().flat_map(|document| document.list_items_at("releases")).collect();
         if releases.is_empty() {
             may_read_any = true;
-            diagnostics.extend(report_redis_chart_in_unparsed_file(context, file, &text));
-            readers.extend(find_local_chart_releases_in_unparsed_file(context, file, &text));
+            diagnostics.extend(report_redis_chart_in_unparsable_helmfile(context, file, &text));
+            readers.extend(find_local_chart_releases_in_unparsable_helmfile(context, file, &text));
         }
         for release_entry in releases {
             let parts = list_release_and_inherited_templates(&release_entry, &documents);
@@ -61,7 +64,7 @@ pub(super) fn report_unrendered_helmfile_releases(
             let is_rendered = context.project.helmfile_releases.contains_release(file, &release_entry);
             if is_installed && !is_rendered {
                 let title = format!("the helmfile release {}", find_first_nonempty_field(&parts, "name"));
-                readers.extend(context.to_local_chart_release(&release, title, file.first_line_location()));
+                readers.extend(context.to_helm_release_if_chart_is_local(&release, title, file.first_line_location()));
             }
             // The values of a release may reveal a Redis even if the chart's name does not.
             if is_rendered || (is_installed && !context.may_run_redis(&release)) {
@@ -104,13 +107,13 @@ fn may_be_environment_values(values_file: &ReadablePath, helmfile_documents: &[Y
         .any(|document| ["environments", "values"].iter().any(|key| mentions(&document.value[key], &name)))
 }
 
-fn has_helmfile_in_path(file: &ReadablePath) -> bool {
+fn path_contains_word_helmfile(file: &ReadablePath) -> bool {
     file.display_path.to_string_lossy().contains("helmfile")
 }
 
 /// Removes the backtick escapes around the template actions that helmfile evaluates for each release, and replaces `{{
 /// .Release.Name }}` with a placeholder.
-fn unescape_template_actions(text: &str) -> String {
+fn unescape_actions_and_mask_release_name(text: &str) -> String {
     let mut text = text.to_owned();
     for (pattern, replacement) in [(r"\{\{ *`|` *\}\}", ""), (r"\{\{ *\.Release\.Name *\}\}", RELEASE_NAME_PLACEHOLDER)]
     {
@@ -122,7 +125,7 @@ fn unescape_template_actions(text: &str) -> String {
 }
 
 fn read_helmfile_release<'a>(
-    context: &SurveyContext,
+    context: &UnrenderedRedisSearch,
     file: &'a ReadablePath,
     release_and_templates: &[YamlLayer],
 ) -> HelmfileOrTerraformRelease<'a> {
@@ -164,8 +167,8 @@ fn read_helmfile_release<'a>(
 }
 
 /// Finds the releases that install a chart of the repository, in a helmfile whose `releases` can't be parsed.
-fn find_local_chart_releases_in_unparsed_file(
-    context: &SurveyContext,
+fn find_local_chart_releases_in_unparsable_helmfile(
+    context: &UnrenderedRedisSearch,
     file: &ReadablePath,
     text: &str,
 ) -> Vec<HelmRelease> {
@@ -174,7 +177,7 @@ fn find_local_chart_releases_in_unparsed_file(
         let chart = chart.trim_matches([' ', '"', '\'']).to_owned();
         let release =
             HelmfileOrTerraformRelease { file, chart, files: Vec::new(), inline: Vec::new(), is_literal: false };
-        readers.extend(context.to_local_chart_release(
+        readers.extend(context.to_helm_release_if_chart_is_local(
             &release,
             "a helmfile release".to_owned(),
             file.first_line_location(),
@@ -185,7 +188,11 @@ fn find_local_chart_releases_in_unparsed_file(
 
 /// Finds the values files that `path` may refer to. A template action in `path` is a wildcard, because it may print any
 /// environment's name.
-fn find_values_files_matching_path(context: &SurveyContext, helmfile: &ReadablePath, path: &str) -> Vec<ReadablePath> {
+fn find_values_files_matching_path(
+    context: &UnrenderedRedisSearch,
+    helmfile: &ReadablePath,
+    path: &str,
+) -> Vec<ReadablePath> {
     let Some(folder) = context.parent_folder_of(helmfile) else { return Vec::new() };
     if !path.contains(ACTION_MASK) {
         return folder.join_existing(path).into_iter().collect();
@@ -194,7 +201,7 @@ fn find_values_files_matching_path(context: &SurveyContext, helmfile: &ReadableP
     if path.split('.').next().is_some_and(|stem| stem.ends_with(ACTION_MASK) && stem.trim_matches('_').is_empty()) {
         return Vec::new();
     }
-    let pattern = normalize_path(&folder.canonical.join(path));
+    let pattern = normalize_path_lexically(&folder.canonical.join(path));
     let mut files = context.files.clone();
     files.retain(|file| {
         file.canonical.components().count() == pattern.components().count()
@@ -204,7 +211,11 @@ fn find_values_files_matching_path(context: &SurveyContext, helmfile: &ReadableP
 }
 
 /// Returns a message for the first line that installs a Redis chart, in a helmfile whose `releases` can't be parsed.
-fn report_redis_chart_in_unparsed_file(context: &SurveyContext, file: &ReadablePath, text: &str) -> Vec<Diagnostic> {
+fn report_redis_chart_in_unparsable_helmfile(
+    context: &UnrenderedRedisSearch,
+    file: &ReadablePath,
+    text: &str,
+) -> Vec<Diagnostic> {
     let is_chart = |line: &str| line.trim_start_matches([' ', '-']).starts_with("chart:");
     let index =
         text.lines().position(|line| is_chart(line) && RedisLikelihood::from_text(line) == RedisLikelihood::Server);
@@ -214,7 +225,7 @@ fn report_redis_chart_in_unparsed_file(context: &SurveyContext, file: &ReadableP
 }
 
 fn describe_unjudged_release(
-    context: &SurveyContext,
+    context: &UnrenderedRedisSearch,
     file: &ReadablePath,
     location: &Location,
     release_name: &str,
@@ -222,7 +233,8 @@ fn describe_unjudged_release(
     let entry = find_top_level_helmfile(context, file);
     let mut words = vec!["helmfile".to_owned(), "-f".to_owned(), quote_for_shell(&entry.display_name())];
     words.extend(
-        choose_helmfile_environment(context, &entry).map(|environment| format!("-e {}", quote_for_shell(&environment))),
+        choose_production_or_first_environment(context, &entry)
+            .map(|environment| format!("-e {}", quote_for_shell(&environment))),
     );
     let mut title = "a helmfile release".to_owned();
     if !release_name.is_empty() && !release_name.contains(ACTION_MASK) {
@@ -234,16 +246,16 @@ fn describe_unjudged_release(
 }
 
 /// Returns the top-level helmfile that includes `file` and may give it values; `file` itself if there is none.
-fn find_top_level_helmfile(context: &SurveyContext, file: &ReadablePath) -> ReadablePath {
+fn find_top_level_helmfile(context: &UnrenderedRedisSearch, file: &ReadablePath) -> ReadablePath {
     let mut entries: Vec<&ReadablePath> = context.files.iter().collect();
     entries.retain(|entry| DEFAULT_HELMFILE_NAMES.iter().any(|name| entry.display_path.ends_with(name)));
     entries.sort_by_key(|entry| entry.canonical.components().count());
     for entry in entries {
         let Some(folder) = entry.canonical.parent() else { continue };
-        for document in read_templated_values(entry) {
+        for document in read_values_with_template_syntax_masked(entry) {
             for included in [document.list_items_at("helmfiles"), document.list_items_at("bases")].concat() {
                 let path = included.value.as_str().map_or_else(|| included.scalar_text_at("path"), str::to_owned);
-                let pattern = normalize_path(&folder.join(path.replace('*', ACTION_MASK)));
+                let pattern = normalize_path_lexically(&folder.join(path.replace('*', ACTION_MASK)));
                 if masked_text_may_render_as(&pattern.to_string_lossy(), &file.canonical.to_string_lossy()) {
                     return entry.clone();
                 }
@@ -255,11 +267,12 @@ fn find_top_level_helmfile(context: &SurveyContext, file: &ReadablePath) -> Read
 
 /// Chooses the production environment of a helmfile and its bases, or else the first environment. Returns `None` if
 /// there is none or the choice is `default`.
-fn choose_helmfile_environment(context: &SurveyContext, helmfile: &ReadablePath) -> Option<String> {
-    let (folder, mut documents) = (context.parent_folder_of(helmfile)?, read_templated_values(helmfile));
+fn choose_production_or_first_environment(context: &UnrenderedRedisSearch, helmfile: &ReadablePath) -> Option<String> {
+    let (folder, mut documents) =
+        (context.parent_folder_of(helmfile)?, read_values_with_template_syntax_masked(helmfile));
     let bases: Vec<YamlLayer> = documents.iter().flat_map(|document| document.list_items_at("bases")).collect();
     for base in bases.iter().filter_map(|base| folder.join_existing(base.value.as_str()?)) {
-        documents.extend(read_templated_values(&base));
+        documents.extend(read_values_with_template_syntax_masked(&base));
     }
     let maps = documents.iter().filter_map(|document| document.value.get("environments").and_then(Value::as_object));
     let names: Vec<&String> = maps.flat_map(|map| map.keys()).filter(|name| !name.contains(ACTION_MASK)).collect();

@@ -7,14 +7,15 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::manifests::files::{CHART, has_extension, parent_folder};
-use crate::manifests::render::helm::actions::{ACTION_MASK, mask_go_template_actions};
+use crate::manifests::render::helm::actions::{ACTION_MASK, overwrite_go_template_actions_with_filler};
 use crate::manifests::render::helm::chart::{ChartSource, LocalChart};
 use crate::manifests::render::helm::helm_invocation::{HelmInvocation, ValuesArgument};
 use crate::manifests::render::helm::rendered_again::HelmRelease;
 use crate::manifests::render::options::RenderOptions;
 use crate::manifests::render::project::Project;
 use crate::manifests::render::sources::bundled::{
-    disables_bundled_redis, has_dependency_with_bundled_redis, has_enabled_bundled_redis, parse_chart_name,
+    has_dependency_with_enabled_bundled_redis, has_enabled_bundled_redis, parse_chart_name,
+    values_disable_or_replace_bundled_redis,
 };
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::sources::signs::RedisLikelihood;
@@ -25,7 +26,7 @@ use crate::yaml::Location;
 /// The maximum size of a file that is searched for Redis. A larger file is taken to contain data.
 pub(super) const MAX_SEARCHED_FILE_BYTES: u64 = 1 << 20;
 
-pub(super) struct SurveyContext<'a> {
+pub(super) struct UnrenderedRedisSearch<'a> {
     pub(super) project: &'a Project,
     pub(super) options: &'a RenderOptions,
     pub(super) charts: &'a [LocalChart],
@@ -34,15 +35,15 @@ pub(super) struct SurveyContext<'a> {
     pub(super) used_values_files: BTreeSet<PathBuf>,
     /// The helmfile and Terraform releases that install a chart of the repository.
     pub(super) local_chart_releases: Vec<HelmRelease>,
-    pub(super) tool_values: ValuesFilesByToolFile,
+    pub(super) tool_values: ValuesFilesByHelmfileOrTerraformFile,
 }
 
 /// Maps each helmfile or Terraform file to the values files of its releases that may run Redis. All paths are
 /// canonical.
 #[derive(Default)]
-pub(super) struct ValuesFilesByToolFile(pub(super) BTreeMap<PathBuf, BTreeSet<PathBuf>>);
+pub(super) struct ValuesFilesByHelmfileOrTerraformFile(pub(super) BTreeMap<PathBuf, BTreeSet<PathBuf>>);
 
-impl ValuesFilesByToolFile {
+impl ValuesFilesByHelmfileOrTerraformFile {
     pub(super) fn add_values_files_of(&mut self, release: &HelmfileOrTerraformRelease) {
         let files = release.files.iter().map(|values| values.canonical.clone());
         self.0.entry(release.file.canonical.clone()).or_default().extend(files);
@@ -61,7 +62,7 @@ pub(super) struct HelmfileOrTerraformRelease<'a> {
     pub(super) is_literal: bool,
 }
 
-impl<'a> SurveyContext<'a> {
+impl<'a> UnrenderedRedisSearch<'a> {
     pub(super) fn new(
         project: &'a Project,
         options: &'a RenderOptions,
@@ -83,7 +84,7 @@ impl<'a> SurveyContext<'a> {
             files,
             used_values_files: project.inputs.clone(),
             local_chart_releases: Vec::new(),
-            tool_values: ValuesFilesByToolFile::default(),
+            tool_values: ValuesFilesByHelmfileOrTerraformFile::default(),
         }
     }
 
@@ -110,7 +111,7 @@ impl<'a> SurveyContext<'a> {
 
     /// Converts a helmfile or Terraform release to a `HelmRelease`, so that `fix` also verifies its chart edits against
     /// this release; `None` unless the chart is in the repository.
-    pub(super) fn to_local_chart_release(
+    pub(super) fn to_helm_release_if_chart_is_local(
         &self,
         release: &HelmfileOrTerraformRelease,
         title: String,
@@ -135,14 +136,14 @@ impl<'a> SurveyContext<'a> {
         invocation.values.extend(
             release.inline.iter().map(|layer| ValuesArgument::Inline(YamlLayer::new(Arc::clone(&layer.value), None))),
         );
-        Some(HelmRelease::without_rendering(title, anchor, invocation, release.is_literal))
+        Some(HelmRelease::new_unrendered(title, anchor, invocation, release.is_literal))
     }
 
     /// Returns true if the chart or the values of a helmfile or Terraform release suggest a Redis server.
     pub(super) fn may_run_redis(&self, release: &HelmfileOrTerraformRelease) -> bool {
         let mut values = release.inline.clone();
-        values.extend(release.files.iter().flat_map(read_templated_values));
-        if RedisLikelihood::from_name(parse_chart_name(&release.chart)) == RedisLikelihood::Server
+        values.extend(release.files.iter().flat_map(read_values_with_template_syntax_masked));
+        if RedisLikelihood::from_chart_or_image_name(parse_chart_name(&release.chart)) == RedisLikelihood::Server
             || values.iter().any(|layer| RedisLikelihood::from_chart_values(&layer.value).is_server_likely())
         {
             return true;
@@ -152,28 +153,28 @@ impl<'a> SurveyContext<'a> {
         else {
             return has_enabled_bundled_redis(&release.chart, &values);
         };
-        let is_on = !values.iter().any(|layer| disables_bundled_redis(&layer.value));
+        let is_on = !values.iter().any(|layer| values_disable_or_replace_bundled_redis(&layer.value));
         // A skipped copy of a third-party chart has no rendering, so its files decide whether it has a Redis server.
         let is_skipped = self.options.judges_only_deployed_manifests()
             && self.charts.iter().all(|known_chart| known_chart.folder.canonical != chart.folder.canonical);
         let is_unaffected = self.options.changed.is_some() && self.list_renderings(&chart).is_empty();
-        let has_server = ((is_skipped || is_unaffected) && chart.redis_evidence().is_server_likely())
-            || self.list_renderings(&chart).into_iter().any(contains_redis);
-        has_dependency_with_bundled_redis(&chart, &values) || (is_on && has_server)
+        let has_server = ((is_skipped || is_unaffected) && chart.cached_redis_likelihood().is_server_likely())
+            || self.list_renderings(&chart).into_iter().any(has_redis_workload_or_unjudged_object);
+        has_dependency_with_enabled_bundled_redis(&chart, &values) || (is_on && has_server)
     }
 }
 
-pub(super) fn contains_redis(set: &ManifestSet) -> bool {
+pub(super) fn has_redis_workload_or_unjudged_object(set: &ManifestSet) -> bool {
     !set.unjudged.is_empty() || !set.redis_workloads().is_empty()
 }
 
 /// Reads a values file that may be a helmfile or Terraform template.
-pub(super) fn read_templated_values(file: &ReadablePath) -> Vec<YamlLayer> {
-    parse_templated_values(file, &file.read_text().unwrap_or_default())
+pub(super) fn read_values_with_template_syntax_masked(file: &ReadablePath) -> Vec<YamlLayer> {
+    parse_values_with_template_syntax_masked(file, &file.read_text().unwrap_or_default())
 }
 
-pub(super) fn parse_templated_values(file: &ReadablePath, text: &str) -> Vec<YamlLayer> {
-    let masked = mask_go_template_actions(text);
+pub(super) fn parse_values_with_template_syntax_masked(file: &ReadablePath, text: &str) -> Vec<YamlLayer> {
+    let masked = overwrite_go_template_actions_with_filler(text);
     let lines: Vec<&str> =
         masked.lines().map(|line| if line.trim_start().starts_with("%{") { "" } else { line }).collect();
     YamlLayer::parse_documents(&lines.join("\n"), file.display_name())

@@ -7,16 +7,18 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::command::{diagnostic_with_suggested_command, quote_for_shell};
-use super::inventory::{SurveyContext, parse_templated_values};
-use crate::manifests::base_checkout::make_relative_to_working_dir;
-use crate::manifests::chart_entry::ChartEntry;
+use super::inventory::{UnrenderedRedisSearch, parse_values_with_template_syntax_masked};
+use crate::manifests::base_checkout::make_relative_if_under_working_dir;
+use crate::manifests::chart_entry::SettingsChartEntry;
 use crate::manifests::files::CHART;
 use crate::manifests::render::helm::chart::LocalChart;
 use crate::manifests::render::helm::loose_values::{
-    UnpairedValues, is_manifest_or_other_tool_config, list_file_stem_and_parent_names, looks_like_redis_chart_values,
+    UnpairedValues, is_manifest_or_other_tool_config, list_lowercase_stem_and_two_parent_names,
+    looks_like_redis_chart_values,
 };
 use crate::manifests::render::sources::bundled::{
-    has_dependency_with_bundled_redis, has_enabled_bundled_redis, is_public_chart_with_redis, read_default_values,
+    has_dependency_with_enabled_bundled_redis, has_enabled_bundled_redis, is_public_chart_with_redis,
+    read_default_values,
 };
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::sources::signs::RedisLikelihood;
@@ -33,14 +35,14 @@ const ARGO_KEYS: [&str; 3] = ["configs", "repoServer", "server"];
 /// Returns a message for each unused values file that may run Redis. If the file's chart is available, a plimsoll.toml
 /// entry is added to `suggested_entries`; otherwise the file is added to `files_without_chart`.
 pub(super) fn report_unused_redis_values_files(
-    context: &SurveyContext,
+    context: &UnrenderedRedisSearch,
     files_without_chart: &mut Vec<UnpairedValues>,
-    suggested_entries: &mut BTreeMap<Arc<str>, ChartEntry>,
+    suggested_entries: &mut BTreeMap<Arc<str>, SettingsChartEntry>,
 ) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     for file in context.list_unused_values_files() {
         let text = file.read_text().unwrap_or_default();
-        let names = list_file_stem_and_parent_names(&file.display_path);
+        let names = list_lowercase_stem_and_two_parent_names(&file.display_path);
         let is_named_values =
             names.iter().any(|name| ["values", "helm", "override"].iter().any(|word| name.contains(word)));
         let may_be_values = is_named_values || DEPLOYMENT_KEYS.iter().any(|key| text.contains(key));
@@ -48,21 +50,21 @@ pub(super) fn report_unused_redis_values_files(
         if !may_be_values || file.canonical.ancestors().skip(1).any(|folder| folder.join(CHART).is_file()) {
             continue;
         }
-        let Some(values) = parse_templated_values(file, &text).into_iter().next() else { continue };
+        let Some(values) = parse_values_with_template_syntax_masked(file, &text).into_iter().next() else { continue };
         if is_manifest_or_other_tool_config(&values.value) {
             continue;
         }
         let is_of_server = looks_like_redis_chart_values(&values.value, &names, &text);
         if is_of_server || (is_named_values && values_likely_enable_redis(&values, &names)) {
             let charts = if is_of_server {
-                PublicChart::guess_from_values_file(&values.value, &names.join("/"))
+                PublicChart::list_best_matches_for_values_file(&values.value, &names.join("/"))
             } else {
                 Vec::new()
             };
-            let chart = find_only_chart_matching_values(context, &values.value);
-            diagnostics.push(describe_values_without_chart(chart.as_ref(), file, &charts));
-            if let Some(chart) = chart.filter(|chart| may_chart_run_redis(chart, &values)) {
-                suggested_entries.insert(file.display_name(), make_settings_chart_entry(context, &chart, file));
+            let chart = find_unique_chart_with_all_value_keys(context, &values.value);
+            diagnostics.push(describe_unjudged_values_file(chart.as_ref(), file, &charts));
+            if let Some(chart) = chart.filter(|chart| may_chart_run_redis_with_values(chart, &values)) {
+                suggested_entries.insert(file.display_name(), make_plimsoll_toml_chart_entry(context, &chart, file));
             } else {
                 files_without_chart
                     .push(UnpairedValues { file: file.display_name().trim_start_matches("./").to_owned(), charts });
@@ -90,26 +92,30 @@ fn values_likely_enable_redis(values: &YamlLayer, file_stem_and_folder_names: &[
 
 /// Returns true if `chart` may run Redis with `values`. A chart that merely has the same keys must not be suggested for
 /// plimsoll.toml, because that would hide the real server.
-fn may_chart_run_redis(chart: &LocalChart, values: &YamlLayer) -> bool {
-    chart.redis_evidence().is_server_likely()
+fn may_chart_run_redis_with_values(chart: &LocalChart, values: &YamlLayer) -> bool {
+    chart.cached_redis_likelihood().is_server_likely()
         || is_public_chart_with_redis(&chart.name)
-        || has_dependency_with_bundled_redis(chart, std::slice::from_ref(values))
+        || has_dependency_with_enabled_bundled_redis(chart, std::slice::from_ref(values))
         || (RedisLikelihood::from_chart_values(&values.value) == RedisLikelihood::Server
-            && chart.redis_evidence() >= RedisLikelihood::Mention)
+            && chart.cached_redis_likelihood() >= RedisLikelihood::Mention)
 }
 
-fn make_settings_chart_entry(context: &SurveyContext, chart: &LocalChart, values_file: &ReadablePath) -> ChartEntry {
-    let entry = ChartEntry::new(
-        &make_relative_to_working_dir(&chart.folder.display_path).to_string_lossy(),
+fn make_plimsoll_toml_chart_entry(
+    context: &UnrenderedRedisSearch,
+    chart: &LocalChart,
+    values_file: &ReadablePath,
+) -> SettingsChartEntry {
+    let entry = SettingsChartEntry::new(
+        &make_relative_if_under_working_dir(&chart.folder.display_path).to_string_lossy(),
         [values_file.display_name()],
     );
     if context.options.boundary.allows_canonical_path(&chart.folder.canonical) {
         return entry;
     }
-    ChartEntry { name: Some(chart.name.clone()), ..entry }
+    SettingsChartEntry { name: Some(chart.name.clone()), ..entry }
 }
 
-fn describe_values_without_chart(
+fn describe_unjudged_values_file(
     chart: Option<&LocalChart>,
     values_file: &ReadablePath,
     guessed_charts: &[&PublicChart],
@@ -132,11 +138,16 @@ fn describe_values_without_chart(
 
 /// Finds the only chart whose defaults have all top-level keys of `values`: in the repository, or else in the folders
 /// of `--charts`.
-fn find_only_chart_matching_values(context: &SurveyContext, values: &Value) -> Option<LocalChart> {
+fn find_unique_chart_with_all_value_keys(context: &UnrenderedRedisSearch, values: &Value) -> Option<LocalChart> {
     let mut fitting = list_charts_with_all_value_keys(context.charts, values);
     if fitting.is_empty() {
-        let stored: Vec<LocalChart> =
-            context.options.store.list_folders_of_newest_charts().into_iter().map(LocalChart::from_folder).collect();
+        let stored: Vec<LocalChart> = context
+            .options
+            .store
+            .list_newest_unpacked_folder_of_each_chart()
+            .into_iter()
+            .map(LocalChart::from_folder)
+            .collect();
         fitting = list_charts_with_all_value_keys(&stored, values);
     }
     if fitting.len() == 1 { fitting.pop() } else { None }

@@ -5,12 +5,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::command::{PIPE_TO_CHECK, diagnostic_with_suggested_command, quote_for_shell};
-use super::inventory::{MAX_SEARCHED_FILE_BYTES, SurveyContext};
-use super::server_lines::{ServerDefinitionKind, ServerLine, ServerPatterns};
+use super::inventory::{MAX_SEARCHED_FILE_BYTES, UnrenderedRedisSearch};
+use super::server_lines::{RedisDefinitionLine, RedisDefinitionPatterns, ServerDefinitionKind};
 use crate::kubernetes::has_redis_or_dragonfly_keyword;
 use crate::manifests::files::{CHART, has_extension, parent_folder};
 use crate::manifests::parallel::map_in_parallel;
-use crate::manifests::read_bounded::read_file;
+use crate::manifests::read_bounded::read_file_unless_too_large;
 use crate::yaml::{Diagnostic, Location, Span};
 
 /// The file extensions of documentation, logs, backups and other files that are not deployed.
@@ -46,8 +46,8 @@ const GET_FROM_CLUSTER_COMMAND: &str = "kubectl get deployment,statefulset,servi
 
 /// Returns a message for each text file that may define a Redis server. `unsupported_files` have extensions that
 /// Plimsoll does not read. Files that `existing_messages` mention are skipped.
-pub(super) fn report_redis_in_other_text_files(
-    context: &SurveyContext,
+pub(super) fn report_redis_in_scripts_and_templates(
+    context: &UnrenderedRedisSearch,
     unsupported_files: &[PathBuf],
     existing_messages: &[Diagnostic],
 ) -> Vec<Diagnostic> {
@@ -63,18 +63,20 @@ pub(super) fn report_redis_in_other_text_files(
     files.sort();
     files.dedup();
     // Most runs have no file that mentions Redis, so the regular expressions are compiled only after this filter.
-    let related = map_in_parallel(&files, |file| read_lowercase_if_mentions_redis(file).map(|_| *file));
+    let related = map_in_parallel(&files, |file| read_small_file_lowercased_if_mentions_redis(file).map(|_| *file));
     let mut related: Vec<&PathBuf> = related.into_iter().flatten().collect();
     related.retain(|file| !belongs_to_chart(file));
     if related.is_empty() {
         return Vec::new();
     }
-    let Ok(patterns) = ServerPatterns::new() else { return Vec::new() };
+    let Ok(patterns) = RedisDefinitionPatterns::new() else { return Vec::new() };
     let unjudged = map_in_parallel(&related, |file| {
-        let text = read_lowercase_if_mentions_redis(file)?;
-        let lines = patterns
-            .find_server_lines(&text, has_extension(file, &JSONNET_EXTENSIONS) || has_extension(file, &["cue"]));
-        let line = lines.iter().find(|line| !is_server_already_reported(file, line, &named))?;
+        let text = read_small_file_lowercased_if_mentions_redis(file)?;
+        let lines = patterns.find_redis_workloads_releases_and_commands(
+            &text,
+            has_extension(file, &JSONNET_EXTENSIONS) || has_extension(file, &["cue"]),
+        );
+        let line = lines.iter().find(|line| !is_server_reported_or_judged_elsewhere(file, line, &named))?;
         let location = Location {
             file: file.display().to_string().into(),
             span: Span::from_column_to_line_end(&text, line.number, 1),
@@ -105,9 +107,9 @@ fn belongs_to_chart(file: &Path) -> bool {
 }
 
 /// Returns the text of a file in lower case; `None` unless it is a small text file that mentions Redis.
-fn read_lowercase_if_mentions_redis(file: &Path) -> Option<String> {
+fn read_small_file_lowercased_if_mentions_redis(file: &Path) -> Option<String> {
     fs::metadata(file).ok().filter(|metadata| metadata.is_file() && metadata.len() <= MAX_SEARCHED_FILE_BYTES)?;
-    let mut bytes = read_file(file).ok().filter(|bytes| !bytes.contains(&0))?;
+    let mut bytes = read_file_unless_too_large(file).ok().filter(|bytes| !bytes.contains(&0))?;
     bytes.make_ascii_lowercase();
     if !has_redis_or_dragonfly_keyword(&bytes) {
         return None;
@@ -116,7 +118,11 @@ fn read_lowercase_if_mentions_redis(file: &Path) -> Option<String> {
 }
 
 /// Returns true if another part of the run already reports or judges the server that `line` defines.
-fn is_server_already_reported(file: &Path, line: &ServerLine, reported_files: &BTreeSet<&str>) -> bool {
+fn is_server_reported_or_judged_elsewhere(
+    file: &Path,
+    line: &RedisDefinitionLine,
+    reported_files: &BTreeSet<&str>,
+) -> bool {
     match line.form {
         ServerDefinitionKind::Object => false,
         ServerDefinitionKind::Release => has_extension(file, &["tf", "tofu"]),
@@ -179,7 +185,7 @@ fn suggest_jsonnet_render_command(file: &Path, files_mentioning_redis: &[&PathBu
 }
 
 fn imports_jsonnet_library(main_file: &Path, library: &Path) -> bool {
-    let text = read_lowercase_if_mentions_redis(main_file).unwrap_or_default();
+    let text = read_small_file_lowercased_if_mentions_redis(main_file).unwrap_or_default();
     let mut paths = text.split("import ").skip(1).filter_map(|rest| rest.split(['\'', '"']).nth(1));
     paths.any(|path| path.ends_with("sonnet") && library.ends_with(path.trim_start_matches(['.', '/'])))
 }

@@ -21,7 +21,7 @@ pub(super) enum ServerDefinitionKind {
     Command,
 }
 
-pub(super) struct ServerLine {
+pub(super) struct RedisDefinitionLine {
     /// The 1-based number of the line that defines the Redis server.
     pub(super) number: usize,
     pub(super) form: ServerDefinitionKind,
@@ -31,7 +31,7 @@ pub(super) struct ServerLine {
 
 /// The regular expressions that find Redis servers in lower-case text. In `programs`, `charts` and `commands`, the
 /// first capture group is the name of the image or chart.
-pub(super) struct ServerPatterns {
+pub(super) struct RedisDefinitionPatterns {
     workload: Regex,
     programs: Vec<Regex>,
     start: Regex,
@@ -41,7 +41,7 @@ pub(super) struct ServerPatterns {
     client: Regex,
 }
 
-impl ServerPatterns {
+impl RedisDefinitionPatterns {
     pub(super) fn new() -> Result<Self, regex::Error> {
         let compile = |patterns: &[&str]| patterns.iter().map(|pattern| Regex::new(pattern)).collect::<Result<_, _>>();
         Ok(Self {
@@ -72,8 +72,12 @@ impl ServerPatterns {
 
     /// Lists the lines that define a Redis server as a workload, a Helm release or a command. If
     /// `language_implies_kubernetes` is true, as for Jsonnet, the text need not mention Kubernetes or Helm.
-    pub(super) fn find_server_lines(&self, text: &str, language_implies_kubernetes: bool) -> Vec<ServerLine> {
-        let lines: Vec<&str> = text.lines().map(blank_if_comment).collect();
+    pub(super) fn find_redis_workloads_releases_and_commands(
+        &self,
+        text: &str,
+        language_implies_kubernetes: bool,
+    ) -> Vec<RedisDefinitionLine> {
+        let lines: Vec<&str> = text.lines().map(trim_or_blank_if_comment_or_echo).collect();
         let has_api = ["apiversion", "kubernetes", "k8s"].iter().any(|word| text.contains(word));
         let has_workload =
             language_implies_kubernetes || (has_api && lines.iter().any(|line| self.workload.is_match(line)));
@@ -96,7 +100,7 @@ impl ServerPatterns {
             } else {
                 continue;
             };
-            servers.push(ServerLine { number, form, text });
+            servers.push(RedisDefinitionLine { number, form, text });
         }
         servers
     }
@@ -111,7 +115,7 @@ impl ServerPatterns {
     }
 }
 
-fn blank_if_comment(line: &str) -> &str {
+fn trim_or_blank_if_comment_or_echo(line: &str) -> &str {
     let line = line.trim();
     let is_comment =
         ["# ", "##", "//", "/*", "* ", "-- ", "{#", "echo ", "@echo "].iter().any(|mark| line.starts_with(mark));

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::command::{PIPE_TO_CHECK, diagnostic_with_suggested_command, quote_for_shell};
 use super::hcl::{HclBlock, parse_string_literal, parse_top_level_blocks};
-use super::inventory::{HelmfileOrTerraformRelease, SurveyContext, parse_templated_values};
+use super::inventory::{HelmfileOrTerraformRelease, UnrenderedRedisSearch, parse_values_with_template_syntax_masked};
 use crate::manifests::files::has_extension;
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::sources::signs::RedisLikelihood;
@@ -26,7 +26,7 @@ struct TerraformModule<'a> {
     blocks: Vec<(&'a ReadablePath, HclBlock)>,
 }
 
-pub(super) fn report_redis_in_terraform(context: &mut SurveyContext) -> Vec<Diagnostic> {
+pub(super) fn report_redis_in_terraform(context: &mut UnrenderedRedisSearch) -> Vec<Diagnostic> {
     let (mut diagnostics, mut used) = (Vec::new(), Vec::new());
     let mut readers = Vec::new();
     let mut files: Vec<&ReadablePath> =
@@ -43,12 +43,14 @@ pub(super) fn report_redis_in_terraform(context: &mut SurveyContext) -> Vec<Diag
             let start = Position { line: block.line, ..Position::START };
             let location = Location { file: file.display_name(), span: Span::empty_at(start) };
             let (command, release) = match module.read_helm_release(context, file, block) {
-                Some(release) => (module.format_helm_command(context, block, &release), Some(release)),
-                None => (module.kubectl_command_for_redis_workload(block).unwrap_or_default(), None),
+                Some(release) => {
+                    (module.format_helm_command_that_prints_manifests(context, block, &release), Some(release))
+                }
+                None => (module.format_kubectl_get_if_redis_workload(block).unwrap_or_default(), None),
             };
             let address = block.labels.join(".").replacen("resource.", "", 1);
             if let Some(release) = &release {
-                readers.extend(context.to_local_chart_release(release, address.clone(), location.clone()));
+                readers.extend(context.to_helm_release_if_chart_is_local(release, address.clone(), location.clone()));
             }
             let is_suspect = match &release {
                 Some(release) => context.may_run_redis(release),
@@ -77,7 +79,7 @@ impl TerraformModule<'_> {
     /// Reads a `helm_release` resource, or a `module` block with a `chart` input; `None` for any other block.
     fn read_helm_release<'a>(
         &self,
-        context: &SurveyContext,
+        context: &UnrenderedRedisSearch,
         file: &'a ReadablePath,
         block: &HclBlock,
     ) -> Option<HelmfileOrTerraformRelease<'a>> {
@@ -97,18 +99,19 @@ impl TerraformModule<'_> {
         let paths = block.list_quoted_strings().filter(|path| has_extension(path.as_ref(), &VALUES_FILE_EXTENSIONS));
         let files = paths.filter_map(|path| folder.join_existing(replace_module_path_with_dot(path))).collect();
         let mut inline: Vec<YamlLayer> =
-            block.heredocs.iter().flat_map(|text| parse_templated_values(file, text)).collect();
+            block.heredocs.iter().flat_map(|text| parse_values_with_template_syntax_masked(file, text)).collect();
         let mut values = Vec::new();
         collect_inline_chart_values(&attributes, &mut values);
         inline.extend(values.into_iter().map(|value| YamlLayer::new(Arc::new(value), None)));
         let mut release = HelmfileOrTerraformRelease { file, chart, files, inline, is_literal: false };
-        release.is_literal = is_release && self.list_helm_template_arguments(context, block, &release).is_some();
+        release.is_literal =
+            is_release && self.list_helm_template_arguments_if_literal(context, block, &release).is_some();
         Some(release)
     }
 
     /// Returns the `kubectl get` command that prints a workload of the Kubernetes provider; `None` unless the workload
     /// has a Redis server image.
-    fn kubectl_command_for_redis_workload(&self, block: &HclBlock) -> Option<String> {
+    fn format_kubectl_get_if_redis_workload(&self, block: &HclBlock) -> Option<String> {
         let [word, resource, _] = block.labels.as_slice() else { return None };
         let (_, kind) =
             WORKLOAD_RESOURCE_TYPES.iter().find(|(start, _)| word == "resource" && resource.starts_with(start))?;
@@ -119,19 +122,20 @@ impl TerraformModule<'_> {
             let image = self
                 .resolve_expression_to_string(&container["image"])
                 .unwrap_or_else(|| container["image"].to_string());
-            RedisLikelihood::from_name(image.rsplit('/').next().unwrap_or_default()) == RedisLikelihood::Server
+            RedisLikelihood::from_chart_or_image_name(image.rsplit('/').next().unwrap_or_default())
+                == RedisLikelihood::Server
         })?;
         Some(format!(
             "kubectl get {kind},service,configmap -n {} -o yaml",
-            self.format_namespace_argument(&attributes["metadata"])
+            self.quote_namespace_or_placeholder(&attributes["metadata"])
         ))
     }
 
     /// Returns a `helm template` command if the Terraform files give all its arguments; otherwise a `helm get manifest`
     /// command.
-    fn format_helm_command(
+    fn format_helm_command_that_prints_manifests(
         &self,
-        context: &SurveyContext,
+        context: &UnrenderedRedisSearch,
         block: &HclBlock,
         release: &HelmfileOrTerraformRelease,
     ) -> String {
@@ -145,8 +149,8 @@ impl TerraformModule<'_> {
             let namespace = namespace.map_or_else(|| "NAMESPACE".to_owned(), |name| quote_for_shell(&name));
             return format!("helm get manifest {name} -n {namespace}");
         }
-        let namespace = self.format_namespace_argument(&attributes);
-        match self.list_helm_template_arguments(context, block, release) {
+        let namespace = self.quote_namespace_or_placeholder(&attributes);
+        match self.list_helm_template_arguments_if_literal(context, block, release) {
             Some(arguments) if name != "NAME" && namespace != "NAMESPACE" => {
                 format!("helm template {name} {} -n {namespace}", arguments.join(" "))
             }
@@ -155,9 +159,9 @@ impl TerraformModule<'_> {
     }
 
     /// Lists the Helm arguments for the chart and its values; `None` if Terraform computes any of them.
-    fn list_helm_template_arguments(
+    fn list_helm_template_arguments_if_literal(
         &self,
-        context: &SurveyContext,
+        context: &UnrenderedRedisSearch,
         block: &HclBlock,
         release: &HelmfileOrTerraformRelease,
     ) -> Option<Vec<String>> {
@@ -201,7 +205,7 @@ impl TerraformModule<'_> {
         Some(arguments)
     }
 
-    fn format_namespace_argument(&self, fields: &Value) -> String {
+    fn quote_namespace_or_placeholder(&self, fields: &Value) -> String {
         match fields.get("namespace") {
             None => "default".to_owned(),
             Some(expression) => self

@@ -6,12 +6,12 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::command::{diagnostic_with_suggested_command, quote_for_shell};
-use super::inventory::{SurveyContext, contains_redis};
-use crate::manifests::chart_entry::ChartEntry;
-use crate::manifests::render::helm::chart::{ChartSource, LocalChart, list_dependencies};
+use super::inventory::{UnrenderedRedisSearch, has_redis_workload_or_unjudged_object};
+use crate::manifests::chart_entry::SettingsChartEntry;
+use crate::manifests::render::helm::chart::{ChartSource, LocalChart, read_declared_dependency_entries};
 use crate::manifests::render::helm::helm_invocation::{HelmInvocation, ValuesArgument};
 use crate::manifests::render::helm::left_out::OmittedDependency;
-use crate::manifests::render::helm::template::list_referenced_value_keys;
+use crate::manifests::render::helm::template::list_helm_value_paths_in_template;
 use crate::manifests::render::sources::bundled::read_default_values;
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::sources::signs::{RedisLikelihood, is_redis_server_name};
@@ -30,7 +30,7 @@ const SAMPLE_FOLDERS: [&str; 5] = ["ci", "example", "examples", "test", "tests"]
 
 /// The result of rendering a chart with extra values, to see if they enable a Redis server.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum TrialRenderResult {
+enum RedisRenderOutcome {
     Redis,
     NoRedis,
     Failed,
@@ -38,18 +38,19 @@ enum TrialRenderResult {
 
 /// The evidence that a chart defines a Redis server, and the value keys that may enable the server.
 #[derive(Default)]
-struct ChartRedisDefinition {
+struct ChartRedisEvidence {
     /// True if a dependency is a Redis chart, or a workload's template is named after a Redis server.
     clearly_defines_redis: bool,
     /// The key paths of the chart values that may decide whether the server is rendered.
     enabling_keys: Vec<Vec<String>>,
 }
 
-pub(super) fn report_charts_with_disabled_redis(context: &SurveyContext) -> Vec<UnjudgedInput> {
+pub(super) fn report_charts_with_redis_off_by_default(context: &UnrenderedRedisSearch) -> Vec<UnjudgedInput> {
     let options = context.options;
     let mut inputs = Vec::new();
     for chart in context.charts.iter().filter(|chart| {
-        !chart.is_library && (options.renders_all || options.counts_as_changed(&chart.folder.canonical))
+        !chart.is_library
+            && (options.renders_all || options.is_path_changed_or_changes_unknown(&chart.folder.canonical))
     }) {
         // If the user gave values for the chart, those values describe what is deployed.
         let has_values = !options.command_line_values.files.is_empty()
@@ -60,41 +61,38 @@ pub(super) fn report_charts_with_disabled_redis(context: &SurveyContext) -> Vec<
             && !is_vendored
             && !context.project.unjudged.is_file_reported(&chart.chart_yaml_file().display_name())
         {
-            inputs.extend(report_chart_if_redis_is_disabled(context, &context.project.releases.tools, chart));
+            inputs.extend(report_chart_if_redis_is_off_by_default(context, &context.project.releases.tools, chart));
         }
     }
     inputs
 }
 
-fn report_chart_if_redis_is_disabled(
-    context: &SurveyContext,
+fn report_chart_if_redis_is_off_by_default(
+    context: &UnrenderedRedisSearch,
     tools: &RenderTools,
     chart: &LocalChart,
 ) -> Option<UnjudgedInput> {
-    let to_input = |diagnostic: Diagnostic, entry: Option<ChartEntry>| UnjudgedInput {
+    let to_input = |diagnostic: Diagnostic, entry: Option<SettingsChartEntry>| UnjudgedInput {
         entry,
-        ..UnjudgedInput::for_unsupported_server(diagnostic, Ruleset::V0_3)
+        ..UnjudgedInput::for_redis_in_unsupported_format(diagnostic, Ruleset::V0_3)
     };
     let renderings = context.list_renderings(chart);
     // An unrendered Redis chart is skipped: its release is already reported, and only a rendering can show that Redis
     // is disabled.
-    let is_unrendered = renderings.is_empty() && chart.redis_evidence() == RedisLikelihood::Server;
-    if is_unrendered || renderings.iter().copied().any(contains_redis) {
+    let is_unrendered = renderings.is_empty() && chart.cached_redis_likelihood() == RedisLikelihood::Server;
+    if is_unrendered || renderings.iter().copied().any(has_redis_workload_or_unjudged_object) {
         return None;
     }
-    let (location, definition) =
-        (chart.chart_yaml_file().first_line_location(), ChartRedisDefinition::from_chart(chart));
+    let (location, definition) = (chart.chart_yaml_file().first_line_location(), ChartRedisEvidence::from_chart(chart));
     let command = format!("plimsoll check {}", quote_for_shell(&chart.folder.display_name()));
-    let is_found = |outcome: TrialRenderResult| {
-        outcome == TrialRenderResult::Redis
-            || (outcome == TrialRenderResult::Failed && definition.clearly_defines_redis)
+    let is_found = |outcome: RedisRenderOutcome| {
+        outcome == RedisRenderOutcome::Redis
+            || (outcome == RedisRenderOutcome::Failed && definition.clearly_defines_redis)
     };
     let files = list_values_files_that_enable_redis(context, chart, &definition);
-    if let Some(file) = files
-        .iter()
-        .take(MAX_TRIES)
-        .find(|file| is_found(try_rendering_with_values(tools, chart, ValuesArgument::File(ReadablePath::clone(file)))))
-    {
+    if let Some(file) = files.iter().take(MAX_TRIES).find(|file| {
+        is_found(check_if_values_render_redis(tools, chart, ValuesArgument::File(ReadablePath::clone(file))))
+    }) {
         let names: Vec<String> =
             files.iter().map(|file| path_relative_to_chart(chart, file).display().to_string()).collect();
         let verb = if names.len() == 1 { "turns" } else { "turn" };
@@ -105,7 +103,10 @@ fn report_chart_if_redis_is_disabled(
             message,
             &format!("{command} --values {}", quote_for_shell(&file.display_name())),
         );
-        return Some(to_input(diagnostic, Some(ChartEntry::new(&chart.folder.display_name(), [file.display_name()]))));
+        return Some(to_input(
+            diagnostic,
+            Some(SettingsChartEntry::new(&chart.folder.display_name(), [file.display_name()])),
+        ));
     }
     // If the chart is rendered only through releases that keep Redis disabled, no Redis runs.
     if !renderings.iter().filter_map(|set| set.origin()).any(|origin| *origin.anchor() == location) {
@@ -116,13 +117,16 @@ fn report_chart_if_redis_is_disabled(
     for keys in definition.enabling_keys.iter().take(MAX_TRIES) {
         let is_set = defaults.iter().any(|layer| find_value_by_keys(&layer.value, keys) == Some(&Value::Bool(true)));
         let assignment = format!("{}={}", keys.join("."), !is_set);
-        if is_found(try_rendering_with_values(tools, chart, ValuesArgument::from_set_flag(&assignment))) {
+        if is_found(check_if_values_render_redis(tools, chart, ValuesArgument::from_set_flag(&assignment))) {
             let diagnostic = diagnostic_with_suggested_command(
                 &location,
                 message,
                 &format!("{command} --set {}", quote_for_shell(&assignment)),
             );
-            let entry = ChartEntry { set: vec![assignment], ..ChartEntry::new(&chart.folder.display_name(), None) };
+            let entry = SettingsChartEntry {
+                set: vec![assignment],
+                ..SettingsChartEntry::new(&chart.folder.display_name(), None)
+            };
             return Some(to_input(diagnostic, Some(entry)));
         }
     }
@@ -134,9 +138,9 @@ fn report_chart_if_redis_is_disabled(
 
 /// Lists the unused values files in a chart's folder that seem to enable Redis. Files for production come first.
 fn list_values_files_that_enable_redis<'a>(
-    context: &'a SurveyContext,
+    context: &'a UnrenderedRedisSearch,
     chart: &LocalChart,
-    definition: &ChartRedisDefinition,
+    definition: &ChartRedisEvidence,
 ) -> Vec<&'a ReadablePath> {
     let mut files = Vec::new();
     for file in context.list_unused_values_files().filter(|file| file.canonical.starts_with(&chart.folder.canonical)) {
@@ -165,20 +169,20 @@ fn path_relative_to_chart<'a>(chart: &LocalChart, file: &'a ReadablePath) -> &'a
     file.display_path.strip_prefix(&chart.folder.display_path).unwrap_or(&file.display_path)
 }
 
-fn try_rendering_with_values(tools: &RenderTools, chart: &LocalChart, values: ValuesArgument) -> TrialRenderResult {
+fn check_if_values_render_redis(tools: &RenderTools, chart: &LocalChart, values: ValuesArgument) -> RedisRenderOutcome {
     let mut invocation = HelmInvocation::new(ChartSource::Local(chart.clone()), &chart.name, "");
     invocation.values.push(values);
-    let Ok(text) = invocation.run_helm_template(tools) else { return TrialRenderResult::Failed };
+    let Ok(text) = invocation.run_helm_template(tools) else { return RedisRenderOutcome::Failed };
     let set = ManifestSet::from_text("", &text, Some(&invocation.namespace));
     let mut releases =
         ["Application", "ApplicationSet", "HelmRelease"].into_iter().flat_map(|kind| set.objects_of_kind(kind));
     let lacks_server = OmittedDependency::list_in_rendering(&text)
         .iter()
         .any(|dependency| dependency.redis_evidence.is_server_likely());
-    if contains_redis(&set) || lacks_server || releases.any(release_likely_installs_redis) {
-        TrialRenderResult::Redis
+    if has_redis_workload_or_unjudged_object(&set) || lacks_server || releases.any(release_likely_installs_redis) {
+        RedisRenderOutcome::Redis
     } else {
-        TrialRenderResult::NoRedis
+        RedisRenderOutcome::NoRedis
     }
 }
 
@@ -198,10 +202,10 @@ fn release_likely_installs_redis(release: &Value) -> bool {
     })
 }
 
-impl ChartRedisDefinition {
+impl ChartRedisEvidence {
     fn from_chart(chart: &LocalChart) -> Self {
         let mut definition = Self::default();
-        for dependency in list_dependencies(chart)
+        for dependency in read_declared_dependency_entries(chart)
             .iter()
             .filter(|dependency| is_redis_server_name(&dependency.scalar_text_at("name")))
         {
@@ -226,7 +230,7 @@ impl ChartRedisDefinition {
             let mut conditions = Vec::new();
             for line in text.lines() {
                 if line.starts_with("{{") && line.contains("if ") {
-                    conditions.extend(list_referenced_value_keys(line));
+                    conditions.extend(list_helm_value_paths_in_template(line));
                 } else if is_workload_kind_line(line) {
                     definition.enabling_keys.append(&mut conditions);
                 } else if line.starts_with("kind:") {

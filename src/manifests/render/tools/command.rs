@@ -179,12 +179,12 @@ impl RenderTools {
     }
 
     fn choose_stored_chart_or_download(&self, wanted: &RemoteChart) -> Result<ChosenChart, RenderError> {
-        let choice = self.store.choose_best_match(wanted);
-        if let Some(source) = wanted.missing_source_object_name() {
+        let choice = self.store.choose_stored_chart_closest_to_request(wanted);
+        if let Some(source) = wanted.source_object_name_if_absent_from_manifests() {
             return match choice {
                 Some(choice) if choice.fit != ChartMatchQuality::SameNameOnly => Ok(choice),
                 // The name of a team's private chart source is no evidence of who publishes the chart.
-                Some(choice) if RedisLikelihood::from_name(&wanted.name) == RedisLikelihood::Absent => {
+                Some(choice) if RedisLikelihood::from_chart_or_image_name(&wanted.name) == RedisLikelihood::Absent => {
                     Ok(ChosenChart { fit: ChartMatchQuality::OtherVersion, ..choice })
                 }
                 _ => Err(RenderError::MissingSource(source.to_owned())),
@@ -223,20 +223,20 @@ impl RenderTools {
         let folder = self.create_temp_folder()?.keep();
         let mut command = Command::new(find_helm_program()?);
         command.args(["pull", "--destination"]).arg(&folder);
-        match self.find_repository_alias(wanted)? {
+        match self.find_repository_alias_and_update_index(wanted)? {
             Some(alias) => {
                 let added = RemoteChart { repository: format!("@{alias}"), ..wanted.clone() };
                 command.env(REPOSITORY_CACHE_VARIABLE, self.temp_root()?).args(added.to_helm_pull_arguments())
             }
             None => command.args(wanted.to_helm_pull_arguments()),
         };
-        self.run_download_command(&mut command, wanted)?;
+        self.run_download_unless_host_timed_out(&mut command, wanted)?;
         list_packaged_charts(&folder).pop().ok_or_else(|| RenderError::Failed("the download holds no chart".to_owned()))
     }
 
     /// Finds the name that `helm repo add` gave the chart's repository, and fetches its index; `None` if either fails.
     /// Helm uses stored credentials only with that name.
-    fn find_repository_alias(&self, wanted: &RemoteChart) -> Result<Option<String>, RenderError> {
+    fn find_repository_alias_and_update_index(&self, wanted: &RemoteChart) -> Result<Option<String>, RenderError> {
         let address = wanted.repository.trim_end_matches('/');
         if !address.starts_with("http") || wanted.name.is_empty() {
             return Ok(None);
@@ -257,13 +257,17 @@ impl RenderTools {
             let mut command = Command::new(find_helm_program()?);
             command.env(REPOSITORY_CACHE_VARIABLE, self.temp_root()?).args(["repo", "update", "--", alias]);
             // An error is ignored here, because `helm pull` later reports a clearer cause, such as a refused login.
-            let has_index = self.run_download_command(&mut command, wanted).is_ok()
+            let has_index = self.run_download_unless_host_timed_out(&mut command, wanted).is_ok()
                 && self.temp_root()?.join(format!("{alias}-index.yaml")).is_file();
             Ok(if has_index { Some(alias.to_owned()) } else { None })
         })
     }
 
-    fn run_download_command(&self, command: &mut Command, wanted: &RemoteChart) -> Result<String, RenderError> {
+    fn run_download_unless_host_timed_out(
+        &self,
+        command: &mut Command,
+        wanted: &RemoteChart,
+    ) -> Result<String, RenderError> {
         if self.has_chart_host_timed_out(wanted) {
             return Err(RenderError::Failed("the server does not answer".to_owned()));
         }
@@ -314,7 +318,7 @@ impl RenderTools {
             NetworkAccess::Download => command.env("GIT_TERMINAL_PROMPT", "0").env_remove("HELM_DEBUG").spawn(),
         };
         let mut child = started.map_err(|error| RenderError::Failed(format!("{program} can't be started: {error}")))?;
-        let status = wait_or_kill_at_limit(&mut child, &stdout, time_limit)
+        let status = wait_or_kill_at_time_or_output_limit(&mut child, &stdout, time_limit)
             .map_err(|error| RenderError::Failed(format!("{program} {error}")))?;
         if status.success() {
             return Ok(read_from_start(stdout)?);
@@ -353,7 +357,11 @@ pub(crate) fn get_or_compute_once<K: Ord, V: Clone>(
 }
 
 /// Waits for a child process, and kills it if it runs too long or prints too much.
-fn wait_or_kill_at_limit(child: &mut Child, stdout: &File, time_limit: Duration) -> io::Result<ExitStatus> {
+fn wait_or_kill_at_time_or_output_limit(
+    child: &mut Child,
+    stdout: &File,
+    time_limit: Duration,
+) -> io::Result<ExitStatus> {
     let start = Instant::now();
     let reason = loop {
         if let Some(status) = child.try_wait()? {

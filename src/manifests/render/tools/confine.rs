@@ -20,7 +20,10 @@ const LAUNCHER_VARIABLES: [&str; 3] = ["HOME", "ASDF_DATA_DIR", "MISE_DATA_DIR"]
 /// Finds the executable `name` in the absolute folders of `PATH`; `None` if it is not installed there.
 pub(crate) fn find_program_on_path(name: &str) -> Option<PathBuf> {
     let name = format!("{name}{}", env::consts::EXE_SUFFIX);
-    list_absolute_path_folders().into_iter().map(|folder| folder.join(&name)).find(|file| is_executable_file(file))
+    list_absolute_folders_in_path_variable()
+        .into_iter()
+        .map(|folder| folder.join(&name))
+        .find(|file| is_executable_file(file))
 }
 
 /// Starts a command offline, with `temp_root` as its working and home folder. `child_programs` are the programs that
@@ -29,7 +32,7 @@ pub(crate) fn spawn_offline(command: &mut Command, temp_root: &Path, child_progr
     let explicit_variables: Vec<(OsString, OsString)> =
         command.get_envs().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect();
     command.env_clear().envs(explicit_variables).current_dir(temp_root);
-    command.env("PATH", env::join_paths(list_absolute_path_folders()).unwrap_or_default());
+    command.env("PATH", env::join_paths(list_absolute_folders_in_path_variable()).unwrap_or_default());
     command.env("HOME", temp_root).env("TMPDIR", temp_root).env("GIT_ALLOW_PROTOCOL", "none");
     command.env("HTTP_PROXY", DEAD_PROXY).env("HTTPS_PROXY", DEAD_PROXY);
     command.env("GOGC", GO_GC_PERCENT);
@@ -56,7 +59,7 @@ pub(crate) fn spawn_offline(command: &mut Command, temp_root: &Path, child_progr
 }
 
 /// Lists the absolute folders of `PATH`. A relative folder could find a program in the checked repository.
-fn list_absolute_path_folders() -> Vec<PathBuf> {
+fn list_absolute_folders_in_path_variable() -> Vec<PathBuf> {
     env::split_paths(&env::var_os("PATH").unwrap_or_default()).filter(|folder| folder.is_absolute()).collect()
 }
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
 
 use super::confine::{find_program_on_path, spawn_offline};
-use crate::manifests::render::kustomize::chart_marks::{CHART_PREFIX, add_chart_source_fields};
+use crate::manifests::render::kustomize::chart_marks::{CHART_PREFIX, tag_objects_with_chart_and_template};
 
 /// The environment variable that makes Plimsoll act as the Helm wrapper. Its value is the temporary folder of the run.
 pub(crate) const GUARD_VARIABLE: &str = "PLIMSOLL_HELM_GUARD";
@@ -54,7 +54,7 @@ fn validate_arguments_and_run_helm(arguments: &[String], temp_root: &Path) -> Re
         .filter(|line| line.split_once('=').is_some_and(|(option, _)| ALLOWED_VALUE_OPTIONS.contains(&option)));
     command.args(TEMPLATE_ARGUMENTS).args(capabilities).args(vetted).env("HELM_PLUGINS", temp_root.join("no-plugins"));
     match spawn_offline(command.stdout(Stdio::piped()), temp_root, &[])
-        .and_then(|helm| forward_helm_output(helm, chart_index))
+        .and_then(|helm| print_tagged_helm_output_and_wait(helm, chart_index))
     {
         Ok(status) => Ok(ExitCode::from(u8::from(!status.success()))),
         Err(error) => Err(format!("helm can't be started: {error}")),
@@ -63,14 +63,14 @@ fn validate_arguments_and_run_helm(arguments: &[String], temp_root: &Path) -> Re
 
 /// Prints Helm's output and waits for Helm to exit. If `chart_index` is given, the objects are marked with that index
 /// of `helmCharts`.
-fn forward_helm_output(mut helm: Child, chart_index: Option<usize>) -> io::Result<ExitStatus> {
+fn print_tagged_helm_output_and_wait(mut helm: Child, chart_index: Option<usize>) -> io::Result<ExitStatus> {
     let mut text = String::new();
     if let Some(output) = helm.stdout.take() {
         // If the output exceeds the limit, closing the pipe terminates Helm.
         output.take(MAX_OUTPUT_BYTES).read_to_string(&mut text)?;
     }
     if let Some(chart_index) = chart_index {
-        text = add_chart_source_fields(&text, chart_index);
+        text = tag_objects_with_chart_and_template(&text, chart_index);
     }
     io::stdout().write_all(text.as_bytes())?;
     helm.wait()
@@ -86,7 +86,10 @@ fn sanitize_template_arguments(arguments: &[String], temp_root: &Path) -> Result
         } else if ALLOWED_VALUE_OPTIONS.contains(&word) {
             vetted.push(format!("{word}={}", words.next().unwrap_or_default()).into());
         } else if word == "-f" || word == "--values" {
-            vetted.push(format_values_option(&resolve_inside_temp_root(temp_root, words.next().unwrap_or_default())?));
+            vetted.push(format_values_option(&canonicalize_if_inside_temp_root(
+                temp_root,
+                words.next().unwrap_or_default(),
+            )?));
         } else if word.starts_with('-') {
             let option = word.split('=').next().unwrap_or_default();
             return Err(format!("helmCharts would give Helm the option {option}, which is refused"));
@@ -101,12 +104,12 @@ fn sanitize_template_arguments(arguments: &[String], temp_root: &Path) -> Result
     };
     vetted.push("--".into());
     vetted.extend(release.map(OsString::from));
-    vetted.push(resolve_inside_temp_root(temp_root, chart)?.into());
+    vetted.push(canonicalize_if_inside_temp_root(temp_root, chart)?.into());
     Ok(vetted)
 }
 
 /// Canonicalizes a path, and fails unless it is inside `temp_root`. This also rejects URLs, which Helm would fetch.
-fn resolve_inside_temp_root(temp_root: &Path, path: &str) -> Result<PathBuf, String> {
+fn canonicalize_if_inside_temp_root(temp_root: &Path, path: &str) -> Result<PathBuf, String> {
     match fs::canonicalize(path) {
         Ok(real) if real.starts_with(temp_root) => Ok(real),
         _ => Err("helmCharts would give Helm a file from outside the repository, which is refused".to_owned()),

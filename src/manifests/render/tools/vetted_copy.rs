@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
-use crate::manifests::definitions::drop_crd_schema_from_template;
+use crate::manifests::definitions::drop_crd_schema_from_template_if_literal;
 use crate::manifests::render::chart_store::archive_limits::{
     ExceededChartLimit, MAX_FOLDER_DEPTH, check_archive_limits, is_packaged_subchart,
 };
@@ -156,7 +156,7 @@ impl RenderInputCopier {
         if self.drops_schemas
             && size > LARGE_TEMPLATE_BYTES
             && destination.iter().any(|folder| folder == "templates")
-            && let Some(text) = file.read_text().as_deref().and_then(drop_crd_schema_from_template)
+            && let Some(text) = file.read_text().as_deref().and_then(drop_crd_schema_from_template_if_literal)
         {
             return Ok(io::Write::write_all(&mut create_file_with_parents(destination)?, text.as_bytes())?);
         }

@@ -34,17 +34,22 @@ impl YamlLayer {
 
     /// Reads the documents of a file. Each item of a top-level list becomes a separate layer.
     pub(crate) fn read_documents(file: &ReadablePath) -> Vec<Self> {
-        file.read_text().map(|text| parse_layers(&text, &TextContainer::File(file.display_name()))).unwrap_or_default()
+        file.read_text()
+            .map(|text| parse_documents_into_layers(&text, &YamlTextLocation::File(file.display_name())))
+            .unwrap_or_default()
     }
 
     /// Parses the documents in `text`, which is the original or edited content of `file`.
     pub(crate) fn parse_documents(text: &str, file: Arc<str>) -> Vec<Self> {
-        parse_layers(text, &TextContainer::File(file))
+        parse_documents_into_layers(text, &YamlTextLocation::File(file))
     }
 
     /// Parses the YAML that is embedded in this string value; empty if the value is not a string.
     pub(crate) fn parse_embedded_yaml(&self) -> Vec<Self> {
-        self.value.as_str().map(|text| parse_layers(text, &TextContainer::String(self.clone()))).unwrap_or_default()
+        self.value
+            .as_str()
+            .map(|text| parse_documents_into_layers(text, &YamlTextLocation::String(self.clone())))
+            .unwrap_or_default()
     }
 
     /// Returns the subtree at a `/`-separated key path; `None` if it is absent or null.
@@ -76,7 +81,7 @@ impl YamlLayer {
     }
 
     /// Sets `target`, the key path that the value is assigned to, by splitting `path` at `separator`.
-    pub(crate) fn with_target_path(self, path: &str, separator: char) -> Self {
+    pub(crate) fn assigned_to_key_path(self, path: &str, separator: char) -> Self {
         Self { target: path.split(separator).filter(|key| !key.is_empty()).map(str::to_owned).collect(), ..self }
     }
 
@@ -112,7 +117,7 @@ pub(crate) fn scalar_to_string(value: &Value) -> Option<String> {
 }
 
 #[derive(Clone)]
-enum TextContainer {
+enum YamlTextLocation {
     File(Arc<str>),
     /// A string value inside other YAML, such as an inline patch.
     String(YamlLayer),
@@ -122,7 +127,7 @@ enum TextContainer {
 struct TextDocumentSource {
     text: Arc<str>,
     part: DocumentRange,
-    holder: TextContainer,
+    holder: YamlTextLocation,
 }
 
 impl YamlSource for TextDocumentSource {
@@ -130,13 +135,15 @@ impl YamlSource for TextDocumentSource {
         let inside = line.map_or(ScalarPart::Whole, |(line, column)| ScalarPart::Line(line, column));
         let span = find_spans(self.text.as_bytes(), self.part, &[SpanQuery { keys: keys.to_vec(), inside }]).pop()?;
         match &self.holder {
-            TextContainer::File(file) => Some(Location { file: Arc::clone(file), span }),
-            TextContainer::String(outer) => outer.locate_value(&[], Some((span.start.line, Some(span.start.column)))),
+            YamlTextLocation::File(file) => Some(Location { file: Arc::clone(file), span }),
+            YamlTextLocation::String(outer) => {
+                outer.locate_value(&[], Some((span.start.line, Some(span.start.column))))
+            }
         }
     }
 }
 
-fn parse_layers(text: &str, text_location: &TextContainer) -> Vec<YamlLayer> {
+fn parse_documents_into_layers(text: &str, text_location: &YamlTextLocation) -> Vec<YamlLayer> {
     let (text, unnamed): (Arc<str>, Arc<str>) = (text.into(), Arc::from(""));
     let mut layers = Vec::new();
     for part in split_documents(text.as_bytes()) {

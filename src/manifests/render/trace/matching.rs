@@ -48,7 +48,8 @@ impl<'a> RenderedValue<'a> {
             (None, _) if last == "value" => parent.get("name").and_then(Value::as_str).unwrap_or_default(),
             (None, _) => "",
         };
-        let named = keys.iter().filter(|key| !is_list_index(key) && !COMMON_KEYS.contains(&key.as_str()));
+        let named =
+            keys.iter().filter(|key| !is_list_index_or_append_marker(key) && !COMMON_KEYS.contains(&key.as_str()));
         let container = keys.iter().position(|key| key == "containers").and_then(|at| keys.get(..at + 2));
         let container = container.and_then(|keys| find_value_by_keys(object, keys)?.get("name")?.as_str());
         let name = object.pointer("/metadata/name").and_then(Value::as_str).unwrap_or_default();
@@ -56,15 +57,18 @@ impl<'a> RenderedValue<'a> {
             value,
             text: text.to_owned(),
             fields: named.cloned().collect(),
-            directive: normalize_key(directive),
-            container: normalize_key(container.unwrap_or_default()),
-            object_name: normalize_key(&format!("{name}{}", if above == ["data"] { last.as_str() } else { "" })),
+            directive: to_lowercase_alphanumeric_singular(directive),
+            container: to_lowercase_alphanumeric_singular(container.unwrap_or_default()),
+            object_name: to_lowercase_alphanumeric_singular(&format!(
+                "{name}{}",
+                if above == ["data"] { last.as_str() } else { "" }
+            )),
         })
     }
 
     /// Returns the 1-based line of `candidate` that contains the rendered value, or 0 if the whole candidate matches;
     /// `None` if there is no match.
-    fn find_matching_line(&self, candidate: &Value) -> Option<usize> {
+    fn find_line_number_in_source_value(&self, candidate: &Value) -> Option<usize> {
         let Some(written) = scalar_to_string(candidate) else {
             return (candidate == self.value && child_count(candidate) > 0).then_some(0);
         };
@@ -89,9 +93,13 @@ impl<'a> RenderedValue<'a> {
 
     /// Scores how well a candidate's keys fit: first the rendered field, then its container and object. Returns `None`
     /// if the match is likely a coincidence.
-    fn score_candidate_keys(&self, keys: &[String], candidate: &Value) -> Option<KeyScore> {
-        let keys: Vec<String> = keys.iter().filter(|key| !is_list_index(key)).map(|key| normalize_key(key)).collect();
-        let fields: Vec<String> = self.fields.iter().map(|field| normalize_key(field)).collect();
+    fn score_key_path_as_source_of_value(&self, keys: &[String], candidate: &Value) -> Option<KeyMatchScore> {
+        let keys: Vec<String> = keys
+            .iter()
+            .filter(|key| !is_list_index_or_append_marker(key))
+            .map(|key| to_lowercase_alphanumeric_singular(key))
+            .collect();
+        let fields: Vec<String> = self.fields.iter().map(|field| to_lowercase_alphanumeric_singular(field)).collect();
         let last = keys.last()?;
         let shared = fields.iter().filter(|field| keys.iter().any(|key| either_key_contains_other(key, field))).count();
         let names_directive = either_key_contains_other(last, &self.directive);
@@ -106,7 +114,7 @@ impl<'a> RenderedValue<'a> {
         let in_owner =
             keys.iter().filter(|key| key.len() >= MIN_KEY_LENGTH && self.object_name.contains(key.as_str())).count();
         let field_score = shared + 2 * usize::from(names_directive) + usize::from(*last == self.directive);
-        is_plausible.then_some(KeyScore { field: field_score, object: in_owner + 2 * usize::from(in_container) })
+        is_plausible.then_some(KeyMatchScore { field: field_score, object: in_owner + 2 * usize::from(in_container) })
     }
 }
 
@@ -125,7 +133,10 @@ impl ValueRarity {
         let is_size = text.starts_with(|first: char| first.is_ascii_digit()) && text.ends_with(['b', 'B']);
         if text.contains([' ', '\n', '=']) || text.starts_with("--") || is_size {
             Self::Unique
-        } else if text.len() < MIN_KEY_LENGTH || is_list_index(text) || matches!(text, "true" | "false" | "yes") {
+        } else if text.len() < MIN_KEY_LENGTH
+            || is_list_index_or_append_marker(text)
+            || matches!(text, "true" | "false" | "yes")
+        {
             Self::Common
         } else {
             Self::Rare
@@ -135,7 +146,7 @@ impl ValueRarity {
 
 /// A measure of how well the keys of a source value fit a rendered value. `field` is compared before `object`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct KeyScore {
+struct KeyMatchScore {
     /// The score for keys that name the rendered field or directive.
     field: usize,
     /// The score for keys that name the rendered object or container.
@@ -143,7 +154,7 @@ struct KeyScore {
 }
 
 struct Candidate<'a> {
-    score: (KeyScore, Reverse<usize>),
+    score: (KeyMatchScore, Reverse<usize>),
     layer: &'a YamlLayer,
     keys: Vec<String>,
     line: usize,
@@ -159,11 +170,11 @@ pub(crate) fn locate_best_matching_value(layers: &[YamlLayer], rendered_value: &
         for (keys, line) in matches {
             let path = [layer.target.as_slice(), &keys].concat();
             let Some(key_score) = find_value_by_keys(&layer.value, &keys)
-                .and_then(|value| rendered_value.score_candidate_keys(&path, value))
+                .and_then(|value| rendered_value.score_key_path_as_source_of_value(&path, value))
             else {
                 continue;
             };
-            if !layers.iter().take(rank).any(|higher| layer_sets_path(higher, &path)) {
+            if !layers.iter().take(rank).any(|higher| layer_sets_value_at_path(higher, &path)) {
                 candidates.push(Candidate { score: (key_score, Reverse(rank)), layer, keys, line });
             }
         }
@@ -186,7 +197,7 @@ pub(crate) fn locate_matching_value_at(
     for layer in layers {
         let Some(keys) = path.strip_prefix(layer.target.as_slice()) else { continue };
         if let Some(value) = find_value_by_keys(&layer.value, keys) {
-            let line = rendered_value.find_matching_line(value)?;
+            let line = rendered_value.find_line_number_in_source_value(value)?;
             return layer.locate_value(keys, (line > 0).then_some((line, None)));
         }
     }
@@ -199,7 +210,7 @@ fn collect_matching_key_paths(
     rendered_value: &RenderedValue,
     matches: &mut Vec<(Vec<String>, usize)>,
 ) {
-    if let Some(line) = rendered_value.find_matching_line(value) {
+    if let Some(line) = rendered_value.find_line_number_in_source_value(value) {
         matches.push((keys.clone(), line));
         return;
     }
@@ -216,9 +227,9 @@ fn collect_matching_key_paths(
 }
 
 /// Returns true if a layer sets the value at `path`. Helm replaces a list as a whole.
-fn layer_sets_path(layer: &YamlLayer, path: &[String]) -> bool {
+fn layer_sets_value_at_path(layer: &YamlLayer, path: &[String]) -> bool {
     let Some(rest) = path.strip_prefix(layer.target.as_slice()) else { return false };
-    let keys: Vec<String> = rest.iter().take_while(|key| !is_list_index(key)).cloned().collect();
+    let keys: Vec<String> = rest.iter().take_while(|key| !is_list_index_or_append_marker(key)).cloned().collect();
     let is_appended = path.iter().any(|key| key == "-");
     !is_appended && find_value_by_keys(&layer.value, &keys).is_some_and(|value| !value.is_object())
 }
@@ -231,12 +242,12 @@ fn child_count(value: &Value) -> usize {
     }
 }
 
-fn is_list_index(key: &str) -> bool {
+fn is_list_index_or_append_marker(key: &str) -> bool {
     key == "-" || key.parse::<u64>().is_ok()
 }
 
 /// Reduces a key to what its spellings share: `memoryLimits` and `memory-limit` become `memorylimit`.
-fn normalize_key(key: &str) -> String {
+fn to_lowercase_alphanumeric_singular(key: &str) -> String {
     let letters: String = key.chars().filter(char::is_ascii_alphanumeric).collect();
     letters.to_ascii_lowercase().trim_end_matches('s').to_owned()
 }

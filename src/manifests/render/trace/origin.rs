@@ -89,24 +89,28 @@ impl RenderingOrigin {
 
     /// Returns the origin of the `helmCharts` entry that rendered `document`, or `self` if no such entry did.
     pub(crate) fn origin_for_document(&self, document: &ManifestDocument) -> &Self {
-        self.find_helm_chart_origin(document).unwrap_or(self)
+        self.find_origin_of_helm_charts_entry(document).unwrap_or(self)
     }
 
-    fn find_helm_chart_origin(&self, document: &ManifestDocument) -> Option<&Self> {
-        if self.charts.is_empty() { None } else { self.charts.get(document.find_kustomize_chart_number()?) }
+    fn find_origin_of_helm_charts_entry(&self, document: &ManifestDocument) -> Option<&Self> {
+        if self.charts.is_empty() {
+            None
+        } else {
+            self.charts.get(document.find_number_of_helm_charts_entry_that_rendered()?)
+        }
     }
 
     /// Merges the chart's defaults and all other values; `None` unless the rendering has exactly one chart.
     pub(crate) fn merge_chart_values(&self) -> Option<Value> {
-        self.merge_values_skipping_lowest(0)
+        self.merge_values_skipping_lowest_precedence(0)
     }
 
     /// Merges the values without the chart's defaults; `None` unless the rendering has exactly one chart.
     pub(in crate::manifests::render) fn merge_values_without_defaults(&self) -> Option<Value> {
-        self.merge_values_skipping_lowest(self.default_layer_count)
+        self.merge_values_skipping_lowest_precedence(self.default_layer_count)
     }
 
-    fn merge_values_skipping_lowest(&self, skipped_layers: usize) -> Option<Value> {
+    fn merge_values_skipping_lowest_precedence(&self, skipped_layers: usize) -> Option<Value> {
         if !self.has_one_chart {
             return None;
         }
@@ -132,9 +136,9 @@ impl RenderingOrigin {
                 .locate_chart_value_key(path)
                 .unwrap_or_else(|| self.anchor.clone());
         }
-        move_keys_from_flag_to_value(document.load_object(), &mut keys);
+        repoint_key_path_from_flag_to_its_value(document.load_object(), &mut keys);
         let line = place.line.and_then(to_usize).map(|line| (line, place.column.and_then(to_usize)));
-        let location = match self.find_helm_chart_origin(document) {
+        let location = match self.find_origin_of_helm_charts_entry(document) {
             _ if keys.is_empty() => None,
             Some(chart) => self
                 .locate_value_in_patches(document, &keys, line)
@@ -145,7 +149,7 @@ impl RenderingOrigin {
     }
 
     /// Returns the file and the name of the resource from which Kustomize built the object `rendered`.
-    pub(crate) fn find_base_resource(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
+    pub(crate) fn find_file_and_name_of_base_resource(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
         let base = self.list_resource_and_patches_of(rendered).into_iter().find(|source| !source.is_patch)?;
         Some((base.layer.locate_value(&[], None)?.file, &base.name))
     }
@@ -162,7 +166,7 @@ impl RenderingOrigin {
         }
         let rendered_value = RenderedValue::new(document.load_object(), keys, line)?;
         for patch in self.list_resource_and_patches_of(&document.name).into_iter().filter(|source| source.is_patch) {
-            let (written, value) = follow_keys_in_source(document.load_object(), &patch.layer.value, keys);
+            let (written, value) = follow_rendered_key_path_in_source(document.load_object(), &patch.layer.value, keys);
             if written.len() == keys.len() && are_equal_ignoring_scalar_type(value, rendered_value.value) {
                 return patch.layer.locate_value(&written, line);
             }
@@ -188,16 +192,18 @@ impl RenderingOrigin {
                 if keys == ["kind"] && source.is_patch && !may_render_as_name(&source.name.name, &document.name.name) {
                     continue;
                 }
-                let (written, value) = follow_keys_in_source(object, &source.layer.value, keys);
+                let (written, value) = follow_rendered_key_path_in_source(object, &source.layer.value, keys);
                 if written.len() == keys.len() && are_equal_ignoring_scalar_type(value, rendered_value.value) {
                     return source.layer.locate_value(&written, line);
                 }
             }
-            let location =
-                (self.generator_files.iter().find_map(|file| locate_value_as_whole_file(file, rendered_value, line)))
-                    .or_else(|| self.locate_value_through_template(template.as_ref()?, object, keys, rendered_value))
-                    .or_else(|| locate_best_matching_value(&self.values, rendered_value))
-                    .or_else(|| template.as_ref()?.locate_unique_literal_value(rendered_value));
+            let location = (self
+                .generator_files
+                .iter()
+                .find_map(|file| locate_value_if_it_equals_file_text(file, rendered_value, line)))
+            .or_else(|| self.locate_value_through_template(template.as_ref()?, object, keys, rendered_value))
+            .or_else(|| locate_best_matching_value(&self.values, rendered_value))
+            .or_else(|| template.as_ref()?.locate_unique_literal_value(rendered_value));
             if location.is_some() {
                 return location;
             }
@@ -209,12 +215,12 @@ impl RenderingOrigin {
             return if is_scalar { None } else { locate_closest_parent_field(&sources, object, keys) };
         }
         // Users change a dependency through its values, and their own chart through its templates.
-        let in_values = || ValuesSectionSearch::new(object, keys, &path).locate_deepest_section(&self.values);
+        let in_values = || ValuesSectionSearch::new(object, keys, &path).locate_deepest_matching_section(&self.values);
         let Some(template) = template else { return in_values().or_else(|| self.locate_third_party_chart_values()) };
         let in_values = if template.is_dependency { in_values() } else { None };
         let in_template = || {
             let written = template.object.as_ref()?;
-            written.locate_value(&follow_keys_in_source(object, &written.value, keys).0, None)
+            written.locate_value(&follow_rendered_key_path_in_source(object, &written.value, keys).0, None)
         };
         in_values.or_else(in_template).or_else(|| Some(template.locate_kind_line(&document.name.kind)))
     }
@@ -229,7 +235,7 @@ impl RenderingOrigin {
         rendered_value: &RenderedValue,
     ) -> Option<Location> {
         let layer = template.object.as_ref()?;
-        let (written, value) = follow_keys_in_source(object, &layer.value, keys);
+        let (written, value) = follow_rendered_key_path_in_source(object, &layer.value, keys);
         // Users change a list or map in a dependency's template through values, even if it contains no template action.
         if written.len() < keys.len() || (template.is_dependency && scalar_to_string(value).is_none()) {
             return None;
@@ -243,7 +249,7 @@ impl RenderingOrigin {
         if are_equal_ignoring_scalar_type(value, rendered_value.value) {
             return Some(location);
         }
-        let printed = template.list_value_keys_printed_at(&location);
+        let printed = template.list_helm_value_paths_printed_at(&location);
         let found = printed.iter().find_map(|path| locate_matching_value_at(&self.values, path, rendered_value));
         // The template's location is not trusted for a list item, because items may have moved during rendering.
         let is_certain = !printed.is_empty() && value.is_string() && keys.last()?.parse::<usize>().is_err();
@@ -303,7 +309,7 @@ pub(crate) fn may_render_as_name(written_name: &str, rendered_name: &str) -> boo
 
 /// If `keys` point at a flag in an argument list, moves them to the flag's value, because a patch or a chart value may
 /// replace only that value.
-fn move_keys_from_flag_to_value(object: &Value, keys: &mut [String]) {
+fn repoint_key_path_from_flag_to_its_value(object: &Value, keys: &mut [String]) {
     let Some((last, above)) = keys.split_last_mut() else { return };
     let (Ok(index), Some(words)) = (last.parse::<usize>(), find_value_by_keys(object, above)) else { return };
     let word = |index: usize| words.get(index).and_then(scalar_to_string);
@@ -323,7 +329,11 @@ fn are_equal_ignoring_scalar_type(first: &Value, second: &Value) -> bool {
 
 /// Follows the `keys` of a rendered object through `source`, as far as they exist there. Returns the matching keys of
 /// `source`, whose lists may be in another order, and the last value reached.
-fn follow_keys_in_source<'a>(rendered: &Value, mut source: &'a Value, keys: &[String]) -> (Vec<String>, &'a Value) {
+fn follow_rendered_key_path_in_source<'a>(
+    rendered: &Value,
+    mut source: &'a Value,
+    keys: &[String],
+) -> (Vec<String>, &'a Value) {
     let mut written = Vec::new();
     let mut rendered = Some(rendered);
     for key in keys {
@@ -368,7 +378,8 @@ fn may_template_scalar_render_as(masked: &Value, rendered: &Value) -> bool {
 /// Locates an absent or merged value in the source that contains the longest prefix of its path. On a tie, the base
 /// wins.
 fn locate_closest_parent_field(sources: &[&SourceObject], object: &Value, keys: &[String]) -> Option<Location> {
-    let followed = sources.iter().map(|source| (source, follow_keys_in_source(object, &source.layer.value, keys).0));
+    let followed =
+        sources.iter().map(|source| (source, follow_rendered_key_path_in_source(object, &source.layer.value, keys).0));
     let (source, written) = followed.max_by_key(|(_, written)| written.len())?;
     // A patch that shares only the path to `containers` does not concern this particular container.
     let is_inside = written.len() == keys.len() || written.iter().any(|key| key.parse::<usize>().is_ok());
@@ -376,7 +387,7 @@ fn locate_closest_parent_field(sources: &[&SourceObject], object: &Value, keys: 
 }
 
 /// Locates a rendered value that equals the whole text of `file`.
-fn locate_value_as_whole_file(
+fn locate_value_if_it_equals_file_text(
     file: &ReadablePath,
     rendered_value: &RenderedValue,
     line: Option<LineAndColumn>,

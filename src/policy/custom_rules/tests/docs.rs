@@ -26,7 +26,9 @@ fn cel_examples_compile_and_evaluate() {
     for text in examples {
         let expression =
             CelExpression::compile_condition(&LANGUAGE, text).unwrap_or_else(|error| panic!("{text}: {error}"));
-        for model in [samples::build_full_model(), samples::build_empty_model()] {
+        for model in
+            [samples::build_sample_model_with_every_field_set(), samples::build_sample_model_without_optional_fields()]
+        {
             expression
                 .evaluate_to_bool(&LANGUAGE.build_evaluation_context(&model, &[]))
                 .unwrap_or_else(|error| panic!("{text}: {error}"));
@@ -106,7 +108,7 @@ fn full_sample_has_the_fields_that_inspect_prints() {
         model[field.name] = Value::Null;
     }
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
-    let sample = samples::build_full_model();
+    let sample = samples::build_sample_model_with_every_field_set();
     assert_eq!(keys(&model), keys(&sample));
     for pointer in [
         "/containers/0",

@@ -109,7 +109,7 @@ proptest! {
     fn type_checked_expression_evaluates_without_error(text in bool_expression()) {
         match CelExpression::compile_condition(&LANGUAGE, &text) {
             Ok(expression) => {
-                let result = expression.evaluate_to_bool(&LANGUAGE.build_evaluation_context(&samples::build_full_model(), &[]));
+                let result = expression.evaluate_to_bool(&LANGUAGE.build_evaluation_context(&samples::build_sample_model_with_every_field_set(), &[]));
                 prop_assert!(result.is_ok(), "{}: {:?}", text, result);
             }
             Err(diagnostic) => prop_assert!(!diagnostic.to_string().contains("don't fit together"), "{}: {}", text, diagnostic),

@@ -36,7 +36,7 @@ fn assert_evaluates_to(text: &str, model: &Value, expected: Result<bool, &str>) 
 }
 
 fn build_model_with_unknown(fact: &str) -> Value {
-    let mut model = samples::build_full_model();
+    let mut model = samples::build_sample_model_with_every_field_set();
     model[fact] = Value::Null;
     model["unknown"] = json!([{"fact": fact, "needs": "ConfigMap shop/cache"}]);
     model
@@ -132,7 +132,7 @@ fn nullable_field_needs_a_null_check() {
 
 #[test]
 fn expressions_read_the_model() {
-    let full = samples::build_full_model();
+    let full = samples::build_sample_model_with_every_field_set();
     assert_evaluates_to("workload.replicas == 3 && workload.containers.size() == 3", &full, Ok(true));
     assert_evaluates_to(
         "has(workload.maxmemory_bytes) && workload.maxmemory_bytes <= quantity('1.5Gi')",
@@ -186,24 +186,24 @@ fn unknown_fact_is_an_error_and_not_null() {
     assert_evaluates_to("workload.maxmemory_bytes == null || workload.kind == 'StatefulSet'", &model, Ok(true));
     assert_evaluates_to("has(workload.maxmemory_bytes) && workload.kind == 'Deployment'", &model, Ok(false));
     assert_evaluates_to("workload.unknown.exists(u, u.fact == 'maxmemory_bytes')", &model, Ok(true));
-    let mut role = samples::build_full_model();
+    let mut role = samples::build_sample_model_with_every_field_set();
     role["containers"][2]["role"] = json!("unknown");
     assert_evaluates_to("workload.containers.all(c, c.role != 'proxy')", &role, Err("role could not be determined"));
     assert_evaluates_to("workload.containers.exists(c, c.role == 'server')", &role, Ok(true));
     // A `maxmemory_policy` that is not a keyword reaches the expression as null.
-    let mut odd = samples::build_full_model();
+    let mut odd = samples::build_sample_model_with_every_field_set();
     odd["maxmemory_policy"] = json!("Hello, reader");
     assert_evaluates_to("workload.maxmemory_policy == null", &odd, Ok(true));
 }
 
 #[test]
 fn oversized_value_counts_as_unknown() {
-    let mut model = samples::build_full_model();
+    let mut model = samples::build_sample_model_with_every_field_set();
     model["containers"] = json!(vec![model["containers"][0].clone(); 256]);
     let nest = "workload.containers.all(a, workload.containers.all(b, a.name == b.name))";
     assert_evaluates_to(nest, &model, Err("containers could not be determined"));
     assert_evaluates_to("workload.kind == 'StatefulSet'", &model, Ok(true));
-    model = samples::build_full_model();
+    model = samples::build_sample_model_with_every_field_set();
     model["probes"]["liveness"]["exec"]["command"] = json!(["x".repeat(5000)]);
     assert_evaluates_to("has(workload.probes.liveness.exec.command)", &model, Err("command could not be determined"));
 }
@@ -232,7 +232,7 @@ fn size_and_time_are_bounded() {
 /// Evaluates the costliest allowed expressions on the largest model that is within the size limits.
 #[test]
 fn costliest_allowed_expressions_finish() {
-    let mut model = samples::build_full_model();
+    let mut model = samples::build_sample_model_with_every_field_set();
     model["containers"] = json!(vec![model["containers"][0].clone(); 64]);
     for (index, container) in model["containers"].as_array_mut().unwrap().iter_mut().enumerate() {
         container["name"] = json!(format!("{index:0>253}"));
@@ -331,7 +331,7 @@ fn collect_fields(fields: &'static [SchemaField], path: &str, all: &mut Vec<(Str
 
 #[test]
 fn the_table_has_every_field_that_inspect_prints() {
-    let model = samples::build_full_model();
+    let model = samples::build_sample_model_with_every_field_set();
     let names: Vec<&str> = WORKLOAD.iter().map(|field| field.name).collect();
     assert_eq!(model.as_object().unwrap().keys().map(String::as_str).collect::<Vec<_>>(), names);
 }
@@ -344,7 +344,9 @@ fn examples_of_fields_are_expressions_that_read_them() {
         let expression =
             compile(field.example).unwrap_or_else(|diagnostic| panic!("{path}: {}: {diagnostic}", field.example));
         expression
-            .evaluate_to_bool(&LANGUAGE.build_evaluation_context(&samples::build_full_model(), &[]))
+            .evaluate_to_bool(
+                &LANGUAGE.build_evaluation_context(&samples::build_sample_model_with_every_field_set(), &[]),
+            )
             .unwrap_or_else(|error| panic!("{path}: {error}"));
         assert!(field.example.contains(&format!(".{}", field.name)), "{path}: {}", field.example);
     }

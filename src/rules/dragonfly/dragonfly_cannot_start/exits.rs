@@ -177,7 +177,8 @@ fn find_unknown_flag(server: &DragonflyServer) -> Option<DragonflyStartupError> 
         return None;
     }
     // Skip words such as `-1`: a negative number is not a flag, but the value of the preceding flag.
-    let mut flags = server.flags.list_explicit_flags().filter(|(name, ..)| name.starts_with(char::is_alphabetic));
+    let mut flags =
+        server.flags.list_command_line_and_flagfile_flags().filter(|(name, ..)| name.starts_with(char::is_alphabetic));
     let (.., at) = flags
         .find(|(name, ..)| !may_be_valid_flag(server, name) && !name.strip_prefix("no").is_some_and(is_known_flag))?;
     Some(DragonflyStartupError {

@@ -236,10 +236,10 @@ fn check_malformed_or_redis_only_flags(scene: &Scene, server: &DragonflyServer) 
         );
     }
     // With `--undefok`, Dragonfly may ignore unknown flags instead of exiting.
-    if server.flags.list_explicit_flags().any(|(name, ..)| name == "undefok") {
+    if server.flags.list_command_line_and_flagfile_flags().any(|(name, ..)| name == "undefok") {
         return None;
     }
-    for (name, _, at) in server.flags.list_explicit_flags() {
+    for (name, _, at) in server.flags.list_command_line_and_flagfile_flags() {
         // The message quotes a flag only if it is a known Redis directive: any other argument may be a secret.
         let (message, advice) = if name.contains(' ') && name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
             ("a flag and its value are one word with a blank".to_owned(), "write it as `--flag=value`")

@@ -18,7 +18,7 @@ const REDIS_PORTS: [i64; 3] = [6379, 26379, CLUSTER_BUS_PORT];
 
 /// Returns true if a Service has the annotation `plimsoll.dev/headless` and can be made headless. Every port must equal
 /// its `targetPort`, because no StatefulSet is known yet that could resolve a named port.
-pub(super) fn has_usable_headless_annotation(service: &Value) -> bool {
+pub(super) fn is_annotated_headless_and_can_be_made_so(service: &Value) -> bool {
     string_in_map(service, "/metadata/annotations", HEADLESS_ANNOTATION) == Some("true")
         && can_be_headless(service)
         && array_at(service, "/spec/ports").iter().all(port_equals_target_port)
@@ -26,7 +26,7 @@ pub(super) fn has_usable_headless_annotation(service: &Value) -> bool {
 
 /// Returns true if the name, the selector and the ports all suggest that this is the headless Service of a Redis.
 /// Charts use named target ports; such a port is assumed to equal the Service's port, as a headless Service requires.
-pub(super) fn looks_like_headless_redis_service(service: &Value) -> bool {
+pub(super) fn looks_meant_to_be_headless_redis_service(service: &Value) -> bool {
     let ports = array_at(service, "/spec/ports");
     has_headless_name_suffix(service)
         && can_be_headless(service)

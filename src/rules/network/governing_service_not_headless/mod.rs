@@ -172,10 +172,10 @@ impl ModelRule for GoverningServiceNotHeadless {
         let name = &object.name;
         let new_finding =
             |message| Self::finding_on_object(&object, "clusterIP", Place::new(object.clone(), at.clone()), message);
-        if before_set::has_usable_headless_annotation(service) {
+        if before_set::is_annotated_headless_and_can_be_made_so(service) {
             let fix = Fix::safe(MAKE_HEADLESS).with_step(AdviceStep::set_workload_field(at.clone(), "None"));
             findings.push(new_finding(format!("Service {name} is annotated as headless")).with_fix(fix));
-        } else if before_set::looks_like_headless_redis_service(service) {
+        } else if before_set::looks_meant_to_be_headless_redis_service(service) {
             let fix = Fix::safe(MAKE_HEADLESS).with_step(AdviceStep::set_workload_field(at.clone(), "None"));
             findings.push(
                 new_finding(format!("Service {name} is named as a headless one, but would get a cluster IP"))
@@ -198,7 +198,9 @@ impl ModelRule for GoverningServiceNotHeadless {
 
 fn choose_severity_by_topology(workload: &Workload, governing: &GoverningService) -> Severity {
     match workload.topology {
-        Topology::Replication if workload.replicates_without_pod_dns_names(&governing.name) => Severity::Low,
+        Topology::Replication if workload.is_replica_that_uses_no_pod_dns_name_of_service(&governing.name) => {
+            Severity::Low
+        }
         Topology::Standalone | Topology::Unknown => Severity::Low,
         Topology::Replication | Topology::Sentinel | Topology::Cluster => Severity::High,
     }

@@ -1,7 +1,7 @@
 //! Formats words as shell text, in one of the many equivalent forms.
 
 use super::print::ScriptPrinter;
-use crate::shell::syntax::{ArrayIndex, Parameter, ParameterOperation, ReplaceScope, ShellWord, WordPart};
+use crate::shell::syntax::{ArrayIndex, ParameterExpansion, ParameterOperation, ReplaceScope, ShellWord, WordPart};
 
 /// The context of a word, which decides how its quoted characters are written.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -99,7 +99,7 @@ impl ScriptPrinter {
         }
     }
 
-    fn write_parameter(&mut self, parameter: &Parameter, place: WordPrintContext) {
+    fn write_parameter(&mut self, parameter: &ParameterExpansion, place: WordPrintContext) {
         let is_special = !parameter.name.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_');
         if is_special && parameter.operation == ParameterOperation::Value {
             // A special parameter is written without braces, because bash splits `${*}$` differently from `$*$`.

@@ -27,7 +27,7 @@ pub(super) fn start_matches_real_words(start: &ServerStart, words: &[String]) ->
 /// are ignored.
 pub(super) fn content_matches_real_text(content: &FileContent, text: &str) -> bool {
     if content.segments().iter().all(|part| part.is_certain) {
-        let whole = content.text_if_certain().unwrap();
+        let whole = content.text_if_present_on_all_branches().unwrap();
         return Regex::new(&format!("^{}$", to_regex(&whole))).unwrap().is_match(text);
     }
     let text = format!("\n{text}");

@@ -10,7 +10,7 @@ use crate::shell::run::interpreter::Interpreter;
 use crate::shell::run::shared::CopyOnWrite;
 use crate::shell::run::start::{AfterServerStart, ScriptOutcome};
 use crate::shell::run::state::ShellState;
-use crate::shell::run::world::{ContainerAtStartup, KnownCommand, PathEntry};
+use crate::shell::run::world::{ContainerAtStartup, ImageCommandBehaviour, PathEntry};
 use crate::shell::text::{PartialText, TextPiece, TextShape, UnknownPiece};
 
 mod allowed;
@@ -43,7 +43,7 @@ impl ContainerAtStartup for FakeContainer {
         }
     }
 
-    fn list_folder(&self, folder: &str) -> Option<Vec<String>> {
+    fn list_folder_if_known_and_unchangeable(&self, folder: &str) -> Option<Vec<String>> {
         let inner = folder.strip_prefix(&self.root).unwrap_or(folder);
         let mut names = Vec::new();
         for path in self.files.keys() {
@@ -65,11 +65,11 @@ impl ContainerAtStartup for FakeContainer {
         !path.ends_with("plain.sh")
     }
 
-    fn locate_in_pod(&self, path: &str) -> String {
+    fn to_volume_qualified_path(&self, path: &str) -> String {
         path.to_owned()
     }
 
-    fn look_up_pod_location(&self, location: &str) -> PathEntry {
+    fn look_up_volume_qualified_path(&self, location: &str) -> PathEntry {
         self.look_up_path(location)
     }
 
@@ -83,12 +83,12 @@ impl ContainerAtStartup for FakeContainer {
         name == "NONE"
     }
 
-    fn shape_of_variable(&self, name: &str) -> TextShape {
+    fn shape_implied_by_variable_name(&self, name: &str) -> TextShape {
         if name.ends_with("_HOST") { TextShape::Word } else { TextShape::Any }
     }
 
-    fn find_known_image_command(&self, name: &str, _arguments: &[PartialText]) -> Option<KnownCommand> {
-        (name == "replace_in_file").then_some(KnownCommand::ReplacesInFile)
+    fn find_known_image_command(&self, name: &str, _arguments: &[PartialText]) -> Option<ImageCommandBehaviour> {
+        (name == "replace_in_file").then_some(ImageCommandBehaviour::ReplacesInFile)
     }
 }
 
@@ -113,7 +113,7 @@ impl FakeContainer {
     fn run_script_with_interpreter(&self, mut runner: Interpreter, shell: &str, script: &str) -> ScriptOutcome {
         let words = [shell, "-c", script].map(PartialText::from).to_vec();
         let state = ShellState::new(Some(format!("{}/data", self.root)), CopyOnWrite::default());
-        let end = runner.run_container_command(ExpandedCommand::from_manifest_words(words), state);
+        let end = runner.run_container_command(ExpandedCommand::from_container_command_and_args(words), state);
         runner.into_outcome(end)
     }
 }

@@ -1,7 +1,7 @@
 //! Parses and evaluates a shell arithmetic expression in one pass.
 
 use super::token::{ArithmeticToken, parse_integer_constant, tokenize_expression};
-use super::variables::{ArithmeticValue, ArithmeticVariables, MAX_EXPRESSION_BYTES};
+use super::variables::{ArithmeticVariableValue, ArithmeticVariables, MAX_EXPRESSION_BYTES};
 use crate::shell::dialect::Dialect;
 
 /// The maximum nesting depth of parentheses, `? :` and variables whose values are expressions.
@@ -15,7 +15,7 @@ type MaybeKnownNumber = Option<i64>;
 
 /// The certainty with which assignments in the current subexpression run, given that `&&`, `||` or `? :` may skip it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum AssignmentEffect {
+enum AssignmentReachability {
     Applied,
     MaybeApplied,
     Skipped,
@@ -36,16 +36,20 @@ impl<'v> ArithmeticEvaluator<'v> {
     /// Returns the value of `expression`: `Some(None)` if it is an unknown number, and `None` if the expression is
     /// invalid or the shells disagree on it.
     pub(super) fn evaluate(&mut self, expression: &str) -> Option<MaybeKnownNumber> {
-        self.evaluate_with_effect(expression, AssignmentEffect::Applied)
+        self.evaluate_possibly_skipped_expression(expression, AssignmentReachability::Applied)
     }
 
-    fn evaluate_with_effect(&mut self, expression: &str, reachability: AssignmentEffect) -> Option<MaybeKnownNumber> {
+    fn evaluate_possibly_skipped_expression(
+        &mut self,
+        expression: &str,
+        reachability: AssignmentReachability,
+    ) -> Option<MaybeKnownNumber> {
         let tokens = tokenize_expression(expression, self.dialect)?;
         self.steps += tokens.len() + 1;
         if self.steps > MAX_STEPS {
             return None;
         }
-        if self.dialect == Dialect::Posix && depends_on_evaluation_order(&tokens) {
+        if self.dialect == Dialect::Posix && assigns_variable_that_it_uses_elsewhere(&tokens) {
             return None;
         }
         if tokens.is_empty() {
@@ -58,14 +62,18 @@ impl<'v> ArithmeticEvaluator<'v> {
 
     /// Returns the numeric value of the variable `name`: `Some(None)` if it is unknown, and `None` if the value is
     /// invalid or the shells disagree on it.
-    fn read_variable_as_number(&mut self, name: &str, reachability: AssignmentEffect) -> Option<MaybeKnownNumber> {
-        if reachability == AssignmentEffect::Skipped {
+    fn read_variable_as_number(
+        &mut self,
+        name: &str,
+        reachability: AssignmentReachability,
+    ) -> Option<MaybeKnownNumber> {
+        if reachability == AssignmentReachability::Skipped {
             return Some(None);
         }
         let text = match self.variables.get(name) {
-            ArithmeticValue::Unset => return Some(Some(0)),
-            ArithmeticValue::Unknown => return Some(None),
-            ArithmeticValue::Set(text) => text,
+            ArithmeticVariableValue::Unset => return Some(Some(0)),
+            ArithmeticVariableValue::Unknown => return Some(None),
+            ArithmeticVariableValue::Set(text) => text,
         };
         let Some(known) = text.as_known_str() else { return Some(None) };
         let (is_negative, digits) = known.strip_prefix('-').map_or((false, known), |digits| (true, digits));
@@ -80,7 +88,7 @@ impl<'v> ArithmeticEvaluator<'v> {
         if self.dialect == Dialect::Posix || known.len() > MAX_EXPRESSION_BYTES {
             return None;
         }
-        self.with_depth_limit(|evaluator| evaluator.evaluate_with_effect(known, reachability))
+        self.with_depth_limit(|evaluator| evaluator.evaluate_possibly_skipped_expression(known, reachability))
     }
 
     fn with_depth_limit<T>(&mut self, evaluate: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
@@ -93,18 +101,18 @@ impl<'v> ArithmeticEvaluator<'v> {
         value
     }
 
-    fn assign_variable(&mut self, name: &str, value: MaybeKnownNumber, reachability: AssignmentEffect) {
+    fn assign_variable(&mut self, name: &str, value: MaybeKnownNumber, reachability: AssignmentReachability) {
         match reachability {
-            AssignmentEffect::Applied => self.variables.set(name, value),
-            AssignmentEffect::MaybeApplied => self.variables.set(name, None),
-            AssignmentEffect::Skipped => {}
+            AssignmentReachability::Applied => self.variables.set(name, value),
+            AssignmentReachability::MaybeApplied => self.variables.set(name, None),
+            AssignmentReachability::Skipped => {}
         }
     }
 }
 
 /// Returns true if the expression both assigns a variable and uses it elsewhere, except for a single assignment at the
 /// start. The result then depends on the evaluation order, in which busybox differs from the other shells.
-fn depends_on_evaluation_order(tokens: &[ArithmeticToken]) -> bool {
+fn assigns_variable_that_it_uses_elsewhere(tokens: &[ArithmeticToken]) -> bool {
     let mut names = (1..tokens.len()).filter_map(|index| find_variable_assigned_at(tokens, index)).peekable();
     if names.peek().is_none() {
         return false;
@@ -134,7 +142,7 @@ fn is_assignment_operator(operator: &str) -> bool {
 struct ArithmeticParser<'r, 't, 'v> {
     evaluator: &'r mut ArithmeticEvaluator<'v>,
     rest: &'t [ArithmeticToken<'t>],
-    effect: AssignmentEffect,
+    effect: AssignmentReachability,
 }
 
 impl ArithmeticParser<'_, '_, '_> {
@@ -180,14 +188,16 @@ impl ArithmeticParser<'_, '_, '_> {
             return Some(condition);
         }
         let is_true = condition.map(|condition| condition != 0);
-        let if_true =
-            self.evaluate_skippable_operand(is_true, |reader| reader.with_depth_limit(Self::evaluate_comma_list))?;
+        let if_true = self.evaluate_operand_that_may_be_short_circuited(is_true, |reader| {
+            reader.with_depth_limit(Self::evaluate_comma_list)
+        })?;
         if !self.try_consume_operator(":") {
             return None;
         }
-        let if_false = self.evaluate_skippable_operand(is_true.map(|is_true| !is_true), |reader| {
-            reader.with_depth_limit(Self::evaluate_ternary)
-        })?;
+        let if_false = self
+            .evaluate_operand_that_may_be_short_circuited(is_true.map(|is_true| !is_true), |reader| {
+                reader.with_depth_limit(Self::evaluate_ternary)
+            })?;
         Some(match is_true {
             Some(true) => if_true,
             Some(false) => if_false,
@@ -207,7 +217,7 @@ impl ArithmeticParser<'_, '_, '_> {
                 "||" => lhs.map(|lhs| lhs != 0),
                 _ => Some(false),
             };
-            let rhs = self.evaluate_skippable_operand(skips.map(|skips| !skips), |reader| {
+            let rhs = self.evaluate_operand_that_may_be_short_circuited(skips.map(|skips| !skips), |reader| {
                 reader.evaluate_binary_operators(precedence + 1)
             })?;
             lhs = match (*operator, skips) {
@@ -319,7 +329,7 @@ impl ArithmeticParser<'_, '_, '_> {
 
     /// Evaluates a subexpression that `&&`, `||` or `? :` may skip. `is_reached` is `None` if it is unknown whether the
     /// shell skips it.
-    fn evaluate_skippable_operand(
+    fn evaluate_operand_that_may_be_short_circuited(
         &mut self,
         is_reached: Option<bool>,
         evaluate: impl FnOnce(&mut Self) -> Option<MaybeKnownNumber>,
@@ -327,11 +337,11 @@ impl ArithmeticParser<'_, '_, '_> {
         let before = self.effect;
         self.effect = match (before, is_reached) {
             // busybox performs assignments even in a skipped operand.
-            (AssignmentEffect::Skipped, _) | (_, Some(false)) if self.evaluator.dialect == Dialect::Posix => {
-                AssignmentEffect::MaybeApplied
+            (AssignmentReachability::Skipped, _) | (_, Some(false)) if self.evaluator.dialect == Dialect::Posix => {
+                AssignmentReachability::MaybeApplied
             }
-            (AssignmentEffect::Skipped, _) | (_, Some(false)) => AssignmentEffect::Skipped,
-            (_, None) => AssignmentEffect::MaybeApplied,
+            (AssignmentReachability::Skipped, _) | (_, Some(false)) => AssignmentReachability::Skipped,
+            (_, None) => AssignmentReachability::MaybeApplied,
             (before, Some(true)) => before,
         };
         let value = evaluate(self);
@@ -350,7 +360,7 @@ impl ArithmeticParser<'_, '_, '_> {
         let (Some(lhs), Some(rhs)) = (lhs, rhs) else { return Some(None) };
         let value = checked_binary_operation(operator, lhs, rhs);
         // An error ends the evaluation; in busybox it does so even in a skipped operand.
-        let error_is_fatal = self.effect == AssignmentEffect::Applied || self.evaluator.dialect == Dialect::Posix;
+        let error_is_fatal = self.effect == AssignmentReachability::Applied || self.evaluator.dialect == Dialect::Posix;
         if value.is_none() && error_is_fatal { None } else { Some(value) }
     }
 }

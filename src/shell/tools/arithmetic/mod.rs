@@ -12,7 +12,7 @@ use crate::shell::dialect::Dialect;
 use crate::shell::text::{PartialText, TextPiece, TextShape};
 use evaluator::ArithmeticEvaluator;
 use variables::MAX_EXPRESSION_BYTES;
-pub(crate) use variables::{ArithmeticValue, ArithmeticVariables};
+pub(crate) use variables::{ArithmeticVariableValue, ArithmeticVariables};
 
 /// Evaluates an already expanded `expression`; `None` if the result is unknown or the expression is invalid. If it
 /// can't be evaluated, each variable that it may assign is set to an unknown number.
@@ -67,8 +67,8 @@ pub(super) mod tests {
     pub(in crate::shell::tools) struct Set(pub(in crate::shell::tools) BTreeMap<String, PartialText>);
 
     impl ArithmeticVariables for Set {
-        fn get(&self, name: &str) -> ArithmeticValue {
-            self.0.get(name).map_or(ArithmeticValue::Unset, |value| ArithmeticValue::Set(value.clone()))
+        fn get(&self, name: &str) -> ArithmeticVariableValue {
+            self.0.get(name).map_or(ArithmeticVariableValue::Unset, |value| ArithmeticVariableValue::Set(value.clone()))
         }
         fn set(&mut self, name: &str, value: Option<i64>) {
             let text =
@@ -134,14 +134,14 @@ pub(super) mod tests {
     fn assigns_variables() {
         let mut variables = Set::default();
         assert_eq!(evaluate_arithmetic(&"a = (b = 2) + 1".into(), &mut variables, Dialect::Posix), Some(3));
-        assert_eq!(variables.get("a"), ArithmeticValue::Set("3".into()));
+        assert_eq!(variables.get("a"), ArithmeticVariableValue::Set("3".into()));
         assert_eq!(evaluate_arithmetic(&"a += b".into(), &mut variables, Dialect::Posix), Some(5));
         assert_eq!(evaluate_arithmetic(&"0 && (b = 7)".into(), &mut variables, Dialect::Bash), Some(0));
-        assert_eq!(variables.get("b"), ArithmeticValue::Set("2".into()));
+        assert_eq!(variables.get("b"), ArithmeticVariableValue::Set("2".into()));
         variables.set("unknown", None);
         assert_eq!(evaluate_arithmetic(&"unknown && (b = 7)".into(), &mut variables, Dialect::Posix), None);
-        assert_eq!(variables.get("b"), ArithmeticValue::Set(PartialText::fully_unknown(Needs::Budget)));
+        assert_eq!(variables.get("b"), ArithmeticVariableValue::Set(PartialText::fully_unknown(Needs::Budget)));
         assert_eq!(evaluate_arithmetic(&"a = 1 +".into(), &mut variables, Dialect::Posix), None);
-        assert_eq!(variables.get("a"), ArithmeticValue::Set(PartialText::fully_unknown(Needs::Budget)));
+        assert_eq!(variables.get("a"), ArithmeticVariableValue::Set(PartialText::fully_unknown(Needs::Budget)));
     }
 }

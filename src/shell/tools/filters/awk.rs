@@ -41,14 +41,14 @@ pub(super) fn simulate_awk(arguments: &[PartialText], input: &PartialText, needs
 
 /// A parsed awk program with one rule: the lines that it selects, and what it prints for each.
 struct AwkProgram {
-    selector: LineSelector,
+    selector: AwkRulePattern,
     separator: FieldSeparator,
     /// The arguments of `print`, each a concatenation of items. If there are none, the whole line is printed.
     items: Vec<Vec<PrintItem>>,
     exits: bool,
 }
 
-enum LineSelector {
+enum AwkRulePattern {
     All,
     Match(Regex, bool),
     /// `NR==n` selects the line with this number.
@@ -71,9 +71,9 @@ impl AwkProgram {
             Some(separator) => FieldSeparator::parse(separator.as_known_str()?)?,
             None => FieldSeparator::Blanks,
         };
-        let (guard, rest) = LineSelector::parse_prefix(program.trim())?;
+        let (guard, rest) = AwkRulePattern::split_off_from_program_start(program.trim())?;
         let rest = rest.trim();
-        if rest.is_empty() && !matches!(guard, LineSelector::All) {
+        if rest.is_empty() && !matches!(guard, AwkRulePattern::All) {
             return Some(Self { selector: guard, separator, items: Vec::new(), exits: false });
         }
         let action = rest.strip_prefix('{')?.strip_suffix('}')?.trim().trim_end_matches(';').trim();
@@ -95,16 +95,16 @@ impl AwkProgram {
                 return None;
             }
             match self.selector.test_line(line, index + 1) {
-                LineSelection::Yes if line.is_exactly_one_line() => {
-                    self.print_items_for_line(&mut output, &line.text, needs);
+                AwkPatternMatch::Yes if line.is_exactly_one_line() => {
+                    self.append_print_output_for_line(&mut output, &line.text, needs);
                 }
-                LineSelection::No => continue,
+                AwkPatternMatch::No => continue,
                 // With `exit` or `NR==n`, the program prints at most one line.
-                _ if self.exits || matches!(self.selector, LineSelector::LineNumber(_)) => {
+                _ if self.exits || matches!(self.selector, AwkRulePattern::LineNumber(_)) => {
                     output.push_text(&make_unknown_text(TextShape::Ended, needs));
                     break;
                 }
-                LineSelection::UnknownFromHere => return None,
+                AwkPatternMatch::UnknownFromHere => return None,
                 _ if has_at_most_one_line(&line.text) => output.push_text(&make_unknown_text(TextShape::Ended, needs)),
                 _ => output.push_text(&make_unknown_text(TextShape::Any, needs)),
             }
@@ -125,7 +125,7 @@ impl AwkProgram {
         sizes.sum::<usize>().max(whole)
     }
 
-    fn print_items_for_line(&self, output: &mut PartialText, line: &PartialText, needs: &Needs) {
+    fn append_print_output_for_line(&self, output: &mut PartialText, line: &PartialText, needs: &Needs) {
         if self.items.is_empty() {
             output.push_text(line);
         }
@@ -175,7 +175,7 @@ impl FieldSeparator {
 
 /// The result of testing a line against the pattern of an awk rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum LineSelection {
+enum AwkPatternMatch {
     Yes,
     No,
     Unknown,
@@ -184,7 +184,7 @@ enum LineSelection {
     UnknownFromHere,
 }
 
-impl From<Option<bool>> for LineSelection {
+impl From<Option<bool>> for AwkPatternMatch {
     fn from(holds: Option<bool>) -> Self {
         match holds {
             Some(true) => Self::Yes,
@@ -194,8 +194,8 @@ impl From<Option<bool>> for LineSelection {
     }
 }
 
-impl LineSelector {
-    fn parse_prefix(program: &str) -> Option<(Self, &str)> {
+impl AwkRulePattern {
+    fn split_off_from_program_start(program: &str) -> Option<(Self, &str)> {
         if program.starts_with('{') {
             return Some((Self::All, program));
         }
@@ -210,16 +210,16 @@ impl LineSelector {
         Some((Self::Match(Regex::new(&expression, RegexSyntax::Extended)?, is_negated), rest))
     }
 
-    fn test_line(&self, line: &TextLine, line_number: usize) -> LineSelection {
+    fn test_line(&self, line: &TextLine, line_number: usize) -> AwkPatternMatch {
         match self {
-            Self::All => LineSelection::Yes,
-            Self::LineNumber(_) if !line.is_exactly_one_line() => LineSelection::UnknownFromHere,
+            Self::All => AwkPatternMatch::Yes,
+            Self::LineNumber(_) if !line.is_exactly_one_line() => AwkPatternMatch::UnknownFromHere,
             Self::LineNumber(wanted) => Some(*wanted == line_number).into(),
             Self::Match(regex, is_negated) if line.is_exactly_one_line() => {
                 regex.is_match(&line.text).map(|matches| matches != *is_negated).into()
             }
-            Self::Match(regex, false) if !regex.may_match_ignoring_anchors(&line.text) => LineSelection::No,
-            Self::Match(..) => LineSelection::Unknown,
+            Self::Match(regex, false) if !regex.may_match_ignoring_anchors(&line.text) => AwkPatternMatch::No,
+            Self::Match(..) => AwkPatternMatch::Unknown,
         }
     }
 }

@@ -4,7 +4,7 @@ use crate::needs::Needs;
 use crate::shell::text::PartialText;
 use crate::shell::tools::filtered::CommandOutput;
 use crate::shell::tools::symbols::{Symbol, join_symbols, split_into_symbols};
-use crate::shell::tools::unseen::{make_unknown_text, shape_of_any_substring};
+use crate::shell::tools::unseen::{make_unknown_text, shape_covering_every_substring};
 
 pub(super) fn simulate_basename(arguments: &[PartialText], needs: &Needs) -> Option<CommandOutput> {
     let (path, suffix) = match operands_if_no_options(arguments)? {
@@ -16,12 +16,12 @@ pub(super) fn simulate_basename(arguments: &[PartialText], needs: &Needs) -> Opt
         None => Some(name),
         Some(suffix) => without_suffix(&name, suffix.as_known_str()?),
     });
-    Some(CommandOutput::success(format_result_or_unknown_line(name, path, needs)))
+    Some(CommandOutput::success(format_path_part_as_line_or_unknown(name, path, needs)))
 }
 
 pub(super) fn simulate_dirname(arguments: &[PartialText], needs: &Needs) -> Option<CommandOutput> {
     let [path] = operands_if_no_options(arguments)? else { return None };
-    Some(CommandOutput::success(format_result_or_unknown_line(find_parent_folder(path), path, needs)))
+    Some(CommandOutput::success(format_path_part_as_line_or_unknown(find_parent_folder(path), path, needs)))
 }
 
 /// Returns the operands; `None` if any argument may be an option.
@@ -33,12 +33,12 @@ fn operands_if_no_options(arguments: &[PartialText]) -> Option<&[PartialText]> {
     }
 }
 
-fn format_result_or_unknown_line(
+fn format_path_part_as_line_or_unknown(
     known_part: Option<PartialText>,
     whole_path: &PartialText,
     needs: &Needs,
 ) -> PartialText {
-    let mut line = known_part.unwrap_or_else(|| make_unknown_text(shape_of_any_substring(whole_path), needs));
+    let mut line = known_part.unwrap_or_else(|| make_unknown_text(shape_covering_every_substring(whole_path), needs));
     line.push_str("\n");
     line
 }

@@ -18,7 +18,7 @@ pub(super) fn simulate_wc(arguments: &[PartialText], input: &PartialText, needs:
     let options = parse_wc_options(arguments)?;
     let [(letter, _)] = options.letters.as_slice() else { return None };
     let count = match letter {
-        'l' => count_lines(input),
+        'l' => count_line_breaks_if_known(input),
         'c' => input.as_known_str().map(str::len),
         'w' => input.as_known_str().filter(|known| known.is_ascii()).map(count_words),
         _ => return None,
@@ -38,7 +38,7 @@ pub(super) fn simulate_wc(arguments: &[PartialText], input: &PartialText, needs:
 }
 
 /// Counts the line breaks in `text`; `None` if an unknown piece may contain one.
-fn count_lines(text: &PartialText) -> Option<usize> {
+fn count_line_breaks_if_known(text: &PartialText) -> Option<usize> {
     let mut count = 0;
     for piece in text.pieces() {
         match piece {

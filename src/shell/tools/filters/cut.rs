@@ -48,9 +48,9 @@ pub(super) fn simulate_cut(arguments: &[PartialText], input: &PartialText, needs
 }
 
 /// The first and last position of each range that `cut` selects, sorted.
-type Ranges = Vec<(usize, usize)>;
+type InclusivePositionRanges = Vec<(usize, usize)>;
 
-fn parse_range_list(list: &str) -> Option<Ranges> {
+fn parse_range_list(list: &str) -> Option<InclusivePositionRanges> {
     let mut ranges = Vec::new();
     for part in list.split(',') {
         let number = |digits: &str| digits.parse::<usize>().ok().filter(|_| !digits.starts_with('+'));
@@ -70,7 +70,7 @@ fn parse_range_list(list: &str) -> Option<Ranges> {
     Some(ranges)
 }
 
-fn is_position_in_ranges(ranges: &Ranges, position: usize) -> bool {
+fn is_position_in_ranges(ranges: &InclusivePositionRanges, position: usize) -> bool {
     ranges.iter().any(|(first, last)| (*first..=*last).contains(&position))
 }
 
@@ -82,7 +82,7 @@ fn parse_delimiter(delimiter: &str) -> Option<char> {
 
 /// Returns the characters that the output of `cut` can contain, for a `line` whose unknown text may be empty or span
 /// several lines.
-fn output_shape_for_uncertain_line(line: &TextLine) -> TextShape {
+fn output_shape_if_line_count_is_unknown(line: &TextLine) -> TextShape {
     if has_at_most_one_line(&line.text) { TextShape::Ended } else { TextShape::Any }
 }
 
@@ -90,7 +90,7 @@ fn output_shape_for_uncertain_line(line: &TextLine) -> TextShape {
 #[derive(Clone, Copy)]
 struct FieldSelection<'r> {
     delimiter: char,
-    ranges: &'r Ranges,
+    ranges: &'r InclusivePositionRanges,
     /// True with `-s`, which drops the lines that have no delimiter.
     is_only_delimited: bool,
 }
@@ -98,7 +98,7 @@ struct FieldSelection<'r> {
 fn append_selected_fields(output: &mut PartialText, line: &TextLine, selection: FieldSelection<'_>, needs: &Needs) {
     let FieldSelection { delimiter, ranges, is_only_delimited } = selection;
     if !line.is_exactly_one_line() {
-        output.push_text(&make_unknown_text(output_shape_for_uncertain_line(line), needs));
+        output.push_text(&make_unknown_text(output_shape_if_line_count_is_unknown(line), needs));
         return;
     }
     let fields = LineFields::split_at_delimiter(&line.text, delimiter);
@@ -148,9 +148,14 @@ fn append_selected_fields(output: &mut PartialText, line: &TextLine, selection: 
     output.push_str("\n");
 }
 
-fn append_selected_characters(output: &mut PartialText, line: &TextLine, ranges: &Ranges, needs: &Needs) {
+fn append_selected_characters(
+    output: &mut PartialText,
+    line: &TextLine,
+    ranges: &InclusivePositionRanges,
+    needs: &Needs,
+) {
     if !line.is_exactly_one_line() {
-        output.push_text(&make_unknown_text(output_shape_for_uncertain_line(line), needs));
+        output.push_text(&make_unknown_text(output_shape_if_line_count_is_unknown(line), needs));
         return;
     }
     let known = line.text.known_prefix();

@@ -17,7 +17,7 @@ pub(super) fn find_input_file_indices(program: &str, arguments: &[PartialText]) 
 }
 
 /// The number of lines or bytes that `head` or `tail` prints.
-enum PrintCount {
+enum HeadOrTailAmount {
     /// The number of lines or bytes that `head` prints from the start, or `tail` from the end.
     Count(usize),
     /// The number of lines or bytes that are left out: 1 for `head -n -1`, and 2 for `tail -n +3`.
@@ -44,35 +44,35 @@ pub(super) fn simulate_head_or_tail(
     }
     let amount = match options.option_value('n') {
         Some(amount) => parse_count_argument(is_head, amount.as_known_str()?)?,
-        None => PrintCount::Count(10),
+        None => HeadOrTailAmount::Count(10),
     };
     let lines = split_into_lines(input);
     Some(CommandOutput::success(match (is_head, amount) {
-        (true, PrintCount::Count(count)) => take_first_lines(lines.iter(), count, needs),
-        (true, PrintCount::AllBut(count)) => skip_last_lines(&lines, count, needs),
-        (false, PrintCount::Count(count)) => take_last_lines(&lines, count, needs),
-        (false, PrintCount::AllBut(count)) => skip_first_lines(&lines, count, needs),
+        (true, HeadOrTailAmount::Count(count)) => take_first_lines(lines.iter(), count, needs),
+        (true, HeadOrTailAmount::AllBut(count)) => skip_last_lines(&lines, count, needs),
+        (false, HeadOrTailAmount::Count(count)) => take_last_lines(&lines, count, needs),
+        (false, HeadOrTailAmount::AllBut(count)) => skip_first_lines(&lines, count, needs),
     }))
 }
 
-fn parse_count_argument(is_head: bool, amount: &str) -> Option<PrintCount> {
+fn parse_count_argument(is_head: bool, amount: &str) -> Option<HeadOrTailAmount> {
     let sign = if is_head { '-' } else { '+' };
     let (is_rest, digits) = amount.strip_prefix(sign).map_or((false, amount), |digits| (true, digits));
     // `tail -n -5` means `tail -n 5`. The implementations disagree on `+0`.
     let digits = if is_head || is_rest { digits } else { digits.strip_prefix('-').unwrap_or(digits) };
     let count: usize = digits.parse().ok().filter(|_| is_unsigned_integer(digits))?;
     match (is_rest, is_head) {
-        (false, _) => Some(PrintCount::Count(count)),
-        (true, true) => Some(PrintCount::AllBut(count)),
-        (true, false) => Some(PrintCount::AllBut(count.checked_sub(1)?)),
+        (false, _) => Some(HeadOrTailAmount::Count(count)),
+        (true, true) => Some(HeadOrTailAmount::AllBut(count)),
+        (true, false) => Some(HeadOrTailAmount::AllBut(count.checked_sub(1)?)),
     }
 }
 
-fn take_head_or_tail_bytes(is_head: bool, amount: &PrintCount, input: &PartialText) -> Option<CommandOutput> {
+fn take_head_or_tail_bytes(is_head: bool, amount: &HeadOrTailAmount, input: &PartialText) -> Option<CommandOutput> {
     let known = input.as_known_str()?;
     let taken = match amount {
-        PrintCount::Count(count) => (*count).min(known.len()),
-        PrintCount::AllBut(count) => known.len().saturating_sub(*count),
+        HeadOrTailAmount::Count(count) => (*count).min(known.len()),
+        HeadOrTailAmount::AllBut(count) => known.len().saturating_sub(*count),
     };
     let part = if is_head { known.get(..taken)? } else { known.get(known.len() - taken..)? };
     Some(CommandOutput::success(part))

@@ -42,7 +42,7 @@ pub(crate) fn simulate_envsubst(
                     rest = after;
                 }
                 VariableReference::Name(..) | VariableReference::NoName => output.push_str("$"),
-                VariableReference::Unknown => return finish_with_unknown_suffix(output, &needs),
+                VariableReference::Unknown => return append_unknown_text_and_succeed(output, &needs),
             },
             Symbol::Char(_) => {
                 let end = rest.iter().position(|symbol| !matches!(symbol, Symbol::Char(letter) if *letter != '$'));
@@ -55,13 +55,13 @@ pub(crate) fn simulate_envsubst(
                 output.push_piece(&TextPiece::Unknown(unknown.clone()));
             }
             // The unknown piece may contain a `$` and the start of a variable name.
-            Symbol::UnknownText(_) => return finish_with_unknown_suffix(output, &needs),
+            Symbol::UnknownText(_) => return append_unknown_text_and_succeed(output, &needs),
         }
     }
     CommandOutput::success(output)
 }
 
-fn finish_with_unknown_suffix(mut output: PartialText, needs: &Needs) -> CommandOutput {
+fn append_unknown_text_and_succeed(mut output: PartialText, needs: &Needs) -> CommandOutput {
     output.push_text(&make_unknown_text(TextShape::Any, needs));
     CommandOutput::success(output)
 }

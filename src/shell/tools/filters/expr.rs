@@ -107,7 +107,7 @@ impl ExprParser<'_> {
     fn evaluate_regex_match(&mut self) -> Option<String> {
         let mut lhs = self.evaluate_primary_expression()?;
         while self.try_consume_operator(":") {
-            lhs = first_group_or_match_length(&lhs, &self.evaluate_primary_expression()?)?;
+            lhs = capture_first_group_or_measure_prefix_match(&lhs, &self.evaluate_primary_expression()?)?;
         }
         Some(lhs)
     }
@@ -166,7 +166,7 @@ fn is_empty_or_zero(value: &str) -> Option<bool> {
 
 /// Matches the regex `expression` at the start of `string`, as the `:` of `expr` does. Returns the first group, or the
 /// length of the match if there is no group; `None` if the result is unknown.
-fn first_group_or_match_length(string: &str, expression: &str) -> Option<String> {
+fn capture_first_group_or_measure_prefix_match(string: &str, expression: &str) -> Option<String> {
     if expression.starts_with(['^', '*']) || !string.is_ascii() {
         return None;
     }

@@ -180,7 +180,7 @@ impl GrepRun<'_> {
         self.processed_bytes += line.text.size_in_bytes() + 1;
         match is_selected {
             // The unknown text may span several lines, of which any number may be selected.
-            Some(true) if !line.is_exactly_one_line() => self.print_unknown_for_undecided_line(),
+            Some(true) if !line.is_exactly_one_line() => self.print_unknown_for_line_that_may_be_selected(),
             Some(true) => {
                 self.selected_count += 1;
                 if self.options.has_option('o') {
@@ -191,7 +191,7 @@ impl GrepRun<'_> {
                 self.output.push_str("\n");
             }
             Some(false) => {}
-            None => self.print_unknown_for_undecided_line(),
+            None => self.print_unknown_for_line_that_may_be_selected(),
         }
         Some(())
     }
@@ -220,7 +220,7 @@ impl GrepRun<'_> {
                 RegexSearchResult::Unknown => return None,
             };
             let (start, end) = regex_match.span;
-            steps += regex.count_bytes_scanned(line, from, &regex_match);
+            steps += regex.estimate_bytes_scanned_to_find_match(line, from, &regex_match);
             if start == end || steps > MAX_SCANS_PER_BYTE * (line.len() + 64) {
                 return None;
             }
@@ -231,7 +231,7 @@ impl GrepRun<'_> {
         Some(())
     }
 
-    fn print_unknown_for_undecided_line(&mut self) {
+    fn print_unknown_for_line_that_may_be_selected(&mut self) {
         self.has_undecided_line = true;
         self.output.push_text(&make_unknown_text(TextShape::Any, self.needs));
     }

@@ -66,10 +66,15 @@ pub(crate) fn run_filter(program: &str, arguments: &[PartialText], input: &Parti
         _ if is_awk(program) => Some(awk::simulate_awk(arguments, input, &needs)?),
         _ => return None,
     };
-    Some(filtered.map_or_else(|| CommandOutput::unknown(&needs), |filtered| limit_output_size(filtered, &needs)))
+    Some(
+        filtered.map_or_else(
+            || CommandOutput::unknown(&needs),
+            |filtered| make_output_unknown_if_too_large(filtered, &needs),
+        ),
+    )
 }
 
-fn limit_output_size(filtered: CommandOutput, needs: &Needs) -> CommandOutput {
+fn make_output_unknown_if_too_large(filtered: CommandOutput, needs: &Needs) -> CommandOutput {
     CommandOutput { output: replace_with_unknown_if_too_large(filtered.output, needs), status: filtered.status }
 }
 

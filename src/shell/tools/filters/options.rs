@@ -13,7 +13,7 @@ pub(super) struct FilterOptions {
 
 /// The argument that contains the value of an option.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ValuePosition {
+enum OptionValuePosition {
     /// The value is in the same word as the option, or the option takes no value.
     SameWord,
     NextWord,
@@ -51,7 +51,7 @@ impl FilterOptions {
                 options.letters.push((letter, digits.into()));
                 continue;
             }
-            if options.parse_option_word(word, flag_letters, value_letters)? == ValuePosition::NextWord {
+            if options.parse_option_word(word, flag_letters, value_letters)? == OptionValuePosition::NextWord {
                 let (_, value) = options.letters.last_mut()?;
                 *value = arguments.get(index)?.clone();
                 index += 1;
@@ -67,13 +67,14 @@ impl FilterOptions {
         word: &PartialText,
         flag_letters: &str,
         value_letters: &str,
-    ) -> Option<ValuePosition> {
+    ) -> Option<OptionValuePosition> {
         let letters = word.known_prefix().strip_prefix('-')?;
         for (index, letter) in letters.char_indices() {
             if value_letters.contains(letter) {
                 let mut value = PartialText::from(letters.get(index + letter.len_utf8()..)?);
                 word.pieces().iter().skip(1).for_each(|piece| value.push_piece(piece));
-                let position = if value.is_empty() { ValuePosition::NextWord } else { ValuePosition::SameWord };
+                let position =
+                    if value.is_empty() { OptionValuePosition::NextWord } else { OptionValuePosition::SameWord };
                 self.letters.push((letter, value));
                 return Some(position);
             }
@@ -83,7 +84,7 @@ impl FilterOptions {
             self.letters.push((letter, PartialText::default()));
         }
         // An unknown rest of the word would contain more options, so the whole word must be known.
-        word.as_known_str().map(|_| ValuePosition::SameWord)
+        word.as_known_str().map(|_| OptionValuePosition::SameWord)
     }
 
     /// Returns true if the option `letter` is given.

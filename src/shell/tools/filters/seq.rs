@@ -23,24 +23,28 @@ pub(super) fn simulate_seq(arguments: &[PartialText]) -> Option<CommandOutput> {
         return None;
     }
     let (first, step, last) = match words {
-        [last] => (1, 1, parse_number(last)?),
-        [first, last] => (parse_number(first)?, 1, parse_number(last)?),
-        [first, step, last] => (parse_number(first)?, parse_nonzero_step(step)?, parse_number(last)?),
+        [last] => (1, 1, parse_unsigned_without_leading_zeros(last)?),
+        [first, last] => (parse_unsigned_without_leading_zeros(first)?, 1, parse_unsigned_without_leading_zeros(last)?),
+        [first, step, last] => (
+            parse_unsigned_without_leading_zeros(first)?,
+            parse_nonzero_step(step)?,
+            parse_unsigned_without_leading_zeros(last)?,
+        ),
         _ => return None,
     };
     format_sequence(first, step, last, separator).map(CommandOutput::success)
 }
 
 /// Parses a number of up to 15 digits; `None` if it has leading zeros, or a sign, which `seq` could read as an option.
-fn parse_number(word: &str) -> Option<i64> {
+fn parse_unsigned_without_leading_zeros(word: &str) -> Option<i64> {
     let is_plain = is_unsigned_integer(word) && word.len() < 16 && (word == "0" || !word.starts_with('0'));
     if is_plain { word.parse().ok() } else { None }
 }
 
 fn parse_nonzero_step(word: &str) -> Option<i64> {
     let step = match word.strip_prefix('-') {
-        Some(digits) => -parse_number(digits)?,
-        None => parse_number(word)?,
+        Some(digits) => -parse_unsigned_without_leading_zeros(digits)?,
+        None => parse_unsigned_without_leading_zeros(word)?,
     };
     (step != 0).then_some(step)
 }

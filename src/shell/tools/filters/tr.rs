@@ -86,7 +86,7 @@ impl TranslationTable {
         Some(table)
     }
 
-    fn translate_char(&self, letter: char) -> Option<char> {
+    fn translate_or_delete_char(&self, letter: char) -> Option<char> {
         match usize::try_from(u32::from(letter)).ok().and_then(|code| self.ascii.get(code)) {
             Some(replacement) => *replacement,
             None if self.deletes_non_ascii => None,
@@ -111,7 +111,7 @@ impl TranslationTable {
                         if !letter.is_ascii() && self.squeezes_non_ascii {
                             return PartialText::fully_unknown(needs.clone());
                         }
-                        let Some(replacement) = self.translate_char(letter) else { continue };
+                        let Some(replacement) = self.translate_or_delete_char(letter) else { continue };
                         if last == Some(replacement) && self.squeezes_repeats_of(replacement) {
                             continue;
                         }
@@ -136,28 +136,31 @@ impl TranslationTable {
         let letters = || ('\u{1}'..='\u{7f}').filter(|letter| unknown.shape.may_contain(*letter));
         let may_be_non_ascii = unknown.shape != TextShape::Word;
         if letters().any(|letter| self.squeezes_repeats_of(letter))
-            || letters().filter_map(|letter| self.translate_char(letter)).any(|letter| self.squeezes_repeats_of(letter))
+            || letters()
+                .filter_map(|letter| self.translate_or_delete_char(letter))
+                .any(|letter| self.squeezes_repeats_of(letter))
             || (may_be_non_ascii && self.squeezes_non_ascii)
         {
             return None;
         }
-        let is_unchanged = letters().all(|letter| self.translate_char(letter) == Some(letter))
+        let is_unchanged = letters().all(|letter| self.translate_or_delete_char(letter) == Some(letter))
             && !(may_be_non_ascii && self.deletes_non_ascii);
         if is_unchanged {
             return Some(unknown.clone());
         }
-        let replacements: Option<String> = letters().map(|letter| self.translate_char(letter)).collect();
+        let replacements: Option<String> = letters().map(|letter| self.translate_or_delete_char(letter)).collect();
         let is_word = unknown.shape == TextShape::Word
             && replacements.is_some_and(|replacements| {
                 replacements.chars().all(|replacement| TextShape::Word.may_contain(replacement))
             })
-            && !letters()
-                .any(|letter| unknown.shape.may_begin_with(letter) && self.translate_char(letter) == Some('-'));
+            && !letters().any(|letter| {
+                unknown.shape.may_begin_with(letter) && self.translate_or_delete_char(letter) == Some('-')
+            });
         let shape = if is_word {
             TextShape::Word
-        } else if letters().any(|letter| self.translate_char(letter) == Some('\n')) {
+        } else if letters().any(|letter| self.translate_or_delete_char(letter) == Some('\n')) {
             TextShape::Any
-        } else if letters().any(|letter| self.translate_char(letter).is_some_and(char::is_whitespace))
+        } else if letters().any(|letter| self.translate_or_delete_char(letter).is_some_and(char::is_whitespace))
             || unknown.shape > TextShape::Line
         {
             TextShape::Line

@@ -1,10 +1,10 @@
 use proptest::prelude::*;
 
-use super::{arbitrary_known_text, check_random_samples, run_in_real_shells};
+use super::{arbitrary_known_text, check_samples_and_assert_enough_results_known, run_in_real_shells};
 use crate::shell::dialect::Dialect;
 use crate::shell::text::PartialText;
 use crate::shell::tools::arithmetic::tests::Set;
-use crate::shell::tools::arithmetic::{ArithmeticValue, ArithmeticVariables, evaluate_arithmetic};
+use crate::shell::tools::arithmetic::{ArithmeticVariableValue, ArithmeticVariables, evaluate_arithmetic};
 
 const VALUES: &[&str] =
     &["", "0", "5", "-3", "010", "0x1F", "08", "b", "a+1", " 7 ", "x", "9223372036854775807", "1 2", "--4"];
@@ -59,7 +59,7 @@ const TOKENS: &[&str] = &[
 ];
 
 /// Generates an arithmetic expression that is valid in all shells.
-fn portable_expression() -> impl Strategy<Value = String> {
+fn arbitrary_expression_valid_in_all_shells() -> impl Strategy<Value = String> {
     let leaf = prop::sample::select(&["0", "1", "2", "7", "010", "0x1F", "63", "a", "b", "c", "1000000"][..])
         .prop_map(str::to_owned);
     leaf.prop_recursive(4, 24, 3, |inner| {
@@ -80,12 +80,12 @@ fn portable_expression() -> impl Strategy<Value = String> {
 }
 
 /// Generates an arithmetic expression that also uses bash's extensions.
-fn bash_expression() -> impl Strategy<Value = String> {
+fn arbitrary_expression_with_bash_extensions() -> impl Strategy<Value = String> {
     let part = prop::sample::select(&["a++", "--b", "2 ** 3", "(1, 2)", "2#11", "a", "-b ** 2", "c-- + 1"][..]);
-    (portable_expression(), part).prop_map(|(first, second)| format!("{first} + {second}"))
+    (arbitrary_expression_valid_in_all_shells(), part).prop_map(|(first, second)| format!("{first} + {second}"))
 }
 
-fn compare_with_shells(expression: &str, values: &[String], dialect: Dialect) -> Option<bool> {
+fn assert_shells_agree_and_report_if_known(expression: &str, values: &[String], dialect: Dialect) -> Option<bool> {
     let mut variables = Set::default();
     for (name, value) in ["a", "b"].into_iter().zip(values) {
         variables.0.insert(name.to_owned(), value.as_str().into());
@@ -112,9 +112,9 @@ fn compare_with_shells(expression: &str, values: &[String], dialect: Dialect) ->
         }
         for (name, real) in ["a", "b", "c"].into_iter().zip(&parts[1..]) {
             let text = match variables.get(name) {
-                ArithmeticValue::Set(text) => text,
-                ArithmeticValue::Unset => PartialText::default(),
-                ArithmeticValue::Unknown => continue,
+                ArithmeticVariableValue::Set(text) => text,
+                ArithmeticVariableValue::Unset => PartialText::default(),
+                ArithmeticVariableValue::Unknown => continue,
             };
             assert!(text.may_equal(real), "{expression} {values:?} leaves {name} as {text:?}, but it is {real}");
         }
@@ -122,37 +122,45 @@ fn compare_with_shells(expression: &str, values: &[String], dialect: Dialect) ->
     Some(value.is_some())
 }
 
-fn variable_values(candidates: &'static [&'static str]) -> impl Strategy<Value = Vec<String>> {
+fn arbitrary_values_for_two_variables(candidates: &'static [&'static str]) -> impl Strategy<Value = Vec<String>> {
     prop::collection::vec(arbitrary_known_text(candidates, 1), 2)
 }
 
 #[test]
 fn expressions_agree_with_the_shells() {
-    check_random_samples(
-        (portable_expression(), variable_values(&["0", "5", "-3", "12"])),
+    check_samples_and_assert_enough_results_known(
+        (arbitrary_expression_valid_in_all_shells(), arbitrary_values_for_two_variables(&["0", "5", "-3", "12"])),
         70,
-        |(expression, values)| compare_with_shells(&expression, &values, Dialect::Posix),
+        |(expression, values)| assert_shells_agree_and_report_if_known(&expression, &values, Dialect::Posix),
     );
-    check_random_samples((portable_expression(), variable_values(VALUES)), 25, |(expression, values)| {
-        compare_with_shells(&expression, &values, Dialect::Posix)
-    });
+    check_samples_and_assert_enough_results_known(
+        (arbitrary_expression_valid_in_all_shells(), arbitrary_values_for_two_variables(VALUES)),
+        25,
+        |(expression, values)| assert_shells_agree_and_report_if_known(&expression, &values, Dialect::Posix),
+    );
 }
 
 #[test]
 fn bash_expressions_agree_with_bash() {
-    check_random_samples((bash_expression(), variable_values(&["0", "5", "-3", "12"])), 60, |(expression, values)| {
-        compare_with_shells(&expression, &values, Dialect::Bash)
-    });
-    check_random_samples((bash_expression(), variable_values(VALUES)), 20, |(expression, values)| {
-        compare_with_shells(&expression, &values, Dialect::Bash)
-    });
+    check_samples_and_assert_enough_results_known(
+        (arbitrary_expression_with_bash_extensions(), arbitrary_values_for_two_variables(&["0", "5", "-3", "12"])),
+        60,
+        |(expression, values)| assert_shells_agree_and_report_if_known(&expression, &values, Dialect::Bash),
+    );
+    check_samples_and_assert_enough_results_known(
+        (arbitrary_expression_with_bash_extensions(), arbitrary_values_for_two_variables(VALUES)),
+        20,
+        |(expression, values)| assert_shells_agree_and_report_if_known(&expression, &values, Dialect::Bash),
+    );
 }
 
 #[test]
 fn random_token_sequences_agree_with_the_shells() {
     for dialect in [Dialect::Posix, Dialect::Bash] {
-        check_random_samples((arbitrary_known_text(TOKENS, 5), variable_values(VALUES)), 0, |(expression, values)| {
-            compare_with_shells(&expression, &values, dialect)
-        });
+        check_samples_and_assert_enough_results_known(
+            (arbitrary_known_text(TOKENS, 5), arbitrary_values_for_two_variables(VALUES)),
+            0,
+            |(expression, values)| assert_shells_agree_and_report_if_known(&expression, &values, dialect),
+        );
     }
 }

@@ -7,16 +7,16 @@ use std::cell::Cell;
 use proptest::prelude::*;
 
 use super::test::RealFiles;
-use super::{TextSample, arbitrary_unknown_piece, check_random_samples};
+use super::{PartialTextWithRealValue, arbitrary_unknown_piece, check_samples_and_assert_enough_results_known};
 use crate::shell::dialect::Dialect;
 use crate::shell::syntax::ReplaceScope;
 use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 use crate::shell::tools::arithmetic::evaluate_arithmetic;
 use crate::shell::tools::arithmetic::tests::Set;
-use crate::shell::tools::condition::{ConditionWord, evaluate_condition};
+use crate::shell::tools::condition::{DoubleBracketWord, evaluate_double_bracket_condition};
 use crate::shell::tools::echo::simulate_echo;
 use crate::shell::tools::filters::{find_input_file_indices, run_filter, simulate_envsubst};
-use crate::shell::tools::pattern::{ExpandedWordPart, MatchLength, Pattern, RemovalSide};
+use crate::shell::tools::pattern::{ExpandedWordPart, Pattern, RemovalSide, ShortestOrLongest};
 use crate::shell::tools::printf::evaluate_printf;
 use crate::shell::tools::sed::SedCall;
 use crate::shell::tools::split::split_into_fields;
@@ -26,7 +26,7 @@ const FILTERS: [&str; 14] =
     ["grep", "egrep", "fgrep", "tr", "cut", "head", "tail", "basename", "dirname", "seq", "expr", "wc", "awk", "none"];
 
 /// Runs every simulated command and expansion with these arguments and this input.
-fn run_every_tool(words: &[PartialText], input: &PartialText) {
+fn run_every_simulated_tool(words: &[PartialText], input: &PartialText) {
     let mut variables = Set::default();
     for dialect in [Dialect::Posix, Dialect::Bash] {
         simulate_echo(words, dialect);
@@ -39,22 +39,22 @@ fn run_every_tool(words: &[PartialText], input: &PartialText) {
         let pattern = Pattern::new(&fragments, dialect);
         pattern.matches(input);
         for end in [RemovalSide::Prefix, RemovalSide::Suffix] {
-            pattern.remove_prefix_or_suffix(input, end, MatchLength::Shortest);
-            pattern.remove_prefix_or_suffix(input, end, MatchLength::Longest);
+            pattern.remove_prefix_or_suffix(input, end, ShortestOrLongest::Shortest);
+            pattern.remove_prefix_or_suffix(input, end, ShortestOrLongest::Longest);
         }
         pattern.replace_matches(input, ReplaceScope::All, &"x".into());
         pattern.replace_matches(input, ReplaceScope::End, &"x".into());
         split_into_fields(&fragments, " \t\n");
         split_into_fields(&[ExpandedWordPart::from_unquoted_expansion(input.clone())], ",é ");
     }
-    let condition: Vec<ConditionWord> = words
+    let condition: Vec<DoubleBracketWord> = words
         .iter()
-        .map(|word| ConditionWord {
+        .map(|word| DoubleBracketWord {
             fragments: vec![ExpandedWordPart::from_unquoted_literal(word.clone())],
             is_bare: true,
         })
         .collect();
-    evaluate_condition(&condition, &RealFiles, &mut variables);
+    evaluate_double_bracket_condition(&condition, &RealFiles, &mut variables);
     if let Some(program) = SedCall::parse_arguments(words).and_then(|call| call.program) {
         program.apply_to_text(input);
     }
@@ -67,24 +67,28 @@ fn run_every_tool(words: &[PartialText], input: &PartialText) {
 
 #[test]
 fn no_text_causes_a_panic() {
-    let piece = || prop_oneof![3 => ".{0,6}".prop_map(|text: String| TextSample::from_known(&text)), 1 => arbitrary_unknown_piece()];
+    let piece = || prop_oneof![3 => ".{0,6}".prop_map(|text: String| PartialTextWithRealValue::from_known(&text)), 1 => arbitrary_unknown_piece()];
     let text = move || {
         prop::collection::vec(piece(), 0..4).prop_map(|pieces| {
-            let mut sample = TextSample::default();
+            let mut sample = PartialTextWithRealValue::default();
             for piece in &pieces {
                 sample.push(piece);
             }
             sample.text
         })
     };
-    check_random_samples((prop::collection::vec(text(), 0..5), text()), 0, |(words, input)| {
-        run_every_tool(&words, &input);
-        None
-    });
+    check_samples_and_assert_enough_results_known(
+        (prop::collection::vec(text(), 0..5), text()),
+        0,
+        |(words, input)| {
+            run_every_simulated_tool(&words, &input);
+            None
+        },
+    );
 }
 
 /// Returns four long texts: one long line, many lines, and two with many unknown pieces.
-fn long_texts() -> [PartialText; 4] {
+fn make_long_stress_test_inputs() -> [PartialText; 4] {
     let many = 1 << 13;
     let mut unknown = PartialText::default();
     let mut stretches = PartialText::default();
@@ -115,13 +119,13 @@ fn long_texts_finish_quickly() {
         &["-n", "1000"],
     ];
     let ended = Cell::new(0);
-    for input in long_texts() {
+    for input in make_long_stress_test_inputs() {
         for words in calls {
             let words: Vec<PartialText> = words.iter().map(|word| PartialText::from(*word)).collect();
-            run_every_tool(&words, &input);
+            run_every_simulated_tool(&words, &input);
             ended.set(ended.get() + 1);
         }
-        run_every_tool(std::slice::from_ref(&input), &"a".into());
+        run_every_simulated_tool(std::slice::from_ref(&input), &"a".into());
     }
     assert_eq!(ended.get(), 48);
 }

@@ -1,11 +1,13 @@
 use proptest::prelude::*;
 
 use super::test::RealFiles;
-use super::{TextSample, arbitrary_sample, check_random_samples, run_in_real_shells};
+use super::{
+    PartialTextWithRealValue, arbitrary_sample, check_samples_and_assert_enough_results_known, run_in_real_shells,
+};
 use crate::shell::dialect::Dialect;
 use crate::shell::tools::arithmetic::ArithmeticVariables;
 use crate::shell::tools::arithmetic::tests::Set;
-use crate::shell::tools::condition::{ConditionWord, evaluate_condition};
+use crate::shell::tools::condition::{DoubleBracketWord, evaluate_double_bracket_condition};
 use crate::shell::tools::pattern::ExpandedWordPart;
 use crate::shell::tools::truth::ConditionResult;
 
@@ -13,8 +15,8 @@ use crate::shell::tools::truth::ConditionResult;
 #[derive(Debug, Clone)]
 enum Part {
     Bare(&'static str),
-    Expanded(TextSample),
-    Quoted(TextSample),
+    Expanded(PartialTextWithRealValue),
+    Quoted(PartialTextWithRealValue),
 }
 
 type Word = Vec<Part>;
@@ -67,7 +69,7 @@ fn arbitrary_condition() -> impl Strategy<Value = Vec<Word>> {
 
 #[test]
 fn conditions_agree_with_bash() {
-    check_random_samples(arbitrary_condition(), 60, |words| {
+    check_samples_and_assert_enough_results_known(arbitrary_condition(), 60, |words| {
         let mut script = "FIVE=5; [[".to_owned();
         let mut arguments = Vec::new();
         let mut condition_words = Vec::new();
@@ -98,12 +100,12 @@ fn conditions_agree_with_bash() {
                 }
             }
             let is_bare = word.iter().all(|part| matches!(part, Part::Bare(_)));
-            condition_words.push(ConditionWord { fragments, is_bare });
+            condition_words.push(DoubleBracketWord { fragments, is_bare });
         }
         script.push_str(" ]]");
         let mut variables = Set::default();
         variables.set("FIVE", Some(5));
-        let truth = evaluate_condition(&condition_words, &RealFiles, &mut variables);
+        let truth = evaluate_double_bracket_condition(&condition_words, &RealFiles, &mut variables);
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
         for real in run_in_real_shells(Dialect::Bash, &script, &arguments) {
             if let Some(is_true) = truth.is_success() {

@@ -2,8 +2,9 @@ use proptest::prelude::*;
 
 use super::sed::arbitrary_regex;
 use super::{
-    TextSample, arbitrary_known_text, arbitrary_sample, assert_output_possible, assert_status_possible,
-    check_random_samples, partial_texts, real_values, run_real_tool, run_system_and_busybox_tool,
+    PartialTextWithRealValue, arbitrary_known_text, arbitrary_sample, assert_prediction_allows_real_output,
+    assert_prediction_allows_real_status, check_samples_and_assert_enough_results_known, partial_texts, real_values,
+    run_real_tool, run_system_and_busybox_tool,
 };
 use crate::left_out::left_out;
 use crate::shell::text::PartialText;
@@ -14,46 +15,61 @@ const LINES: &[&str] = &[
     "12", "é",
 ];
 
-fn compare_with_real(program: &str, arguments: &[TextSample], input: &TextSample) -> Option<bool> {
+fn assert_real_tools_agree_and_report_if_known(
+    program: &str,
+    arguments: &[PartialTextWithRealValue],
+    input: &PartialTextWithRealValue,
+) -> Option<bool> {
     let filtered = filters::run_filter(program, &partial_texts(arguments), &input.text)?;
     for real in run_system_and_busybox_tool(program, &real_values(arguments), &input.real) {
-        assert_output_possible(&filtered.output, &real, &(program, arguments, input));
-        assert_status_possible(filtered.status, &real, &(program, arguments, input));
+        assert_prediction_allows_real_output(&filtered.output, &real, &(program, arguments, input));
+        assert_prediction_allows_real_status(filtered.status, &real, &(program, arguments, input));
     }
-    let is_known = input.is_known() && arguments.iter().all(TextSample::is_known);
+    let is_known = input.is_known() && arguments.iter().all(PartialTextWithRealValue::is_known);
     is_known.then(|| filtered.output.as_known_str().is_some())
 }
 
-fn compare_literal_call(program: &str, words: &[&str], input: &TextSample) -> Option<bool> {
-    let arguments: Vec<TextSample> = words.iter().map(|word| TextSample::from_known(word)).collect();
-    compare_with_real(program, &arguments, input)
+fn assert_literal_call_agrees_and_report_if_known(
+    program: &str,
+    words: &[&str],
+    input: &PartialTextWithRealValue,
+) -> Option<bool> {
+    let arguments: Vec<PartialTextWithRealValue> =
+        words.iter().map(|word| PartialTextWithRealValue::from_known(word)).collect();
+    assert_real_tools_agree_and_report_if_known(program, &arguments, input)
 }
 
 #[test]
 fn grep_agrees_with_real_tools() {
     let flags = prop::sample::select(&["-v", "-i", "-q", "-c", "-x", "-n", "-vc", "-m1", "-s", "-h", "-e", "--"][..]);
     let patterns = any::<bool>().prop_flat_map(|is_extended| (Just(is_extended), arbitrary_regex(is_extended)));
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (prop::option::of(flags), patterns, arbitrary_sample(LINES, 12)),
         75,
         |(flag, (is_extended, regex), input)| {
             let mut words = if is_extended { vec!["-E"] } else { Vec::new() };
             words.extend(flag);
             words.push(&regex);
-            compare_literal_call("grep", &words, &input)
+            assert_literal_call_agrees_and_report_if_known("grep", &words, &input)
         },
     );
-    check_random_samples((arbitrary_known_text(LINES, 3), arbitrary_sample(LINES, 12)), 60, |(literal, input)| {
-        compare_literal_call("grep", &["-F", "--", &literal], &input)?;
-        compare_literal_call("fgrep", &["-ix", "-e", &literal], &input)
-    });
+    check_samples_and_assert_enough_results_known(
+        (arbitrary_known_text(LINES, 3), arbitrary_sample(LINES, 12)),
+        60,
+        |(literal, input)| {
+            assert_literal_call_agrees_and_report_if_known("grep", &["-F", "--", &literal], &input)?;
+            assert_literal_call_agrees_and_report_if_known("fgrep", &["-ix", "-e", &literal], &input)
+        },
+    );
 }
 
 #[test]
 fn grep_only_matching_agrees_with_real_tools() {
-    check_random_samples((arbitrary_regex(true), arbitrary_sample(LINES, 12)), 50, |(regex, input)| {
-        compare_literal_call("grep", &["-oE", &regex], &input)
-    });
+    check_samples_and_assert_enough_results_known(
+        (arbitrary_regex(true), arbitrary_sample(LINES, 12)),
+        50,
+        |(regex, input)| assert_literal_call_agrees_and_report_if_known("grep", &["-oE", &regex], &input),
+    );
 }
 
 const COMMON_OF_TR: &[&[&str]] = &[
@@ -101,7 +117,7 @@ fn tr_agrees_with_real_tools() {
         "\\q",
     ];
     let flags = prop::sample::select(&["", "", "-d", "-s", "-c", "-cd", "-ds", "-C", "-cs"][..]);
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (
             flags,
             arbitrary_known_text(pieces, 3),
@@ -113,12 +129,12 @@ fn tr_agrees_with_real_tools() {
             let mut words = if flag.is_empty() { Vec::new() } else { vec![flag] };
             words.push(&first_set);
             words.extend(second_set.as_deref());
-            compare_literal_call("tr", &words, &input)
+            assert_literal_call_agrees_and_report_if_known("tr", &words, &input)
         },
     );
     let common = prop::sample::select(COMMON_OF_TR);
-    check_random_samples((common, arbitrary_sample(LINES, 10)), 100, |(words, input)| {
-        compare_literal_call("tr", words, &input)
+    check_samples_and_assert_enough_results_known((common, arbitrary_sample(LINES, 10)), 100, |(words, input)| {
+        assert_literal_call_agrees_and_report_if_known("tr", words, &input)
     });
 }
 
@@ -126,7 +142,7 @@ fn tr_agrees_with_real_tools() {
 fn cut_agrees_with_real_tools() {
     let lists = || prop::sample::select(&["1", "2", "1,3", "2-", "-2", "3,1", "2-3", "0", "-", "1-1,2", "3-2", ""][..]);
     let delimiters = prop::sample::select(&[":", ",", " ", "a", "::", "-", ""][..]);
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (lists(), delimiters, any::<bool>(), arbitrary_sample(LINES, 12)),
         30,
         |(list, delimiter, is_strict, input)| {
@@ -134,13 +150,13 @@ fn cut_agrees_with_real_tools() {
             if is_strict {
                 words.push("-s");
             }
-            compare_literal_call("cut", &words, &input)
+            assert_literal_call_agrees_and_report_if_known("cut", &words, &input)
         },
     );
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (lists(), prop::sample::select(&["-c", "-b", "-f"][..]), arbitrary_sample(LINES, 12)),
         30,
-        |(list, flag, input)| compare_literal_call("cut", &[flag, list], &input),
+        |(list, flag, input)| assert_literal_call_agrees_and_report_if_known("cut", &[flag, list], &input),
     );
 }
 
@@ -166,10 +182,10 @@ const ENDS: &[&[&str]] = &[
 #[test]
 fn head_and_tail_agree_with_real_tools() {
     let words = prop::sample::select(ENDS);
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (words, prop::sample::select(&["head", "tail"][..]), arbitrary_sample(LINES, 14)),
         50,
-        |(words, name, input)| compare_literal_call(name, words, &input),
+        |(words, name, input)| assert_literal_call_agrees_and_report_if_known(name, words, &input),
     );
 }
 
@@ -178,8 +194,8 @@ const COUNTS: &[&[&str]] = &[&["-l"], &["-c"], &["-w"], &[], &["-lw"], &["-m"]];
 #[test]
 fn wc_agrees_with_real_tools() {
     let words = prop::sample::select(COUNTS);
-    check_random_samples((words, arbitrary_sample(LINES, 14)), 40, |(words, input)| {
-        compare_literal_call("wc", words, &input)
+    check_samples_and_assert_enough_results_known((words, arbitrary_sample(LINES, 14)), 40, |(words, input)| {
+        assert_literal_call_agrees_and_report_if_known("wc", words, &input)
     });
 }
 
@@ -187,7 +203,7 @@ fn wc_agrees_with_real_tools() {
 fn basename_and_dirname_agree_with_real_tools() {
     let pieces = &["/", "/", "a", "b.conf", "etc", ".", "-", "//", "redis.conf", " "];
     let names = prop::sample::select(&["basename", "dirname"][..]);
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (
             names,
             arbitrary_sample(pieces, 5),
@@ -197,7 +213,7 @@ fn basename_and_dirname_agree_with_real_tools() {
         |(name, path, suffix)| {
             let mut arguments = vec![path];
             arguments.extend(suffix);
-            compare_with_real(name, &arguments, &TextSample::default())
+            assert_real_tools_agree_and_report_if_known(name, &arguments, &PartialTextWithRealValue::default())
         },
     );
 }
@@ -205,16 +221,29 @@ fn basename_and_dirname_agree_with_real_tools() {
 #[test]
 fn seq_agrees_with_real_tools() {
     let pieces = &["1", "2", "3", "10", "0", "-1", "-2", "05", "1.5", "x", "", "-s,", "-w", "7"];
-    check_random_samples((1..30_i32, 1..9_i32, 0..60_i32), 100, |(first, step, last)| {
+    check_samples_and_assert_enough_results_known((1..30_i32, 1..9_i32, 0..60_i32), 100, |(first, step, last)| {
         let (first, step, last) = (first.to_string(), step.to_string(), last.to_string());
-        compare_literal_call("seq", &[&last], &TextSample::default())?;
-        compare_literal_call("seq", &[&last, &format!("-{step}"), &first], &TextSample::default())?;
-        compare_literal_call("seq", &["-s,", &first, &step, &last], &TextSample::default())
+        assert_literal_call_agrees_and_report_if_known("seq", &[&last], &PartialTextWithRealValue::default())?;
+        assert_literal_call_agrees_and_report_if_known(
+            "seq",
+            &[&last, &format!("-{step}"), &first],
+            &PartialTextWithRealValue::default(),
+        )?;
+        assert_literal_call_agrees_and_report_if_known(
+            "seq",
+            &["-s,", &first, &step, &last],
+            &PartialTextWithRealValue::default(),
+        )
     });
-    check_random_samples(prop::collection::vec(arbitrary_known_text(pieces, 1), 0..4), 2, |words| {
-        let arguments: Vec<TextSample> = words.iter().map(|word| TextSample::from_known(word)).collect();
-        compare_with_real("seq", &arguments, &TextSample::default())
-    });
+    check_samples_and_assert_enough_results_known(
+        prop::collection::vec(arbitrary_known_text(pieces, 1), 0..4),
+        2,
+        |words| {
+            let arguments: Vec<PartialTextWithRealValue> =
+                words.iter().map(|word| PartialTextWithRealValue::from_known(word)).collect();
+            assert_real_tools_agree_and_report_if_known("seq", &arguments, &PartialTextWithRealValue::default())
+        },
+    );
 }
 
 #[test]
@@ -255,28 +284,37 @@ fn expr_agrees_with_real_tools() {
         "00",
         "9223372036854775807",
     ];
-    check_random_samples(prop::collection::vec(arbitrary_known_text(pieces, 1), 0..6), 5, |words| {
-        let arguments: Vec<TextSample> = words.iter().map(|word| TextSample::from_known(word)).collect();
-        compare_with_real("expr", &arguments, &TextSample::default())
-    });
+    check_samples_and_assert_enough_results_known(
+        prop::collection::vec(arbitrary_known_text(pieces, 1), 0..6),
+        5,
+        |words| {
+            let arguments: Vec<PartialTextWithRealValue> =
+                words.iter().map(|word| PartialTextWithRealValue::from_known(word)).collect();
+            assert_real_tools_agree_and_report_if_known("expr", &arguments, &PartialTextWithRealValue::default())
+        },
+    );
     let numbers = || prop::sample::select(&["1", "2", "10", "0", "-3", "64"][..]);
     let operators = || prop::sample::select(&["+", "-", "*", "/", "%", "=", "<", ">=", "|", "&", "!="][..]);
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (numbers(), operators(), numbers(), operators(), numbers()),
         80,
         |(first, first_operator, second, second_operator, third)| {
-            compare_literal_call(
+            assert_literal_call_agrees_and_report_if_known(
                 "expr",
                 &[first, first_operator, second, second_operator, third],
-                &TextSample::default(),
+                &PartialTextWithRealValue::default(),
             )
         },
     );
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (arbitrary_known_text(&["a", "b", "1", "redis-"], 4), arbitrary_regex(false)),
         70,
         |(string, regex)| {
-            compare_literal_call("expr", &[&format!("x{string}"), ":", &format!("x{regex}")], &TextSample::default())
+            assert_literal_call_agrees_and_report_if_known(
+                "expr",
+                &[&format!("x{string}"), ":", &format!("x{regex}")],
+                &PartialTextWithRealValue::default(),
+            )
         },
     );
 }
@@ -306,7 +344,7 @@ fn awk_agrees_with_real_tools() {
         ][..],
     );
     let separators = prop::sample::select(&["", "", ":", ",", " ", "|", ".", "-", "/", "\\t", "ab", "x"][..]);
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (guards, actions, separators, arbitrary_sample(LINES, 12)),
         40,
         |(guard, action, separator, input)| {
@@ -316,7 +354,7 @@ fn awk_agrees_with_real_tools() {
             }
             let mut words = if separator.is_empty() { Vec::new() } else { vec!["-F", separator] };
             words.push(&program);
-            compare_literal_call("awk", &words, &input)
+            assert_literal_call_agrees_and_report_if_known("awk", &words, &input)
         },
     );
 }
@@ -325,7 +363,7 @@ fn awk_agrees_with_real_tools() {
 fn envsubst_agrees_with_the_real_tool() {
     let pieces =
         &["$", "$PORT", "${PORT}", "${", "}", "PORT", "$UNSET", "a", " ", "\n", "$5", "\\", "${PORT", "_", "é"];
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (arbitrary_sample(pieces, 6), prop::option::of(arbitrary_known_text(pieces, 2))),
         95,
         |(input, format)| {
@@ -336,7 +374,7 @@ fn envsubst_agrees_with_the_real_tool() {
             words.extend(format.as_deref());
             match run_real_tool(&words, &input.real) {
                 Some(real) if real.status != Some(127) => {
-                    assert_output_possible(&filtered.output, &real, &(&words, &input));
+                    assert_prediction_allows_real_output(&filtered.output, &real, &(&words, &input));
                 }
                 _ => left_out("the comparison with envsubst", "envsubst is not installed; it is part of gettext"),
             }

@@ -33,12 +33,12 @@ const CASES: u32 = 48;
 
 /// A text that may have unknown pieces, with a concrete value that the real tool receives.
 #[derive(Debug, Clone, Default)]
-pub(super) struct TextSample {
+pub(super) struct PartialTextWithRealValue {
     pub(super) text: PartialText,
     pub(super) real: String,
 }
 
-impl TextSample {
+impl PartialTextWithRealValue {
     pub(super) fn is_known(&self) -> bool {
         self.text.as_known_str().is_some()
     }
@@ -65,11 +65,11 @@ impl TextSample {
     }
 }
 
-pub(super) fn partial_texts(samples: &[TextSample]) -> Vec<PartialText> {
+pub(super) fn partial_texts(samples: &[PartialTextWithRealValue]) -> Vec<PartialText> {
     samples.iter().map(|sample| sample.text.clone()).collect()
 }
 
-pub(super) fn real_values(samples: &[TextSample]) -> Vec<&str> {
+pub(super) fn real_values(samples: &[PartialTextWithRealValue]) -> Vec<&str> {
     samples.iter().map(|sample| sample.real.as_str()).collect()
 }
 
@@ -77,11 +77,11 @@ pub(super) fn real_values(samples: &[TextSample]) -> Vec<&str> {
 pub(super) fn arbitrary_sample(
     pieces: &'static [&'static str],
     max_pieces: usize,
-) -> impl Strategy<Value = TextSample> {
-    let known = prop::sample::select(pieces).prop_map(TextSample::from_known);
+) -> impl Strategy<Value = PartialTextWithRealValue> {
+    let known = prop::sample::select(pieces).prop_map(PartialTextWithRealValue::from_known);
     let piece = prop_oneof![12 => known, 1 => arbitrary_unknown_piece()];
     prop::collection::vec(piece, 0..=max_pieces).prop_map(|pieces| {
-        let mut sample = TextSample::default();
+        let mut sample = PartialTextWithRealValue::default();
         for piece in &pieces {
             sample.push(piece);
         }
@@ -98,9 +98,12 @@ pub(super) fn arbitrary_known_text(
 }
 
 /// Generates one unknown piece, with a real value that fits its shape.
-pub(super) fn arbitrary_unknown_piece() -> impl Strategy<Value = TextSample> {
+pub(super) fn arbitrary_unknown_piece() -> impl Strategy<Value = PartialTextWithRealValue> {
     let shaped = |shape: TextShape| {
-        move |real: &str| TextSample { text: UnknownPiece::new(shape, Needs::Budget).into(), real: real.to_owned() }
+        move |real: &str| PartialTextWithRealValue {
+            text: UnknownPiece::new(shape, Needs::Budget).into(),
+            real: real.to_owned(),
+        }
     };
     prop_oneof![
         prop::sample::select(&["a", "6379", "redis-0", "a.b", "10.0.0.1:6379", "/data", "n", "c", "0", "ab", "/"][..])
@@ -186,7 +189,7 @@ pub(super) fn run_system_and_busybox_tool(name: &str, arguments: &[&str], input:
 
 /// Asserts that the real tool's output is a possible value of the predicted `output`.
 #[track_caller]
-pub(super) fn assert_output_possible(output: &PartialText, real: &RealToolResult, test_case: &dyn Debug) {
+pub(super) fn assert_prediction_allows_real_output(output: &PartialText, real: &RealToolResult, test_case: &dyn Debug) {
     match &real.output {
         Some(text) => assert!(output.may_equal(text), "{test_case:?}\n  gives {output:?}\n  but is {text:?}"),
         // A `PartialText` can't represent the real output, so the prediction must be unknown.
@@ -196,7 +199,7 @@ pub(super) fn assert_output_possible(output: &PartialText, real: &RealToolResult
 
 /// Asserts that the predicted exit `status`, if it is known, agrees with the real tool's.
 #[track_caller]
-pub(super) fn assert_status_possible(status: Option<bool>, real: &RealToolResult, test_case: &dyn Debug) {
+pub(super) fn assert_prediction_allows_real_status(status: Option<bool>, real: &RealToolResult, test_case: &dyn Debug) {
     if let Some(status) = status {
         assert_eq!(Some(status), real.status.map(|code| code == 0), "{test_case:?}\n  {real:?}");
     }
@@ -204,7 +207,7 @@ pub(super) fn assert_status_possible(status: Option<bool>, real: &RealToolResult
 
 /// Draws samples from `strategy` and runs `check` on each. `check` returns true if the simulated result was known, or
 /// `None` if the sample does not count. At least `min_known_percent` of the counted results must be known.
-pub(super) fn check_random_samples<T: Debug>(
+pub(super) fn check_samples_and_assert_enough_results_known<T: Debug>(
     strategy: impl Strategy<Value = T>,
     min_known_percent: u32,
     check: impl Fn(T) -> Option<bool>,

@@ -1,8 +1,9 @@
 use proptest::prelude::*;
 
 use super::{
-    TextSample, arbitrary_sample, assert_output_possible, assert_status_possible, check_random_samples, partial_texts,
-    real_values, run_in_real_shells,
+    PartialTextWithRealValue, arbitrary_sample, assert_prediction_allows_real_output,
+    assert_prediction_allows_real_status, check_samples_and_assert_enough_results_known, partial_texts, real_values,
+    run_in_real_shells,
 };
 use crate::shell::dialect::Dialect;
 use crate::shell::tools::echo::simulate_echo;
@@ -50,23 +51,25 @@ const PRINTED: &[&str] = &[
 /// Asserts that the simulated `echo` agrees with the real shells, and returns true if its output is known. Returns
 /// `None` for a sample with unknown pieces. One with a backslash in such a piece is not compared, because the
 /// simulation assumes that there is none.
-fn compare_echo_with_shells(words: &[TextSample], dialect: Dialect) -> Option<bool> {
-    if words.iter().any(TextSample::has_backslash_in_unknown_piece) {
+fn assert_real_echo_agrees_and_report_if_known(words: &[PartialTextWithRealValue], dialect: Dialect) -> Option<bool> {
+    if words.iter().any(PartialTextWithRealValue::has_backslash_in_unknown_piece) {
         return None;
     }
     let output = simulate_echo(&partial_texts(words), dialect);
     for real in run_in_real_shells(dialect, "echo \"$@\"", &real_values(words)) {
-        assert_output_possible(&output, &real, &words);
+        assert_prediction_allows_real_output(&output, &real, &words);
     }
-    words.iter().all(TextSample::is_known).then(|| output.as_known_str().is_some())
+    words.iter().all(PartialTextWithRealValue::is_known).then(|| output.as_known_str().is_some())
 }
 
 #[test]
 fn echo_agrees_with_the_shells() {
     for dialect in DIALECTS {
-        check_random_samples(prop::collection::vec(arbitrary_sample(ECHOED, 3), 0..4), 25, |words| {
-            compare_echo_with_shells(&words, dialect)
-        });
+        check_samples_and_assert_enough_results_known(
+            prop::collection::vec(arbitrary_sample(ECHOED, 3), 0..4),
+            25,
+            |words| assert_real_echo_agrees_and_report_if_known(&words, dialect),
+        );
     }
 }
 
@@ -74,30 +77,36 @@ fn echo_agrees_with_the_shells() {
 fn echo_output_is_known_for_common_words() {
     let words = &["maxmemory", "1gb", "port 6379", "-x", "a=b", "# redis", "\"\"", "/data", "\n"];
     for dialect in DIALECTS {
-        check_random_samples(prop::collection::vec(arbitrary_sample(words, 3), 0..4), 100, |words| {
-            compare_echo_with_shells(&words, dialect)
-        });
+        check_samples_and_assert_enough_results_known(
+            prop::collection::vec(arbitrary_sample(words, 3), 0..4),
+            100,
+            |words| assert_real_echo_agrees_and_report_if_known(&words, dialect),
+        );
     }
 }
 
-fn compare_printf_with_shells(words: &[TextSample], dialect: Dialect) -> Option<bool> {
+fn assert_real_printf_agrees_and_report_if_known(words: &[PartialTextWithRealValue], dialect: Dialect) -> Option<bool> {
     let printed = evaluate_printf(&partial_texts(words), dialect);
     for real in run_in_real_shells(dialect, "printf \"$@\"", &real_values(words)) {
-        assert_output_possible(&printed.output, &real, &words);
-        assert_status_possible(printed.status, &real, &words);
+        assert_prediction_allows_real_output(&printed.output, &real, &words);
+        assert_prediction_allows_real_status(printed.status, &real, &words);
     }
-    words.iter().all(TextSample::is_known).then(|| printed.output.as_known_str().is_some())
+    words.iter().all(PartialTextWithRealValue::is_known).then(|| printed.output.as_known_str().is_some())
 }
 
 #[test]
 fn printf_agrees_with_the_shells() {
     for dialect in DIALECTS {
         let arguments = prop::collection::vec(arbitrary_sample(PRINTED, 1), 0..4);
-        check_random_samples((arbitrary_sample(FORMATS, 4), arguments), 15, |(format, arguments)| {
-            let mut words = vec![format];
-            words.extend(arguments);
-            compare_printf_with_shells(&words, dialect)
-        });
+        check_samples_and_assert_enough_results_known(
+            (arbitrary_sample(FORMATS, 4), arguments),
+            15,
+            |(format, arguments)| {
+                let mut words = vec![format];
+                words.extend(arguments);
+                assert_real_printf_agrees_and_report_if_known(&words, dialect)
+            },
+        );
     }
 }
 
@@ -106,10 +115,14 @@ fn printf_output_is_known_for_common_formats() {
     let formats = &["%s", "%s\\n", "maxmemory %s\\n", "%d", "%5d", "%x", "\\t", "%%", "a b", "%-4s", "%.2s", "%b"];
     for dialect in DIALECTS {
         let arguments = prop::collection::vec(arbitrary_sample(&["5", "12", "010", "-3"], 1), 1..4);
-        check_random_samples((arbitrary_sample(formats, 4), arguments), 70, |(format, arguments)| {
-            let mut words = vec![format];
-            words.extend(arguments);
-            compare_printf_with_shells(&words, dialect)
-        });
+        check_samples_and_assert_enough_results_known(
+            (arbitrary_sample(formats, 4), arguments),
+            70,
+            |(format, arguments)| {
+                let mut words = vec![format];
+                words.extend(arguments);
+                assert_real_printf_agrees_and_report_if_known(&words, dialect)
+            },
+        );
     }
 }

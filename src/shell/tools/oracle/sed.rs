@@ -2,8 +2,8 @@ use crate::needs::Needs;
 use proptest::prelude::*;
 
 use super::{
-    RealToolResult, TextSample, arbitrary_sample, assert_output_possible, check_random_samples, run_real_tool,
-    run_system_and_busybox_tool,
+    PartialTextWithRealValue, RealToolResult, arbitrary_sample, assert_prediction_allows_real_output,
+    check_samples_and_assert_enough_results_known, run_real_tool, run_system_and_busybox_tool,
 };
 use crate::shell::text::{PartialText, TextShape, UnknownPiece};
 use crate::shell::tools::sed::SedCall;
@@ -85,9 +85,9 @@ const LINES: &[&str] =
     &["a", "b", "c", "x", " ", "1", "-", ".", "#", "port", "ab", "\n", "\n", "aab", "[", "\\", "&", "A"];
 
 /// A test case for `sed`: true for `-E`, true for `-n`, the commands, and the input.
-type SedCase = (bool, bool, Vec<String>, TextSample);
+type SedFlagsCommandsAndInput = (bool, bool, Vec<String>, PartialTextWithRealValue);
 
-fn arbitrary_call(lines: &'static [&'static str]) -> impl Strategy<Value = SedCase> {
+fn arbitrary_sed_test_case(lines: &'static [&'static str]) -> impl Strategy<Value = SedFlagsCommandsAndInput> {
     any::<bool>().prop_flat_map(move |is_extended| {
         let commands = prop::collection::vec(arbitrary_command(is_extended), 1..3);
         let is_quiet = prop::bool::weighted(0.2);
@@ -95,7 +95,9 @@ fn arbitrary_call(lines: &'static [&'static str]) -> impl Strategy<Value = SedCa
     })
 }
 
-fn compare_with_real_sed((is_extended, is_quiet, commands, input): SedCase) -> Option<bool> {
+fn assert_real_sed_agrees_and_report_if_known(
+    (is_extended, is_quiet, commands, input): SedFlagsCommandsAndInput,
+) -> Option<bool> {
     let script = commands.join("\n");
     let mut words = Vec::new();
     if is_extended {
@@ -111,7 +113,7 @@ fn compare_with_real_sed((is_extended, is_quiet, commands, input): SedCase) -> O
     for real in run_system_and_busybox_tool("sed", &words, &input.real) {
         if let Some(output) = &output {
             assert_eq!(real.status, Some(0), "{words:?}");
-            assert_output_possible(output, &real, &(&words, &input));
+            assert_prediction_allows_real_output(output, &real, &(&words, &input));
         }
     }
     input.is_known().then(|| output.is_some_and(|output| output.as_known_str().is_some()))
@@ -119,7 +121,11 @@ fn compare_with_real_sed((is_extended, is_quiet, commands, input): SedCase) -> O
 
 #[test]
 fn sed_output_agrees_with_real_tools() {
-    check_random_samples(arbitrary_call(LINES), 40, compare_with_real_sed);
+    check_samples_and_assert_enough_results_known(
+        arbitrary_sed_test_case(LINES),
+        40,
+        assert_real_sed_agrees_and_report_if_known,
+    );
 }
 
 /// Uses random sequences of `sed` syntax as the script, which may be invalid.
@@ -130,10 +136,19 @@ fn sed_parsing_agrees_with_real_tools() {
         "\\(", "\\)", "(", ")", "|", "\n", " ", "s/a/b/", "/a/", "q", "#", "\\1", "\\n", "+", "?", "i", "c", "n", "=",
         "~", "0", "2", "I",
     ];
-    check_random_samples((arbitrary_sample(pieces, 7), any::<bool>()), 0, |(script, is_extended)| {
-        let script = script.text.as_known_str().map(str::to_owned)?;
-        compare_with_real_sed((is_extended, false, vec![script], TextSample::from_known("ab\nb/a\n\nc\n")))
-    });
+    check_samples_and_assert_enough_results_known(
+        (arbitrary_sample(pieces, 7), any::<bool>()),
+        0,
+        |(script, is_extended)| {
+            let script = script.text.as_known_str().map(str::to_owned)?;
+            assert_real_sed_agrees_and_report_if_known((
+                is_extended,
+                false,
+                vec![script],
+                PartialTextWithRealValue::from_known("ab\nb/a\n\nc\n"),
+            ))
+        },
+    );
 }
 
 /// Runs a real `sed` on a temporary file that contains `content`, and returns the file's content afterwards; `None` if
@@ -156,7 +171,7 @@ fn edit_with_real_sed(tool: &[&str], words: &[&str], content: &str) -> Option<St
 
 #[test]
 fn sed_in_place_agrees_with_real_tools() {
-    check_random_samples(arbitrary_call(LINES), 40, |(_, _, commands, input)| {
+    check_samples_and_assert_enough_results_known(arbitrary_sed_test_case(LINES), 40, |(_, _, commands, input)| {
         let script = commands.join("\n");
         let words = ["-i", "-E", &script];
         let arguments: Vec<PartialText> = words.iter().map(|word| PartialText::from(*word)).collect();
@@ -164,7 +179,11 @@ fn sed_in_place_agrees_with_real_tools() {
         let output = program.map(|program| program.apply_to_text(&input.text));
         for tool in [&["sed"][..], &["busybox", "sed"]] {
             let (Some(output), Some(edited)) = (&output, edit_with_real_sed(tool, &words, &input.real)) else { break };
-            assert_output_possible(output, &RealToolResult { output: Some(edited), status: None }, &(&words, &input));
+            assert_prediction_allows_real_output(
+                output,
+                &RealToolResult { output: Some(edited), status: None },
+                &(&words, &input),
+            );
         }
         input.is_known().then(|| output.is_some_and(|output| output.as_known_str().is_some()))
     });
@@ -175,7 +194,7 @@ fn sed_substitutes_unknown_words() {
     let words = prop::sample::select(&["a", "/data", "a/g", "a/p/b", "a/w/nonexistent/x", "b/e", "a:b", "a|b"][..]);
     let delimiters = prop::sample::select(&["/", "|", ",", ":"][..]);
     let flags = prop::sample::select(&["", "g"][..]);
-    check_random_samples(
+    check_samples_and_assert_enough_results_known(
         (arbitrary_regex(false), words, delimiters, flags, arbitrary_sample(LINES, 8)),
         0,
         |(regex, word, delimiter, flags, input)| {
@@ -194,7 +213,7 @@ fn sed_substitutes_unknown_words() {
                 else {
                     break;
                 };
-                assert_output_possible(
+                assert_prediction_allows_real_output(
                     output,
                     &RealToolResult { output: Some(edited), status: None },
                     &(&real, &input),

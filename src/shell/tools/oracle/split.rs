@@ -1,6 +1,6 @@
 use proptest::prelude::*;
 
-use super::{arbitrary_sample, check_random_samples, run_in_real_shells};
+use super::{arbitrary_sample, check_samples_and_assert_enough_results_known, run_in_real_shells};
 use crate::shell::dialect::Dialect;
 use crate::shell::tools::pattern::ExpandedWordPart;
 use crate::shell::tools::split::split_into_fields;
@@ -12,7 +12,7 @@ fn field_splitting_agrees_with_the_shells() {
     let kinds = prop::collection::vec(0..3_usize, 0..4);
     let ifs = prop::sample::select(&[" \t\n", " \t\n", ":", ", ", "", " ", "a"][..]);
     let values = prop::collection::vec(arbitrary_sample(VALUES, 4), 3);
-    check_random_samples((kinds, values, ifs), 60, |(kinds, values, ifs)| {
+    check_samples_and_assert_enough_results_known((kinds, values, ifs), 60, |(kinds, values, ifs)| {
         let mut script = "set -f; IFS=$4; one=$1 two=$2 three=$3; set --".to_owned();
         script.push(' ');
         let mut fragments = Vec::new();

@@ -2,7 +2,10 @@ use std::fs::{File, metadata, symlink_metadata};
 
 use proptest::prelude::*;
 
-use super::{TextSample, arbitrary_sample, check_random_samples, partial_texts, real_values, run_in_real_shells};
+use super::{
+    PartialTextWithRealValue, arbitrary_sample, check_samples_and_assert_enough_results_known, partial_texts,
+    real_values, run_in_real_shells,
+};
 use crate::shell::dialect::Dialect;
 use crate::shell::tools::test::{ConditionResult, FileTests, evaluate_test};
 
@@ -90,7 +93,7 @@ const WORDS: &[&str] = &[
     "-ff",
 ];
 
-fn compare_with_shells(name: &str, words: &[TextSample], dialect: Dialect) -> Option<bool> {
+fn compare_with_shells(name: &str, words: &[PartialTextWithRealValue], dialect: Dialect) -> Option<bool> {
     let truth = evaluate_test(name, &partial_texts(words), dialect, &RealFiles);
     let expected = match truth {
         ConditionResult::True => Some(0),
@@ -101,26 +104,27 @@ fn compare_with_shells(name: &str, words: &[TextSample], dialect: Dialect) -> Op
     for real in run_in_real_shells(dialect, &format!("{name} \"$@\""), &real_values(words)) {
         assert!(expected.is_none() || expected == real.status, "{words:?} gives {truth:?} but is {real:?}");
     }
-    words.iter().all(TextSample::is_known).then_some(truth != ConditionResult::Unknown)
+    words.iter().all(PartialTextWithRealValue::is_known).then_some(truth != ConditionResult::Unknown)
 }
 
-fn arbitrary_words(max_words: usize) -> impl Strategy<Value = Vec<TextSample>> {
+fn arbitrary_words(max_words: usize) -> impl Strategy<Value = Vec<PartialTextWithRealValue>> {
     prop::collection::vec(arbitrary_sample(WORDS, 1), 0..=max_words)
 }
 
 /// Generates the arguments of a valid unary or binary `test`, which may be negated.
-fn arbitrary_comparison() -> impl Strategy<Value = Vec<TextSample>> {
+fn arbitrary_comparison() -> impl Strategy<Value = Vec<PartialTextWithRealValue>> {
     let operand = || arbitrary_sample(&["a", "b", "ab", "5", "6", "", "/etc"], 2);
     let binary = prop::sample::select(&["=", "!=", "-eq", "-ne", "-lt", "-gt", "-le", "-ge"][..])
-        .prop_map(TextSample::from_known);
-    let unary = prop::sample::select(&["-z", "-n", "-f", "-d", "-e", "-s", "-h"][..]).prop_map(TextSample::from_known);
+        .prop_map(PartialTextWithRealValue::from_known);
+    let unary = prop::sample::select(&["-z", "-n", "-f", "-d", "-e", "-s", "-h"][..])
+        .prop_map(PartialTextWithRealValue::from_known);
     let plain = prop_oneof![
         (operand(), binary, operand()).prop_map(|(lhs, operator, rhs)| vec![lhs, operator, rhs]),
         (unary, operand()).prop_map(|(operator, word)| vec![operator, word]),
     ];
     (any::<bool>(), plain).prop_map(|(is_negated, mut words)| {
         if is_negated {
-            words.insert(0, TextSample::from_known("!"));
+            words.insert(0, PartialTextWithRealValue::from_known("!"));
         }
         words
     })
@@ -129,22 +133,30 @@ fn arbitrary_comparison() -> impl Strategy<Value = Vec<TextSample>> {
 #[test]
 fn test_agrees_with_the_shells_on_any_words() {
     for dialect in [Dialect::Posix, Dialect::Bash] {
-        check_random_samples(arbitrary_words(3), 70, |words| compare_with_shells("test", &words, dialect));
-        check_random_samples(arbitrary_words(6), 30, |words| compare_with_shells("test", &words, dialect));
+        check_samples_and_assert_enough_results_known(arbitrary_words(3), 70, |words| {
+            compare_with_shells("test", &words, dialect)
+        });
+        check_samples_and_assert_enough_results_known(arbitrary_words(6), 30, |words| {
+            compare_with_shells("test", &words, dialect)
+        });
     }
 }
 
 #[test]
 fn brackets_must_be_closed() {
-    check_random_samples(arbitrary_words(3), 40, |words| compare_with_shells("[", &words, Dialect::Posix));
+    check_samples_and_assert_enough_results_known(arbitrary_words(3), 40, |words| {
+        compare_with_shells("[", &words, Dialect::Posix)
+    });
 }
 
 #[test]
 fn test_agrees_with_the_shells_on_comparisons() {
-    check_random_samples(arbitrary_comparison(), 97, |words| compare_with_shells("test", &words, Dialect::Posix));
-    let connector = prop::sample::select(&["-a", "-o"][..]).prop_map(TextSample::from_known);
+    check_samples_and_assert_enough_results_known(arbitrary_comparison(), 97, |words| {
+        compare_with_shells("test", &words, Dialect::Posix)
+    });
+    let connector = prop::sample::select(&["-a", "-o"][..]).prop_map(PartialTextWithRealValue::from_known);
     let more = prop::collection::vec((connector, arbitrary_comparison()), 1..3);
-    check_random_samples((arbitrary_comparison(), more), 25, |(mut words, more)| {
+    check_samples_and_assert_enough_results_known((arbitrary_comparison(), more), 25, |(mut words, more)| {
         for (connector, comparison) in more {
             words.push(connector);
             words.extend(comparison);

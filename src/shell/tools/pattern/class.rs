@@ -29,10 +29,10 @@ impl BracketExpression {
 }
 
 /// Ranges of characters, each given by its first and last character.
-type Ranges = &'static [(char, char)];
+type InclusiveCharRanges = &'static [(char, char)];
 
 /// Returns the ASCII ranges of a POSIX character class, such as `alpha`, in the C locale; `None` for an invalid name.
-pub(crate) fn posix_class_ranges(class_name: &str) -> Option<Ranges> {
+pub(crate) fn posix_class_ranges(class_name: &str) -> Option<InclusiveCharRanges> {
     Some(match class_name {
         "alpha" => &[('a', 'z'), ('A', 'Z')],
         "digit" => &[('0', '9')],
@@ -84,7 +84,7 @@ pub(super) fn parse_bracket_expression(
 
 /// Parses the rest of a character class after `[:`, such as `alpha:]`. Returns its ranges and the remaining characters;
 /// `None` if it is invalid.
-fn parse_posix_class(mut letters: &[PatternChar]) -> Option<(Ranges, &[PatternChar])> {
+fn parse_posix_class(mut letters: &[PatternChar]) -> Option<(InclusiveCharRanges, &[PatternChar])> {
     let mut name = String::new();
     while let [PatternChar::Bare(letter @ 'a'..='z'), rest @ ..] = letters {
         name.push(*letter);
@@ -98,11 +98,11 @@ fn parse_posix_class(mut letters: &[PatternChar]) -> Option<(Ranges, &[PatternCh
 /// and the remaining characters; `None` if it is unknown or unsupported.
 fn parse_char_or_range(letters: &[PatternChar], is_first: bool) -> Option<((char, char), &[PatternChar])> {
     let (first, rest) = letters.split_first()?;
-    let first = as_literal_set_member(*first, is_first)?;
+    let first = as_literal_char_in_bracket_expression(*first, is_first)?;
     match rest {
         [PatternChar::Bare('-'), PatternChar::Bare(']'), ..] => Some(((first, first), rest)),
         [PatternChar::Bare('-'), last, after @ ..] => {
-            let last = as_literal_set_member(*last, false)?;
+            let last = as_literal_char_in_bracket_expression(*last, false)?;
             (first <= last && first != '-').then_some(((first, last), after))
         }
         _ => Some(((first, first), rest)),
@@ -111,7 +111,7 @@ fn parse_char_or_range(letters: &[PatternChar], is_first: bool) -> Option<((char
 
 /// Returns `letter` as a member of a bracket expression; `None` if it is unknown, is not ASCII, or may be special in
 /// this position.
-fn as_literal_set_member(letter: PatternChar, is_first: bool) -> Option<char> {
+fn as_literal_char_in_bracket_expression(letter: PatternChar, is_first: bool) -> Option<char> {
     let (PatternChar::Bare(letter) | PatternChar::Quoted(letter)) = letter else { return None };
     let is_plain = match letter {
         ']' => false,

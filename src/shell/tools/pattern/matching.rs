@@ -14,7 +14,7 @@ const WORK_PER_ITEM_AND_CHAR: usize = 8;
 
 /// The kind of match to look for if the text or the pattern has unknown pieces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Certainty {
+pub(super) enum MustOrMayMatch {
     /// The pattern must match for every value of the unknown pieces.
     Must,
     /// The pattern must match for at least one value of the unknown pieces.
@@ -25,13 +25,13 @@ impl Pattern {
     /// Returns true if the pattern matches all of `text`; `None` if that depends on an unknown piece.
     pub(crate) fn matches(&self, text: &PartialText) -> Option<bool> {
         let symbols = split_into_symbols(text);
-        if !self.can_evaluate_match(&symbols) {
+        if !self.is_match_within_step_limit_and_locale_free(&symbols) {
             return None;
         }
-        if self.matches_with_certainty(&symbols, Certainty::Must) {
+        if self.matches_for_all_or_some_unknown_values(&symbols, MustOrMayMatch::Must) {
             return Some(true);
         }
-        if self.matches_with_certainty(&symbols, Certainty::May) { None } else { Some(false) }
+        if self.matches_for_all_or_some_unknown_values(&symbols, MustOrMayMatch::May) { None } else { Some(false) }
     }
 
     /// Returns the work to charge to the budget for matching `text`, in units of one scanned byte.
@@ -41,7 +41,7 @@ impl Pattern {
 
     /// Returns true if matching `symbols` stays within `MAX_STEPS` and does not depend on the locale, which decides
     /// what `?` and `[…]` match outside ASCII.
-    pub(super) fn can_evaluate_match(&self, symbols: &[Symbol]) -> bool {
+    pub(super) fn is_match_within_step_limit_and_locale_free(&self, symbols: &[Symbol]) -> bool {
         let matches_single_characters =
             self.items.iter().any(|item| matches!(item, PatternItem::AnyChar | PatternItem::Class(_)));
         let is_ascii = symbols.iter().all(|symbol| match symbol {
@@ -51,7 +51,7 @@ impl Pattern {
         (is_ascii || !matches_single_characters) && self.items.len().saturating_mul(symbols.len()) <= MAX_STEPS
     }
 
-    fn matches_with_certainty(&self, symbols: &[Symbol], certainty: Certainty) -> bool {
+    fn matches_for_all_or_some_unknown_values(&self, symbols: &[Symbol], certainty: MustOrMayMatch) -> bool {
         let mut states = MatchState::new(&self.items, certainty);
         for symbol in symbols {
             states.advance_by_symbol(symbol);
@@ -63,12 +63,12 @@ impl Pattern {
 /// The state of a running pattern match: `matched[n]` is true if the first `n` items match the text read so far.
 pub(super) struct MatchState<'p> {
     items: &'p [PatternItem],
-    certainty: Certainty,
+    certainty: MustOrMayMatch,
     matched: Vec<bool>,
 }
 
 impl<'p> MatchState<'p> {
-    pub(super) fn new(items: &'p [PatternItem], certainty: Certainty) -> Self {
+    pub(super) fn new(items: &'p [PatternItem], certainty: MustOrMayMatch) -> Self {
         let mut matched = vec![false; items.len() + 1];
         if let Some(first) = matched.first_mut() {
             *first = true;
@@ -86,8 +86,8 @@ impl<'p> MatchState<'p> {
     pub(super) fn advance_by_symbol(&mut self, symbol: &Symbol) {
         match (symbol, self.certainty) {
             (Symbol::Char(letter), _) => self.advance_by_char(|item| item.matches_char(*letter)),
-            (Symbol::UnknownText(unknown), Certainty::May) => self.advance_by_unknown_chars(unknown.shape),
-            (Symbol::UnknownText(unknown), Certainty::Must) => {
+            (Symbol::UnknownText(unknown), MustOrMayMatch::May) => self.advance_by_unknown_chars(unknown.shape),
+            (Symbol::UnknownText(unknown), MustOrMayMatch::Must) => {
                 if unknown.shape == TextShape::Word {
                     self.advance_by_char(|item| *item == PatternItem::AnyChar);
                 }
@@ -118,7 +118,8 @@ impl<'p> MatchState<'p> {
             was_previous_matched = *state;
             *state = moves
                 || (*state
-                    && next_item.is_some_and(|item| matches_and_can_repeat(item, self.certainty, &item_matches)));
+                    && next_item
+                        .is_some_and(|item| item_matches_char_and_can_match_more(item, self.certainty, &item_matches)));
         }
         self.skip_items_matching_empty();
     }
@@ -141,7 +142,7 @@ impl<'p> MatchState<'p> {
             is_matched = *state
                 && match item {
                     Some(PatternItem::AnyString) => true,
-                    Some(PatternItem::Unknown(_)) => self.certainty == Certainty::May,
+                    Some(PatternItem::Unknown(_)) => self.certainty == MustOrMayMatch::May,
                     _ => false,
                 };
         }
@@ -149,14 +150,14 @@ impl<'p> MatchState<'p> {
 }
 
 /// Returns true if `item` matches the current character and can match more characters after it, as `*` does.
-fn matches_and_can_repeat(
+fn item_matches_char_and_can_match_more(
     item: &PatternItem,
-    certainty: Certainty,
+    certainty: MustOrMayMatch,
     item_matches: impl Fn(&PatternItem) -> bool,
 ) -> bool {
     match item {
         PatternItem::AnyString => true,
-        PatternItem::Unknown(_) => certainty == Certainty::May && item_matches(item),
+        PatternItem::Unknown(_) => certainty == MustOrMayMatch::May && item_matches(item),
         _ => false,
     }
 }

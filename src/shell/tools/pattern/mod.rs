@@ -9,7 +9,7 @@ mod matching;
 mod removal;
 
 pub(crate) use class::posix_class_ranges;
-pub(crate) use removal::{MatchLength, RemovalSide};
+pub(crate) use removal::{RemovalSide, ShortestOrLongest};
 
 use crate::shell::dialect::Dialect;
 use crate::shell::text::{PartialText, TextPiece, TextShape};
@@ -45,7 +45,7 @@ impl ExpandedWordPart {
 }
 
 /// Concatenates the parts of a shell word into one text.
-pub(crate) fn join_fragments(word_parts: &[ExpandedWordPart]) -> PartialText {
+pub(crate) fn concatenate_word_parts(word_parts: &[ExpandedWordPart]) -> PartialText {
     let mut text = PartialText::default();
     for word_part in word_parts {
         text.push_text(&word_part.text);
@@ -56,8 +56,8 @@ pub(crate) fn join_fragments(word_parts: &[ExpandedWordPart]) -> PartialText {
 impl Pattern {
     /// Parses the parts of a shell word as a glob pattern. A pattern that can't be parsed matches like unknown text.
     pub(crate) fn new(word_parts: &[ExpandedWordPart], dialect: Dialect) -> Self {
-        let items =
-            list_pattern_characters(word_parts).and_then(|pattern_chars| parse_pattern_items(&pattern_chars, dialect));
+        let items = list_pattern_chars_with_quoting(word_parts)
+            .and_then(|pattern_chars| parse_pattern_items(&pattern_chars, dialect));
         Self { items: items.unwrap_or_else(|| vec![PatternItem::Unknown(TextShape::Any)]) }
     }
 
@@ -78,7 +78,7 @@ impl Pattern {
 }
 
 /// Lists the characters of a pattern; `None` if unknown, unquoted text could change the meaning of adjacent characters.
-fn list_pattern_characters(word_parts: &[ExpandedWordPart]) -> Option<Vec<PatternChar>> {
+fn list_pattern_chars_with_quoting(word_parts: &[ExpandedWordPart]) -> Option<Vec<PatternChar>> {
     let mut pattern_chars = Vec::new();
     for word_part in word_parts {
         for piece in word_part.text.pieces() {

@@ -1,13 +1,14 @@
 //! The parameter expansions that remove or replace a match: `${x#p}`, `${x##p}`, `${x%p}`, `${x%%p}` and `${x/p/with}`.
 
 use super::items::{Pattern, PatternItem};
-use super::matching::{Certainty, MatchState};
+use super::matching::{MatchState, MustOrMayMatch};
 use crate::needs::Needs;
 use crate::shell::syntax::ReplaceScope;
 use crate::shell::text::{PartialText, TextPiece, TextShape};
 use crate::shell::tools::symbols::{Symbol, join_symbols, split_into_symbols};
 use crate::shell::tools::unseen::{
-    MAX_OUTPUT, find_first_missing_input, make_unknown_text, replace_with_unknown_if_too_large, shape_of_any_substring,
+    MAX_OUTPUT, find_first_missing_input, make_unknown_text, replace_with_unknown_if_too_large,
+    shape_covering_every_substring,
 };
 
 /// The limit on the work of one `${x//pattern/with}`, counted as glob pattern items times characters read.
@@ -24,7 +25,7 @@ pub(crate) enum RemovalSide {
 
 /// The choice between removing the shortest match and removing the longest match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum MatchLength {
+pub(crate) enum ShortestOrLongest {
     /// The shortest match is removed, as in `${x#p}` and `${x%p}`.
     Shortest,
     /// The longest match is removed, as in `${x##p}` and `${x%%p}`.
@@ -45,7 +46,7 @@ impl Pattern {
         &self,
         text: &PartialText,
         side: RemovalSide,
-        length: MatchLength,
+        length: ShortestOrLongest,
     ) -> PartialText {
         let mut symbols = split_into_symbols(text);
         let mut items = self.items.clone();
@@ -53,7 +54,7 @@ impl Pattern {
             symbols.reverse();
             items.reverse();
         }
-        let cut = if self.can_evaluate_match(&symbols) {
+        let cut = if self.is_match_within_step_limit_and_locale_free(&symbols) {
             match_prefix(&items, &symbols, length)
         } else {
             PrefixMatch::Unknown
@@ -61,7 +62,7 @@ impl Pattern {
         match cut {
             PrefixMatch::NoMatch => text.clone(),
             PrefixMatch::Unknown => make_unknown_text(
-                shape_of_any_substring(text),
+                shape_covering_every_substring(text),
                 &find_first_missing_input([text], &Needs::answer("what a pattern matches")),
             ),
             PrefixMatch::Length(count) => match side {
@@ -92,8 +93,8 @@ impl Pattern {
                 None
             }
             (Some(_), Some(literal)) => Some(replace_literal_in_known_pieces(&literal, text, scope, replacement)),
-            (Some(known), _) => self.replace_in_known_text(known, scope, replacement),
-            (_, Some(literal)) if self.can_match_only_known_pieces(text, scope) => {
+            (Some(known), _) => self.replace_in_known_text_if_certain(known, scope, replacement),
+            (_, Some(literal)) if self.is_literal_that_cannot_overlap_unknown_text(text, scope) => {
                 Some(replace_literal_in_known_pieces(&literal, text, scope, replacement))
             }
             _ => None,
@@ -101,9 +102,9 @@ impl Pattern {
         let inserted = if replacement.overall_shape().may_contain_line_break() {
             TextShape::Any
         } else {
-            shape_of_any_substring(replacement)
+            shape_covering_every_substring(replacement)
         };
-        let shape = shape_of_any_substring(text).max(inserted);
+        let shape = shape_covering_every_substring(text).max(inserted);
         replaced.map_or_else(
             || make_unknown_text(shape, &needs),
             |replaced| replace_with_unknown_if_too_large(replaced, &needs),
@@ -113,14 +114,14 @@ impl Pattern {
     /// Returns true if this glob pattern has no wildcard and none of its matches can overlap an unknown piece of
     /// `text`. For that, no unknown piece may contain a character of the pattern, and no possibly empty unknown piece
     /// may lie inside or at the start of a match.
-    fn can_match_only_known_pieces(&self, text: &PartialText, scope: ReplaceScope) -> bool {
+    fn is_literal_that_cannot_overlap_unknown_text(&self, text: &PartialText, scope: ReplaceScope) -> bool {
         text.pieces().iter().all(|piece| match piece {
-            TextPiece::Unknown(unknown) => self.cannot_match_unknown_text(unknown.shape, scope),
+            TextPiece::Unknown(unknown) => self.is_literal_that_cannot_overlap_shape(unknown.shape, scope),
             TextPiece::Known(_) => true,
         })
     }
 
-    fn cannot_match_unknown_text(&self, shape: TextShape, scope: ReplaceScope) -> bool {
+    fn is_literal_that_cannot_overlap_shape(&self, shape: TextShape, scope: ReplaceScope) -> bool {
         let is_outside = self
             .items
             .iter()
@@ -129,15 +130,20 @@ impl Pattern {
         is_outside && (shape == TextShape::Word || is_allowed_there)
     }
 
-    fn replace_in_known_text(&self, text: &str, scope: ReplaceScope, replacement: &PartialText) -> Option<PartialText> {
+    fn replace_in_known_text_if_certain(
+        &self,
+        text: &str,
+        scope: ReplaceScope,
+        replacement: &PartialText,
+    ) -> Option<PartialText> {
         let symbols = split_into_symbols(&text.into());
-        if !self.is_fully_known() || !self.can_evaluate_match(&symbols) {
+        if !self.is_fully_known() || !self.is_match_within_step_limit_and_locale_free(&symbols) {
             return None;
         }
         match scope {
             ReplaceScope::Start | ReplaceScope::End => {
                 let end = if scope == ReplaceScope::Start { RemovalSide::Prefix } else { RemovalSide::Suffix };
-                let unmatched = self.remove_prefix_or_suffix(&text.into(), end, MatchLength::Longest);
+                let unmatched = self.remove_prefix_or_suffix(&text.into(), end, ShortestOrLongest::Longest);
                 if unmatched.as_known_str()?.len() == text.len() {
                     // The pattern may have matched the empty string, and shells disagree about the result in that case.
                     return (self.matches(&PartialText::default()) == Some(false)).then(|| text.into());
@@ -148,11 +154,13 @@ impl Pattern {
                 replaced.push_text(second);
                 Some(replaced)
             }
-            ReplaceScope::First | ReplaceScope::All => self.replace_unanchored_matches(&symbols, scope, replacement),
+            ReplaceScope::First | ReplaceScope::All => {
+                self.replace_first_or_all_matches_if_certain(&symbols, scope, replacement)
+            }
         }
     }
 
-    fn replace_unanchored_matches(
+    fn replace_first_or_all_matches_if_certain(
         &self,
         symbols: &[Symbol],
         scope: ReplaceScope,
@@ -165,7 +173,8 @@ impl Pattern {
         let mut replaced = PartialText::default();
         let mut rest = symbols;
         while let Some((first, after)) = rest.split_first() {
-            let (cut, symbols_read) = match_prefix_and_count_symbols_read(&self.items, rest, MatchLength::Longest);
+            let (cut, symbols_read) =
+                match_prefix_and_count_symbols_read(&self.items, rest, ShortestOrLongest::Longest);
             steps += (symbols_read + 1) * self.items.len();
             if steps > MAX_STEPS {
                 return None;
@@ -238,7 +247,7 @@ fn split_around_literal<'t>(text: &'t str, literal: &str, scope: ReplaceScope) -
 }
 
 /// Matches a pattern against the start of `symbols`, and returns the length of the match.
-fn match_prefix(items: &[PatternItem], symbols: &[Symbol], length: MatchLength) -> PrefixMatch {
+fn match_prefix(items: &[PatternItem], symbols: &[Symbol], length: ShortestOrLongest) -> PrefixMatch {
     match_prefix_and_count_symbols_read(items, symbols, length).0
 }
 
@@ -246,15 +255,15 @@ fn match_prefix(items: &[PatternItem], symbols: &[Symbol], length: MatchLength) 
 fn match_prefix_and_count_symbols_read(
     items: &[PatternItem],
     symbols: &[Symbol],
-    length: MatchLength,
+    length: ShortestOrLongest,
 ) -> (PrefixMatch, usize) {
-    let mut must = MatchState::new(items, Certainty::Must);
-    let mut may = MatchState::new(items, Certainty::May);
+    let mut must = MatchState::new(items, MustOrMayMatch::Must);
+    let mut may = MatchState::new(items, MustOrMayMatch::May);
     let mut prefix_match =
-        if may.is_full_match() { to_prefix_match_if_certain(&must, 0) } else { PrefixMatch::NoMatch };
+        if may.is_full_match() { prefix_match_if_certain_else_unknown(&must, 0) } else { PrefixMatch::NoMatch };
     for (index, symbol) in symbols.iter().enumerate() {
         if may.can_no_longer_match()
-            || (length == MatchLength::Shortest && !matches!(prefix_match, PrefixMatch::NoMatch))
+            || (length == ShortestOrLongest::Shortest && !matches!(prefix_match, PrefixMatch::NoMatch))
         {
             return (prefix_match, index);
         }
@@ -264,15 +273,16 @@ fn match_prefix_and_count_symbols_read(
             continue;
         }
         // The shortest match may end in the middle of the unknown text, so its length is unknown.
-        let is_inside = length == MatchLength::Shortest && matches!(symbol, Symbol::UnknownText(_));
-        prefix_match = if is_inside { PrefixMatch::Unknown } else { to_prefix_match_if_certain(&must, index + 1) };
+        let is_inside = length == ShortestOrLongest::Shortest && matches!(symbol, Symbol::UnknownText(_));
+        prefix_match =
+            if is_inside { PrefixMatch::Unknown } else { prefix_match_if_certain_else_unknown(&must, index + 1) };
     }
     (prefix_match, symbols.len())
 }
 
 /// Returns a match of the first `symbol_count` symbols if `certain_states`, which tracks only certain matches, has
 /// matched the whole pattern. Otherwise returns `PrefixMatch::Unknown`.
-fn to_prefix_match_if_certain(certain_states: &MatchState, symbol_count: usize) -> PrefixMatch {
+fn prefix_match_if_certain_else_unknown(certain_states: &MatchState, symbol_count: usize) -> PrefixMatch {
     if certain_states.is_full_match() { PrefixMatch::Length(symbol_count) } else { PrefixMatch::Unknown }
 }
 
@@ -291,7 +301,8 @@ mod tests {
     fn assert_removes(text: &str, operation: &str, expected: &str) {
         let operator = operation.chars().next().unwrap();
         let glob = operation.trim_start_matches(operator);
-        let length = if operation.len() - glob.len() == 2 { MatchLength::Longest } else { MatchLength::Shortest };
+        let length =
+            if operation.len() - glob.len() == 2 { ShortestOrLongest::Longest } else { ShortestOrLongest::Shortest };
         let end = if operator == '#' { RemovalSide::Prefix } else { RemovalSide::Suffix };
         assert_eq!(
             pattern(glob).remove_prefix_or_suffix(&text.into(), end, length),
@@ -321,21 +332,29 @@ mod tests {
             text
         };
         assert_eq!(
-            pattern("redis-").remove_prefix_or_suffix(&word("redis-"), RemovalSide::Prefix, MatchLength::Shortest),
+            pattern("redis-").remove_prefix_or_suffix(
+                &word("redis-"),
+                RemovalSide::Prefix,
+                ShortestOrLongest::Shortest
+            ),
             word("")
         );
         assert_eq!(
-            pattern(":*").remove_prefix_or_suffix(&word("host:"), RemovalSide::Suffix, MatchLength::Longest),
+            pattern(":*").remove_prefix_or_suffix(&word("host:"), RemovalSide::Suffix, ShortestOrLongest::Longest),
             "host".into()
         );
         assert!(
             pattern("*-")
-                .remove_prefix_or_suffix(&word("redis-"), RemovalSide::Prefix, MatchLength::Longest)
+                .remove_prefix_or_suffix(&word("redis-"), RemovalSide::Prefix, ShortestOrLongest::Longest)
                 .as_known_str()
                 .is_none()
         );
         assert_eq!(
-            pattern("sentinel-").remove_prefix_or_suffix(&word("redis-"), RemovalSide::Prefix, MatchLength::Shortest),
+            pattern("sentinel-").remove_prefix_or_suffix(
+                &word("redis-"),
+                RemovalSide::Prefix,
+                ShortestOrLongest::Shortest
+            ),
             word("redis-")
         );
     }

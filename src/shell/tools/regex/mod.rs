@@ -75,7 +75,12 @@ impl Regex {
 
     /// Returns the cost of the search that found `matched`, in bytes scanned. If the longest match had to be computed
     /// separately, the cost is the length of the whole text.
-    pub(crate) fn count_bytes_scanned(&self, text: &str, start_offset: usize, matched: &RegexMatch) -> usize {
+    pub(crate) fn estimate_bytes_scanned_to_find_match(
+        &self,
+        text: &str,
+        start_offset: usize,
+        matched: &RegexMatch,
+    ) -> usize {
         if self.is_greedy_match_longest { matched.span.1.saturating_sub(start_offset) + 1 } else { text.len() + 1 }
     }
 
@@ -95,8 +100,8 @@ impl Regex {
             node.make_case_insensitive();
         }
         let by_bytes = compile_with_size_limit(&format!("(?-u){}", node.to_regex_crate_syntax()))?;
-        let (is_simple, hangs_on_locale) = (node.is_greedy_match_longest(), node.depends_on_locale());
-        let has_wildcard = node.has_wildcard();
+        let (is_simple, hangs_on_locale) = (node.is_greedy_match_always_longest(), node.depends_on_locale());
+        let has_wildcard = node.has_dot_or_negated_set();
         let by_characters = OnceLock::new();
         Some(Self {
             node,
@@ -120,7 +125,7 @@ impl Regex {
             if !self.may_differ_between_bytes_and_chars(known) {
                 return Some(by_bytes);
             }
-            let by_characters = self.unicode_regex()?.is_match(known.as_bytes());
+            let by_characters = self.get_or_compile_unicode_regex()?.is_match(known.as_bytes());
             return (by_characters == by_bytes).then_some(by_bytes);
         }
         let symbols = split_into_symbols(text);
@@ -164,7 +169,7 @@ impl Regex {
         }
         let ranges = self.find_match_and_group_ranges(&self.by_bytes, text, start_offset);
         if self.may_differ_between_bytes_and_chars(text) {
-            let Some(regex) = self.unicode_regex() else { return RegexSearchResult::Unknown };
+            let Some(regex) = self.get_or_compile_unicode_regex() else { return RegexSearchResult::Unknown };
             if self.find_match_and_group_ranges(regex, text, start_offset) != ranges {
                 return RegexSearchResult::Unknown;
             }
@@ -189,7 +194,9 @@ impl Regex {
             .find_match_ends_from(&self.node, start_offset)?;
         let end = ends.iter().rposition(|end| *end)?;
         let mut groups = vec![None; self.groups];
-        for (number, group) in reach::find_unambiguous_capture_groups(&self.node, &symbols, (start_offset, end))? {
+        for (number, group) in
+            reach::find_unambiguous_top_level_group_ranges(&self.node, &symbols, (start_offset, end))?
+        {
             if let Some(slot) = number.checked_sub(1).and_then(|index| groups.get_mut(index)) {
                 *slot = Some(group);
             }
@@ -219,7 +226,7 @@ impl Regex {
     }
 
     /// Returns the expression compiled to match whole characters; `None` if it exceeds the size limit.
-    fn unicode_regex(&self) -> Option<&regex::bytes::Regex> {
+    fn get_or_compile_unicode_regex(&self) -> Option<&regex::bytes::Regex> {
         self.by_characters.get_or_init(|| compile_with_size_limit(&self.node.to_regex_crate_syntax())).as_ref()
     }
 

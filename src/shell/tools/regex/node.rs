@@ -105,7 +105,7 @@ impl RegexNode {
     }
 
     /// Returns true if the expression has a `.` or a negated set, which may match one byte of a multi-byte character.
-    pub(super) fn has_wildcard(&self) -> bool {
+    pub(super) fn has_dot_or_negated_set(&self) -> bool {
         let mut has_wildcard = false;
         self.visit_self_and_descendants(&mut |node| has_wildcard |= matches!(node, Self::Set(set) if set.is_negated));
         has_wildcard
@@ -154,11 +154,11 @@ impl RegexNode {
     /// This is the case for a sequence of single characters, each of which may be repeated. Suppose that a longer match
     /// assigned a character to a later node. Then either both matches reach a common node and continue identically, or
     /// the greedy match can be extended.
-    pub(super) fn is_greedy_match_longest(&self) -> bool {
+    pub(super) fn is_greedy_match_always_longest(&self) -> bool {
         match self {
             Self::Set(_) | Self::StartAnchor | Self::EndAnchor => true,
-            Self::Group(_, node) => node.is_greedy_match_longest(),
-            Self::Concat(nodes) => nodes.iter().all(Self::is_greedy_match_longest),
+            Self::Group(_, node) => node.is_greedy_match_always_longest(),
+            Self::Concat(nodes) => nodes.iter().all(Self::is_greedy_match_always_longest),
             Self::Repeat { node, .. } => matches!(**node, Self::Set(_)),
             Self::Alternate(_) => false,
         }

@@ -58,7 +58,7 @@ impl RegexParser<'_> {
             let is_expression_start =
                 self.depth == 0 && alternative_index == 0 && nodes.iter().all(|node| *node == RegexNode::StartAnchor);
             let node = self.parse_atom(nodes.is_empty(), is_expression_start)?;
-            nodes.push(self.apply_repetition_operator(node)?);
+            nodes.push(self.wrap_node_if_repetition_operator_follows(node)?);
         }
         Some(RegexNode::Concat(nodes))
     }
@@ -156,8 +156,8 @@ impl RegexParser<'_> {
         Some(CharSet { is_negated, ranges, depends_on_locale: hangs_on_locale })
     }
 
-    fn apply_repetition_operator(&mut self, node: RegexNode) -> Option<RegexNode> {
-        let repetition = self.parse_repetition()?;
+    fn wrap_node_if_repetition_operator_follows(&mut self, node: RegexNode) -> Option<RegexNode> {
+        let repetition = self.parse_repetition_operator_or_once()?;
         if repetition == Repetition::ONCE {
             return Some(node);
         }
@@ -169,7 +169,7 @@ impl RegexParser<'_> {
             _ => true,
         };
         // POSIX leaves the meaning of two consecutive repetition operators undefined.
-        if !may_repeat || self.parse_repetition()? != Repetition::ONCE {
+        if !may_repeat || self.parse_repetition_operator_or_once()? != Repetition::ONCE {
             return None;
         }
         Some(RegexNode::Repeat {
@@ -181,7 +181,7 @@ impl RegexParser<'_> {
 
     /// Parses a repetition operator: `*`, `+`, `?` or `{…}`. Returns `Repetition::ONCE` if no such operator follows,
     /// and `None` if its counts are invalid or unsupported.
-    fn parse_repetition(&mut self) -> Option<Repetition> {
+    fn parse_repetition_operator_or_once(&mut self) -> Option<Repetition> {
         if self.consume_prefix("*") {
             return Some(Repetition { min_count: 0, max_count: None });
         }
@@ -219,9 +219,9 @@ impl RegexParser<'_> {
                 self.rest = after;
                 continue;
             }
-            let first = self.parse_bracket_char()?;
+            let first = self.parse_ascii_char_inside_brackets()?;
             let last = if !self.rest.starts_with("-]") && self.consume_prefix("-") {
-                self.parse_bracket_char()?
+                self.parse_ascii_char_inside_brackets()?
             } else {
                 first
             };
@@ -232,7 +232,7 @@ impl RegexParser<'_> {
         }
     }
 
-    fn parse_bracket_char(&mut self) -> Option<char> {
+    fn parse_ascii_char_inside_brackets(&mut self) -> Option<char> {
         if self.rest.starts_with("[.") || self.rest.starts_with("[=") || self.rest.starts_with("[:") {
             return None;
         }

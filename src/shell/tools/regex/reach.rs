@@ -54,7 +54,7 @@ impl<'s> PositionSetMatcher<'s> {
 
     pub(super) fn advance_over_node(&mut self, node: &RegexNode, mut starts: PositionSet) -> Option<PositionSet> {
         self.budget = self.budget.checked_sub(starts.len())?;
-        self.add_positions_after_unknown_text(&mut starts);
+        self.add_positions_reached_by_skipping_unknown_text(&mut starts);
         Some(match node {
             RegexNode::Set(set) => self.advance_over_char_set(set, &starts),
             RegexNode::Group(_, node) => self.advance_over_node(node, starts)?,
@@ -90,7 +90,7 @@ impl<'s> PositionSetMatcher<'s> {
         starts: PositionSet,
     ) -> Option<PositionSet> {
         if let (RegexNode::Set(set), None) = (node, max_count) {
-            return self.advance_over_repeated_char_set(set, min_count, starts);
+            return self.advance_over_unbounded_char_set_repetition(set, min_count, starts);
         }
         let mut positions = starts;
         for _ in 0..min_count {
@@ -108,7 +108,7 @@ impl<'s> PositionSetMatcher<'s> {
     }
 
     /// Advances `positions` over a character set with an unbounded repetition, such as `[a-z]*`, in a single pass.
-    fn advance_over_repeated_char_set(
+    fn advance_over_unbounded_char_set_repetition(
         &mut self,
         set: &CharSet,
         min_count: usize,
@@ -119,7 +119,7 @@ impl<'s> PositionSetMatcher<'s> {
         for _ in 0..min_count {
             positions = self.advance_over_node(&RegexNode::Set(set.clone()), positions)?;
         }
-        for (from, symbol, to) in self.iter_symbols_with_positions() {
+        for (from, symbol, to) in self.iter_symbols_with_positions_before_and_after() {
             let is_word = matches!(symbol, Symbol::UnknownText(unknown) if unknown.shape == TextShape::Word);
             let is_begun = positions.get(from).copied().unwrap_or_default()
                 || (passes_filled && is_word && starts.get(from).copied().unwrap_or_default());
@@ -139,7 +139,7 @@ impl<'s> PositionSetMatcher<'s> {
 
     fn advance_over_char_set(&self, set: &CharSet, starts: &PositionSet) -> PositionSet {
         let mut ends = vec![false; starts.len()];
-        for (from, symbol, to) in self.iter_symbols_with_positions() {
+        for (from, symbol, to) in self.iter_symbols_with_positions_before_and_after() {
             if !starts.get(from).copied().unwrap_or_default() {
                 continue;
             }
@@ -157,17 +157,17 @@ impl<'s> PositionSetMatcher<'s> {
                 *end = true;
             }
         }
-        self.add_positions_after_unknown_text(&mut ends);
+        self.add_positions_reached_by_skipping_unknown_text(&mut ends);
         ends
     }
 
     /// Marks the position after an unknown piece as reached if the position before it is reached, because the piece may
     /// be empty or already consumed.
-    fn add_positions_after_unknown_text(&self, positions: &mut PositionSet) {
+    fn add_positions_reached_by_skipping_unknown_text(&self, positions: &mut PositionSet) {
         if self.unknown_text_mode == UnknownTextMode::MatchesOnlyIfCertain {
             return;
         }
-        for (from, symbol, to) in self.iter_symbols_with_positions() {
+        for (from, symbol, to) in self.iter_symbols_with_positions_before_and_after() {
             let is_reached = positions.get(from).copied().unwrap_or_default();
             if let (Symbol::UnknownText(_), true, Some(to)) = (symbol, is_reached, positions.get_mut(to)) {
                 *to = true;
@@ -176,7 +176,9 @@ impl<'s> PositionSetMatcher<'s> {
     }
 
     /// Iterates in scan order over each symbol, with the positions before and after the symbol.
-    fn iter_symbols_with_positions(&self) -> impl Iterator<Item = (usize, &'s Symbol, usize)> + use<'s> {
+    fn iter_symbols_with_positions_before_and_after(
+        &self,
+    ) -> impl Iterator<Item = (usize, &'s Symbol, usize)> + use<'s> {
         let count = self.symbols.len();
         let (symbols, is_forward) = (self.symbols, self.direction == ScanDirection::Forward);
         (0..count).filter_map(move |step| {
@@ -191,7 +193,7 @@ impl<'s> PositionSetMatcher<'s> {
         for (position, is_reached) in positions.iter_mut().enumerate() {
             *is_reached &= position == anchor_position;
         }
-        self.add_positions_after_unknown_text(&mut positions);
+        self.add_positions_reached_by_skipping_unknown_text(&mut positions);
         positions
     }
 }
@@ -226,7 +228,7 @@ fn matches_every_char_of_shape(set: &CharSet, shape: TextShape) -> bool {
 
 /// Returns the number and range of each top-level capture group that has only one possible position within the match;
 /// `None` if the search exceeds its work limit.
-pub(super) fn find_unambiguous_capture_groups(
+pub(super) fn find_unambiguous_top_level_group_ranges(
     node: &RegexNode,
     symbols: &[Symbol],
     match_range: MatchRange,

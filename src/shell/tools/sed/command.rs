@@ -118,7 +118,7 @@ impl SedCommand {
     }
 
     /// Checks if the command applies to the current line, and updates the state of the command's address range.
-    pub(super) fn match_addresses_against_line(
+    pub(super) fn match_line_and_update_range_state(
         &self,
         line: &CurrentLine,
         range_states: &mut [RangeState],
@@ -127,7 +127,7 @@ impl SedCommand {
             SedLineSelector::All => AddressMatch::Yes,
             SedLineSelector::At(address) => address.match_line(line),
             SedLineSelector::Range(first, last) => match range_states.get_mut(self.index) {
-                Some(state) => match_address_range(first, last, state, line),
+                Some(state) => match_range_and_update_its_state(first, last, state, line),
                 None => AddressMatch::UnknownFromHereOn,
             },
         };
@@ -154,7 +154,7 @@ impl SedAddress {
     }
 }
 
-fn match_address_range(
+fn match_range_and_update_its_state(
     start_address: &SedAddress,
     last: &SedAddress,
     state: &mut RangeState,

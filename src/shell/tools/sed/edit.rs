@@ -36,7 +36,7 @@ impl SedProgram {
     /// stays unchanged if it is certain that no command applies to it.
     pub(crate) fn apply_to_text(&self, input: &PartialText) -> PartialText {
         let needs = find_first_missing_input([input], &Needs::answer("what `sed` prints"));
-        let ranges = vec![RangeState::default(); count_commands(&self.commands)];
+        let ranges = vec![RangeState::default(); count_commands_including_nested(&self.commands)];
         let mut editor = SedEditor { program: self, ranges, output: SedOutput::default(), needs };
         let lines = split_into_lines(input);
         let last = lines.iter().rposition(TextLine::is_exactly_one_line);
@@ -70,7 +70,7 @@ impl SedEditor<'_> {
     /// Runs the commands on one line, and appends the result to the output.
     fn run_commands_on_line(&mut self, line: &TextLine, position: LinePosition) -> LineOutcome {
         if !line.is_exactly_one_line() {
-            return self.copy_multiline_text_or_mark_unknown(line);
+            return self.output_multiline_text_unchanged_or_as_unknown(line);
         }
         let mut line_editor = LineEditor {
             text: line.text.clone(),
@@ -95,10 +95,10 @@ impl SedEditor<'_> {
             LineOutcome::RestUnknown => return LineOutcome::RestUnknown,
             _ => {}
         }
-        line_editor.print_appended_texts();
+        line_editor.print_texts_queued_by_append_command();
         let mut printed = line_editor.printed.text;
         if self.program.may_fail && printed != line.text_with_line_break() {
-            printed = merge_edited_and_original_line(&printed, line, &self.needs);
+            printed = make_text_covering_edited_or_original_line(&printed, line, &self.needs);
         }
         self.output.append_text(&printed);
         flow
@@ -106,7 +106,7 @@ impl SedEditor<'_> {
 
     /// Handles unknown text that may span any number of lines. The text is copied to the output if no command can
     /// affect it, and otherwise the output is unknown.
-    fn copy_multiline_text_or_mark_unknown(&mut self, line: &TextLine) -> LineOutcome {
+    fn output_multiline_text_unchanged_or_as_unknown(&mut self, line: &TextLine) -> LineOutcome {
         if !self.program.edits_lines_independently() {
             return LineOutcome::RestUnknown;
         }
@@ -144,12 +144,12 @@ impl SedOutput {
 
 /// Returns a partly unknown text that may be either the edited line `printed` or the original `line`, because the `sed`
 /// script may have a syntax error. If the edit gives one line, the result is known to be one line.
-fn merge_edited_and_original_line(printed: &PartialText, line: &TextLine, needs: &Needs) -> PartialText {
+fn make_text_covering_edited_or_original_line(printed: &PartialText, line: &TextLine, needs: &Needs) -> PartialText {
     let is_line = line.has_line_break && printed.known_suffix().ends_with('\n') && split_into_lines(printed).len() == 1;
     if !is_line {
         return make_unknown_text(TextShape::Any, needs);
     }
-    printed.merge_alternatives(&line.text_with_line_break(), needs)
+    printed.merge_keeping_common_prefix_and_suffix(&line.text_with_line_break(), needs)
 }
 
 /// The state of one line while the commands of `sed` run on it.
@@ -170,8 +170,8 @@ impl LineEditor<'_> {
     fn run_commands(&mut self, commands: &[SedCommand]) -> LineOutcome {
         for command in commands {
             let LinePosition { number, is_last } = self.position;
-            let selected =
-                command.match_addresses_against_line(&CurrentLine { number, is_last, text: &self.text }, self.ranges);
+            let selected = command
+                .match_line_and_update_range_state(&CurrentLine { number, is_last, text: &self.text }, self.ranges);
             let flow = match (selected, &command.function) {
                 (AddressMatch::No, _) => continue,
                 (AddressMatch::UnknownFromHereOn, _) | (AddressMatch::Unknown, SedFunction::Quit) => {
@@ -180,12 +180,12 @@ impl LineEditor<'_> {
                 (AddressMatch::Unknown, SedFunction::Substitute(substitution)) if !substitution.prints_line => {
                     match substitution.apply_to_line(&self.text, self.needs) {
                         SubstitutionResult::Unchanged => LineOutcome::Next,
-                        SubstitutionResult::Changed(text) => self.mark_line_as_possibly_replaced(&text),
-                        SubstitutionResult::Unknown(text) => self.replace_line_with(text),
+                        SubstitutionResult::Changed(text) => self.make_line_unknown_if_replacement_differs(&text),
+                        SubstitutionResult::Unknown(text) => self.replace_line_unless_text_may_be_multiline(text),
                     }
                 }
                 (AddressMatch::Unknown, _) => LineOutcome::LineUnknown,
-                (AddressMatch::Yes, function) => self.run_function(function),
+                (AddressMatch::Yes, function) => self.run_command_on_selected_line(function),
             };
             if flow != LineOutcome::Next {
                 return flow;
@@ -194,7 +194,7 @@ impl LineEditor<'_> {
         LineOutcome::Next
     }
 
-    fn run_function(&mut self, function: &SedFunction) -> LineOutcome {
+    fn run_command_on_selected_line(&mut self, function: &SedFunction) -> LineOutcome {
         match function {
             SedFunction::Substitute(substitution) => match substitution.apply_to_line(&self.text, self.needs) {
                 SubstitutionResult::Unchanged => {}
@@ -202,7 +202,7 @@ impl LineEditor<'_> {
                 SubstitutionResult::Changed(_) if substitution.prints_line && !self.is_printable => {
                     return LineOutcome::LineUnknown;
                 }
-                SubstitutionResult::Unknown(text) => return self.replace_line_with(text),
+                SubstitutionResult::Unknown(text) => return self.replace_line_unless_text_may_be_multiline(text),
                 SubstitutionResult::Changed(text) => {
                     self.text = text;
                     if substitution.prints_line {
@@ -229,7 +229,7 @@ impl LineEditor<'_> {
 
     /// Replaces the current line with `text`. Returns `LineOutcome::LineUnknown` instead if `text` may contain a line
     /// break.
-    fn replace_line_with(&mut self, text: PartialText) -> LineOutcome {
+    fn replace_line_unless_text_may_be_multiline(&mut self, text: PartialText) -> LineOutcome {
         if text.may_contain('\n') {
             return LineOutcome::LineUnknown;
         }
@@ -238,7 +238,7 @@ impl LineEditor<'_> {
     }
 
     /// Makes the line unknown, because it may or may not have been replaced with `replacement`.
-    fn mark_line_as_possibly_replaced(&mut self, replacement: &PartialText) -> LineOutcome {
+    fn make_line_unknown_if_replacement_differs(&mut self, replacement: &PartialText) -> LineOutcome {
         if replacement.may_contain('\n') {
             return LineOutcome::LineUnknown;
         }
@@ -264,7 +264,7 @@ impl LineEditor<'_> {
         self.printed.append_text(&line);
     }
 
-    fn print_appended_texts(&mut self) {
+    fn print_texts_queued_by_append_command(&mut self) {
         for text in std::mem::take(&mut self.appended) {
             self.print_with_line_break(&text);
         }
@@ -272,12 +272,12 @@ impl LineEditor<'_> {
 }
 
 /// Counts the commands, including those nested in `{ … }` blocks.
-fn count_commands(commands: &[SedCommand]) -> usize {
+fn count_commands_including_nested(commands: &[SedCommand]) -> usize {
     let mut count = 0;
     for command in commands {
         count += 1;
         if let SedFunction::Group(inner) = &command.function {
-            count += count_commands(inner);
+            count += count_commands_including_nested(inner);
         }
     }
     count

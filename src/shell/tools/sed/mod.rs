@@ -40,7 +40,7 @@ impl SedCall {
         let mut parser = SedArgumentParser::default();
         let mut rest = arguments;
         while let Some((word, remaining_arguments)) = rest.split_first() {
-            rest = parser.parse_argument(word, remaining_arguments)?;
+            rest = parser.parse_argument_and_return_rest(word, remaining_arguments)?;
         }
         parser.into_sed_call()
     }
@@ -49,7 +49,7 @@ impl SedCall {
 impl SedProgram {
     /// Parses a `sed` script; `None` if the script is not supported.
     pub(crate) fn parse_script(script: &PartialText, uses_extended_regex: bool, is_quiet: bool) -> Option<Self> {
-        let (commands, may_fail) = script::parse_script(script, uses_extended_regex)?;
+        let (commands, may_fail) = script::parse_commands_and_report_if_may_fail(script, uses_extended_regex)?;
         Some(Self { commands, is_quiet, may_fail })
     }
 
@@ -99,7 +99,7 @@ struct SedArgumentParser {
 impl SedArgumentParser {
     /// Parses one argument of `sed`, and returns the arguments that remain, since an option may consume the next one as
     /// its value. Returns `None` for an unrecognised or partly unknown option.
-    fn parse_argument<'w>(
+    fn parse_argument_and_return_rest<'w>(
         &mut self,
         argument: &PartialText,
         remaining_arguments: &'w [PartialText],
@@ -113,13 +113,13 @@ impl SedArgumentParser {
             return Some(remaining_arguments);
         }
         if argument.known_prefix().starts_with("--") {
-            self.parse_long_option(argument, remaining_arguments)
+            self.parse_long_option_and_return_rest(argument, remaining_arguments)
         } else {
-            self.parse_short_options(argument, remaining_arguments)
+            self.parse_short_options_and_return_rest(argument, remaining_arguments)
         }
     }
 
-    fn parse_long_option<'w>(
+    fn parse_long_option_and_return_rest<'w>(
         &mut self,
         argument: &PartialText,
         remaining_arguments: &'w [PartialText],
@@ -138,7 +138,7 @@ impl SedArgumentParser {
                 self.append_script(script);
                 return Some(remaining_arguments);
             }
-            known if known.starts_with("--file=") => self.record_script_file_option(),
+            known if known.starts_with("--file=") => self.mark_unsupported_because_of_script_file(),
             known => self.enable_in_place_with_backup_suffix(known.strip_prefix("--in-place=")?),
         }
         Some(remaining_arguments)
@@ -146,7 +146,7 @@ impl SedArgumentParser {
 
     /// Parses a group of short options, such as `-ni.bak`, and returns the arguments that remain; `None` for an
     /// unrecognised or partly unknown option.
-    fn parse_short_options<'w>(
+    fn parse_short_options_and_return_rest<'w>(
         &mut self,
         argument: &PartialText,
         remaining_arguments: &'w [PartialText],
@@ -169,7 +169,7 @@ impl SedArgumentParser {
                     if letter == 'e' {
                         self.append_script(value);
                     } else {
-                        self.record_script_file_option();
+                        self.mark_unsupported_because_of_script_file();
                     }
                     return Some(remaining_arguments);
                 }
@@ -200,7 +200,7 @@ impl SedArgumentParser {
     }
 
     /// Records the option `-f`. The script file is not read, so the call counts as unsupported.
-    fn record_script_file_option(&mut self) {
+    fn mark_unsupported_because_of_script_file(&mut self) {
         self.flags.push_str("?f");
         self.append_script(&PartialText::default());
     }

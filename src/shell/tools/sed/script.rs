@@ -16,7 +16,10 @@ const MAX_DEPTH: usize = 8;
 
 /// Parses a `sed` script; `None` if it is unsupported. Returns its commands, and a flag that is true if unknown text in
 /// the script may cause a syntax error.
-pub(super) fn parse_script(script: &PartialText, uses_extended_regex: bool) -> Option<(Vec<SedCommand>, bool)> {
+pub(super) fn parse_commands_and_report_if_may_fail(
+    script: &PartialText,
+    uses_extended_regex: bool,
+) -> Option<(Vec<SedCommand>, bool)> {
     let symbols = split_into_symbols(script);
     if symbols.len() > MAX_LENGTH || script.known_prefix().starts_with("#n") {
         return None;
@@ -66,9 +69,9 @@ impl SedScriptParser<'_> {
             'd' => SedFunction::Delete,
             'p' => SedFunction::Print,
             'q' if !is_range => SedFunction::Quit,
-            'a' if !is_range => SedFunction::Append(self.parse_text_argument()?),
-            'i' if !is_range => SedFunction::Insert(self.parse_text_argument()?),
-            'c' if !is_range && !is_negated => SedFunction::Change(self.parse_text_argument()?),
+            'a' if !is_range => SedFunction::Append(self.parse_text_of_append_insert_or_change()?),
+            'i' if !is_range => SedFunction::Insert(self.parse_text_of_append_insert_or_change()?),
+            'c' if !is_range && !is_negated => SedFunction::Change(self.parse_text_of_append_insert_or_change()?),
             '{' => self.parse_block()?,
             _ => return None,
         };
@@ -166,13 +169,13 @@ impl SedScriptParser<'_> {
             match character {
                 '\n' => return None,
                 character if character == delimiter => return Some(expression),
-                '\\' => self.append_escaped_char(&mut expression, delimiter)?,
+                '\\' => self.consume_escaped_char_into_regex(&mut expression, delimiter)?,
                 character => expression.push(character),
             }
         }
     }
 
-    fn append_escaped_char(&mut self, expression: &mut String, delimiter: char) -> Option<()> {
+    fn consume_escaped_char_into_regex(&mut self, expression: &mut String, delimiter: char) -> Option<()> {
         match self.next_char()? {
             character if character == delimiter => {
                 if !is_delimiter_literal_when_escaped(character) {
@@ -221,7 +224,7 @@ impl SedScriptParser<'_> {
         };
         let is_supported = !lacks_group && is_count_portable;
         let which = which.unwrap_or(1);
-        let word = if ignores_case { None } else { LiteralWordRegex::from_expression(&expression) };
+        let word = if ignores_case { None } else { LiteralWordRegex::parse_if_long_literal_word(&expression) };
         is_supported.then_some(Substitution {
             regex,
             replacement,
@@ -240,7 +243,7 @@ impl SedScriptParser<'_> {
             self.rest = rest;
             let part = match symbol {
                 Symbol::UnknownText(unknown) => {
-                    ReplacementPart::Unknown(self.accept_unknown_text_in_replacement(unknown, delimiter)?)
+                    ReplacementPart::Unknown(self.accept_unknown_replacement_if_single_line(unknown, delimiter)?)
                 }
                 Symbol::Char('\n') => return None,
                 Symbol::Char(character) if *character == delimiter => break,
@@ -286,7 +289,11 @@ impl SedScriptParser<'_> {
     /// The only character special to `sed` that a `TextShape::Word` can contain is the delimiter, which would be a
     /// syntax error, because the real delimiter follows too. Any other single-line piece is assumed to have no special
     /// characters, because otherwise `sed` would not write a working password or address.
-    fn accept_unknown_text_in_replacement(&mut self, unknown: &UnknownPiece, delimiter: char) -> Option<UnknownPiece> {
+    fn accept_unknown_replacement_if_single_line(
+        &mut self,
+        unknown: &UnknownPiece,
+        delimiter: char,
+    ) -> Option<UnknownPiece> {
         if unknown.shape.may_contain_line_break() {
             return None;
         }
@@ -296,7 +303,7 @@ impl SedScriptParser<'_> {
 
     /// Parses the text argument of the `sed` commands `a`, `i` and `c`, which is the rest of the line or the next line;
     /// `None` if that text may be empty or contain a backslash.
-    fn parse_text_argument(&mut self) -> Option<PartialText> {
+    fn parse_text_of_append_insert_or_change(&mut self) -> Option<PartialText> {
         self.skip_chars(&[' ', '\t']);
         if self.consume_char('\\') {
             let before = self.rest;

@@ -32,7 +32,7 @@ pub(super) struct LiteralWordRegex {
 }
 
 impl LiteralWordRegex {
-    pub(super) fn from_expression(expression: &str) -> Option<Self> {
+    pub(super) fn parse_if_long_literal_word(expression: &str) -> Option<Self> {
         const MIN_LENGTH: usize = 7;
         let inner = expression.trim_start_matches('^').trim_end_matches('$').strip_prefix(".*");
         let inner = inner.and_then(|inner| inner.strip_suffix(".*"));
@@ -92,17 +92,17 @@ impl Substitution {
             }
             return match self.regex.is_match(line) {
                 Some(false) => SubstitutionResult::Unchanged,
-                _ => self.make_unknown_result(line, needs),
+                _ => self.make_unknown_result_keeping_certain_prefix(line, needs),
             };
         };
         match self.replace_in_known_line(known) {
-            None => self.make_unknown_result(line, needs),
+            None => self.make_unknown_result_keeping_certain_prefix(line, needs),
             Some(replaced) if replaced.is_changed => SubstitutionResult::Changed(replaced.text),
             Some(_) => SubstitutionResult::Unchanged,
         }
     }
 
-    fn make_unknown_result(&self, line: &PartialText, needs: &Needs) -> SubstitutionResult {
+    fn make_unknown_result_keeping_certain_prefix(&self, line: &PartialText, needs: &Needs) -> SubstitutionResult {
         let may_have_line_break = self.replacement.iter().any(may_insert_line_break) || line.may_contain('\n');
         let shape = if may_have_line_break { TextShape::Any } else { line.overall_shape().max(TextShape::Line) };
         let needs = line.first_unknown_piece().map_or(needs, |unknown| &unknown.needs);
@@ -129,7 +129,7 @@ impl Substitution {
                 RegexSearchResult::Match(matched) => matched,
             };
             let (start, end) = matched.span;
-            steps += self.regex.count_bytes_scanned(line, search_start, &matched);
+            steps += self.regex.estimate_bytes_scanned_to_find_match(line, search_start, &matched);
             if steps > MAX_ROUNDS * (line.len() + 64) {
                 return None;
             }

@@ -1,8 +1,8 @@
 //! The Helm charts of applications that bundle their own Redis.
 
 use super::{CHART, SECTION};
-use crate::workload::charts::directives::Directives;
-use crate::workload::charts::keys::ValueSetting::With;
+use crate::workload::charts::directives::HelmDirectiveKeys;
+use crate::workload::charts::keys::RequiredHelmValue::With;
 use crate::workload::charts::keys::{ChartSection, KnownChart, SectionSelector};
 
 pub(super) const ARGO_CD: KnownChart = KnownChart {
@@ -12,7 +12,7 @@ pub(super) const ARGO_CD: KnownChart = KnownChart {
     exporter: Some("redis.exporter.enabled"),
     servers: &[ChartSection {
         selector: SectionSelector::Component("redis"),
-        directives: Some(Directives::Options("redis.extraArgs")),
+        directives: Some(HelmDirectiveKeys::Options("redis.extraArgs")),
         fixed_directives: &["save", "appendonly"],
         options: Some("redis.extraArgs"),
         resources: "redis.resources",
@@ -59,7 +59,7 @@ pub(super) const FALCOSIDEKICK: KnownChart = KnownChart {
     password: Some(&[With("", "webui.redis.password"), With(" or ", "webui.redis.existingSecret")]),
     servers: &[ChartSection {
         selector: SectionSelector::Component("ui-redis"),
-        directives: Some(Directives::LineList("webui.redis.customConfig")),
+        directives: Some(HelmDirectiveKeys::LineList("webui.redis.customConfig")),
         resources: "webui.redis.resources",
         persistence: Some(&["webui.redis.storageEnabled"]),
         claim_size: Some("webui.redis.storageSize"),

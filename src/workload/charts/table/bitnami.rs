@@ -4,8 +4,8 @@ use super::{
     ADD_SENTINELS, CHART, ONE_SERVER, PASSWORD_KEYS_AT_TOP_LEVEL, PASSWORD_KEYS_UNDER_AUTH, REPLICATION, SECTION,
     SENTINEL, SENTINELS, STANDALONE,
 };
-use crate::workload::charts::directives::Directives;
-use crate::workload::charts::keys::ValueSetting::{self, To};
+use crate::workload::charts::directives::HelmDirectiveKeys;
+use crate::workload::charts::keys::RequiredHelmValue::{self, To};
 use crate::workload::charts::keys::{ChartMode, ChartSection, KnownChart, SectionSelector};
 use crate::workload::topology::Topology::Cluster;
 
@@ -14,7 +14,7 @@ macro_rules! bitnami {
     ($component:literal, $section:literal) => {
         ChartSection {
             selector: SectionSelector::Component($component),
-            directives: Some(Directives::Lines(concat!($section, ".configuration"))),
+            directives: Some(HelmDirectiveKeys::Lines(concat!($section, ".configuration"))),
             shared_lines: Some("commonConfiguration"),
             default_lines: &["appendonly yes", "save \"\""],
             options: Some(concat!($section, ".extraFlags")),
@@ -93,7 +93,7 @@ pub(super) const REDIS: KnownChart = KnownChart {
 
 /// The Helm values that create a PodDisruptionBudget. They replace the default `minAvailable` of 1, which protects no
 /// quorum.
-const PDB_CREATE: Option<&[ValueSetting]> =
+const PDB_CREATE: Option<&[RequiredHelmValue]> =
     Some(&[To("pdb.create", "true"), To("pdb.minAvailable", "0"), To("pdb.maxUnavailable", "1")]);
 
 pub(super) const REDIS_16: KnownChart = KnownChart {
@@ -114,7 +114,7 @@ pub(super) const REDIS_14: KnownChart = KnownChart {
         ChartSection { disruption_budget: PDB_CREATE, ..MASTER },
         ChartSection { disruption_budget: PDB_CREATE, ..REPLICA },
         ChartSection {
-            directives: Some(Directives::Lines("commonConfiguration")),
+            directives: Some(HelmDirectiveKeys::Lines("commonConfiguration")),
             options: None,
             disruption_budget: PDB_CREATE,
             ..NODE
@@ -128,7 +128,7 @@ macro_rules! redis_10 {
     ($section:tt) => {
         ChartSection {
             selector: SectionSelector::NameEnd(concat!("-", $section)),
-            directives: Some(Directives::Lines(concat!($section, ".configmap"))),
+            directives: Some(HelmDirectiveKeys::Lines(concat!($section, ".configmap"))),
             shared_lines: Some("configmap"),
             grace_period: None,
             disruption_budget: None,
@@ -171,7 +171,7 @@ pub(super) const VALKEY_0: KnownChart = KnownChart {
 macro_rules! keydb {
     ($section:tt) => {
         ChartSection {
-            directives: Some(Directives::Lines("commonConfiguration")),
+            directives: Some(HelmDirectiveKeys::Lines("commonConfiguration")),
             default_lines: &["appendonly yes", "save \"\"", "loglevel notice"],
             later_lines: Some(concat!($section, ".configuration")),
             options: None,
@@ -194,7 +194,7 @@ pub(super) const KEYDB: KnownChart = KnownChart {
 macro_rules! bitnami_cluster {
     ($section:literal) => {
         ChartSection {
-            directives: Some(Directives::Lines(concat!($section, ".configmap"))),
+            directives: Some(HelmDirectiveKeys::Lines(concat!($section, ".configmap"))),
             resources: concat!($section, ".resources"),
             probes: Some(concat!($section, ".")),
             persistence: Some(&["persistence.enabled"]),

@@ -2,8 +2,8 @@
 //! tests compile it.
 
 use super::{CHART, SECTION, STANDALONE};
-use crate::workload::charts::directives::Directives;
-use crate::workload::charts::keys::ValueSetting::To;
+use crate::workload::charts::directives::HelmDirectiveKeys;
+use crate::workload::charts::keys::RequiredHelmValue::To;
 use crate::workload::charts::keys::{ChartMode, ChartSection, KnownChart};
 use crate::workload::topology::Topology::Replication;
 
@@ -25,7 +25,7 @@ pub(super) const TIDEPOOL: KnownChart = KnownChart {
     ],
     exporter: Some("pool.watched"),
     servers: &[ChartSection {
-        directives: Some(Directives::LineList("pool.lines")),
+        directives: Some(HelmDirectiveKeys::LineList("pool.lines")),
         resources: "pool.sizes",
         probes: Some("pool.checks."),
         ..SECTION

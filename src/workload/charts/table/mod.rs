@@ -7,7 +7,7 @@ mod invented;
 mod servers;
 
 use super::keys::{ChartMode, ChartSection, KnownChart, PasswordKeys, SectionSelector};
-use crate::workload::charts::keys::ValueSetting::{self, To};
+use crate::workload::charts::keys::RequiredHelmValue::{self, To};
 use crate::workload::topology::Topology::{Replication, Sentinel, Standalone};
 
 /// All known Helm charts. The first matching entry is used, so newer versions of a chart come first.
@@ -115,7 +115,7 @@ const REPLICATION: ChartMode =
     ChartMode { topology: Replication, values: &[To("architecture", "replication")], ..STANDALONE };
 const SENTINELS: ChartMode = ChartMode { topology: Sentinel, values: ADD_SENTINELS, ..STANDALONE };
 
-const ADD_SENTINELS: &[ValueSetting] = &[To("architecture", "replication"), To("sentinel.enabled", "true")];
+const ADD_SENTINELS: &[RequiredHelmValue] = &[To("architecture", "replication"), To("sentinel.enabled", "true")];
 
 const PASSWORD_KEYS_UNDER_AUTH: PasswordKeys = PasswordKeys {
     switch: Some("auth.enabled"),

@@ -4,13 +4,13 @@ use super::{
     ADD_SENTINELS, CHART, ONE_SERVER, PASSWORD_KEYS_AT_TOP_LEVEL, PASSWORD_KEYS_UNDER_AUTH, REPLICATION, SECTION,
     SENTINEL, SENTINELS, STANDALONE,
 };
-use crate::workload::charts::directives::Directives;
-use crate::workload::charts::keys::ValueSetting::{self, Chosen, To, With};
+use crate::workload::charts::directives::HelmDirectiveKeys;
+use crate::workload::charts::keys::RequiredHelmValue::{self, Chosen, To, With};
 use crate::workload::charts::keys::{ChartMode, ChartSection, KnownChart, PasswordKeys, SectionSelector};
 use crate::workload::topology::Topology::{Cluster, Replication};
 
 /// The NetworkPolicy rules that admit the release's namespace to all ports, and any client to the exporter's port.
-const INGRESS: ValueSetting =
+const INGRESS: RequiredHelmValue =
     To("networkPolicy.ingress", r#"[{"from": [{"podSelector": {}}]}, {"ports": [{"port": 9121}]}]"#);
 
 const REDIS_HA_INGRESS: &str =
@@ -44,7 +44,7 @@ pub(super) const REDIS_HA: KnownChart = KnownChart {
         To("networkPolicy.egressRules", r#"[{"selectors": [], "ports": []}]"#),
     ],
     servers: &[ChartSection {
-        directives: Some(Directives::Map("redis.config")),
+        directives: Some(HelmDirectiveKeys::Map("redis.config")),
         resources: "redis.resources",
         probes: Some("redis."),
         persistence: Some(&["persistentVolume.enabled"]),
@@ -110,7 +110,7 @@ pub(super) const CLOUDPIRATES_REDIS: KnownChart = KnownChart {
         To("networkPolicy.extraIngress", r#"[{"ports": [{"port": 9121}]}]"#),
     ],
     servers: &[ChartSection {
-        directives: Some(Directives::Lines("extraConfig")),
+        directives: Some(HelmDirectiveKeys::Lines("extraConfig")),
         options: Some("extraFlags"),
         ..CLOUDPIRATES
     }],
@@ -139,7 +139,7 @@ pub(super) const CLOUDPIRATES_VALKEY: KnownChart = KnownChart {
     modes: &[ONE_SERVER, CLOUDPIRATES_REPLICATION, FLAWED_SENTINELS],
     namespace_policy: &[To("extraObjects", VALKEY_POLICY)],
     servers: &[ChartSection {
-        directives: Some(Directives::Named {
+        directives: Some(HelmDirectiveKeys::DedicatedKeys {
             maxmemory: "config.maxMemory",
             policy: "config.maxMemoryPolicy",
             others: "config.extraConfig",
@@ -186,7 +186,7 @@ pub(super) const GROUNDHOG2K_REDIS: KnownChart = KnownChart {
     namespace_policy: &[INGRESS, To("networkPolicy.policyTypes", r#"["Ingress"]"#)],
     servers: &[ChartSection {
         selector: SectionSelector::Container("redis-server"),
-        directives: Some(Directives::Lines("redisConfig")),
+        directives: Some(HelmDirectiveKeys::Lines("redisConfig")),
         ..GROUNDHOG2K
     }],
     sentinel: Some(ChartSection { resources: "sentinelResources", probes: Some(""), ..SECTION }),
@@ -208,14 +208,14 @@ pub(super) const GROUNDHOG2K_VALKEY: KnownChart = KnownChart {
     spec_substrings: &["valkey-init", "/scripts/init.sh"],
     servers: &[ChartSection {
         selector: SectionSelector::Container("valkey-server"),
-        directives: Some(Directives::Lines("valkeyConfig")),
+        directives: Some(HelmDirectiveKeys::Lines("valkeyConfig")),
         ..GROUNDHOG2K
     }],
     ..GROUNDHOG2K_REDIS
 };
 
 const VALKEY_HELM_SERVER: ChartSection =
-    ChartSection { directives: Some(Directives::Lines("valkeyConfig")), probes: Some(""), ..SECTION };
+    ChartSection { directives: Some(HelmDirectiveKeys::Lines("valkeyConfig")), probes: Some(""), ..SECTION };
 
 /// The standalone settings of the `valkey-helm` chart, on which its replication settings build. They set `image.tag`,
 /// since the default image has a known flaw.
@@ -282,7 +282,7 @@ pub(super) const PASCALISKE_REDIS: KnownChart = KnownChart {
     spec_substrings: &["--save 60 1", "--loglevel warning"],
     exporter: Some("redisExporter.enabled"),
     servers: &[ChartSection {
-        directives: Some(Directives::Options("extraArgs")),
+        directives: Some(HelmDirectiveKeys::Options("extraArgs")),
         options: Some("extraArgs"),
         claim_size: Some("persistentVolumeClaim.size"),
         ..SECTION
@@ -300,7 +300,7 @@ pub(super) const ENAPTER_KEYDB: KnownChart = KnownChart {
     password_keys: PasswordKeys { switch: None, ..PASSWORD_KEYS_AT_TOP_LEVEL },
     exporter: Some("exporter.enabled"),
     servers: &[ChartSection {
-        directives: Some(Directives::MapList("configExtraArgs")),
+        directives: Some(HelmDirectiveKeys::MapList("configExtraArgs")),
         probes: Some(""),
         persistence: Some(&["persistentVolume.enabled"]),
         claim_size: Some("persistentVolume.size"),

@@ -57,8 +57,8 @@ impl Workload {
     }
 
     /// Returns true if the workload has too few Sentinels by itself, so that Sentinels of other workloads matter.
-    pub(crate) fn needs_more_sentinels(&self) -> bool {
-        self.sentinels.is_some() && self.peer().has_too_few_sentinels(0)
+    pub(crate) fn has_own_sentinels_but_too_few_for_failover(&self) -> bool {
+        self.sentinels.is_some() && self.peer().has_own_sentinels_but_too_few_even_with(0)
     }
 
     /// Returns this model with the facts about other workloads' Sentinels (which monitor it, and how many share its
@@ -90,7 +90,7 @@ impl Workload {
             ),
             required_sentinels: sentinels
                 .and_then(|sentinels| sentinels.count)
-                .map_or(0, |_| quorums.fold(MIN_SENTINELS, raise_count_to_survive_one_loss)),
+                .map_or(0, |_| quorums.fold(MIN_SENTINELS, raise_sentinel_count_above_quorum)),
             object: self.object.clone(),
             template: self.template.clone(),
             governing_service: self.governing.as_ref().map(|governing| governing.name.clone()),
@@ -107,7 +107,7 @@ impl Workload {
 }
 
 /// Raises a Sentinel count so that the quorum is still reached after one Sentinel is lost.
-fn raise_count_to_survive_one_loss(count: u64, quorum: u64) -> u64 {
+fn raise_sentinel_count_above_quorum(count: u64, quorum: u64) -> u64 {
     count.max(quorum.saturating_add(1))
 }
 
@@ -151,19 +151,21 @@ pub fn find_ties(
     is_same_application: impl Fn(usize, usize) -> bool,
 ) -> Vec<Ties> {
     let mut ties = vec![Ties::default(); peers.len()];
-    for MonitoredWorkload { server, sentinels } in find_monitored_workloads(peers, answers_to) {
+    for ServerAndSentinelIndices { server, sentinels } in
+        pair_servers_with_sentinels_of_other_workloads(peers, answers_to)
+    {
         if let Some((ties, sentinels)) = ties.get_mut(server).zip(peers.get(sentinels)) {
             ties.watched_by = Some(sentinels.object.clone());
         }
     }
     let mut watching: HashMap<MasterKey, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate() {
-        for key in peer.monitored_master_keys() {
+        for key in peer.keys_of_masters_with_routable_known_host() {
             watching.entry(key).or_default().push((index, peer));
         }
     }
     for (index, (peer, ties)) in peers.iter().zip(&mut ties).enumerate() {
-        for key in peer.monitored_master_keys() {
+        for key in peer.keys_of_masters_with_routable_known_host() {
             let watchers = watching.get(&key).into_iter().flatten().take(MAX_WORKLOADS_PER_MASTER);
             let others =
                 watchers.filter(|(other, fellow)| fellow.object != peer.object && is_same_application(index, *other));
@@ -173,12 +175,12 @@ pub fn find_ties(
             }
         }
     }
-    mark_uncertain_sentinel_counts_unknown(peers, &mut ties, is_same_application);
+    mark_low_counts_unknown_if_more_sentinels_may_exist(peers, &mut ties, is_same_application);
     ties
 }
 
 /// Marks a Sentinel count as unknown if it is too small and undetected Sentinels may monitor the same master.
-fn mark_uncertain_sentinel_counts_unknown(
+fn mark_low_counts_unknown_if_more_sentinels_may_exist(
     peers: &[Peer],
     ties: &mut [Ties],
     is_same_application: impl Fn(usize, usize) -> bool,
@@ -188,14 +190,15 @@ fn mark_uncertain_sentinel_counts_unknown(
         by_namespace.entry(&peer.object.namespace).or_default().push((index, peer));
     }
     for (index, (peer, ties)) in
-        peers.iter().zip(ties).enumerate().filter(|(_, (peer, _))| peer.has_too_few_sentinels(0))
+        peers.iter().zip(ties).enumerate().filter(|(_, (peer, _))| peer.has_own_sentinels_but_too_few_even_with(0))
     {
         let in_namespace =
             by_namespace.get(peer.object.namespace.as_str()).into_iter().flatten().take(MAX_COMPARED_WORKLOADS);
         let mut others = in_namespace.filter(|(_, other)| other.object != peer.object);
-        if peer.monitors_master_in_other_namespace()
-            || others
-                .any(|(other_index, other)| peer.may_share_master(other) && is_same_application(index, *other_index))
+        if peer.is_sentinel_only_with_master_in_other_namespace()
+            || others.any(|(other_index, other)| {
+                peer.may_monitor_same_master_under_unmatched_host(other) && is_same_application(index, *other_index)
+            })
         {
             peer.mark_low_sentinel_counts_unknown(ties);
         }
@@ -203,16 +206,16 @@ fn mark_uncertain_sentinel_counts_unknown(
 }
 
 /// A workload with servers and the other workload whose Sentinels monitor them, both as indices into `peers`.
-struct MonitoredWorkload {
+struct ServerAndSentinelIndices {
     server: usize,
     sentinels: usize,
 }
 
 /// Finds the workloads whose servers are monitored by the Sentinels of another workload.
-fn find_monitored_workloads(
+fn pair_servers_with_sentinels_of_other_workloads(
     peers: &[Peer],
     host_resolves_to_server: impl Fn(usize, usize, &str) -> bool,
-) -> Vec<MonitoredWorkload> {
+) -> Vec<ServerAndSentinelIndices> {
     let mut servers: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.has_servers) {
         servers.entry(&peer.object.namespace).or_default().push((index, peer));
@@ -220,38 +223,39 @@ fn find_monitored_workloads(
     let mut watched = Vec::new();
     for (sentinels, peer) in peers.iter().enumerate() {
         for (_, host) in &peer.masters {
-            let candidates =
-                list_possible_namespaces(host, &peer.object.namespace).into_iter().filter_map(|name| servers.get(name));
+            let candidates = list_namespaces_host_may_resolve_in(host, &peer.object.namespace)
+                .into_iter()
+                .filter_map(|name| servers.get(name));
             let others = candidates.flatten().filter(|(_, server)| server.object != peer.object);
             let first_match = others
                 .map(|(index, _)| *index)
                 .filter(|server| host_resolves_to_server(*server, sentinels, host))
                 .min();
-            watched.extend(first_match.map(|server| MonitoredWorkload { server, sentinels }));
+            watched.extend(first_match.map(|server| ServerAndSentinelIndices { server, sentinels }));
         }
     }
     watched
 }
 
 /// Returns the namespaces that a host such as `cart`, `cart.shop` or `cart-0.cart.shop` may be in.
-fn list_possible_namespaces<'a>(host: &'a str, client_namespace: &'a str) -> BTreeSet<&'a str> {
+fn list_namespaces_host_may_resolve_in<'a>(host: &'a str, client_namespace: &'a str) -> BTreeSet<&'a str> {
     host.split('.').skip(1).take(2).chain([client_namespace]).collect()
 }
 
 impl Peer {
     /// Returns true if the workload has Sentinels, but too few even with `other_sentinels` from other workloads.
-    fn has_too_few_sentinels(&self, other_sentinels: u64) -> bool {
+    fn has_own_sentinels_but_too_few_even_with(&self, other_sentinels: u64) -> bool {
         self.sentinel_count.is_some_and(|own| own > 0 && own.saturating_add(other_sentinels) < self.required_sentinels)
     }
 
     /// Sets the Sentinel count in `ties` to unknown for each master that has too few known Sentinels.
     pub(crate) fn mark_low_sentinel_counts_unknown(&self, ties: &mut Ties) {
-        if self.masters.is_empty() && self.has_too_few_sentinels(0) {
+        if self.masters.is_empty() && self.has_own_sentinels_but_too_few_even_with(0) {
             ties.fellows.push((UNSEEN_MASTER.to_owned(), None));
         }
         for (name, _) in &self.masters {
             let known = ties.fellows.iter().find(|(known, _)| known == name).and_then(|(_, count)| *count);
-            if self.has_too_few_sentinels(known.unwrap_or(0)) {
+            if self.has_own_sentinels_but_too_few_even_with(known.unwrap_or(0)) {
                 ties.fellows.retain(|(known, _)| known != name);
                 ties.fellows.push((name.clone(), None));
             }
@@ -260,7 +264,7 @@ impl Peer {
 
     /// Returns true if the workload has no servers and monitors a master in another namespace, where more Sentinels may
     /// run.
-    fn monitors_master_in_other_namespace(&self) -> bool {
+    fn is_sentinel_only_with_master_in_other_namespace(&self) -> bool {
         let own = self.object.namespace.as_str();
         let mut named = self.masters.iter().filter_map(|(_, host)| host.split_once(".svc")?.0.rsplit('.').next());
         !self.has_servers && !own.is_empty() && named.any(|namespace| namespace != own)
@@ -268,7 +272,7 @@ impl Peer {
 
     /// Returns true if the Sentinels of both workloads may monitor the same master under hosts that can't be matched
     /// exactly: an unknown or loopback host, or different names of one Service.
-    fn may_share_master(&self, other_peer: &Self) -> bool {
+    fn may_monitor_same_master_under_unmatched_host(&self, other_peer: &Self) -> bool {
         if self.masters.is_empty() || other_peer.masters.is_empty() {
             return true;
         }
@@ -282,8 +286,9 @@ impl Peer {
                     if is_loopback_or_placeholder_host(host) || is_loopback_or_placeholder_host(other_host) {
                         is_one_release
                     } else {
-                        self.strip_cluster_dns_suffix(host) != other_peer.strip_cluster_dns_suffix(other_host)
-                            && is_same_service(host, other_host)
+                        self.strip_cluster_suffix_and_own_namespace(host)
+                            != other_peer.strip_cluster_suffix_and_own_namespace(other_host)
+                            && do_hosts_have_same_service_name(host, other_host)
                     };
                 if may_be_same_host && may_be_same_master_name(name, other_name) {
                     return true;
@@ -295,21 +300,21 @@ impl Peer {
 
     /// Returns a key for each monitored master whose host is neither loopback nor a placeholder. Sentinels with equal
     /// keys discover each other, because they use the same address and master name.
-    fn monitored_master_keys(&self) -> impl Iterator<Item = MasterKey<'_>> {
+    fn keys_of_masters_with_routable_known_host(&self) -> impl Iterator<Item = MasterKey<'_>> {
         self.masters.iter().filter(|(_, host)| !is_loopback_or_placeholder_host(host)).map(|(name, host)| {
             let is_address = host.parse::<IpAddr>().is_ok();
             let namespace = if is_address { "" } else { self.object.namespace.as_str() };
-            MasterKey { name, host: self.strip_cluster_dns_suffix(host), namespace }
+            MasterKey { name, host: self.strip_cluster_suffix_and_own_namespace(host), namespace }
         })
     }
 
     /// Lists the hosts of the masters that the workload's Sentinels monitor, without loopback hosts and placeholders.
-    pub(crate) fn monitored_master_hosts(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn known_non_loopback_master_hosts(&self) -> impl Iterator<Item = &str> {
         self.masters.iter().map(|(_, host)| host.as_str()).filter(|host| !is_loopback_or_placeholder_host(host))
     }
 
     /// Strips the cluster's DNS suffix from a host, and the namespace before `.svc` if that is the workload's own.
-    fn strip_cluster_dns_suffix<'a>(&self, host: &'a str) -> &'a str {
+    fn strip_cluster_suffix_and_own_namespace<'a>(&self, host: &'a str) -> &'a str {
         let host = host.trim_end_matches('.');
         let host = host.strip_suffix(".cluster.local").unwrap_or(host);
         let Some(host) = host.strip_suffix(".svc") else { return host };
@@ -324,7 +329,7 @@ impl Peer {
         match parts.as_slice() {
             [service, rest @ ..]
                 if self.dns_suffix_matches_own_namespace(rest, namespace)
-                    && self.is_selected_by_service(object, service, inventory) =>
+                    && self.is_selected_by_service_or_governed_if_not_found(object, service, inventory) =>
             {
                 true
             }
@@ -356,7 +361,12 @@ impl Peer {
         ordinal.is_some_and(|ordinal| !ordinal.is_empty() && ordinal.bytes().all(|byte| byte.is_ascii_digit()))
     }
 
-    fn is_selected_by_service(&self, workload_object: &Value, service_name: &str, inventory: &dyn Inventory) -> bool {
+    fn is_selected_by_service_or_governed_if_not_found(
+        &self,
+        workload_object: &Value,
+        service_name: &str,
+        inventory: &dyn Inventory,
+    ) -> bool {
         let Seen::Found(service) = inventory.service(&self.object.namespace, service_name) else {
             return self.has_governing_service(service_name);
         };
@@ -374,7 +384,7 @@ fn may_be_same_master_name(first: &str, second: &str) -> bool {
 }
 
 /// Returns true if two hosts belong to the same Service, as `cart` and `cart-1.cart.shop` do.
-fn is_same_service(first_host: &str, second_host: &str) -> bool {
+fn do_hosts_have_same_service_name(first_host: &str, second_host: &str) -> bool {
     first_host.parse::<IpAddr>().is_err() && service_name_of_host(first_host) == service_name_of_host(second_host)
 }
 
