@@ -13,7 +13,8 @@ use super::unknown::{list_unknown_container_facts, list_unknown_facts};
 use super::unknown_fact::{FactName, UnknownFact};
 use crate::needs::Needs;
 
-/// The field name that reports show for an assumption about the delivery of a directive.
+/// The name that reports list in place of a model field, such as `persistence`, if an assumption concerns a server's
+/// delivery.
 const DELIVERY: &str = "delivery";
 
 /// The assumptions that affect a whole redis.conf: if one of them is false, any line of the file may differ.
@@ -75,8 +76,8 @@ impl Workload {
         Some(proven)
     }
 
-    /// Stores in each container its configuration from `reading`, a model in which a Secret makes all files of its
-    /// projected volume unknown. Rulesets before 0.7 judge that model.
+    /// Stores in each container a second configuration, taken from `reading`. That is the same workload, read as if a
+    /// Secret in a projected volume made all of the volume's files unknown. Rulesets before 0.7 judge that version.
     pub(super) fn store_variant_with_secret_volumes_unknown(&mut self, reading: Reading) {
         self.is_cut_short |= reading.is_cut_short();
         let hidden = reading.workload();
@@ -90,8 +91,8 @@ impl Workload {
         }
     }
 
-    /// Returns the model as read if a Secret made all files of its projected volume unknown; `None` if the Pod projects
-    /// no Secret.
+    /// Returns the model that rulesets before 0.7 judge, in which a Secret in a projected volume makes all of the
+    /// volume's files unknown; `None` if the Pod projects no Secret.
     pub(crate) fn to_model_with_secret_volumes_unknown(&self) -> Option<Self> {
         self.containers.iter().find_map(|container| container.config.as_ref()?.with_secret_volumes_unknown.as_ref())?;
         let mut model = self.clone();
@@ -99,8 +100,8 @@ impl Workload {
             let Some(config) = &mut container.config else { continue };
             let Some(hidden) = config.with_secret_volumes_unknown.take() else { continue };
             match &hidden.config {
-                // Both models loaded the same files, so keep the current configuration, which a caller may have
-                // amended.
+                // The server loads the same files whether or not the Secret's projected volume counts as unknown. Keep
+                // the current configuration, which a caller may have amended.
                 Some(before) if before.files == config.files && before.unseen == config.unseen => {}
                 Some(before) => config.clone_from(before),
                 None => (container.role, container.config, container.storage) = (Role::Unknown, None, None),
@@ -154,8 +155,8 @@ impl Workload {
         }
     }
 
-    /// Returns `self`, a model built with `assumptions`, with its additional facts marked as assumed; `None` if it
-    /// contradicts the `proven` model, loses one of its facts, or adds none.
+    /// Compares `self`, a model built with `assumptions`, with `proven`, the model built without them. Returns `self`
+    /// with its additional facts marked as assumed; `None` if it contradicts `proven`, loses a fact or adds none.
     pub(super) fn keep_if_assumptions_only_add_facts(
         mut self,
         proven: &Self,
@@ -166,8 +167,8 @@ impl Workload {
         if is_first_start && proven.containers.iter().any(has_certain_config_error) {
             return None;
         }
-        // Under the assumption that the volume has no older configuration, a new fatal line in a copied file is a real
-        // error, not evidence that the assumption is wrong.
+        // When assuming a first start, with no older redis.conf on the volume, a line that the server newly rejects in
+        // a copied file is a real error. It is not evidence that the assumption is wrong.
         let may_refuse = is_first_start && !assumptions.contains(&ModelAssumption::UndeclaredVariableIsUnset);
         for (container, before) in self.containers.iter_mut().zip(&proven.containers) {
             if before.role == Role::Unknown && !container.role.is_redis() {
@@ -225,7 +226,8 @@ impl Container {
     }
 }
 
-/// Adds maxmemory, its policy, persistence and storage to a container's unknown facts if its role is among them.
+/// Adds maxmemory, its policy, persistence and storage to a container's unknown facts, if the container's role (server,
+/// Sentinel, exporter and so on) is unknown.
 fn add_server_facts_if_role_is_unknown(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
     use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage};
     if let Some(role) = unknown.iter().find(|unknown| unknown.fact == FactName::Role).cloned() {
@@ -267,8 +269,8 @@ fn find_fact_if_only_assumptions_reveal_config(
 /// Makes a configuration file's directives unknown and drops its errors, since a persistent volume may contain another
 /// version of the file.
 fn make_directives_unknown_and_drop_errors(container: &mut Container, unknown: &UnknownFact) {
-    // Topology and quorum are recorded on the workload's first Redis container, but may not come from that container's
-    // file.
+    // An assumed topology or quorum is recorded on the workload's first Redis container, but may come from another
+    // container's configuration file. It then casts no doubt on this container's file.
     let is_own = match unknown.fact {
         FactName::Topology => false,
         FactName::Quorum => container.role == Role::Sentinel,

@@ -6,7 +6,8 @@ use std::rc::Rc;
 
 use super::unknown_fact::UnknownFact;
 
-/// A statement that is true for nearly every Redis workload, but that no manifest proves.
+/// A statement that is true for nearly every Redis workload but that no manifest proves, such as "a password is one
+/// word".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ModelAssumption {
     PasswordIsOneWord,
@@ -64,7 +65,7 @@ struct TrackerState {
 }
 
 impl AssumptionTracker {
-    /// Returns a tracker that allows every assumption except that about symbolic links.
+    /// Returns a tracker that allows every assumption, except that a symbolic link reads like a copy of its target.
     pub(crate) fn allowing_all_but_symlink_assumption() -> Self {
         Self(Some(Rc::default()))
     }
@@ -101,8 +102,8 @@ impl AssumptionTracker {
     }
 }
 
-/// Returns true if the name of a variable or of its Secret key suggests a credential, and neither suggests
-/// configuration.
+/// Returns true if the name of an environment variable or of its Secret key suggests a credential, as `REDIS_PASSWORD`
+/// does, and neither name suggests configuration, as `EXTRA_FLAGS` does.
 pub(crate) fn looks_like_credential_variable(variable_name: &str, secret_key: &str) -> bool {
     (name_suggests_credential(variable_name) || name_suggests_credential(secret_key))
         && !name_suggests_config_or_flags(variable_name)

@@ -24,7 +24,7 @@ pub(super) struct CachedModel {
     reading: Reading,
     object: Arc<Value>,
     recording: RecordedLookups,
-    /// The estimated memory of the whole cache entry.
+    /// The estimated memory of the whole cache entry: the model and the objects that it was read from.
     pub(super) bytes: usize,
 }
 
@@ -64,8 +64,8 @@ impl CachedModel {
         (reading.clone(), Some(Self { reading, object: Arc::clone(object), recording, bytes }))
     }
 
-    /// Returns the cached model, updated for `object`; `None` if more than the resources, the probes or the governing
-    /// Service changed.
+    /// Returns the cached model, updated for `object`, the workload's current version. `None` means that the model must
+    /// be read again, since more changed than container resources, probes or the StatefulSet's governing Service.
     pub(super) fn refresh_for_object_if_reusable(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
         let mut is_service_changed = false;
         for lookup in self.recording.find_lookups_whose_result_changed(inventory) {

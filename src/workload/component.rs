@@ -5,8 +5,8 @@ use super::model::Workload;
 use crate::kubernetes::{Kind, ObjectRef, Place};
 
 impl Workload {
-    /// Names the model after an operator's custom resource, for reports. `to_resource_place` maps the origin of each
-    /// value to its place in that resource.
+    /// Makes reports point to an operator's custom resource instead of its child workload. `to_resource_place` maps the
+    /// place that sets a value, such as maxmemory, to the matching place in the custom resource.
     pub(crate) fn attribute_to_operator_resource(
         &mut self,
         resource: ObjectRef,
@@ -31,7 +31,8 @@ impl Workload {
         self.object = resource;
     }
 
-    /// Returns true if the model is named after an operator's custom resource.
+    /// Returns true if the model describes a child workload of a Redis operator, and is reported under the name of the
+    /// operator's custom resource.
     pub(crate) fn is_attributed_to_operator_resource(&self) -> bool {
         Kind::of(&self.object).is_some_and(Kind::is_redis_operator_custom_resource)
     }

@@ -45,8 +45,8 @@ impl Container {
     }
 }
 
-/// Finds the place where an option can be appended to the end of a server's command line, even if its files are
-/// unknown.
+/// Finds the place (`args`, a variable or an inline script) where an option can be appended to a server's command line,
+/// even if its configuration files are unknown; `None` if there is no safe place.
 pub(crate) fn find_where_to_append_server_option(
     start: &Startup,
     reading: &ServerConfigWithPaths,
@@ -70,8 +70,8 @@ pub(crate) fn find_where_to_append_server_option(
     (!may_run_several_servers_at_once(start, reading, &script)).then_some(OptionAppendTarget::Script)
 }
 
-/// Returns true if the script may run several servers at once. Each would get a maxmemory derived from the whole memory
-/// limit.
+/// Returns true if the start script may run several servers at once. Plimsoll then appends no option, since each server
+/// would get a maxmemory derived from the whole memory limit.
 fn may_run_several_servers_at_once(start: &Startup, reading: &ServerConfigWithPaths, script: &InlineScript) -> bool {
     let has_single_known_path = reading.path_configs.len() == 1 && reading.config.unseen.is_none();
     let runs_in_background =
@@ -150,7 +150,8 @@ fn choose_args_delivery_or_manual_advice(container: &Value, process: &ContainerP
     ))
 }
 
-/// Returns the delivery through the entrypoint's flags variable, or advice if a value written to `env` would not work.
+/// Returns the delivery through an environment variable such as `REDIS_EXTRA_FLAGS`. If a value that Plimsoll writes to
+/// `env` would not work, returns `Delivery::Display` with advice for a manual change.
 fn choose_env_delivery_or_manual_advice(start: &Startup, variable: FlagsVariable) -> Delivery {
     let FlagsVariable { name, file_variable: file, reads_first_line_only: is_one_line, .. } = variable;
     if let Some(file) = file

@@ -1,5 +1,5 @@
-//! Detects a container's role from its process and image. Weak evidence alone (names, labels, ports) gives
-//! [`Role::Unknown`], and such a container is reported but never patched.
+//! Detects a container's role, such as server, Sentinel or exporter, from its process and image. Weak evidence alone
+//! (names, labels, ports) gives [`Role::Unknown`], and such a container is reported but never patched.
 
 use serde_json::Value;
 
@@ -91,8 +91,8 @@ pub(crate) fn detect_role(container: &Value, process: &ContainerProcess) -> Role
     }
 }
 
-/// Guesses the role of a container whose script is too large to interpret. A known image counts as a server if the
-/// script has a command that starts one, or if the container declares port 6379 and runs no client.
+/// Returns `Role::Server` or `Role::Unknown` for a container whose script is too large to interpret. A known Redis
+/// image counts as a server if the script starts one, or if the container declares port 6379 and runs no client.
 fn guess_role_of_over_budget_script(container: &Value) -> Role {
     let words: Vec<_> = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args")).collect();
     let has_port = |number: i64| array_at(container, "/ports").iter().any(|port| port["containerPort"] == number);
@@ -105,7 +105,8 @@ fn guess_role_of_over_budget_script(container: &Value) -> Role {
     if is_known && serves && !may_be_sentinel { Role::Server } else { Role::Unknown }
 }
 
-/// Returns the missing input that would determine the role of a container whose role is unknown.
+/// Returns the missing input that would show whether a container with `Role::Unknown` runs a Redis server, such as its
+/// unreadable start script.
 pub(crate) fn missing_input_for_unknown_role(container: &Value, process: &ContainerProcess) -> Needs {
     let is_run = process.has_command || flavours::entrypoint_passes_options_to_server(text_at(container, "/image"));
     let program = process.argv.first().filter(|_| is_run && !process.is_scripted);
@@ -163,7 +164,8 @@ fn server_or_sentinel_from_arguments(process: &ContainerProcess) -> Role {
     if process.argv.iter().any(|word| word == "--sentinel") { Role::Sentinel } else { Role::Server }
 }
 
-/// Returns the role of a container whose `command` or `args` do not begin with a server program.
+/// Returns the role (server, Sentinel, client and so on) of a container whose `command` or `args` do not begin with a
+/// server program such as `redis-server`.
 fn find_role_of_non_server_command(image: &str, container: &Value, process: &ContainerProcess) -> Role {
     let first = process.argv.first().map_or("", String::as_str);
     let role_of_image = flavours::default_role_of_image(image);
@@ -198,8 +200,8 @@ fn find_role_of_non_server_command(image: &str, container: &Value, process: &Con
     if may_start_server { Role::Unknown } else { Role::Other }
 }
 
-/// Returns true if an argument names a server program, alone or in a line of code. After an option, such a name is
-/// taken for a host name.
+/// Returns true if an argument names a server program such as `redis-server`, alone or in a line of code. After an
+/// option, as in `-h redis-server`, the name is taken for a host name.
 fn has_server_program_in_arguments(argv: &[String]) -> bool {
     let mut before = "-";
     for word in argv {
@@ -212,7 +214,8 @@ fn has_server_program_in_arguments(argv: &[String]) -> bool {
     false
 }
 
-/// Returns the role of a container in whose script the interpreter found no start of a server.
+/// Guesses the role (server, Sentinel, client and so on) of a container in whose script the shell interpreter found no
+/// start of a server.
 fn guess_role_if_script_shows_no_server_start(image: &str, container: &Value, process: &ContainerProcess) -> Role {
     if let Some(role) =
         process.unknown_programs.iter().rev().find_map(|path| flavours::role_started_by_image_script(path))
@@ -220,7 +223,8 @@ fn guess_role_if_script_shows_no_server_start(image: &str, container: &Value, pr
         return role;
     }
     match (&process.unseen, flavours::default_role_of_image(image)) {
-        // The script is unreadable, and a Redis image without a Redis port or probe may just as well run a backup.
+        // The script is unreadable, and a Redis image without a Redis port or probe may just as well run a backup, so
+        // the container's role is unknown.
         (Some(_), Some(_)) if !declares_redis_or_sentinel_port(container) && !has_redis_cli_probe(container) => {
             Role::Unknown
         }
@@ -229,7 +233,8 @@ fn guess_role_if_script_shows_no_server_start(image: &str, container: &Value, pr
             if words.any(|word| word.contains("sentinel")) { Role::Sentinel } else { role }
         }
         (Some(_), None) => guess_role_of_unknown_image(container),
-        // The script names a server, but the interpreter stopped before it: a command fails, or a wait never ends.
+        // The script seems to start a server, but the interpreter did not get that far, because a command fails or a
+        // wait never ends. So it is unknown whether the container is a server.
         (None, Some(_))
             if has_redis_only_option_in_args_or_env(container)
                 || iter_strings_at(container, "/command")

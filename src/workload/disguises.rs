@@ -35,12 +35,14 @@ impl Container {
         self.role == Role::Other && !matches!(&self.delivery, Delivery::Display(why) if why == NO_SERVER)
     }
 
-    /// Returns the role to show to users, in which Dragonfly counts as a server.
+    /// Returns the container's role (server, Sentinel, exporter and so on) as shown to users, for whom Dragonfly counts
+    /// as a server rather than `Role::Other`.
     pub(crate) fn role_with_dragonfly_as_server(&self) -> Role {
         if self.is_dragonfly() { Role::Server } else { self.role }
     }
 
-    /// Returns true if this directive is appended to the server's command in an inline script.
+    /// Returns true if the delivery for `directive` is an option added to the server's command in a shell script
+    /// within `command` or `args`.
     pub(crate) fn delivers_directive_in_inline_script(&self, directive: &str) -> bool {
         let has_script =
             self.config.as_ref().is_some_and(|config| config.option_append_target == Some(OptionAppendTarget::Script));

@@ -57,8 +57,8 @@ struct Flag {
 /// The flags of one Dragonfly container.
 pub(crate) struct DragonflyFlags {
     flags: Vec<Flag>,
-    /// The missing input for the last unreadable argument or flag file, and the number of flags before it, which it may
-    /// override; `None` if all were readable.
+    /// The missing input for the last unreadable argument or flag file, and the number of flags before it. Those flags
+    /// are unknown, since it may override them. `None` if everything was readable.
     last_unreadable: Option<(Needs, usize)>,
     environment: ContainerEnvironment,
     /// The names of the variables in the container's `env`, in order.
@@ -212,8 +212,8 @@ impl DragonflyFlags {
         }
     }
 
-    /// Splits `--name=value`. Returns `None` if the argument is no flag, or if its name is unknown, which also makes
-    /// earlier flags unknown.
+    /// Splits a Dragonfly argument `--name=value` into its name and optional value. Returns `None` if it is no flag or
+    /// its name can't be determined; an undetermined name also makes the earlier flags unknown.
     fn parse_flag_or_mark_earlier_flags_unknown(
         &mut self,
         word: &PartialText,

@@ -71,8 +71,8 @@ impl Workload {
         self.unknown = list_unknown_facts(self);
     }
 
-    /// Fills unknown facts from a later state of the workload, so that a value that may have been the same does not
-    /// count as a change.
+    /// Fills an unknown maxmemory, maxmemory-policy or memory limit in `self` from `later`, a newer version of the
+    /// workload, so that a value that may have been the same does not count as a change.
     pub fn fill_unknown(&mut self, later: &Self) {
         for server in &mut self.containers {
             let Some(now) = later.containers.iter().find(|now| now.name == server.name) else { continue };

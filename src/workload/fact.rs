@@ -57,7 +57,7 @@ impl<T> From<Option<T>> for Fact<T> {
 /// A value with the place that it comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Setting<T> {
-    /// The value of the setting.
+    /// The configured value, such as the bytes of maxmemory or the text `allkeys-lru`.
     pub value: T,
     /// The place that sets the value: the object, the JSON pointer into it, and the line within that field.
     pub origin: Place,

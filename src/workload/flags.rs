@@ -12,8 +12,8 @@ pub(crate) fn takes_directives_through_script(start: &Startup) -> bool {
 }
 
 /// Returns the environment variable, such as `REDIS_EXTRA_FLAGS`, to which directives should be added; `None` if the
-/// image has none. If the container has arguments, the variable is used only if it overrides them and may already be
-/// set.
+/// image has none. Also `None` if the container passes arguments to the server, unless the variable overrides those
+/// arguments and may already be set.
 pub(crate) fn find_flags_variable_for_delivery(start: &Startup) -> Option<FlagsVariable> {
     let variable = find_extra_flags_env_variable(start.container, &start.process)?;
     let last = start.process.argv.last();

@@ -1,5 +1,5 @@
-//! The forms in which Helm charts accept directives in their values. No code outside this folder distinguishes the
-//! forms.
+//! The forms in which Helm charts accept directives in their values, such as a redis.conf string, a map or a list of
+//! arguments. No code outside this folder distinguishes the forms.
 
 use serde_json::{Value, json};
 
@@ -22,8 +22,8 @@ pub(crate) enum HelmDirectiveKeys {
     MapList(&'static str),
     /// The Helm values key of a list of command-line arguments for the server.
     Options(&'static str),
-    /// Dedicated keys for maxmemory and the eviction policy, and a list of redis.conf lines for the other directives.
-    /// Setting `maxmemory` makes the chart write the policy too.
+    /// The chart has one Helm key for maxmemory, one for the eviction policy, and a list of redis.conf lines for the
+    /// other directives. Setting the `maxmemory` key makes the chart write the policy too.
     DedicatedKeys { maxmemory: &'static str, policy: &'static str, others: &'static str },
 }
 
@@ -39,12 +39,12 @@ pub(crate) struct DirectiveEdit {
 /// The form in which a directive is written under its Helm values key.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum DirectiveForm {
-    /// The directive's value is the key's whole value.
+    /// The Helm key takes only the directive's value, as in `config.maxMemory: 1gb`.
     Whole,
-    /// The directive is one line of a string. The chart drops its `default_lines` of redis.conf once the user sets that
-    /// string.
+    /// The directive is one line of a Helm value that contains redis.conf text. The chart drops its `default_lines`
+    /// once the user sets that value.
     Line { default_lines: &'static [&'static str] },
-    /// The directive is written as these items of a list.
+    /// The directive is written as these items of a list in the Helm values, such as `--maxmemory` and `1gb`.
     Items(Vec<Value>),
 }
 
@@ -62,8 +62,8 @@ impl HelmDirectiveKeys {
         }
     }
 
-    /// Returns the Helm values key that contains `directive`. For a map, this is the map's key, since the user may
-    /// spell the entry differently.
+    /// Returns the Helm values key that contains `directive`. For a map, this is the map's own key (`redis.config`, not
+    /// `redis.config.maxmemory`), since the user may spell the entry differently.
     pub(crate) fn values_key_without_map_entry(self, directive: &str) -> String {
         if let Self::Map(key) = self { key.to_owned() } else { self.values_key_for_directive(directive) }
     }
@@ -77,8 +77,8 @@ impl HelmDirectiveKeys {
         }
     }
 
-    /// Replaces a dedicated maxmemory key, which would also turn eviction on, with the chart's list of redis.conf
-    /// lines.
+    /// Returns the chart's list of redis.conf lines as the place for all directives, if the chart has a dedicated
+    /// maxmemory key, since setting that key would also turn eviction on. Otherwise returns `self`.
     pub(crate) fn replace_maxmemory_key_with_line_list(self) -> Self {
         self.find_line_list_key_beside_dedicated_key(MAXMEMORY).map_or(self, Self::LineList)
     }
@@ -134,7 +134,8 @@ impl HelmDirectiveKeys {
         }
     }
 
-    /// Returns the Helm keys and values that set all of `directives` in a new release.
+    /// Returns the Helm keys and values that set all of `directives` in a new release. If they replace the chart's
+    /// default redis.conf text, they repeat those of its `default_lines` that set other directives.
     pub(crate) fn list_helm_values_that_set_directives(
         self,
         directives: &[(&str, String)],
@@ -172,7 +173,7 @@ impl HelmDirectiveKeys {
         let key = format!("{key_prefix}{}", self.values_key_for_directive(directive));
         match self {
             Self::Lines(_) => format!("`{directive} {value}` in {key}"),
-            // Without quotes, YAML would read the value as a boolean or as an empty string.
+            // The advice quotes `yes`, `no` and `""`, which YAML would otherwise read as a boolean or an empty string.
             Self::Map(map) if matches!(value, "yes" | "no" | "\"\"") => {
                 format!("`{{{directive}: '{value}'}}` in {key_prefix}{map}")
             }

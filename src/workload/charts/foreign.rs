@@ -1,5 +1,5 @@
-//! Finds the Helm values of a release that are set under another chart's keys, and the effect that each was meant to
-//! have.
+//! Finds the Helm values that a user set under keys which only other charts read, and the effect that each was meant to
+//! have, such as enabling a password.
 
 use serde_json::Value;
 
@@ -29,8 +29,8 @@ pub(crate) struct UserReleaseValues {
     pub(crate) values: Value,
     /// The key prefix of the workload's chart, such as `valkey.`; empty unless the chart is a subchart.
     pub(crate) prefix: String,
-    /// The key prefixes elsewhere in the Helm values that seem to be meant for a Redis server, but from which no server
-    /// is rendered.
+    /// The other key prefixes in the Helm values that seem to be meant for a Redis server but render none, such as
+    /// `redis.` when the subchart is called `valkey`.
     pub(crate) stray_prefixes: Vec<String>,
     /// True if the workload's chart rendered a Secret of its own.
     pub(crate) makes_secret: bool,
@@ -49,14 +49,15 @@ impl UserReleaseValues {
     }
 }
 
-/// A Helm value under a key that the chart does not read. Both keys are full paths from the root of the release's
-/// values.
+/// A Helm value under a key that the chart does not read. `key` and `correct_key` are dotted paths from the root of the
+/// release's values.
 pub(crate) struct MisplacedValue {
     pub(crate) key: String,
     /// The Helm values key under which the chart does read the misplaced setting; `None` if no such key is known.
     pub(crate) correct_key: Option<String>,
     pub(crate) intent: IntendedEffect,
-    /// True if the misplaced key is outside the part of the Helm values that the server's chart receives.
+    /// True if the misplaced key is outside the Helm values that the server's chart receives, such as a top-level key
+    /// when the subchart reads only `valkey.*`.
     pub(crate) is_outside_chart_prefix: bool,
 }
 
@@ -71,7 +72,7 @@ pub(crate) enum IntendedEffect {
     Password,
     Secret(String),
     SecretKey(String),
-    /// Sets the container's `resources` to this value.
+    /// The misplaced Helm value was meant to set the container's `resources` to these requests and limits.
     Resources(Value),
     Preset,
     Directive {
@@ -120,8 +121,8 @@ impl ChartRelease {
         self.server.persistence?.first().copied()
     }
 
-    /// Returns true if the Helm values under a prefix such as `replica.` are meant for this workload. A prefix that
-    /// names no replicas counts as meant for the master.
+    /// Returns true if the Helm values under a prefix are meant for this workload: `replica.` and `slave.` for the
+    /// replicas, any other prefix for the master, and all prefixes for Bitnami's servers with Sentinel.
     fn is_values_prefix_meant_for_workload(self, section_prefix: &str) -> bool {
         let is_of_replicas = |key: &str| key.starts_with("replica.") || key.starts_with("slave.");
         matches!(self.server.selector, SectionSelector::Component("node"))
@@ -331,8 +332,8 @@ impl<'a> MisplacedValueSearch<'a> {
         }
     }
 
-    /// Records the Helm key `key` as misplaced unless `correct_key` has a value, which includes the case that both are
-    /// the same key.
+    /// Records the Helm key `key` as ignored by the chart, unless the user also set `correct_key`, the key that the
+    /// chart reads. So nothing is recorded if both are the same key.
     fn add_unless_correct_key_is_set(&mut self, key: &str, correct_key: Option<&str>, intent: IntendedEffect) {
         if self.get_value_under_chart_prefix(correct_key).is_none() {
             self.add_misplaced_value(key, correct_key, intent);
@@ -356,7 +357,8 @@ impl<'a> MisplacedValueSearch<'a> {
         self.get_value_under_chart_prefix(switch_key) == Some(&Value::Bool(false))
     }
 
-    /// Returns the user's non-empty Helm value at `key` under the chart's prefix.
+    /// Returns the user's Helm value at `key` under the chart's prefix, such as `valkey.`; `None` if there is no key,
+    /// or the value is unset or empty.
     fn get_value_under_chart_prefix(&self, key: Option<&str>) -> Option<&'a Value> {
         self.get_non_empty_value(&self.release.prefix, key?)
     }

@@ -22,11 +22,11 @@ pub(super) const DIRECTIVE_KEYS: [&str; 9] = [
     "extraArgs",
 ];
 
-/// Container resources or a preset under a Helm values key that the chart ignores. Both keys are full paths from the
-/// root of the release's values.
+/// A `resources` or `resourcesPreset` value that the user set under a Helm key that the chart ignores. `key` and
+/// `correct_key` are dotted paths from the root of the release's values.
 pub(crate) struct IgnoredResources {
     pub(crate) key: String,
-    /// The key under which the chart reads the resources or the preset.
+    /// The Helm values key that the user should have set, from which the chart reads `resources` or `resourcesPreset`.
     pub(crate) correct_key: String,
     /// True if `key` is outside the part of the Helm values that the server's chart receives, so that its sibling keys
     /// are ignored too.
@@ -85,7 +85,8 @@ impl ChartRelease {
         None
     }
 
-    /// Returns a Helm values key that sets the directive but that the chart ignores.
+    /// Returns a key in `values` under which the user set `directive`, but which the chart ignores; `None` if none is
+    /// found.
     pub(crate) fn find_ignored_key_setting_directive(self, values: &Value, directive: &str) -> Option<String> {
         if !self.is_dedicated_redis_chart() {
             return None;

@@ -9,10 +9,10 @@ use crate::workload::topology::Topology;
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the traits are independent")]
 pub(crate) struct KnownChart {
-    /// The name that `size --chart` accepts. All versions of a chart have the same id.
+    /// The chart's name for `plimsoll size --chart`, such as `bitnami-redis`. All versions of a chart have the same id.
     pub(crate) id: &'static str,
-    /// A substring of the URLs in the chart's Chart.yaml. It identifies a copy of the chart in the user's repository as
-    /// third-party.
+    /// A substring of the URLs in the chart's Chart.yaml, such as `bitnami`. It shows that a copy of the chart in the
+    /// user's repository is third-party code. `None` if no such substring is listed.
     pub(super) publisher: Option<&'static str>,
     /// The conventional local name of the chart's Helm repository, such as `bitnami`, and its URL.
     pub(super) repository: (&'static str, &'static str),
@@ -29,8 +29,8 @@ pub(crate) struct KnownChart {
     /// Strings that all occur in the spec of the chart's workloads. They distinguish the many charts that are called
     /// `redis`.
     pub(super) spec_substrings: &'static [&'static str],
-    /// The suffix of the name of the chart's own ConfigMap; `None` unless the user may replace that ConfigMap with
-    /// another.
+    /// The suffix of the name of the ConfigMap that the chart renders, such as `-configuration`. It is set only for
+    /// charts that let the user supply another ConfigMap instead, to distinguish the two.
     pub(super) config_map: Option<&'static str>,
     /// True if the chart keeps the Redis configuration in a place that Plimsoll can't read.
     pub(crate) hides_config: bool,
@@ -49,18 +49,20 @@ pub(crate) struct KnownChart {
     pub(crate) hides_unready_pods: bool,
     /// True if the chart has neither a preStop hook nor a Helm value that adds one.
     pub(crate) lacks_hooks: bool,
-    /// The topologies that the chart can install, each with the Helm values that select it.
+    /// The topologies that the chart can install, such as standalone or Sentinel, each with the Helm values that select
+    /// it.
     pub(crate) modes: &'static [ChartMode],
-    /// The Helm values keys of the chart's servers. A workload uses the first section whose selector matches.
+    /// The Helm values keys for each of the chart's server workloads, such as master and replicas. A workload uses the
+    /// first entry whose selector matches it.
     pub(super) servers: &'static [ChartSection],
-    /// The Helm values keys of the chart's Sentinel containers.
+    /// The Helm values keys of the chart's Sentinel containers; `None` if no such keys are known.
     pub(crate) sentinel: Option<ChartSection>,
     /// The Helm values that enable a password; `None` if setting `password_keys.switch` to true is enough, or if the
     /// chart has no such values.
     pub(super) password: Option<&'static [RequiredHelmValue]>,
     pub(crate) password_keys: PasswordKeys,
-    /// The Helm values key that names a Secret with the Sentinels' configuration; `None` unless the chart fails to pass
-    /// the servers' password to the Sentinels.
+    /// The Helm values key that names a Secret with the Sentinels' configuration. It is set only for charts that don't
+    /// pass the servers' password to the Sentinels themselves.
     pub(crate) sentinel_secret: Option<&'static str>,
     /// The Helm values key of the Sentinels' quorum.
     pub(crate) quorum: Option<&'static str>,
@@ -72,14 +74,16 @@ pub(crate) struct KnownChart {
     pub(crate) failover: Option<&'static [RequiredHelmValue]>,
     /// The Helm values key that enables `redis_exporter`.
     pub(crate) exporter: Option<&'static str>,
-    /// The fields of the exporter's container that the chart leaves empty, as pairs of field name and Helm values key.
+    /// The fields of the exporter's container that the chart leaves empty, each with the Helm values key that fills it,
+    /// such as `("resources", "metrics.resources")`.
     pub(crate) exporter_fields: &'static [(&'static str, &'static str)],
     /// The Helm values key that toggles a ServiceMonitor which the chart creates with the exporter by default.
     pub(crate) service_monitor: Option<&'static str>,
     /// The Helm values that create a NetworkPolicy which admits the release's namespace to all ports, and any client to
     /// the exporter. The policy does not restrict egress.
     pub(crate) namespace_policy: &'static [RequiredHelmValue],
-    /// The Helm values keys of Bitnami's other images, as pairs of container name and key. The server's key is `image`.
+    /// The Helm values keys that set the images of a Bitnami chart's containers other than the server, by container
+    /// name, such as `("metrics", "metrics.image")`. The server's key is always `image`.
     pub(crate) images: &'static [(&'static str, &'static str)],
 }
 
@@ -94,13 +98,14 @@ impl KnownChart {
 #[derive(Debug)]
 pub(crate) struct ChartMode {
     pub(crate) topology: Topology,
-    /// The Helm values that select the topology.
+    /// The Helm values that make the chart install this topology, such as `architecture: replication`.
     pub(crate) values: &'static [RequiredHelmValue],
     /// The Helm values key of the total number of Pods.
     pub(crate) pods: Option<&'static str>,
     /// The Helm values key of the number of replicas per master.
     pub(crate) replicas: Option<&'static str>,
-    /// The Helm values key of a `yes` or `no` with which the image overwrites the directive `appendonly`.
+    /// The Helm values key that takes `yes` or `no`, with which the image overwrites the directive `appendonly`, such
+    /// as `redis.useAOFPersistence`; `None` if the chart has no such key.
     pub(crate) append_only: Option<&'static str>,
     /// The Helm values that override those defaults of the chart that fail `plimsoll check`. The value `null` removes a
     /// key.
@@ -114,9 +119,10 @@ pub(crate) struct ChartMode {
 pub(crate) struct PasswordKeys {
     pub(crate) switch: Option<&'static str>,
     pub(crate) literal: Option<&'static str>,
-    /// The key that names an existing Secret with the password.
+    /// The Helm values key that names an existing Secret with the password, such as `auth.existingSecret`.
     pub(crate) secret: Option<&'static str>,
-    /// The key that names the password's entry in the existing Secret.
+    /// The Helm values key that names the password's entry in an existing Secret, such as
+    /// `auth.existingSecretPasswordKey`.
     pub(crate) secret_key: Option<&'static str>,
     /// The additional Helm values that are required to take the password from a Secret. In them, `$SOURCE` stands for
     /// the `valueFrom` that refers to the Secret.
@@ -129,12 +135,13 @@ pub(crate) struct ChartSection {
     pub(super) selector: SectionSelector,
     /// The Helm values key under which a new directive is added.
     pub(crate) directives: Option<HelmDirectiveKeys>,
-    /// The Helm values key of the redis.conf lines that all servers share, if it differs from `directives`.
+    /// The Helm values key of the redis.conf lines that master and replicas share, such as `commonConfiguration`;
+    /// `None` if the chart has no separate key for them.
     pub(crate) shared_lines: Option<&'static str>,
     /// The chart's default redis.conf lines under `shared_lines`, which are dropped once the user sets that key.
     pub(crate) default_lines: &'static [&'static str],
-    /// The Helm values key of redis.conf lines that override those under `directives`. Setting it replaces default
-    /// lines that the server needs.
+    /// The Helm values key of redis.conf lines that load after, and so override, those under the `directives` key.
+    /// Setting it replaces default lines that the server needs. `None` if the chart has no such key.
     pub(crate) later_lines: Option<&'static str>,
     /// The directives that the chart sets after the user's configuration, so that the user can't change them.
     pub(crate) fixed_directives: &'static [&'static str],
@@ -142,9 +149,11 @@ pub(crate) struct ChartSection {
     pub(crate) options: Option<&'static str>,
     /// The Helm values key of the container's `resources`.
     pub(crate) resources: &'static str,
-    /// The prefix of the Helm values keys for probes, such as `livenessProbe.timeoutSeconds`.
+    /// The prefix of the Helm values keys for probes, such as `master.` in `master.livenessProbe.timeoutSeconds`;
+    /// `None` if the chart has no keys for probes.
     pub(crate) probes: Option<&'static str>,
-    /// The Helm values keys that must be true for the chart to create a PersistentVolumeClaim, in addition to its size.
+    /// The Helm values keys that must be true for the chart to create a PersistentVolumeClaim, such as
+    /// `persistence.enabled`. The list is empty if setting the claim's size is enough.
     pub(crate) persistence: Option<&'static [&'static str]>,
     /// The Helm values key of the size of the PersistentVolumeClaim.
     pub(crate) claim_size: Option<&'static str>,
@@ -160,8 +169,8 @@ pub(crate) struct ChartSection {
     pub(super) pod_annotations: Option<&'static str>,
     /// The Helm values key of a Deployment's strategy type.
     pub(crate) strategy: Option<&'static str>,
-    /// The Helm values key that contains `enabled` and `allowExternal`, for a NetworkPolicy that admits clients by a
-    /// label.
+    /// The Helm values key, such as `networkPolicy`, whose fields `enabled` and `allowExternal` create a NetworkPolicy
+    /// that admits clients by a label; `None` if the chart has no such key.
     pub(crate) network_policy: Option<&'static str>,
 }
 
@@ -194,7 +203,8 @@ impl ChartSection {
         self.options.map(HelmDirectiveKeys::Options)
     }
 
-    /// Returns the Helm values keys from which the chart takes the lines of a configuration file.
+    /// Returns the Helm values keys from which the chart takes the lines of the configuration file `file_name`, such as
+    /// `commonConfiguration` for redis.conf; `None` if the chart takes no directives.
     pub(crate) fn keys_for_config_file(&self, file_name: &str) -> Option<HelmDirectiveKeys> {
         let is_shared = ["redis.conf", "valkey.conf"].contains(&file_name);
         match self.shared_lines {
@@ -211,8 +221,8 @@ pub(crate) enum RequiredHelmValue {
     To(&'static str, &'static str),
     /// A Helm values key, and a description of the value that the user must supply.
     Chosen(&'static str, &'static str),
-    /// A phrase for a message, such as `, with `, and the Helm values key that follows it. The user must supply the
-    /// value.
+    /// A Helm value that the user must supply, given as the phrase that precedes its key in advice, such as `, with `,
+    /// and the key, such as `existingSecret`.
     With(&'static str, &'static str),
 }
 
@@ -264,16 +274,16 @@ pub(crate) struct ParentChart {
     pub(crate) prefix: String,
 }
 
-/// Selects the workloads that a section of the Helm values configures.
+/// The condition under which a section of the Helm values, such as `master` or `replica`, applies to a workload.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum SectionSelector {
     Any,
-    /// Matches the label `app.kubernetes.io/component` or `component`.
+    /// Selects the workloads whose label `app.kubernetes.io/component` or `component` has this value.
     Component(&'static str),
-    /// Matches a suffix of the workload's name.
+    /// Selects the workloads whose name ends in this suffix, such as `-master`.
     NameEnd(&'static str),
-    /// Matches the workload's kind.
+    /// Selects the workloads of this Kubernetes kind, such as `StatefulSet`.
     Kind(&'static str),
-    /// Matches the name of the server's container.
+    /// Selects the workloads whose Redis server runs in a container of this name.
     Container(&'static str),
 }

@@ -34,8 +34,8 @@ impl ChartRelease {
         Self::find_in_known_charts(object, server_container, None)
     }
 
-    /// Guesses the Helm chart of a dependency with an alias, which Helm writes into the label instead of the chart's
-    /// name.
+    /// Guesses the Helm chart of a workload that a subchart rendered under `alias`; `None` if no known chart fits. Helm
+    /// writes the alias into the label `helm.sh/chart` instead of the chart's name.
     pub(crate) fn recognise_from_workload_of_aliased_subchart(
         object: &Value,
         server_container: &str,
@@ -81,7 +81,8 @@ impl ChartRelease {
     }
 }
 
-/// Returns the section of the Helm values, such as `master`, that accepts a container's resources and complete probes.
+/// Returns the section of the Helm values, such as `master`, that accepts a container's resources and complete probes
+/// (`customLivenessProbe`); `None` if the chart is unknown or has no such section.
 pub(super) fn find_values_section_for_resources_and_probes(
     object: &Value,
     container_name: &str,

@@ -48,7 +48,8 @@ impl KnownChart {
         sets.any(|keys| keys.split(' ').all(|key| find_by_dotted_key(values, key).is_some()))
     }
 
-    /// Lists the charts that match the most keys in `values`. A chart or repository name in `file_path` breaks ties.
+    /// Lists the charts that a Helm values file is most likely for: those with the most distinguishing keys in
+    /// `values`. A chart or repository name in `file_path` breaks ties.
     pub(crate) fn list_best_matches_for_values_file(values: &Value, file_path: &str) -> Vec<&'static Self> {
         let rank = |chart: &Self| {
             let keys =

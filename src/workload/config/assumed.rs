@@ -1,4 +1,5 @@
-//! Overrides values of a server's configuration with values from other sources, or marks them as unknown.
+//! Overrides values of a server's configuration, for example with those recorded at a rollout or found by a text
+//! search, or marks them as unknown.
 
 use super::Config;
 use crate::kubernetes::Place;
@@ -52,8 +53,8 @@ impl Config {
         self.assumed.clear();
     }
 
-    /// Makes the fact named by `unknown` unknown, along with the replica buffer limit and every directive that is
-    /// looked up by name.
+    /// Makes the fact named by `unknown`, such as maxmemory, unknown. The replica buffer limit and every result of
+    /// `Config::directive` become unknown too.
     pub(crate) fn make_fact_and_other_directives_unknown(&mut self, unknown: &UnknownFact) {
         let needs = unknown.needs.clone();
         match unknown.fact {

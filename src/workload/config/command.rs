@@ -13,7 +13,8 @@ pub(crate) struct ServerArguments {
     /// The position of the server's arguments in the manifest's `command` and `args`; `None` if a script builds them.
     /// Arguments from an environment variable follow those of the manifest.
     pub(crate) manifest_position: Option<ArgvPosition>,
-    /// The missing input, if unknown arguments may follow `words`; `None` if the command line is complete.
+    /// The missing input, if the server may get further arguments that Plimsoll can't read, such as flags from a
+    /// Secret; `None` if the command line is complete.
     pub(crate) unknown_rest: Option<Needs>,
     /// True if the image's entrypoint generates the configuration file.
     pub(crate) is_config_generated: bool,

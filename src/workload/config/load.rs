@@ -23,20 +23,22 @@ pub(crate) struct ExecutionPathConfig {
     pub(crate) missing_input: Option<Needs>,
     /// The missing input for the first configuration file that could not be read; `None` if all were read.
     first_unreadable_file: Option<Needs>,
-    /// The behaviour of the start script after it has started the server.
+    /// The next action of the start script after it has started the server, such as exiting with it or continuing with
+    /// other commands.
     pub(crate) after: AfterServerStart,
     /// True if the image's entrypoint generates the configuration file.
     pub(crate) is_config_generated: bool,
     /// True if the server's first arguments come from the image rather than the manifest.
     pub(crate) starts_with_image_arguments: bool,
-    /// True if the server parses an appended option as a new directive, at least in the newest version that the image
-    /// may contain.
+    /// True if an option that Plimsoll appends to the command line becomes a new directive, not a value of the previous
+    /// option, at least in the newest server version that the image may contain.
     pub(crate) accepts_appended_options: bool,
     /// True if the configuration has a line that only a Redis version newer than those that Plimsoll knows may accept.
     has_line_for_newer_redis: bool,
     /// True if the image is from a known publisher. Any other image may contain a fork with additional directives.
     is_from_known_publisher: bool,
-    /// The directory of the first `dir` directive that the server rejects, and the line that sets it.
+    /// The path and origin of the first `dir` directive that the server rejects because the directory is missing;
+    /// `None` if there is no such directive.
     pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
@@ -110,8 +112,8 @@ impl ExecutionPathConfig {
             && self.missing_input.is_none()
     }
 
-    /// Returns true if the container exits at startup on this execution path because of the directive `name`, which
-    /// Plimsoll does not recognise, unless its Redis version does.
+    /// Returns true if the container exits at startup on this execution path because of `name`, a directive that
+    /// Plimsoll does not know. This presumes that the image's Redis version does not know it either.
     pub(crate) fn exits_on_unknown_directive(&self, name: &str) -> bool {
         let mut problems = self.loaded.problems.iter();
         let has_line = problems.any(|problem| problem.directive.as_deref() == Some(name) && !problem.placeholder);
@@ -136,7 +138,8 @@ impl ExecutionPathConfig {
     }
 }
 
-/// Returns the missing input for a value that differs between execution paths, such as which branch of the script runs.
+/// Returns the missing input to report when a value differs between the execution paths of a start script. Usually that
+/// is the answer to which branch of the script runs.
 pub(crate) fn missing_input_when_execution_paths_differ(path_configs: &[ExecutionPathConfig]) -> Needs {
     let is_followed_by = |after| path_configs.iter().any(|path_config| path_config.after == after);
     if is_followed_by(AfterServerStart::RunsConcurrently) {

@@ -26,11 +26,13 @@ pub struct Config {
     pub maxmemory: Fact<Setting<u64>>,
     /// The effective maxmemory-policy.
     pub maxmemory_policy: Fact<Setting<String>>,
-    /// The persistence mode. It is never unset, since the server has a default.
+    /// The server's persistence: append-only file, RDB snapshots, both or none. It is never unset, since the server has
+    /// a default.
     pub persistence: Fact<Persistence>,
     /// True if persistence is configured explicitly: the append-only file is on, or a `save` directive is present.
     pub persistence_chosen: bool,
-    /// The configuration files that come from Kubernetes objects, in loading order. Later files override earlier files.
+    /// The places of the configuration files that come from Kubernetes objects such as ConfigMaps, in loading order.
+    /// Later files override earlier files.
     pub files: Vec<Place>,
     /// The hard limit of a replica's output buffer in bytes, or 0 for no limit; `None` if unknown.
     pub replica_buffer_bytes: Option<u64>,
@@ -39,9 +41,11 @@ pub struct Config {
     /// The missing input, if part of the configuration could not be read. No fix that depends on the effective
     /// configuration is applied then.
     pub unseen: Option<Needs>,
-    /// The master's host, if the image's start script makes the server a replica through environment variables.
+    /// The master's host, if the image's start script makes the server a replica through environment variables such as
+    /// `REDIS_MASTER_HOST`; otherwise `None`.
     pub(crate) master_from_environment: Option<String>,
-    /// The image's default command, if the container runs it. `args` must repeat that command before any added option.
+    /// The image's default command, which `args` must repeat before any added option; `None` if the container overrides
+    /// it or no such command is known.
     pub(crate) image_command: Option<&'static [&'static str]>,
     /// The loaded directives, in which [`Config::directive`] looks up values.
     pub(crate) directives: EffectiveDirectives,
@@ -55,8 +59,8 @@ pub struct Config {
     pub(crate) delivery_assumptions: Vec<ModelAssumption>,
     /// The container's CPU limit in millicores, which limits the speed of RDB snapshots; `None` if it declares none.
     pub(crate) cpu_limit: Option<u64>,
-    /// True if another workload contains replicas of this server. Only a scene that includes the other workloads sets
-    /// this field.
+    /// True if another workload runs Redis replicas of this server. It stays false unless the rule context includes the
+    /// other workloads.
     pub(crate) has_replicas_elsewhere: bool,
     /// True if simulating the start script fits the work budget only because of the shell interpreter's optimisations.
     pub(crate) fits_budget_only_with_shortcuts: bool,
@@ -65,7 +69,8 @@ pub struct Config {
     pub(crate) with_secret_volumes_unknown: Option<Arc<ConfigWithSecretVolumesUnknown>>,
 }
 
-/// A container as read if a Secret made all other files of its projected volume unknown, as in rulesets before 0.7.
+/// A container's configuration as rulesets before 0.7 read it: a Secret in a projected volume makes all other files of
+/// that volume unknown.
 #[derive(Debug)]
 pub(crate) struct ConfigWithSecretVolumesUnknown {
     /// The configuration when the files of a projected volume with a Secret are unknown; `None` if the container is
@@ -81,7 +86,7 @@ pub(crate) enum OptionAppendTarget {
     Args,
     /// An environment variable whose value the entrypoint appends to the command line.
     Env(String),
-    /// The commands that start the server in an inline script.
+    /// The option is appended to each command that starts the server in a shell script within `command` or `args`.
     Script,
 }
 
@@ -93,8 +98,8 @@ impl Config {
             && path_configs.iter().all(load::ExecutionPathConfig::exits_unless_redis_is_newer_than_known)
     }
 
-    /// Returns the directive that an unknown directive name misspells, if the server exits at that line on every
-    /// execution path.
+    /// Returns the directive that the unknown name in `problem` misspells, such as `maxmemory` for `maxmemroy`; `None`
+    /// if there is none, or unless the server exits at that line on every execution path.
     pub(crate) fn find_intended_directive_for_fatal_typo(&self, problem: &ConfigProblem) -> Option<&'static str> {
         let name = problem.directive.as_deref().filter(|_| problem.is_unknown && !problem.certain)?;
         let meant = crate::redis::correct_misspelled_directive(name)?;
@@ -126,7 +131,8 @@ impl Config {
         self.directives.get_effective_value(name)
     }
 
-    /// Returns the user's spelling of a maxmemory (`9gb`); `None` if no line sets this value.
+    /// Returns the text, such as `9gb`, with which the configuration sets maxmemory to `bytes`; `None` if no line sets
+    /// this value.
     pub(crate) fn find_user_spelling_of_maxmemory(&self, bytes: u64) -> Option<&str> {
         // A size may have any number of leading zeros, so limit the length of the returned text.
         const LONGEST: usize = 24;
@@ -159,13 +165,13 @@ impl Config {
 /// The mode in which a server writes its data set to disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Persistence {
-    /// The append-only file only.
+    /// The server persists its data only in the append-only file.
     Aof,
-    /// RDB snapshots only.
+    /// The server persists its data only in RDB snapshots.
     Rdb,
-    /// Both the append-only file and RDB snapshots.
+    /// The server writes both the append-only file and RDB snapshots.
     Both,
-    /// No persistence.
+    /// The server has neither the append-only file nor RDB snapshots turned on.
     None,
 }
 
@@ -185,7 +191,7 @@ impl Persistence {
 /// A part of a configuration that redis-server rejects, or that Plimsoll can't evaluate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigProblem {
-    /// The place of the offending line or argument.
+    /// The place of the redis.conf line or server argument that has the problem.
     pub place: Place,
     /// The name of the offending directive, if the problem concerns one.
     pub directive: Option<String>,
@@ -199,8 +205,9 @@ pub struct ConfigProblem {
 }
 
 impl ConfigProblem {
-    /// Returns the user's text that the message quotes: the name of a directive that no Redis version has. Everything
-    /// else in the message is a name or number defined by Redis.
+    /// Returns the user's text that the problem's message quotes, which is the name of a directive that no Redis
+    /// version has; `None` if it quotes no such text. Everything else in the message is a name or number defined by
+    /// Redis.
     #[must_use]
     pub fn quoted(&self) -> Option<String> {
         self.directive.clone().filter(|name| self.is_unknown && !crate::redis::is_directive(name))

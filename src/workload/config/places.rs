@@ -22,7 +22,8 @@ pub(crate) struct ConfigPlaces {
     manifest_position: Option<ArgvPosition>,
     command_words: usize,
     args_words: usize,
-    /// The place to report for arguments that are in neither `command` nor `args`.
+    /// The place to report for a server argument that is in neither `command` nor `args`: the variable with extra
+    /// flags, or else the start script, or else the container.
     fallback_place: Place,
     /// The place of the container's start script in a Kubernetes object; `None` if no such script is known.
     script: Option<Place>,
@@ -37,7 +38,8 @@ struct SourceFilePlace {
 }
 
 impl ConfigPlaces {
-    /// Builds the places for one execution path, whose arguments are at `position` in the manifest.
+    /// Builds the map from configuration lines and arguments to their places in Kubernetes objects, for one execution
+    /// path. `position` locates the server's arguments in `command` and `args`, if they are written there.
     pub(crate) fn new(
         start: &Startup,
         command: &StartCommand,

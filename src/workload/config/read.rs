@@ -199,8 +199,8 @@ fn collect_fatal_config_problems(path_configs: &[ExecutionPathConfig]) -> Vec<Co
         for problem in path_config.loaded.problems.iter().filter(|problem| is_fatal_problem(problem)) {
             let origin = problem.origin.as_ref();
             let is_made = origin.is_some_and(|origin| path_config.places.is_from_argument_or_script(origin));
-            // A placeholder in an argument or a script's output is no error: the affected fact is reported as unknown
-            // instead.
+            // An unresolved placeholder such as `${X}` in an argument or a script's output is no configuration error:
+            // the affected fact is reported as unknown instead.
             if problem.placeholder && is_made {
                 continue;
             }

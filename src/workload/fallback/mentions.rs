@@ -17,8 +17,8 @@ pub(super) enum DirectiveMention<'a> {
     Other,
 }
 
-/// Finds a directive's name in a text, ignoring case and comment lines. `_` matches `-`, so that variable names count
-/// too.
+/// Finds each occurrence of a directive's name in a text, ignoring case and comment lines. `_` matches `-`, so that a
+/// variable such as `MAXMEMORY_POLICY` counts too.
 pub(super) fn find_directive_mentions<'a>(directive: &str, text: &'a str) -> Vec<DirectiveMention<'a>> {
     let plain = text.to_ascii_lowercase().replace('_', "-");
     let last_variable = text.rfind(['$', '`']);
@@ -40,7 +40,8 @@ pub(super) fn find_directive_mentions<'a>(directive: &str, text: &'a str) -> Vec
                 text.get(offset + start + directive.len()..offset + line.len()).unwrap_or_default(),
             );
             let is_last = last_variable.is_none_or(|at| at < offset + start);
-            // `CONFIG SET maxmemory 0` is not harmless: it would remove the maxmemory that Plimsoll adds.
+            // `CONFIG SET maxmemory 0` must not count as a harmless `maxmemory 0`: at run time it would remove the
+            // maxmemory that Plimsoll adds.
             let is_config_set = before.trim_end_matches([' ', '\t', '"', '\'']).ends_with("set");
             mentions.push(match value {
                 Some("0" | "0mb" | "0gb") if !is_config_set => DirectiveMention::Zero,

@@ -79,8 +79,8 @@ fn has_placeholder_in_option_position(command_line: &str) -> bool {
     false
 }
 
-/// Returns the texts that end the server's command line: its arguments, its flags variable, or each server command of
-/// an inline script.
+/// Returns the texts to whose end Plimsoll would append a server option: the container's command line, a variable such
+/// as `REDIS_EXTRA_FLAGS`, or each server command of an inline script.
 fn read_server_command_line_texts(container: &Value, option_place: &OptionAppendTarget) -> Vec<String> {
     match option_place {
         OptionAppendTarget::Args => {

@@ -86,7 +86,8 @@ struct HiddenConfigCheck<'a> {
     pod: &'a PodContext<'a>,
     meter: &'a Meter,
     texts: &'a [String],
-    /// The configuration files that the Pod's texts name, other than those on the server's command line.
+    /// The paths of the configuration files that the Pod's spec and ConfigMaps mention, except those on the server's
+    /// command line and state files such as `nodes.conf`.
     other_files: &'a [&'a str],
 }
 
@@ -167,8 +168,8 @@ fn is_read_only(mount: &Value) -> bool {
     json_member(mount, "readOnly") == Some(&Value::Bool(true))
 }
 
-/// Returns true if a script line passes a variable to a file or a server, other than as the value of a password or
-/// user.
+/// Returns true if a script line writes a variable to a file or passes it to a server, other than as a password or user
+/// name. The variable may then contain directives.
 fn may_use_variable_as_config(script_line: &str, variable_name: &str) -> bool {
     let Some(at) = ["$", "${", "$("].iter().find_map(|sigil| script_line.find(&format!("{sigil}{variable_name}")))
     else {

@@ -20,7 +20,8 @@ const WORK_OF_TEXT: usize = 200;
 pub(super) fn collect_pod_and_config_map_texts(pod: &PodContext, meter: &Meter) -> Option<Vec<String>> {
     let mut collector = TextCollector { meter, texts: Vec::new(), config_maps: BTreeMap::new() };
     collector.add_strings_of_json_tree(json_member(pod.template, "spec")?);
-    // The downward API can mount an annotation as a file. The annotations of kubectl and Plimsoll only repeat the spec.
+    // Search the Pod's annotations too, since the downward API can mount them as files. Skip those of kubectl and
+    // Plimsoll, which only repeat the spec.
     let annotations = json::at(pod.template, "/metadata/annotations").and_then(Value::as_object);
     for (key, value) in annotations.into_iter().flatten() {
         if !key.starts_with("plimsoll.dev/") && !key.starts_with("kubectl.kubernetes.io/") {
@@ -79,8 +80,9 @@ impl<'a> TextCollector<'a> {
         }
     }
 
-    /// Adds the keys and values of a ConfigMap. Returns false if it contains binary data or placeholder lines, or
-    /// exceeds the budget.
+    /// Collects the keys and values of a ConfigMap for the text search. Returns false if the search would be
+    /// incomplete: the ConfigMap has binary data or a `.conf` line that begins with a placeholder, or exceeds the
+    /// budget.
     fn add_config_map_texts_and_check_complete(&mut self, config_map: &Value) -> bool {
         for (key, value) in json_member(config_map, "data").and_then(Value::as_object).into_iter().flatten() {
             self.add_text_within_budget(key);

@@ -41,7 +41,8 @@ pub(super) const VALKEY_FLAGS: FlagsVariable =
 const KEYDB_FLAGS: FlagsVariable =
     FlagsVariable { name: "KEYDB_EXTRA_FLAGS", file_variable: Some("KEYDB_EXTRA_FLAGS_FILE"), ..REDIS_FLAGS };
 
-/// The path prefixes to which only Bitnami's entrypoint and chart scripts write.
+/// The path prefixes of files that are absent from Bitnami's images until the entrypoint or a chart's script writes
+/// them at startup.
 const STARTUP_ONLY_FOLDERS: [&str; 3] =
     ["/opt/bitnami/redis/etc/", "/opt/bitnami/valkey/etc/", "/opt/bitnami/redis-sentinel/etc/prepare-"];
 
@@ -98,7 +99,8 @@ impl FlavourFacts for Bitnami {
         }
     }
 
-    /// Bitnami's entrypoint runs `args` as a command, so options alone don't start the server.
+    /// Returns the missing input to report if `args` replace the start script of a Bitnami image; `None` for other
+    /// images. Bitnami's entrypoint runs `args` as a command, so options alone don't start the server.
     fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str> {
         if !is_bitnami_image(image) {
             return None;
@@ -155,14 +157,15 @@ impl FlavourFacts for Bitnami {
         })
     }
 
-    /// If no redis.conf is mounted, Bitnami's entrypoint writes `appendonly yes`, unless a variable overrides that.
+    /// Returns true if Bitnami's entrypoint generates the configuration and no variable such as `REDIS_AOF_ENABLED` may
+    /// be set. The entrypoint then writes `appendonly yes`, unless a redis.conf is mounted.
     fn enables_aof_by_default(&self, start: &Startup) -> bool {
         entrypoint_generates_config(start.container, &start.process)
             && !AOF_VARIABLES.iter().any(|name| start.environment.may_declare_variable(name))
     }
 
-    /// The image build writes `save ""` into the default redis.conf (`postunpack.sh`), except for Redis 6.2 and the
-    /// cluster images.
+    /// Returns true if the server uses a Bitnami default redis.conf that turns RDB snapshots off. The image build
+    /// writes `save ""` into that file (`postunpack.sh`), except for Redis 6.2 and the cluster images.
     fn disables_snapshots_by_default(&self, start: &Startup) -> bool {
         let image = text_at(start.container, "/image");
         let is_off = match image_name(image) {
@@ -176,8 +179,8 @@ impl FlavourFacts for Bitnami {
         bitnami_start::find_default_data_directory(start, image_name(text_at(start.container, "/image")))
     }
 
-    /// Returns the master's host for a Bitnami replica; `None` if `REDIS_SENTINEL_HOST` is set, since the start script
-    /// then gets the address from a Sentinel.
+    /// Returns the master's host from a Bitnami replica's environment. `None` if the server is no replica, or if
+    /// `REDIS_SENTINEL_HOST` is set, since the start script then gets the address from a Sentinel.
     fn find_master_host_in_env(&self, start: &Startup) -> Option<String> {
         let read = |name: &str| {
             ["REDIS", "VALKEY"]
@@ -190,8 +193,8 @@ impl FlavourFacts for Bitnami {
         is_replica.then(|| read("MASTER_HOST").or_else(|| read("PRIMARY_HOST")).unwrap_or("${…}").to_owned())
     }
 
-    /// A standalone server also has the replication mode `master`, so a master counts as replicated only if its release
-    /// has a replica script.
+    /// Infers replication or standalone from a variable such as `REDIS_REPLICATION_MODE`. A standalone server also has
+    /// the mode `master`, so a master counts as replicated only if its Helm release has a script for replicas.
     fn infer_topology_from_image_and_env(&self, start: &Startup) -> Option<Topology> {
         if is_keydb_release_with_replicas(start) {
             return Some(Topology::Replication);

@@ -10,8 +10,9 @@ use crate::shell::{ImageCommandBehaviour, PartialText, TextShape, UnknownPiece, 
 /// The folder that contains the scripts in Bitnami's images.
 const SCRIPTS_FOLDER: &str = "/opt/bitnami/scripts/";
 
-/// Returns the effect of one of Bitnami's scripts or shell functions. The functions have generic names, so they are
-/// recognised only in Bitnami's images.
+/// Returns the effect that the shell interpreter simulates for one of Bitnami's scripts or functions, such as starting
+/// the server; `None` for other commands. The functions have generic names, such as `info`, so they are recognised only
+/// in Bitnami's images.
 pub(super) fn find_effect_of_bitnami_script_or_function(
     is_bitnami_image: bool,
     command_name: &str,

@@ -58,8 +58,8 @@ pub(super) fn parse_product_from_start_script_path(path: &str) -> Option<&str> {
     path.strip_suffix(START_SCRIPT).map(base_name)
 }
 
-/// Returns the effect of running `/run.sh` or `/entrypoint.sh`. Old images had the scripts at these paths, and later
-/// images keep symbolic links.
+/// Returns the effect of running `/run.sh` (it starts the server) or `/entrypoint.sh` (it runs its arguments) in a
+/// Bitnami image; otherwise `None`. Old images had the scripts at these paths, and later images keep symbolic links.
 pub(super) fn find_effect_of_root_run_or_entrypoint_script(
     container: &Value,
     path: &str,
@@ -156,8 +156,9 @@ impl<'v> BitnamiEnvVariables<'v> {
         (!value.is_empty()).then_some(value)
     }
 
-    /// Returns the `--appendonly` and `--save` arguments that the variables imply. If no variable sets it, the
-    /// append-only file is [on](super::facts::FlavourFacts::enables_aof_by_default).
+    /// Returns the `--appendonly` and `--save` arguments that variables such as `REDIS_AOF_ENABLED` and
+    /// `REDIS_RDB_POLICY` imply. Without a variable, the append-only file is
+    /// [on](super::facts::FlavourFacts::enables_aof_by_default).
     fn list_persistence_arguments(&self) -> Vec<String> {
         let mut words = Vec::new();
         let mut add = |option: &str, value: &str| words.extend([option.to_owned(), value.to_owned()]);
@@ -185,7 +186,8 @@ impl<'v> BitnamiEnvVariables<'v> {
         words
     }
 
-    /// Returns the `--include` arguments for the overrides file that is loaded last; empty if that file does not exist.
+    /// Returns the `--include` arguments for Bitnami's `overrides.conf`, or the file that `REDIS_OVERRIDES_FILE` names,
+    /// which is loaded last; empty if that file does not exist.
     fn list_arguments_to_include_overrides_file(&self) -> Vec<String> {
         let named =
             self.get_non_empty_value_by_unprefixed_name("OVERRIDES_FILE").map(|path| format_with_placeholders(&path));

@@ -66,7 +66,8 @@ const BITNAMI: KnownChart = KnownChart {
 const MASTER: ChartSection = bitnami!("master", "master");
 const PRIMARY: ChartSection = bitnami!("primary", "primary");
 const REPLICA: ChartSection = bitnami!("replica", "replica");
-/// With Sentinel, the Helm values under `replica` configure every server, and those under `master` have no effect.
+/// The Helm values keys of Bitnami's servers with Sentinel, whose component label is `node`. The values under `replica`
+/// configure every server, and those under `master` have no effect.
 const NODE: ChartSection =
     ChartSection { grace_period: Some("sentinel.terminationGracePeriodSeconds"), ..bitnami!("node", "replica") };
 
@@ -106,8 +107,8 @@ pub(super) const REDIS_16: KnownChart = KnownChart {
     ..REDIS
 };
 
-/// Bitnami's `redis` from version 14. With Sentinel, a server reads the values under `master` or `replica`, depending
-/// on the role that it starts in.
+/// The table entry for Bitnami's `redis` chart from version 14. With Sentinel, a server reads the Helm values under
+/// `master` or `replica`, depending on whether it starts as the master or as a replica.
 pub(super) const REDIS_14: KnownChart = KnownChart {
     since: (14, 0),
     servers: &[
@@ -158,8 +159,8 @@ pub(super) const VALKEY: KnownChart = KnownChart {
     ..REDIS
 };
 
-/// The first versions of Bitnami's `valkey` chart. Before version 2, the primary is called `master`. No key gives the
-/// Sentinels a PodDisruptionBudget.
+/// The table entry for Bitnami's `valkey` chart before version 2.3. Before version 2, the primary is called `master`.
+/// No Helm value gives the Sentinels a PodDisruptionBudget.
 pub(super) const VALKEY_0: KnownChart = KnownChart {
     since: (0, 0),
     servers: &[PRIMARY, MASTER, REPLICA, ChartSection { disruption_budget: None, ..NODE }],

@@ -86,7 +86,8 @@ const CLOUDPIRATES_CLUSTER: ChartMode = ChartMode {
     ..CLOUDPIRATES_REPLICATION
 };
 
-/// The Helm values that select Sentinel, for a chart whose Sentinel setup has a finding that no Helm value can fix.
+/// The Sentinel mode of a chart whose Sentinel setup has a finding that no Helm value can fix. Plimsoll recommends
+/// `cloudpirates-redis` instead.
 const FLAWED_SENTINELS: ChartMode = ChartMode { better_chart: Some("cloudpirates-redis"), ..SENTINELS };
 
 pub(super) const CLOUDPIRATES_REDIS: KnownChart = KnownChart {
@@ -217,8 +218,8 @@ pub(super) const GROUNDHOG2K_VALKEY: KnownChart = KnownChart {
 const VALKEY_HELM_SERVER: ChartSection =
     ChartSection { directives: Some(HelmDirectiveKeys::Lines("valkeyConfig")), probes: Some(""), ..SECTION };
 
-/// The standalone settings of the `valkey-helm` chart, on which its replication settings build. They set `image.tag`,
-/// since the default image has a known flaw.
+/// The Helm values for a standalone release of the `valkey-helm` chart, which the replication mode extends. They set
+/// `image.tag`, since the default image has a known flaw.
 const VALKEY_HELM_MODE: ChartMode =
     ChartMode { extras: &[To("startupProbe.timeoutSeconds", "5"), To("image.tag", "9.1.5")], ..STANDALONE };
 
