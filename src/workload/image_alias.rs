@@ -13,7 +13,8 @@ use super::reading::Reading;
 use super::role::Role;
 use crate::kubernetes::{Kind, ObjectRef, Pointer, array_at, json, text_at};
 
-/// A source of image aliases, implemented by the active policies.
+/// A source of image aliases, each of which declares that a private image behaves like a public image. The active
+/// policies implement this trait.
 pub(crate) trait ImageAliases {
     /// Returns the public image that a policy declares `image` to behave like in the workload `object`; `None` if no
     /// policy does.
@@ -23,8 +24,8 @@ pub(crate) trait ImageAliases {
 /// Publishers that build their own Redis images, whose entrypoints differ from those of the known images.
 const PUBLISHERS_WITH_OWN_ENTRYPOINTS: [&str; 4] = ["opstree", "chainguard", "dhi.io", "ubuntu"];
 
-/// Guesses the public image of which a server's or Sentinel's private image is a copy. The user has to confirm the
-/// guess.
+/// Guesses the public image, such as `redis`, of which a server's or Sentinel's private image is a copy; `None` if
+/// there is no guess. The user has to confirm the guess.
 pub(crate) fn guess_public_image_behind_private_copy(container: &Container, object: &Value) -> Option<String> {
     let may_serve = match container.role {
         Role::Server | Role::Sentinel => true,
@@ -64,7 +65,8 @@ fn guess_public_image_from_container_spec(container: &Value) -> Option<String> {
         "valkey" => "valkey/valkey".to_owned(),
         _ => "eqalpha/keydb".to_owned(),
     };
-    // A company's own version number must not be mistaken for an old Redis version with known flaws.
+    // A major version outside 5 to 99 in the tag is taken for a company's own numbering, so that it is not mistaken for
+    // an old Redis version with known flaws.
     let has_own_number = parse_tag_version_numbers(image).next().is_some_and(|major| !(5..100).contains(&major));
     let original = if has_own_number { format!("{original}:latest") } else { original };
     (is_known_server_or_sentinel_image(&original)
@@ -79,7 +81,8 @@ fn looks_like_bitnami_container(container: &Value) -> bool {
     has_bitnami_tag || json::any_string_value_contains_any(container, &["bitnami", "BITNAMI_", "ALLOW_EMPTY_PASSWORD"])
 }
 
-/// Reads the model of an object with `read_model`, after replacing each image by its alias.
+/// Builds the model of an object with `read_model`, after replacing each private image by the public image that a
+/// policy declares as its alias.
 pub(super) fn read_model_with_image_aliases(
     object: &Arc<Value>,
     aliases: &dyn ImageAliases,
@@ -114,8 +117,8 @@ fn copy_with_aliased_images(object: &Value, aliases: &dyn ImageAliases) -> Optio
     for field in ["/spec/containers", "/spec/initContainers"] {
         for (index, container) in array_at(template.find(object)?, field).iter().enumerate() {
             let image = text_at(container, "/image");
-            // An alias pattern such as `team/redis*` matches the exporter too, which Plimsoll's server options would
-            // break.
+            // Known images are never aliased. A pattern such as `team/redis*` matches an exporter's image too, and the
+            // exporter would break if Plimsoll gave it a server's options.
             if is_known_server_or_sentinel_image(image) || is_exporter_proxy_or_tool_image(image) {
                 continue;
             }
@@ -127,7 +130,8 @@ fn copy_with_aliased_images(object: &Value, aliases: &dyn ImageAliases) -> Optio
     copy
 }
 
-/// Returns true if the aliased model lacks a server, a Sentinel or a maxmemory that the original model has.
+/// Returns true if the model built with image aliases lacks a server, a Sentinel or a maxmemory that the model built
+/// without them has.
 fn aliases_hide_server_or_maxmemory(original: &Workload, aliased: &Workload) -> bool {
     let has_maxmemory =
         |container: &Container| container.config.as_ref().is_some_and(|config| config.maxmemory.value().is_some());
@@ -137,7 +141,7 @@ fn aliases_hide_server_or_maxmemory(original: &Workload, aliased: &Workload) -> 
     })
 }
 
-/// Replaces the aliases in the model with the image names from the manifest.
+/// Sets each container's image in the model back from its public alias to the name in the manifest.
 fn restore_manifest_image_names(mut workload: Arc<Workload>, object: &Value) -> Reading {
     for container in &mut Arc::make_mut(&mut workload).containers {
         if let Some(written) = container.at.find(object) {

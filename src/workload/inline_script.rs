@@ -15,7 +15,8 @@ use crate::shell::{
 /// The size of the longest script to which Plimsoll adds options. An update parses the script several times, outside
 /// the work budget.
 const MAX_BYTES: usize = 16 << 10;
-/// The maximum number of arguments to search for the script: enough for a few wrappers, the shell and its options.
+/// The maximum number of entries of a container's `command` and `args` that are searched for a `sh -c` script: enough
+/// for a few wrappers, the shell and its options.
 const MAX_WORDS: usize = 16;
 
 /// A script in a container's `command` or `args` that starts a server.
@@ -44,7 +45,7 @@ impl<'a> InlineScript<'a> {
         Some(Self { field, index, text, commands })
     }
 
-    /// Lists the texts of the commands that start a server.
+    /// Lists the source text of each command in this inline script that starts a server.
     pub(crate) fn list_server_command_texts(&self) -> impl Iterator<Item = &'a str> {
         self.commands.iter().filter_map(|command| self.text.get(command.clone()))
     }

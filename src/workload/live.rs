@@ -14,9 +14,10 @@ pub struct LiveServer {
     pub name: String,
     /// The name of the server's container; empty if unknown.
     pub container: String,
-    /// The current memory limit in bytes, which an in-place resize may have changed since the Pod was created.
+    /// The current memory limit of the server's container in bytes, which an in-place resize may have changed since the
+    /// Pod was created; `None` if no limit is known.
     pub limit_bytes: Option<u64>,
-    /// The server's replies.
+    /// The running server's replies to commands such as `INFO` and `CONFIG GET`.
     pub answers: Answers,
 }
 
@@ -31,7 +32,8 @@ pub struct Answers {
     pub pauses: Fields,
     /// The reply to `CLUSTER INFO`.
     pub cluster: Fields,
-    /// The hash slots that an online master serves, according to `CLUSTER SHARDS`.
+    /// The Redis Cluster's hash slots that have an online master, according to `CLUSTER SHARDS`; `None` without a reply
+    /// to that command.
     pub served_slots: Option<Vec<RangeInclusive<u16>>>,
     /// The reply to `SENTINEL MASTERS`. Each master has the reply to `SENTINEL CKQUORUM` in the field `ckquorum`.
     pub masters: Vec<Fields>,
@@ -76,7 +78,8 @@ impl Answers {
         self.info.number("uptime_in_seconds").is_some_and(|seconds| seconds < JUST_STARTED_SECONDS)
     }
 
-    /// Returns the bytes that Redis compares with maxmemory. Replica and AOF buffers do not count.
+    /// Returns the part of `used_memory` that Redis compares with maxmemory, which excludes replica and AOF buffers;
+    /// `None` if `INFO` lacks `used_memory`.
     pub(crate) fn bytes_counted_for_maxmemory(&self) -> Option<u64> {
         Some(
             self.info.number("used_memory")?.saturating_sub(self.info.number("mem_not_counted_for_evict").unwrap_or(0)),
@@ -102,7 +105,8 @@ impl Answers {
         name.strip_prefix("slave").is_some_and(|number| number.parse::<u32>().is_ok())
     }
 
-    /// Lists a master's replicas in this state, each as `ip=10.0.0.7,port=6379,state=online,offset=14,lag=0`.
+    /// Lists a master's replicas whose replication state in `INFO` is `state`, each as a text such as
+    /// `ip=10.0.0.7,port=6379,state=online,offset=14,lag=0`.
     pub(crate) fn list_replicas_in_state(&self, state: &str) -> Vec<&str> {
         let replicas =
             self.info.iter().filter(|(name, _)| Self::is_replica_info_field(name)).map(|(_, replica)| replica);
@@ -137,13 +141,14 @@ fn find_replica_attribute<'a>(replica_info: &'a str, attribute: &str) -> Option<
 pub struct Fields(BTreeMap<String, String>);
 
 impl Fields {
-    /// Returns the value of a field as text.
+    /// Returns the text of the field `name` in a server's reply, such as `role` in `INFO`; `None` if the field is
+    /// absent.
     #[must_use]
     pub fn text(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
     }
 
-    /// Returns the value of a field if it is a non-negative integer.
+    /// Returns the field `name` of a server's reply as a number; `None` if it is absent or not a non-negative integer.
     #[must_use]
     pub fn number(&self, name: &str) -> Option<u64> {
         self.text(name)?.parse().ok()
@@ -154,7 +159,7 @@ impl Fields {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// Adds a field.
+    /// Sets the field `name` of a server's reply to `value`, replacing any earlier value.
     pub fn insert(&mut self, name: &str, value: String) {
         self.0.insert(name.to_owned(), value);
     }

@@ -10,7 +10,8 @@ use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::needs::Needs;
 
-/// The pseudo-kind of a workload that stands for a server known only by its address.
+/// The made-up Kubernetes kind in the model of a running server that is known only by its network address, and so has
+/// no Kubernetes object.
 pub(crate) const ADDRESS_ONLY_KIND: &str = "Server";
 
 impl Workload {

@@ -36,7 +36,8 @@ impl Probe {
     }
 }
 
-/// Sets the inner timeout of each rewritten probe to the timeout that its mesh uses, if that can be read.
+/// Sets `Probe::inner` of each probe that Istio or Kuma redirected to its sidecar to the timeout with which that
+/// sidecar probes the server, or to `None` if the timeout can't be read.
 pub(super) fn add_mesh_timeouts_to_probes(containers: &mut [Container], object: &Value) {
     if !containers
         .iter()
@@ -63,7 +64,8 @@ pub(super) fn add_mesh_timeouts_to_probes(containers: &mut [Container], object: 
     }
 }
 
-/// Returns the original probes that Istio saved, and the path of the environment variable that contains them.
+/// Returns the JSON in which Istio saved the probes before it rewrote them, and the path of the environment variable
+/// that contains it; `None` if the variable is absent, too large or invalid.
 fn read_original_probes_from_istio(containers: &[Container], object: &Value) -> Option<(Value, Pointer)> {
     for container in containers {
         let variables = array_at(container.at.find(object)?, "/env");

@@ -26,11 +26,12 @@ pub struct Workload {
     pub flavour: Flavour,
     /// The topology of the servers, such as standalone or Redis Cluster.
     pub topology: Topology,
-    /// `spec.replicas`, which defaults to 1. Unset for a DaemonSet or a bare Pod, and unknown if it is not a number.
+    /// The desired number of Pods, `spec.replicas`, which defaults to 1. Unset for a DaemonSet or a bare Pod, and
+    /// unknown if it is not a number.
     pub replicas: Fact<u64>,
     /// The path of the Pod template, such as `/spec/template`; the root for a bare Pod.
     pub template: Pointer,
-    /// The memory of the whole Pod, which its containers share.
+    /// The Pod-level memory request and limit (`spec.resources`), which the Pod's containers share.
     pub pod_memory: PodMemory,
     /// All containers and native sidecars, in order. Ordinary init containers are left out.
     pub containers: Vec<Container>,
@@ -42,14 +43,16 @@ pub struct Workload {
     pub sentinels: Option<Sentinels>,
     /// The other workload whose Sentinels monitor this workload's servers, if any.
     pub watched_by: Option<ObjectRef>,
-    /// The PodDisruptionBudgets that cover the Pods; unset if there are none, and for a single Pod.
+    /// The PodDisruptionBudgets that cover the workload's Pods; unset if there are none, or if the workload has only
+    /// one Pod.
     pub disruption_budgets: Fact<Vec<ObjectRef>>,
-    /// The name of the GitOps tool that tracks the manifest, according to its labels or annotations.
+    /// The GitOps tool, `Argo CD` or `Flux`, that tracks the manifest according to its labels or annotations; `None` if
+    /// neither does.
     pub gitops: Option<&'static str>,
     /// The kind of the Redis operator's custom resource that owns this workload, if any. Users edit that resource, so
     /// Plimsoll never patches the workload.
     pub operator: Option<String>,
-    /// The facts that could not be determined.
+    /// The facts of this model, such as maxmemory, that could not be determined, each with its missing input.
     pub unknown: Vec<UnknownFact>,
     /// The look-ups that the model depends on, answered or not. A door has to fetch them.
     pub references: Vec<Lookup>,
@@ -114,11 +117,11 @@ pub struct Container {
     pub role: Role,
     /// The container's path in the object, such as `/spec/template/spec/containers/0`.
     pub at: Pointer,
-    /// The image as written.
+    /// The container's image reference as written in the manifest, such as `redis:7.4`.
     pub image: String,
     /// Memory request and limit as declared.
     pub memory: Memory,
-    /// The probes as declared.
+    /// The container's liveness, readiness and startup probes.
     pub probes: Probes,
     /// The configuration that the process starts with; `None` unless the container is a server or a Sentinel.
     pub config: Option<Config>,
@@ -126,8 +129,8 @@ pub struct Container {
     pub storage: Option<Storage>,
     /// True if arguments appended to `args` reach the program, with no shell or script in between.
     pub hands_on_args: bool,
-    /// The default delivery for directives to this server. [`Container::delivery_of`] gives it for a specific
-    /// directive.
+    /// The default place, such as `args` or an environment variable, to which Plimsoll writes a directive for this
+    /// server. [`Container::delivery_of`] gives the place for a specific directive.
     pub delivery: Delivery,
 }
 
@@ -144,7 +147,8 @@ pub enum Delivery {
     Overlay(Overlay),
     /// Plimsoll has no place to write the directive. The text tells the user why, and where to add it by hand.
     Display(String),
-    /// The container's startup could not be analysed without this missing input.
+    /// The place to write a directive is unknown, because the container's startup can't be analysed without this
+    /// missing input.
     Unknown(Needs),
 }
 
@@ -153,11 +157,11 @@ pub enum Delivery {
 pub struct Overlay {
     /// The name of the user's volume that the overlay replaces.
     pub volume: String,
-    /// The volume as the user wrote it.
+    /// The `volumes` entry that the overlay replaces, as the user wrote it.
     pub source: Value,
-    /// The path of the `volumeMounts` entry in the server container.
+    /// The JSON pointer to the server container's `volumeMounts` entry for the configuration folder.
     pub mount: Pointer,
-    /// The `mountPath` of the volume mount.
+    /// The `mountPath` at which the server's container mounts the configuration folder.
     pub mount_path: String,
     /// The name of the ConfigMap that the user's volume mounts.
     pub config_map: String,

@@ -15,8 +15,8 @@ use crate::kubernetes::{Inventory, ObjectRef};
 
 /// The maximum total size of the cached models, in bytes.
 const MAX_BYTES: usize = 5 << 20;
-/// The maximum number of models cached for one object: stored and received, before and after its look-ups, with and
-/// without fixes.
+/// The maximum number of models cached for one object. Eight cover the stored and the received version, each before and
+/// after its look-ups, and with and without fixes.
 const MAX_MODELS_PER_OBJECT: usize = 8;
 
 /// A least-recently-used cache of workload models, bounded in memory.
@@ -70,7 +70,8 @@ impl CacheEntries {
         entry.models.clone()
     }
 
-    /// Adds a model, evicting the least recently used objects.
+    /// Adds a model to the cache, then evicts the models of the least recently used objects until the cache fits in
+    /// `MAX_BYTES`.
     fn insert_and_evict(&mut self, name: ObjectRef, model: CachedModel) {
         self.bytes += model.bytes;
         self.clock += 1;

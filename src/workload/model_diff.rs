@@ -14,7 +14,7 @@ const SERVER_SET_METADATA: [&str; 5] = ["creationTimestamp", "generation", "mana
 /// The extent to which two versions of an object differ, from least to most.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ModelDifference {
-    /// No field that the model reads differs.
+    /// The two versions of the object agree in every field that the model reads.
     Same,
     /// Only the resources of containers and the settings of their probes, such as timing, differ.
     ResourcesOrProbes,
@@ -44,9 +44,11 @@ pub(super) fn has_resource_field_ref_variable(container: &Value) -> bool {
 enum ObjectSection {
     Object,
     Metadata,
-    /// The annotations of a workload. Plimsoll's own are ignored, because every patch changes the mark.
+    /// The compared values are in a workload's annotations. Plimsoll's own annotations are ignored, because every patch
+    /// changes the mark.
     Annotations,
-    /// The root of a bare Pod. A Pod is its own template, so its scripts may read any annotation.
+    /// The compared values are at the root of a bare Pod. A Pod is its own template, so its scripts may read any
+    /// annotation, and none is ignored.
     Pod,
     PodMetadata,
     Container,
@@ -66,14 +68,16 @@ impl ObjectSection {
         }
     }
 
-    /// Returns the section that the value of the field `key` belongs to.
+    /// Returns the part of the object that the child field `key` leads into, such as `Metadata` for `metadata` at the
+    /// root.
     fn section_of_child_field(self, key: &str, value: &Value) -> Self {
         match (self, key) {
             (Self::Object, "metadata") => Self::Metadata,
             (Self::Pod, "metadata") => Self::PodMetadata,
             (Self::Metadata, "annotations") => Self::Annotations,
             (Self::Container, _) if RESOURCE_FIELDS.contains(&key) => Self::ResourcesOrProbe,
-            // A probe's command may change the server's configuration.
+            // A probe's `exec` command is compared more strictly than its timing, since the command may change the
+            // server's configuration.
             (Self::ResourcesOrProbe, "exec") | (Self::ProbeCommand, _) => Self::ProbeCommand,
             (Self::Container, _) => Self::Other,
             (Self::ResourcesOrProbe, _) => Self::ResourcesOrProbe,
@@ -82,7 +86,8 @@ impl ObjectSection {
         }
     }
 
-    /// Returns the effect on the model of a value in this part of the object that only one of its two versions has.
+    /// Returns how much the model changes if `value` is added to or removed from this part of the object. For example,
+    /// a new memory limit gives `ResourcesOrProbes`, and a new argument gives `Other`.
     fn classify_added_or_removed_value(self, value: &Value) -> ModelDifference {
         if let (Self::Annotations, Value::Object(annotations)) = (self, value) {
             return compare_maps(self, annotations, &Map::new());

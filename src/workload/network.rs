@@ -16,11 +16,13 @@ const MAX_PORTS: usize = 16;
 /// The governing Service of a StatefulSet.
 #[derive(Debug, Clone)]
 pub struct GoverningService {
-    /// `spec.serviceName`; empty if unset.
+    /// The StatefulSet's `spec.serviceName`; empty if unset.
     pub name: String,
-    /// The named Service; unset if `spec.serviceName` is empty or no such Service exists.
+    /// The Service that the StatefulSet's `spec.serviceName` names; unset if that field is empty or no such Service
+    /// exists.
     pub service: Fact<Service>,
-    /// The name of another headless Service in the namespace that selects the same Pods.
+    /// The name of a headless Service that selects the StatefulSet's Pods but is not its `spec.serviceName`; `None` if
+    /// no such Service is known.
     pub other_headless: Option<String>,
 }
 
@@ -33,11 +35,12 @@ pub struct Service {
     pub headless: bool,
     /// True if the Service has a cluster IP, which can no longer be changed.
     pub allocated: bool,
-    /// The reason why the Service can't be headless, as a phrase that follows its name, such as `is of type NodePort`.
+    /// The reason why the Service can't be headless, as a phrase that follows its name, such as `is of type NodePort`;
+    /// `None` if it is not exposed and the workload does not use its `…_SERVICE_HOST` variable.
     pub exposed: Option<String>,
     /// The ports that differ from their `targetPort`, as in `6379 -> 6380`. A headless Service ignores such a mapping.
     pub mapped_ports: Vec<String>,
-    /// Named target ports that could not be resolved through the Pod template.
+    /// The Service's `targetPort` names that match no container port of the Pod template.
     pub unresolved_ports: Vec<String>,
 }
 

@@ -122,8 +122,8 @@ pub(crate) fn plan_overlay(
     })
 }
 
-/// Returns true if a file of the ConfigMap has an `include` with a glob in its folder, which may match the overlay's
-/// folder.
+/// Returns true if a file of the ConfigMap has an `include` with a glob in the folder part of its path, as in
+/// `/conf/*/a.conf`. Such a glob may match the folder that an overlay adds.
 pub(super) fn has_include_with_folder_glob(config_map: &Value) -> bool {
     let files = config_map.get("data").and_then(Value::as_object).into_iter().flatten();
     let mut lines = files.filter_map(|(_, file)| file.as_str()).flat_map(str::lines);
@@ -151,7 +151,8 @@ fn may_glob_match_overlay_folder(glob: &str, config_folder: &str) -> bool {
     within == config_folder && pattern.matches(&PartialText::from(OVERLAY_FOLDER)) != Some(false)
 }
 
-/// Returns the path of the mounted file that the server loads last. It must be the same for all start commands.
+/// Returns the path of the mounted configuration file that the server loads last. Fails if there is none, or if the
+/// possible start commands end with different files.
 fn find_mounted_path_of_last_loaded_config(
     startup: &Startup,
     reading: &ServerConfigWithPaths,

@@ -19,7 +19,7 @@ const WORK_PER_BYTE: usize = 16;
 /// The duration that a probe's script passes to the program `timeout`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ScriptTimeout {
-    /// The script's positional parameter with this number, such as 1 for `$1`.
+    /// The duration comes from the script's positional parameter with this number, such as 1 for `timeout $1`.
     Argument(usize),
     Seconds(i64),
 }
@@ -48,7 +48,8 @@ pub(super) fn add_script_timeouts_to_probes(probes: &mut Probes, mounts: &Contai
     }
 }
 
-/// Returns true if a probe of `container` differs from `previous` and runs a script, which then has to be read again.
+/// Returns true if a probe of `container` differs from its version in `previous` and runs a script, whose timeout then
+/// has to be read again.
 pub(super) fn has_changed_probe_that_runs_script(previous: &Probes, container: &Value) -> bool {
     previous.declared().any(|(field, probe)| {
         let Some(current) = json_member(container, field).filter(|current| !json::equal(current, &probe.declared))
@@ -80,7 +81,8 @@ fn find_absolute_paths_of_called_scripts<'t, 'a>(
     })
 }
 
-/// Returns the token at `index` if it is executed, either as a command or as a shell's script file.
+/// Returns the text of the token at `index` if it is executed, either as a command or as a shell's script file; `None`
+/// if it is only an argument.
 fn token_text_if_run_as_program<'a>(tokens: &[CommandToken<'a>], index: usize) -> Option<&'a str> {
     let token = tokens.get(index)?;
     let before = index.checked_sub(1).and_then(|before| tokens.get(before));
@@ -127,8 +129,8 @@ impl ProbeScriptReader<'_, '_> {
             if base_name(token.text) == "timeout" {
                 let limit =
                     find_duration_argument(following).and_then(|duration| parse_timeout_duration(duration, &command));
-                // A fixed timeout counts only if it wraps a Redis client. Otherwise it may limit a DNS query or a
-                // clean-up.
+                // A `timeout` with a fixed duration counts as the probe's timeout only if it wraps a Redis client.
+                // Otherwise it may limit a DNS query or a clean-up.
                 let runs_client =
                     following.iter().take_while(|next| !next.is_command).any(|next| next.text.ends_with("-cli"));
                 limits.extend(limit.filter(|limit| runs_client || matches!(limit, ScriptTimeout::Argument(_))));

@@ -19,9 +19,11 @@ pub struct InnerTimeout {
     pub seconds: i64,
     /// The path of the command's argument that contains the timeout; the root if a mounted script contains it.
     pub at: Pointer,
-    /// The argument's text before the number, or the path of the mounted script that contains the timeout.
+    /// The text before the timeout's number in the probe's argument, such as `timeout ` in `timeout 5 redis-cli ping`.
+    /// If a mounted script contains the timeout, this is the script's path instead.
     pub before: String,
-    /// The argument's text after the number.
+    /// The text after the timeout's number in the probe's argument, such as the client's command in
+    /// `timeout 5 redis-cli ping`.
     pub after: String,
 }
 
@@ -99,8 +101,8 @@ pub(super) fn is_bitnami_ping_script(name: &str) -> bool {
     name.starts_with("ping_") && name.ends_with(".sh")
 }
 
-/// Returns the duration among the arguments of `timeout`, skipping its options. Old Busybox versions take it after
-/// `-t`.
+/// Returns the duration among the arguments of the program `timeout`, skipping its options; `None` if there is none.
+/// Old Busybox versions take the duration after `-t`.
 pub(super) fn find_duration_argument<'t, 'a>(
     timeout_arguments: &'t [CommandToken<'a>],
 ) -> Option<&'t CommandToken<'a>> {
@@ -121,7 +123,7 @@ pub(super) struct CommandToken<'a> {
     pub(super) text: &'a str,
     /// The index of the command's argument that contains this token.
     argument_index: usize,
-    /// The token's byte offset within its argument.
+    /// The byte offset at which this token starts within its entry of the probe's `exec.command`.
     pub(super) start: usize,
     /// True if the token is a program name rather than an argument.
     pub(super) is_command: bool,
@@ -156,7 +158,7 @@ impl CommandToken<'_> {
     }
 }
 
-/// Splits a command into tokens, including the words of inline scripts.
+/// Splits a probe's `exec.command` into shell words, including the words inside a `sh -c` script.
 pub(super) fn tokenize_command(command: &[String]) -> Vec<CommandToken<'_>> {
     let mut tokens: Vec<CommandToken> = Vec::new();
     for (word, text) in command.iter().enumerate() {

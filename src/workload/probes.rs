@@ -1,4 +1,4 @@
-//! Probes as declared, with the API server's defaults.
+//! Reads a container's liveness, readiness and startup probes, and fills in the API server's defaults.
 
 use serde_json::Value;
 
@@ -13,11 +13,11 @@ pub(super) const NUMERIC_FIELDS: [&str; 4] =
 /// The probes of a container.
 #[derive(Debug, Clone, Default)]
 pub struct Probes {
-    /// Restarts the container when it fails.
+    /// The `livenessProbe`, whose failure restarts the container; `None` if the container has none.
     pub liveness: Option<Probe>,
-    /// Takes the Pod out of its Services when it fails.
+    /// The `readinessProbe`, whose failure takes the Pod out of its Services; `None` if the container has none.
     pub readiness: Option<Probe>,
-    /// Delays the liveness and readiness probes until it succeeds.
+    /// The `startupProbe`, which delays the other probes until it succeeds; `None` if the container has none.
     pub startup: Option<Probe>,
 }
 
@@ -43,13 +43,15 @@ pub struct Probe {
     pub period_seconds: i64,
     /// The number of failed attempts after which the probe counts as failed; 3 by default.
     pub failure_threshold: i64,
-    /// The timeout inside the probe's command or script, or the timeout that a service mesh applies to the probe.
+    /// The timeout that applies besides `timeoutSeconds`: in the probe's command or script, as in `timeout 1 redis-cli
+    /// ping`, or in a service mesh's sidecar. `None` if no such timeout was found.
     pub inner: Option<InnerTimeout>,
     /// True if the probe runs a command whose own timeout can't be determined.
     pub script_unknown: bool,
-    /// True if a numeric field contains a string: either a placeholder, or a value that the API server rejects.
+    /// True if a numeric field of the probe, such as `timeoutSeconds`, contains a string: either a placeholder, or a
+    /// value that the API server rejects.
     pub is_open: bool,
-    /// The probe as declared.
+    /// The probe's JSON as written in the manifest, without defaults.
     pub declared: Value,
 }
 

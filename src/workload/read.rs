@@ -45,8 +45,8 @@ use crate::needs::Needs;
 
 /// The maximum number of containers that are read from one object. No real Pod has this many.
 const MAX_CONTAINERS: usize = 256;
-/// The maximum number of servers and Sentinels that are judged in one Pod. Each costs rules, fixes and messages, which
-/// the work budget does not cover.
+/// The maximum number of servers and Sentinels that are judged in one Pod. The work budget does not cover running the
+/// rules, fixes and messages for each container, so their number is limited.
 const MAX_REDIS_CONTAINERS: usize = 16;
 
 impl Workload {
@@ -62,7 +62,8 @@ impl Workload {
 }
 
 impl Reading {
-    /// Reads a StatefulSet, Deployment, DaemonSet or Pod; see [`Workload::read`].
+    /// Builds the model of a StatefulSet, Deployment, DaemonSet or Pod like [`Workload::read`], but distinguishes an
+    /// object without Redis from one that needs more look-ups to decide.
     #[must_use]
     pub fn of_object(object: &Value, inventory: &dyn Inventory) -> Self {
         let recorder = LookupRecorder::new(inventory);
@@ -89,8 +90,8 @@ pub(super) fn simulate_container_startups<'a>(pod: &'a PodContext<'a>) -> Vec<St
     containers.map(|(at, container)| Startup::simulate_container(pod, at, container, &prepared)).collect()
 }
 
-/// Builds the model of a workload from its containers' startups. Facts that can't be proved are filled in by
-/// assumptions, then by a text search.
+/// Builds the model of a workload from its containers' simulated startups. Facts that can't be proved are filled in by
+/// assumptions, such as that a password is one word, and then by a text search for the maxmemory settings.
 pub(super) fn build_model_with_assumptions_and_text_search(pod: &PodContext, startups: Vec<Startup>) -> Reading {
     let mut reading = build_model_from_startups(pod, startups);
     if let Reading::Workload(workload) = &mut reading
@@ -137,7 +138,8 @@ fn has_unknown_startup_facts_or_no_delivery(workload: &Workload) -> bool {
         || workload.containers.iter().any(Container::is_server_lacking_maxmemory_and_delivery)
 }
 
-/// Returns true if a ConfigMap has not been looked up yet. No assumption can replace its content.
+/// Returns true if the model refers to a ConfigMap whose content is still unknown. No assumption can replace that
+/// content.
 fn has_pending_config_map_lookup(pod: &PodContext, workload: &Workload) -> bool {
     let mut config_maps =
         workload.references.iter().filter(|lookup| lookup.kind().is_some_and(|kind| kind.name == "ConfigMap"));
@@ -167,8 +169,8 @@ fn resolve_unknowns_with_assumptions(
     assuming.assumptions.clone()
 }
 
-/// Reads the Pod again, following symbolic links, if maxmemory is still unknown. This runs last, so that it changes no
-/// patch that an older ruleset produces.
+/// Builds the model again, treating each symbolic link as a copy of its target, if maxmemory is still unknown. This is
+/// the last attempt to find maxmemory, so that it changes no patch that an older ruleset produces.
 fn resolve_maxmemory_assuming_symlinks_are_copies(pod: &PodContext, workload: &mut Workload) {
     let lacks = |model: &Workload, fact: FactName| model.unknown.iter().any(|unknown| unknown.fact == fact);
     let mut linked = workload.to_model_with_assumed_facts_unknown().unwrap_or_else(|| workload.clone());
@@ -248,14 +250,15 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
     Reading::Workload(Arc::new(workload))
 }
 
-/// Sets a Dragonfly workload's topology from its flags, and records if its maxmemory is unknown. Reading the flags also
-/// registers the look-ups that the Dragonfly rules need.
+/// Sets a Dragonfly workload's topology from its flags, and adds maxmemory to the unknown facts if it can't be
+/// determined. Reading the flags also registers the look-ups that the Dragonfly rules need.
 fn add_dragonfly_topology_and_unknown_facts(workload: &mut Workload, pod: &PodContext) {
     let places: Vec<_> = workload.list_dragonfly_containers_if_no_redis().map(|server| server.at.clone()).collect();
     for at in places {
         let Some(container) = at.find(pod.object) else { continue };
         let flags = DragonflyFlags::read_from_container(pod, container, &at);
-        // A LimitRange may set a default CPU limit, which determines Dragonfly's thread count.
+        // Registers the look-up of LimitRanges, since they may set a default CPU limit, which determines Dragonfly's
+        // thread count.
         let _ = pod.inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, workload.object.namespace.clone()));
         let is_replicated = workload.operator.is_some() && workload.replicas.value().is_some_and(|count| *count > 1);
         workload.topology = if is_replicated { Topology::Replication } else { flags.derive_topology() };

@@ -1,11 +1,13 @@
-//! The result of reading an object: a model, no Redis, or undecided.
+//! The result of building an object's model: the model, that the object runs no Redis, or that more look-ups are
+//! needed.
 
 use std::sync::Arc;
 
 use super::model::Workload;
 use crate::kubernetes::Lookup;
 
-/// The result of reading an object: a model, no Redis, or undecided.
+/// The result of building an object's model: the model, that the object runs no Redis, or that more look-ups are needed
+/// to decide.
 #[derive(Debug, Clone)]
 pub enum Reading {
     /// The object runs Redis, or appears to.
@@ -17,7 +19,7 @@ pub enum Reading {
 }
 
 impl Reading {
-    /// Returns the model, if there is one.
+    /// Returns the workload's model; `None` if the object runs no Redis or more look-ups are needed to decide.
     #[must_use]
     pub fn workload(self) -> Option<Arc<Workload>> {
         match self {

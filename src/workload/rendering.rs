@@ -3,7 +3,8 @@
 use super::charts::UserReleaseValues;
 use crate::kubernetes::ObjectRef;
 
-/// The first segment of a path that points into the Helm values of a workload's release instead of into the workload.
+/// The first segment of a JSON pointer that refers to a Helm value of the workload's release, as in
+/// `/helmValues/master`, instead of to a field of the workload.
 pub(crate) const HELM_VALUES: &str = "helmValues";
 
 #[derive(Debug, Clone, Default)]
@@ -28,13 +29,14 @@ pub(crate) struct RandomSecretKey {
 #[derive(Debug, Clone)]
 pub(crate) struct UndefinedVariable {
     pub(crate) name: String,
-    /// The object that uses the variable; `None` if the rendered release itself uses it.
+    /// The object that contains the undefined `${NAME}`; `None` if it is the Flux object that installs the Helm release
+    /// being rendered.
     pub(crate) object: Option<ObjectRef>,
 }
 
 impl UndefinedVariable {
-    /// Returns true if `object` uses this variable. An empty namespace matches any, since it may have been filled in
-    /// later.
+    /// Returns true if `object` contains this undefined Flux variable. If the variable's object was recorded without a
+    /// namespace, any namespace matches, since it may have been filled in later.
     pub(crate) fn is_used_in(&self, object: &ObjectRef) -> bool {
         self.object.as_ref().is_some_and(|own| {
             own.kind == object.kind

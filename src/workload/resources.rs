@@ -1,4 +1,4 @@
-//! Memory requests and limits as declared.
+//! Reads the memory requests and limits of containers and Pods, and applies the defaults of LimitRanges.
 
 use std::sync::Arc;
 
@@ -13,13 +13,14 @@ use crate::needs::Needs;
 pub struct Memory {
     /// `resources.requests.memory`. If it is unset and a limit is set, the API server copies the limit into it.
     pub request: Option<Amount>,
-    /// `resources.limits.memory`.
+    /// The container's `resources.limits.memory`; `None` if it is unset, 0 or malformed.
     pub limit: Option<Amount>,
     /// The default limit in bytes from a LimitRange, if `limit` is unset.
     pub default_limit: Option<u64>,
     /// The default request in bytes from a LimitRange, if `limit` and `request` are both unset.
     pub default_request: Option<u64>,
-    /// The first LimitRange entry that supplied a default.
+    /// The place of the first LimitRange entry that gave this container a default memory limit or request; `None` if no
+    /// entry did.
     pub defaults_from: Option<Place>,
     /// The missing input, if `limit` is unset and the namespace's LimitRanges could not be read.
     pub default_unseen: Option<Needs>,
@@ -27,7 +28,8 @@ pub struct Memory {
     pub pod_limit: Option<PodLimit>,
     /// Requests and limits that are not valid memory quantities.
     pub malformed: Vec<Malformed>,
-    /// True if a `resourceFieldRef` in the Pod exposes the request, so that a startup may depend on its value.
+    /// True if a `resourceFieldRef` in the Pod exposes this container's memory request, so that a start script or
+    /// argument may depend on its value.
     pub is_request_read: bool,
 }
 
@@ -60,9 +62,9 @@ impl PodMemory {
 }
 
 impl Memory {
-    /// Returns the effective limit in bytes: the declared limit, else a LimitRange's default, capped by the Pod's
-    /// limit. With only a Pod limit, returns that limit minus the other containers' limits, or `None` if one of them
-    /// has no limit.
+    /// Returns the container's effective memory limit in bytes: the declared limit, else a LimitRange's default, capped
+    /// by the Pod's limit. With only a Pod limit, returns that limit minus the other containers' limits, or `None` if
+    /// one of them has no limit. Without any limit, returns `None`.
     #[must_use]
     pub fn limit_bytes(&self) -> Option<u64> {
         match (self.own_or_default_limit_bytes(), &self.pod_limit) {
@@ -79,7 +81,8 @@ impl Memory {
         self.limit_bytes().or_else(|| self.pod_limit.as_ref().map(|pod| pod.amount.bytes))
     }
 
-    /// Formats [`Memory::most_bytes`] as a quantity, with the declared text if the manifest has that value.
+    /// Formats the most memory that the container can use as a quantity such as `1Gi`, in the manifest's spelling if
+    /// the manifest has that value; `None` if there is no limit.
     #[must_use]
     pub fn limit_text(&self) -> Option<String> {
         let bytes = self.most_bytes()?;
@@ -102,7 +105,7 @@ impl Memory {
         }
     }
 
-    /// The malformed limit, if any.
+    /// Returns the container's memory limit if it is not a usable quantity, such as `1GB`; otherwise `None`.
     #[must_use]
     pub fn malformed_limit(&self) -> Option<&Malformed> {
         self.malformed.iter().find(|malformed| malformed.is_limit)
@@ -113,7 +116,7 @@ impl Memory {
         self.limit.is_some() || self.malformed_limit().is_some()
     }
 
-    /// The malformed request, if any.
+    /// Returns the container's memory request if it is not a usable quantity, such as `1GB`; otherwise `None`.
     #[must_use]
     pub fn malformed_request(&self) -> Option<&Malformed> {
         self.malformed.iter().find(|malformed| !malformed.is_limit)
@@ -150,7 +153,7 @@ impl Amount {
 pub struct Malformed {
     /// True for a limit, false for a request.
     pub is_limit: bool,
-    /// The value as written.
+    /// The unusable memory request or limit as written in the manifest, such as `1GB`.
     pub text: String,
     /// The value's path in the object.
     pub at: Pointer,
@@ -176,7 +179,8 @@ pub enum Wrong {
 }
 
 impl Malformed {
-    /// Returns the quantity that the author most likely meant: `1Gi` for `1GB`, `512Mi` for `512m`.
+    /// Returns the quantity that the author most likely meant: `1Gi` for `1GB`, `512Mi` for `512m`; `None` if there is
+    /// no good guess.
     #[must_use]
     pub fn meant(&self) -> Option<String> {
         if self.wrong == Wrong::Bytes {
@@ -250,8 +254,8 @@ fn parse_memory_amount(value: &Value, at: Pointer) -> Result<Amount, Malformed> 
 }
 
 impl Memory {
-    /// Applies the defaults of the namespace's LimitRanges to a container without a limit. The first default for the
-    /// limit wins, and so does the first for the request.
+    /// Applies the memory defaults of the namespace's LimitRanges to a container without a limit. If several entries
+    /// give a default limit, or a default request, the first wins.
     ///
     /// An entry without `default` supplies its `max` as the limit. An entry without `defaultRequest` supplies that
     /// limit as the request, else its `min` (verified in tests/it/cluster/lookups.rs).

@@ -1,26 +1,26 @@
-//! The role of a container in a Redis workload.
+//! The kind of program that a container runs, such as a Redis server, a Sentinel or an exporter.
 
-/// The role of a container in a Redis workload.
+/// The kind of program that a container runs, such as a Redis server, a Sentinel or an exporter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// Runs redis-server, valkey-server or keydb-server.
+    /// The container runs redis-server, valkey-server or keydb-server.
     Server,
-    /// Runs a Sentinel.
+    /// The container runs a Redis Sentinel.
     Sentinel,
-    /// Runs `redis_exporter`.
+    /// The container runs `redis_exporter`, which exports a server's metrics.
     Exporter,
-    /// Has a Redis image or command but runs no server.
+    /// The container has a Redis image or command but runs no server.
     Client,
-    /// A proxy in front of Redis.
+    /// The container runs a proxy in front of Redis.
     Proxy,
-    /// Is unrelated to Redis.
+    /// The container is unrelated to Redis.
     Other,
-    /// Appears to run Redis, without proof. Such a container is reported but never patched.
+    /// The container appears to run Redis, without proof. Such a container is reported but never patched.
     Unknown,
 }
 
 impl Role {
-    /// Returns the role's name in the model's JSON.
+    /// Returns the name of this kind of container, such as `server` or `exporter`, as the model's JSON shows it.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

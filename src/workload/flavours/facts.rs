@@ -22,12 +22,14 @@ pub(crate) trait FlavourFacts: Sync {
     /// Returns true if a workload has this flavour when its server or Sentinel runs in `container`.
     fn matches_container(&self, container: &Value, process: &ContainerProcess) -> bool;
 
-    /// Returns the role of an image that is run without arguments, or with only options or a configuration file.
+    /// Returns the role, such as server or Sentinel, of a container that runs `_image` without arguments, or with only
+    /// options or a configuration file; `None` if the image is not of this flavour.
     fn default_role_of_image(&self, _image: &str) -> Option<Role> {
         None
     }
 
-    /// Returns the role of the process that an image's start script runs, given the script's path.
+    /// Returns the container role, server or Sentinel, of the process that the image's start script at `_path` runs;
+    /// `None` if the script is not of this flavour.
     fn role_started_by_image_script(&self, _path: &str) -> Option<Role> {
         None
     }
@@ -42,8 +44,8 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the text of the missing input to report if `args` in the manifest would replace this image's start
-    /// script; `None` if they would not.
+    /// If `args` in the manifest would replace this image's start script, as in Redis Stack, returns a phrase for the
+    /// user that names what the analysis then lacks; otherwise `None`.
     fn missing_input_if_args_replace_start_script(&self, _image: &str) -> Option<&'static str> {
         None
     }
@@ -59,7 +61,8 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the configuration file that an image's default command names. Setting `args` would drop that file.
+    /// Returns the path of the configuration file that an image's default command passes to the server; `None` if no
+    /// such file is known. Setting `args` would drop that file.
     fn find_default_config_file(&self, _image: &str) -> Option<&'static str> {
         None
     }
@@ -102,7 +105,8 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the effect of a program or shell function that the image provides.
+    /// Returns how the shell interpreter simulates a program or shell function of the image, such as an entrypoint that
+    /// runs its arguments; `None` if this flavour has no such command.
     fn find_effect_of_image_provided_command(
         &self,
         _container: &Value,
@@ -118,7 +122,8 @@ pub(crate) trait FlavourFacts: Sync {
         false
     }
 
-    /// Returns true if the image's default configuration has no save points.
+    /// Returns true if the image's default configuration has no `save` points, so that the server writes no periodic
+    /// RDB snapshots.
     fn disables_snapshots_by_default(&self, _start: &Startup) -> bool {
         false
     }
@@ -138,7 +143,8 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the master's host, if the image's start script takes it from an environment variable.
+    /// Returns the host of the master that this server replicates, if the image's start script takes that host from an
+    /// environment variable; otherwise `None`.
     fn find_master_host_in_env(&self, _start: &Startup) -> Option<String> {
         None
     }
@@ -149,8 +155,8 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the topology that the image and the environment variables indicate, without regard to the Redis
-    /// configuration.
+    /// Returns the topology, such as replication or Redis Cluster, that the image and the environment variables
+    /// indicate, without regard to the Redis configuration; `None` if they indicate none.
     fn infer_topology_from_image_and_env(&self, _start: &Startup) -> Option<Topology> {
         None
     }

@@ -125,7 +125,8 @@ impl fmt::Debug for Flavour {
     }
 }
 
-/// Returns the role of an image that is run without arguments, or with only options or a configuration file.
+/// Returns the role, such as server or Sentinel, of a container that runs `image` without arguments, or with only
+/// options or a configuration file; `None` for an unknown image.
 pub(crate) fn default_role_of_image(image: &str) -> Option<Role> {
     FLAVOURS.iter().find_map(|flavour| flavour.default_role_of_image(image))
 }
@@ -138,8 +139,8 @@ pub(crate) fn is_known_server_or_sentinel_image(image: &str) -> bool {
     has_known_publisher && default_role_of_image(image).is_some()
 }
 
-/// Returns the image's default command, if the container runs it. `args` must repeat that command before any added
-/// option.
+/// Returns the image's default command; `None` if it is unknown or the container sets `command` or `args`. To add an
+/// option, `args` must first repeat that command.
 pub(crate) fn find_image_command_unless_overridden(start: &Startup) -> Option<&'static [&'static str]> {
     let is_bare = ["/command", "/args"].iter().all(|field| array_at(start.container, field).is_empty());
     if is_bare { find_image_default_command(text_at(start.container, "/image")) } else { None }
@@ -149,7 +150,8 @@ fn find_image_default_command(image: &str) -> Option<&'static [&'static str]> {
     FLAVOURS.iter().find_map(|flavour| flavour.find_image_default_command(image))
 }
 
-/// Returns the role of the process that an image's start script runs, given the script's path.
+/// Returns the container role, server or Sentinel, of the process that an image's start script runs; `None` for an
+/// unknown script.
 pub(crate) fn role_started_by_image_script(script_path: &str) -> Option<Role> {
     FLAVOURS.iter().find_map(|flavour| flavour.role_started_by_image_script(script_path))
 }
@@ -178,7 +180,8 @@ pub(crate) fn list_image_default_arguments(start: &Startup, files: &FilesAtStart
         .unwrap_or_default()
 }
 
-/// Returns the configuration file that an image's default command names. Setting `args` would drop that file.
+/// Returns the path of the configuration file that an image's default command passes to the server; `None` if no such
+/// file is known. Setting `args` would drop that file.
 pub(crate) fn find_default_config_file(image: &str) -> Option<&'static str> {
     FLAVOURS.iter().find_map(|flavour| flavour.find_default_config_file(image))
 }
@@ -188,7 +191,8 @@ pub(crate) fn enables_aof_by_default(start: &Startup) -> bool {
     FLAVOURS.iter().any(|flavour| flavour.enables_aof_by_default(start))
 }
 
-/// Returns true if the image's default configuration has no save points.
+/// Returns true if the image's default configuration has no `save` points, so that the server writes no periodic RDB
+/// snapshots.
 pub(crate) fn disables_snapshots_by_default(start: &Startup) -> bool {
     FLAVOURS.iter().any(|flavour| flavour.disables_snapshots_by_default(start))
 }
@@ -255,7 +259,8 @@ pub(crate) fn find_default_data_directory(start: &Startup) -> Option<String> {
     FLAVOURS.iter().find_map(|flavour| flavour.find_default_data_directory(start))
 }
 
-/// Returns the master's host, if the image's start script takes it from an environment variable.
+/// Returns the host of the master that this server replicates, if the image's start script takes that host from an
+/// environment variable; otherwise `None`.
 pub(crate) fn find_master_host_in_env(start: &Startup) -> Option<String> {
     FLAVOURS.iter().find_map(|flavour| flavour.find_master_host_in_env(start))
 }
@@ -267,7 +272,7 @@ pub(crate) fn find_uid_if_entrypoint_skips_volume_chown(start: &Startup) -> Opti
 }
 
 /// Returns the topology that the image and the environment variables indicate; `None` if they indicate none. If
-/// flavours disagree, the topology with the highest precedence wins.
+/// flavours disagree, the order of precedence is Redis Cluster, Sentinel, replication, standalone.
 pub(crate) fn infer_topology_from_image_and_env(start: &Startup) -> Option<Topology> {
     Topology::pick_cluster_else_sentinel_else_simpler(
         FLAVOURS.iter().filter_map(|flavour| flavour.infer_topology_from_image_and_env(start)),

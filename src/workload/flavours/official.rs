@@ -84,7 +84,8 @@ impl FlavourFacts for Official {
             .then_some(VALKEY_FLAGS)
     }
 
-    /// Valkey images from other publishers have their own entrypoints, which may ignore `VALKEY_EXTRA_FLAGS`.
+    /// Returns `VALKEY_EXTRA_FLAGS` if the container sets it for a Valkey image that is neither official nor Bitnami's.
+    /// Such an image has its own entrypoint, which may ignore the variable.
     fn find_flags_variable_the_image_may_ignore(&self, start: &Startup) -> Option<&'static str> {
         let image = text_at(start.container, "/image");
         let is_foreign =
@@ -156,8 +157,9 @@ impl FlavourFacts for Official {
         is_official_redis_or_valkey_image(image)
     }
 
-    /// Since Redis 8 the entrypoint changes a folder's owner only if the folder contains just data files, and a new
-    /// ext4 volume contains `lost+found`. The entrypoint switches to the user `redis` regardless.
+    /// Returns the id of the user `redis` if the entrypoint of Redis 8 or later switches to that user. That entrypoint
+    /// changes a folder's owner only if the folder contains just data files, and so skips a new ext4 volume, which
+    /// contains `lost+found`.
     fn find_uid_if_entrypoint_skips_volume_chown(&self, start: &Startup) -> Option<i64> {
         let image = text_at(start.container, "/image");
         let drops_root = runs_image_entrypoint(start.container)

@@ -36,7 +36,8 @@ pub(super) fn is_sclorg_image(image: &str) -> bool {
     }
 }
 
-/// Returns the effect of sclorg's entrypoint, which runs its arguments, or of a start script, which starts the server.
+/// Returns how the shell interpreter simulates a command of a sclorg image: the entrypoint runs its arguments, and a
+/// start script starts the server. Returns `None` for any other command or image.
 pub(super) fn find_effect_of_command(image: &str, command_name: &str) -> Option<ImageCommandBehaviour> {
     let known = match base_name(command_name) {
         "container-entrypoint" => ImageCommandBehaviour::RunsArguments(1),

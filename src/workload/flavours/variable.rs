@@ -24,8 +24,8 @@ impl FlagsVariable {
         Self { name, file_variable: None, reads_first_line_only: false, follows_manifest_args: true }
     }
 
-    /// Returns the variable's arguments up to the first unknown one, and the missing input for the rest, which is
-    /// `None` if all are known.
+    /// Returns the server arguments in this environment variable, up to the first whose value is unknown. The second
+    /// result is the missing input for the remaining arguments; `None` if all are known.
     pub(crate) fn read_arguments_up_to_first_unknown(
         &self,
         start: &Startup,
@@ -81,7 +81,7 @@ fn read_value_from_file_or_env(
 }
 
 /// Splits a text into words as a shell does, up to the first unknown piece that could be an option or contain a blank.
-/// Returns the words, and the missing input for that piece.
+/// Returns the words, and the missing input for that piece; `None` if no piece stopped the split.
 fn split_into_words_up_to_first_unknown(text: &PartialText, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
     let mut words: Vec<String> = Vec::new();
     let mut word = String::new();

@@ -9,7 +9,8 @@ use crate::workload::flavours::AllFlavours;
 use crate::workload::image::{image_name, parse_tag_version_numbers, split_repository_and_tag};
 use crate::workload::start::images::ImageKnowledge as _;
 
-/// The non-numeric parts of official image tags. A tag with any other part may belong to a local build.
+/// The non-numeric parts of official image tags, such as `alpine` in `7.4-alpine`. A tag with any other part may belong
+/// to a local build.
 const OFFICIAL_TAG_PARTS: [&str; 8] = ["", "latest", "alpine", "stretch", "buster", "bullseye", "bookworm", "trixie"];
 /// Path prefixes that the official images lack, and that configurations copied from a host or another image use.
 const ABSENT_PATH_PREFIXES: [&str; 19] = [
@@ -55,7 +56,8 @@ pub(super) fn image_lacks_path(image: &str, path: &str) -> bool {
         return false;
     }
     if path.starts_with("/usr/local/lib/redis/") {
-        // The modules came with Redis 8.
+        // The official image has had modules in `/usr/local/lib/redis/` only since Redis 8, and Valkey's has none
+        // there.
         return image_name(image) == "valkey" || parse_tag_version_numbers(image).next().is_some_and(|major| major < 8);
     }
     AllFlavours.is_image_known_to_lack_path(image, path)

@@ -37,20 +37,20 @@ pub(crate) struct MissingFile {
     pub(crate) at: Place,
 }
 
-/// The part of a container that needs a file.
+/// The user of a missing file within a container, such as its command, a probe or a Redis directive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NeededBy {
     Command,
-    /// A start script that was written for Bitnami's image.
+    /// The missing file is a Bitnami script that the container's start script calls, although the image lacks it.
     BitnamiScript,
-    /// The probe with this field name, such as `livenessProbe`.
+    /// The missing file is needed by the probe with this field name, such as `livenessProbe`.
     Probe(&'static str),
-    /// The server, which needs the file as its configuration file or for an `include`.
+    /// The missing file is the server's configuration file, or the target of an `include`.
     Configuration,
     Directive(&'static str),
 }
 
-/// Lists the first missing file of each container and init container.
+/// Lists, for each container and init container, the first program, file or folder that it needs but provably lacks.
 pub(crate) fn find_first_missing_file_per_container(
     workload: &Workload,
     object: &Value,
@@ -100,7 +100,8 @@ fn find_missing_file_in_container(startup: &Startup, model: Option<&Container>) 
     if start_commands.is_empty() || startup.process.unseen.is_some() {
         return None;
     }
-    // A file is reported only if every possible start command lacks one.
+    // A start script may start the server with one of several commands. A missing file is reported only if each of
+    // these commands needs a file that is missing.
     let missing_in_all: Option<Vec<MissingFile>> = start_commands
         .iter()
         .map(|command| find_missing_file_for_start_command(startup, command, model.role))
@@ -125,8 +126,8 @@ fn find_missing_file_for_start_command(
     start_command: &StartCommand,
     role: Role,
 ) -> Option<MissingFile> {
-    // An image's own script, or the entrypoint of an unofficial image, may change the command line, so nothing can be
-    // proved.
+    // No file can be proved missing if an image's own script, or the entrypoint of an unofficial image, may change the
+    // server's command line.
     if start_command.uses_image_script
         || !(startup.process.has_command || is_official_server_image(text_at(startup.container, "/image")))
     {
@@ -149,11 +150,13 @@ fn find_missing_file_for_start_command(
             Some(Some(include)) => config.places.place_of_directive(include),
             _ => place_of_command_or_args(startup),
         };
-        // The argument may contain options after the path, and those may include a password, so they are cut off.
+        // The argument that names the configuration file may contain options after the path. They may include a
+        // password, so the reported path ends at the first whitespace.
         let path = path.split_once(char::is_whitespace).map_or(path.clone(), |(first, _)| format!("{first} …"));
         return Some(MissingFile { container, needed_by: NeededBy::Configuration, path, absence, at });
     }
-    // An unreadable part of the configuration may override the paths in the readable part.
+    // No path in a directive is reported as missing if part of the configuration is unreadable, since that part may
+    // override the directive.
     if config.find_missing_input().is_some() {
         return None;
     }

@@ -10,7 +10,7 @@ use crate::workload::start::Startup;
 use crate::workload::start::pod_scripts::{list_name_and_text_of_called_scripts, read_command_and_args};
 use crate::workload::start::way::StartCommand;
 
-/// The reason why a file can't be used.
+/// The reason why a container can't open or run a file that it needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum AbsenceReason {
     NotInImage,

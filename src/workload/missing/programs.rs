@@ -114,8 +114,8 @@ pub(super) fn prove_program_cannot_run(
     prove_file_missing(startup, start_commands, &name)
 }
 
-/// Returns true if the volume of a file may set a mode other than the default 0644. YAML 1.1 and 1.2 read `0755`
-/// differently, so such a mode can't prove that the file is not executable.
+/// Returns true if the volume that contains `path` may set a file mode other than the default 0644. YAML 1.1 and 1.2
+/// read `0755` differently, so such a mode can't prove that the file is not executable.
 fn volume_may_set_custom_file_mode(startup: &Startup, path: &str) -> bool {
     let volume = startup
         .mounts
@@ -144,8 +144,8 @@ pub(super) fn find_missing_bitnami_script(startup: &Startup) -> Option<MissingPr
             MountedPathContent::File(source) => source.text.into_owned(),
             _ => word,
         };
-        // Only unindented lines match, since an indented call may be in a branch that first tests whether the script
-        // exists.
+        // Only an unindented call of a Bitnami script counts, since an indented call may be in a branch that first
+        // tests whether the script exists.
         for line in script.lines().filter(|line| !line.contains("||")) {
             let command = line.trim_start_matches(". ").trim_start_matches("source ").trim_start_matches("exec ");
             let path = command.split([' ', ';']).next().unwrap_or_default();

@@ -65,7 +65,7 @@ pub fn is_operators(name: &ObjectRef, object: &Value) -> bool {
     is_redis_operator_kind(name.group(), &name.kind) || kubeblocks::is_kubeblocks_redis_resource(name, object)
 }
 
-/// Returns true for the resources of Redis Enterprise that stand for servers.
+/// Returns true if `name` refers to a cluster or database resource of the Redis Enterprise operator.
 pub(crate) fn is_redis_enterprise_cluster_or_database(name: &ObjectRef) -> bool {
     const KINDS: [&str; 3] =
         ["RedisEnterpriseCluster", "RedisEnterpriseDatabase", "RedisEnterpriseActiveActiveDatabase"];

@@ -24,8 +24,8 @@ use crate::shell::{CommandEffects, ContainerCommand, PartialText, RunMode, base_
 use crate::workload::assumption::ModelAssumption;
 use crate::workload::image::image_name;
 
-/// The maximum number of environment variables with a configuration file's path whose names are searched for in probes
-/// and hooks.
+/// The maximum number of environment variables that are searched for by name in probes and hooks because their values
+/// contain a configuration file's path.
 const MAX_VARIABLES: usize = 16;
 
 /// Records in `process` the files and settings that the `postStart` hook, probes or other containers may change.
@@ -76,7 +76,8 @@ fn simulate_post_start_hook(server_context: &ContainerContext) -> CommandEffects
     server_context.simulate_command(&ContainerCommand::new(RunMode::PostStartHook, words, server_context.directory))
 }
 
-/// Returns a missing input that names the probe or other container that may reconfigure the running server, if any.
+/// Finds a probe or another container that may reconfigure the running server, as with `CONFIG SET`, and returns it as
+/// a missing input; `None` if there is none.
 fn find_config_change_by_probes_or_sidecars(server_context: &ContainerContext, is_sentinel: bool) -> Option<Needs> {
     let (pod, container) = (server_context.mounts.pod, server_context.mounts.container);
     let has_reconfiguring_script = list_name_and_text_of_config_map_scripts(pod)
@@ -184,8 +185,8 @@ fn simulate_sidecar_with_cache(
     effects
 }
 
-/// Returns the name of a probe or hook that may read the file at `path`. That is the case if its command, a script that
-/// it calls, or a variable that they use names the file or its folder.
+/// Returns the name of a probe or lifecycle hook that may read the file at `path`; `None` if none may. A probe or hook
+/// may read the file if its command, a script that it calls, or a variable that they use names the file or its folder.
 pub(crate) fn find_probe_or_hook_that_may_read_file(
     server_context: &ContainerContext,
     path: &str,
@@ -208,7 +209,8 @@ pub(crate) fn find_probe_or_hook_that_may_read_file(
             variables.push(text_at(variable, "/name"));
         }
     }
-    // With too many variables that contain the file's path to search for each, assume that every command uses one.
+    // If too many variables contain the file's path to search for each, every probe and hook is assumed to read the
+    // file.
     let is_everywhere = variables.len() > MAX_VARIABLES;
     let refers_to_file =
         |text: &str| is_everywhere || file_names.iter().chain(&variables).any(|needle| text.contains(needle));
@@ -219,8 +221,8 @@ pub(crate) fn find_probe_or_hook_that_may_read_file(
         {
             return Some(name);
         }
-        // The budget ran out, so the search may have missed a read. Count it as one, since the configuration may still
-        // be known and get an overlay.
+        // The budget ran out, so the search may have missed that this probe or hook reads the file. Assume that it
+        // does, since the server's configuration may still be known and would otherwise get an overlay.
         if pod.meter.is_spent() && !array_at(server_context.mounts.container, command).is_empty() {
             return Some(name);
         }

@@ -55,7 +55,8 @@ fn looks_like_service_variable(variable_name: &str) -> bool {
     variable_name.contains("_SERVICE_") || variable_name.contains("_PORT")
 }
 
-/// Returns true if a known image may set a variable of this name. Such variables only describe the installed software.
+/// Returns true for a variable name like `REDIS_VERSION`, which a known image may set. Such variables only describe the
+/// installed software.
 fn looks_like_image_version_or_build_variable(variable_name: &str) -> bool {
     ["_VERSION", "_URL", "_SHA", "_REVISION", "_APP_NAME"].iter().any(|end| variable_name.ends_with(end))
         || variable_name.starts_with("OS_")
@@ -267,8 +268,9 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
     }
 }
 
-/// Returns the assumption under which the unknown rest of a redis.conf line contains no line break, given the line's
-/// start.
+/// Returns the assumption that rules out a line break in the unknown rest of a redis.conf line, such as
+/// `PasswordIsOneWord` if the line starts with `requirepass`; `None` unless the directive takes a password or an
+/// address.
 fn find_assumption_that_value_has_no_line_break(line_start: &str) -> Option<ModelAssumption> {
     let mut words = line_start.split_whitespace();
     let name = words.next().filter(|name| *name != "sentinel").or_else(|| words.next())?;

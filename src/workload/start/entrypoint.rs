@@ -41,9 +41,11 @@ pub(crate) struct ContainerProcess {
     pub(crate) is_unfinished: bool,
     /// The missing input, if a script in another object could not be read. That script may start a server.
     pub(crate) unread: Option<Needs>,
-    /// The position of `argv` in the manifest; `None` if the arguments come from a script.
+    /// The position at which the program's arguments (`argv`) start in the container's `command` and `args`; `None` if
+    /// they come from a script.
     pub(crate) argv_position: Option<ArgvPosition>,
-    /// The place of the start script that was simulated.
+    /// The place of the start script that was simulated: a mounted file, or an entry of `command` or `args`. `None` if
+    /// no script runs or it could not be located.
     pub(crate) script_at: Option<Place>,
     /// The path of a start script that the container runs but that does not exist; `None` if there is none, or if
     /// another command may start a server.
@@ -78,7 +80,8 @@ impl ContainerProcess {
 /// The position of a process's arguments within a container's `command` followed by its `args`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ArgvPosition {
-    /// The number of manifest entries before the first argument, which belong to wrappers such as `tini --`.
+    /// The number of entries of `command` and `args` that precede the program because they belong to wrappers, such as
+    /// 2 for `tini -- redis-server`.
     pub(crate) skipped: usize,
     /// The number of entries in `command`.
     pub(crate) command_len: usize,
@@ -125,7 +128,8 @@ impl CommandLine {
         let mut words = Vec::new();
         for word in array_at(container, "/command").iter().chain(array_at(container, "/args")) {
             let Some(word) = word.as_str().filter(|word| word.len() <= MAX_BYTES && words.len() < MAX_WORDS) else {
-                // Two unknown words are added, because a single one would be taken for an option's value.
+                // Two unknown words stand for the unread arguments, because a single unknown word would be taken for an
+                // option's value.
                 words.extend([PartialText::fully_unknown(Needs::Budget), PartialText::fully_unknown(Needs::Budget)]);
                 break;
             };
@@ -199,13 +203,15 @@ pub(crate) fn simulate_entrypoint(
             context.budget_meter().run_within_part(|| context.simulate_command(&invocation).outcome).unwrap_or(outcome);
     }
     if may_be_kept {
-        // The script may keep an older copy of the configuration on a volume, and an overlay would not reach that copy.
+        // The start script may keep an older copy of the configuration on a volume, which an overlay would not reach.
+        // Marking every file as read by the script rules an overlay out.
         outcome.inspected_files.insert(ANY_FILE.to_owned());
     }
     ContainerProcess { has_command, ..build_process_from_outcome(context, &command_line, outcome, container_at) }
 }
 
-/// Returns the process of a sidecar whose script does not fit into the budget of sidecars.
+/// Guesses the program that a sidecar runs, when simulating its script would exceed the share of the budget that
+/// sidecars may use.
 pub(super) fn guess_process_of_over_budget_sidecar(
     context: &ContainerContext,
     volumes: &VolumesAfterInit,
@@ -219,7 +225,8 @@ pub(super) fn guess_process_of_over_budget_sidecar(
     ContainerProcess { unseen: Some(Needs::Budget), is_unfinished: process.start_commands.is_empty(), ..process }
 }
 
-/// Guesses a container's process after the budget is spent. It counts as a server only if its first argument names one.
+/// Guesses the program that a container runs, after the budget is spent. The container counts as a server or Sentinel
+/// only if its command line starts with such a program, as in `redis-server`.
 fn guess_process_without_simulation(command_line: &CommandLine, directory: Option<String>) -> ContainerProcess {
     let has_command = command_line.command_len > 0;
     if !command_line

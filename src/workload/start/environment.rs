@@ -25,7 +25,7 @@ pub(super) const MAX_TOTAL_BYTES: usize = 256 << 10;
 /// whole text is known.
 const ANY_PASSWORD: &str = "password";
 
-/// The environment of a container.
+/// The environment variables of a container, from its `env` and `envFrom`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ContainerEnvironment {
     values: BTreeMap<String, PartialText>,
@@ -95,7 +95,8 @@ impl ContainerEnvironment {
             "HOSTNAME" => TextShape::Word,
             // `PATH` is taken to contain no spaces, since they would break every script that uses it unquoted.
             "PATH" => TextShape::Field,
-            // A Secret in `envFrom` either sets this password, which is one word, or leaves it unset.
+            // An undeclared variable that is named like a password is taken to contain no whitespace: a Secret in
+            // `envFrom` either sets it to one word or leaves it unset.
             _ if self.unreadable_source.is_some() && has_password_like_name(name) => TextShape::Field,
             _ => TextShape::Any,
         };
@@ -117,8 +118,9 @@ impl ContainerEnvironment {
         self.values.contains_key(name) || self.unreadable_source.is_some()
     }
 
-    /// Expands an entry of `command` or `args`, or a variable's value. A boolean gives an unknown text: the API server
-    /// rejects it, and YAML also parses `yes` and `no` as booleans, so the original spelling is lost.
+    /// Expands `$(VAR)` references in an entry of `command` or `args`, or in a variable's value. A boolean gives an
+    /// unknown text: the API server rejects it, and YAML also parses `yes` and `no` as booleans, so the original
+    /// spelling is lost.
     pub(crate) fn expand_env_references_in_manifest_value(&self, value: &Value) -> PartialText {
         match value {
             Value::Bool(_) => UnknownPiece::new(
@@ -326,7 +328,8 @@ fn resolve_label_or_annotation_ref(pod: &PodContext, field_path: &str) -> Option
     string_in_map(pod.template, &at, key).map(PartialText::from)
 }
 
-/// Resolves a `resourceFieldRef` to the container's own `limits.memory`, divided and rounded up as the kubelet does.
+/// Resolves a `resourceFieldRef` to the container's own `limits.memory`, divided by `divisor` and rounded up as the
+/// kubelet does; `None` for another resource or container, or if the container declares no valid limit.
 fn resolve_memory_limit_ref(container: &Value, field_ref: &Value) -> Option<PartialText> {
     let own_name = text_at(container, "/name");
     let referenced_name = text_at(field_ref, "/containerName");
