@@ -16,17 +16,19 @@ use super::object::{ObjectRef, Place, Pointer};
 use super::proxy::Proxy;
 use crate::purpose::{ClientEvidence, Purpose, SettingNameHint};
 
-/// The top-level field that contains a client's facts in the stub object that an audit keeps in place of the client's
-/// workload.
+/// The name of the top-level JSON field under which a stub object stores a Redis client's `ClientFacts`. An audit keeps
+/// such a stub in place of the client's whole workload.
 const SUMMARY_FIELD: &str = "plimsoll.dev/client";
 /// Substrings of a command, image or container name that indicate a backup.
 const BACKUP_WORDS: [&str; 7] = ["--rdb", ".rdb", "backup", "snapshot", "restic", "rclone", "redis-dump"];
 /// Substrings which indicate that a command copies a file. A job that runs `BGSAVE` without a copy is no backup, since
 /// the snapshot stays on the same volume.
 const COPY_WORDS: [&str; 6] = ["rdb", "cp ", "tar ", "sync ", "rclone", "restic"];
-/// Lower-case substrings of a setting's name which indicate that the client doesn't write to the host in it.
+/// Lower-case substrings of a client setting's name, as in `REDIS_REPLICA_HOST`, which indicate that the client doesn't
+/// write to the host in the setting's value.
 const NO_WRITE_WORDS: [&str; 5] = ["no_proxy", "replica", "slave", "readonly", "read_only"];
-/// Whole lower-case words in a setting's name which indicate that the host in it is used for reads.
+/// Whole lower-case words in a client setting's name, as in `REDIS_READ_HOST`, which indicate that the host in the
+/// setting's value is used for reads.
 const READ_WORDS: [&str; 4] = ["read", "reads", "reader", "ro"];
 /// Lower-case substrings which indicate that a client uses Sentinel. A bare `sentinel` is not enough, because a Service
 /// may be called `redis-sentinel`.
@@ -37,7 +39,7 @@ const MASTER_NAME_WORDS: [&str; 5] = ["master_name", "master-name", "mastername"
 /// Substrings of the images of Redis proxies and admin tools, which don't count as applications.
 const TOOL_WORDS: [&str; 7] = ["proxy", "predixy", "insight", "commander", "sentinel", "operator", "redis-stack"];
 
-/// The reason why a container connects to Redis.
+/// The reason why a container connects to Redis: for example as an application, a metrics exporter or a backup job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ClientRole {
     Application,
@@ -75,7 +77,8 @@ pub(crate) struct ClientFacts {
     /// True if a setting of the client contains a Sentinel master name, which only a client of Sentinel needs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) names_master: bool,
-    /// The ports that the client's configuration gives apart from any host, in settings such as `REDIS_PORT`.
+    /// The port numbers that the client's configuration gives in settings of their own, such as `REDIS_PORT=6379`,
+    /// rather than as `host:port`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) ports: Vec<u16>,
     /// True if the client workload is scaled to zero.
@@ -84,7 +87,8 @@ pub(crate) struct ClientFacts {
     /// True if the client's manifest and all its ConfigMaps were read, and none gives it a Redis password.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lacks_password: bool,
-    /// True if a container of the client makes backups.
+    /// True if a container of the client workload seems to back up Redis, judging by its command, image or name, or by
+    /// the workload's name.
     pub(crate) is_backup: bool,
     /// True if the client's script has a loop or uses `--cluster`, and so may reach every Redis node.
     pub(crate) visits_all_nodes: bool,
@@ -175,8 +179,8 @@ impl ClientFacts {
         object.get(SUMMARY_FIELD).is_some()
     }
 
-    /// Reads the Redis hosts that a GitOps Helm release uses as a queue or a store. They are taken from its values,
-    /// because its chart may not be available.
+    /// Reads the client facts from the Helm values in a Flux or Argo CD object, keeping only the Redis hosts that are
+    /// used as a queue or a store. The values are used because the chart may not be available.
     pub(crate) fn from_helm_release(release: &Value) -> Self {
         let spec = json::at(release, "/spec/template/spec").unwrap_or(&release["spec"]);
         let namespaces = [
@@ -206,7 +210,8 @@ impl ClientFacts {
         match value {
             Value::Object(fields) => {
                 for (key, field) in fields {
-                    // An environment variable is written as `{name, value}`, so its name serves as the key.
+                    // An environment variable is written as `{name: REDIS_HOST, value: cart}`, so the variable's name
+                    // replaces the key `value` in the dotted path.
                     let key = if key == "value" { text_at(value, "/name") } else { key };
                     self.collect_facts_from_helm_values(&format!("{path}.{key}"), field, origin);
                 }
@@ -383,7 +388,8 @@ impl ClientFacts {
     }
 }
 
-/// The source of lines of a client's configuration: the container's role, the namespace, and the ConfigMap if any.
+/// The origin of a line of a Redis client's configuration: the kind of container that reads it (such as application or
+/// backup), its namespace, and its ConfigMap if any.
 struct ClientConfigSource<'a> {
     role: ClientRole,
     namespace: &'a str,
@@ -395,8 +401,8 @@ pub(crate) fn guess_client_role(container: &Value) -> ClientRole {
     let image = text_at(container, "/image");
     let command = lowercase_command_line(container);
     let name = text_at(container, "/name");
-    // An application may be called `invoice-exporter`, so the image must also name Redis, or an option of
-    // redis_exporter must be set.
+    // The word `exporter` alone doesn't identify a Redis metrics exporter, since an application may be called
+    // `invoice-exporter`. So the image must also name Redis, or an option of redis_exporter must be set.
     let names_server = ["redis", "valkey", "keydb", "sentinel"].iter().any(|word| image.contains(word));
     let has_variable = array_at(container, "/env").iter().any(|variable| variable["name"] == "REDIS_ADDR");
     if image.contains("exporter") && (names_server || has_variable || command.contains("redis.addr")) {

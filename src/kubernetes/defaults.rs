@@ -5,8 +5,8 @@ use serde_json::{Map, Value};
 use super::fields::{scalar_to_string, text_at};
 use super::quantity::Quantity;
 
-/// The name under which `DEFAULTS` lists the `rollingUpdate` of a StatefulSet or DaemonSet, whose defaults differ from
-/// a Deployment's.
+/// The parent field name that the `DEFAULTS` table uses for the `rollingUpdate` of a StatefulSet or DaemonSet, whose
+/// defaults differ from a Deployment's.
 const ROLLING_UPDATE_OF_SET: &str = "updateStrategy.rollingUpdate";
 
 /// The API server's defaults for workloads, claims and Services, as (parent field or `*` for any, field, value).
@@ -63,7 +63,8 @@ const POD_DEFAULTS: [(&str, &str); 4] = [
     ("serviceAccountName", "default"),
 ];
 
-/// The map fields whose keys the user chooses, so that their entries are never normalized.
+/// The map fields whose keys the user chooses, such as `labels`. Their entries are compared as written, even if a key
+/// looks like a field with a default.
 const USER_KEYED_MAPS: [&str; 6] = ["annotations", "binaryData", "data", "labels", "matchLabels", "nodeSelector"];
 /// The fields for which an empty value means something different from an absent field.
 const SIGNIFICANT_IF_EMPTY: [&str; 5] =
@@ -97,8 +98,8 @@ fn drop_pod_only_defaults(spec: &mut Map<String, Value>) {
     }
 }
 
-/// Removes defaults and empty fields from the value of `field_name`. A list's items are normalized under the list's
-/// name.
+/// Returns a copy of `value`, the value of the field `field_name`, without the API server's defaults and without empty
+/// fields. Each item of a list, such as `ports`, gets the defaults listed for the list's name.
 fn strip_defaults_from_field(field_name: &str, value: &Value) -> Value {
     match value {
         Value::Array(items) => items.iter().map(|item| strip_defaults_from_field(field_name, item)).collect(),

@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::object::Pointer;
 
-/// Lists the pointers to the innermost values in which two JSON trees differ. A list whose length differs is one entry.
+/// Lists the pointers to the innermost values in which two JSON trees differ. If two arrays differ in length, the array
+/// itself is listed, not its items.
 pub(crate) fn list_differing_fields(old: &Value, new: &Value) -> Vec<Pointer> {
     let mut places = Vec::new();
     collect_differing_fields(&mut places, Pointer::root(), old, new);

@@ -42,13 +42,15 @@ impl<'a> Surroundings<'a> {
         Surroundings { inventory, cache: self.cache, aliases: self.aliases }
     }
 
-    /// Returns the model of a workload, using this inventory and cache; see [`Workload::read`].
+    /// Returns the model of a workload, using this inventory and cache; `None` if the object is no Redis workload. See
+    /// [`Workload::read`].
     #[must_use]
     pub fn read_workload(&self, object: &Arc<Value>) -> Option<Arc<Workload>> {
         self.read(object).workload()
     }
 
-    /// Returns the model of an object that is still being edited. The object is cloned only if its model is not cached.
+    /// Returns the model of an object to which fixes are being applied; `None` if the object is no Redis workload. The
+    /// object is cloned only if its model is not cached.
     #[must_use]
     pub fn read_draft(&self, object: &Value) -> Option<Arc<Workload>> {
         let cache = if self.aliases.is_none() { self.cache } else { None };

@@ -15,8 +15,9 @@ use crate::needs::{Name, Needs};
 pub(crate) fn list_unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     let mut facts = UnknownFactList(Vec::new());
     if workload.runs_dragonfly_and_no_redis() {
-        // Dragonfly's maxmemory comes from flags that the model does not store and so can't be checked again: an
-        // existing entry for it is kept. No rule reads Dragonfly's other facts.
+        // If Dragonfly's maxmemory was already listed as unknown, that entry is kept: it comes from flags that the
+        // model does not store, and so can't be recomputed. Of Dragonfly's other facts, rules read only the memory
+        // requests and limits.
         facts.0.extend(workload.unknown.iter().filter(|unknown| unknown.fact == FactName::MaxmemoryBytes).cloned());
         add_unknown_memory_facts(&mut facts, workload);
         return facts.0;
@@ -95,8 +96,8 @@ fn add_unknown_container_facts(facts: &mut UnknownFactList, container: &Containe
     );
 }
 
-/// Marks the memory as unknown if a quantity is invalid, the namespace's default limit can't be read, or a Pod-level
-/// limit is shared between containers in unknown parts.
+/// Adds the memory request and limit to the list of unknown facts if a quantity is invalid, the namespace's default
+/// limit can't be read, or a container's share of a Pod-level limit is unknown.
 fn add_unknown_memory_facts(facts: &mut UnknownFactList, workload: &Workload) {
     let servers = workload.containers.iter().filter(|container| container.role_with_dragonfly_as_server().is_redis());
     let containers = servers.clone().flat_map(|redis| &redis.memory.malformed);
@@ -118,8 +119,8 @@ fn add_unknown_memory_facts(facts: &mut UnknownFactList, workload: &Workload) {
     }
 }
 
-/// Describes the first numeric field of a probe that is written as a string, as a missing input; `None` if there is
-/// none.
+/// Returns the missing input for the first numeric field of a probe that is written as a string, such as
+/// `timeoutSeconds: "5"`; `None` if there is no such field.
 fn describe_probe_number_written_as_string(probe: &Probe) -> Option<Needs> {
     let (field, text) =
         NUMERIC_FIELDS.into_iter().find_map(|field| Some((field, probe.declared.get(field)?.as_str()?)))?;

@@ -8,11 +8,12 @@ use crate::needs::Needs;
 /// A fact of the model whose value could not be determined.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnknownFact {
-    /// The name of the unknown fact.
+    /// The fact that is unknown, such as a server's maxmemory or the number of Pods.
     pub fact: FactName,
     /// The missing input that would make the fact known.
     pub needs: Needs,
-    /// The place in the workload that the unknown fact belongs to.
+    /// The JSON pointer to the part of the workload that the unknown fact concerns, such as a container or
+    /// `/spec/replicas`.
     pub at: Pointer,
 }
 
@@ -29,7 +30,7 @@ pub enum FactName {
     Persistence,
     /// The volume that the data set is written to.
     Storage,
-    /// Memory requests and limits.
+    /// The memory requests and limits of the Redis containers or their Pod.
     Memory,
     /// The numeric fields of a probe, such as its timeout.
     Probes,
@@ -41,7 +42,7 @@ pub enum FactName {
     Sentinels,
     /// The number of Sentinels that have to agree that a master is down.
     Quorum,
-    /// The fact of whether the StatefulSet's governing Service is headless.
+    /// The fact of whether the StatefulSet's governing Service (its `spec.serviceName`) is headless.
     GoverningServiceHeadless,
     /// The PodDisruptionBudgets that cover the Pods.
     DisruptionBudgets,
@@ -50,7 +51,7 @@ pub enum FactName {
 }
 
 impl FactName {
-    /// Returns the name of this fact's field in the model's JSON.
+    /// Returns the key under which `inspect -o json` prints this fact, such as `maxmemory_bytes`.
     #[must_use]
     pub fn field(self) -> &'static str {
         match self {
@@ -71,7 +72,7 @@ impl FactName {
         }
     }
 
-    /// Returns the name of this fact as it appears in messages.
+    /// Returns the name of this fact as it appears in messages, such as `maxmemory` or `the governing Service`.
     #[must_use]
     pub fn words(self) -> &'static str {
         match self {

@@ -61,7 +61,8 @@ pub(crate) fn limit_ranges_allow_memory(
     .is_none()
 }
 
-/// Describes the bound of a LimitRange entry that a memory request and limit exceed; `None` if they fit.
+/// Describes, for a message, how a memory request and limit exceed the `max` or `maxLimitRequestRatio` of a LimitRange
+/// entry; `None` if they exceed neither.
 fn describe_exceeded_memory_bound(limit_range_entry: &Value, memory: MemoryRequestAndLimit) -> Option<String> {
     let MemoryRequestAndLimit { request, limit } = memory;
     let max = json::at(limit_range_entry, "/max/memory").and_then(parse_quantity_as_bytes);

@@ -1,5 +1,5 @@
-//! Computes how much memory Pods may request, each and per namespace, as the API server's admission plugins
-//! `ResourceQuota` and `LimitRanger` do.
+//! Computes how much memory a single Pod, and all Pods of a namespace together, may request, as the API server's
+//! admission plugins `LimitRanger` and `ResourceQuota` do.
 
 mod limit_range;
 mod nodes;

@@ -52,7 +52,8 @@ impl NodeMemory {
         })
     }
 
-    /// Returns the bytes that remain free if `added_bytes` more are requested. A negative result is the shortfall.
+    /// Returns the allocatable memory, in bytes, that remains unrequested in the cluster if Pods request `added_bytes`
+    /// more. A negative result is the shortfall.
     pub(crate) fn free_bytes_after_adding_requests(&self, added_bytes: i64) -> i64 {
         let remaining = i128::from(self.allocatable) - i128::from(self.requested) - i128::from(added_bytes);
         i64::try_from(remaining).unwrap_or(if remaining < 0 { i64::MIN } else { i64::MAX })

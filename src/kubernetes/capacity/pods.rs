@@ -163,7 +163,8 @@ impl<'a> WorkloadPods<'a> {
             .collect()
     }
 
-    /// Returns true if every container has this memory request or limit, from its spec or from a known default.
+    /// Returns true if every container has a memory request, or a memory limit, as `amount_kind` selects. A default
+    /// from a LimitRange counts too.
     pub(crate) fn all_containers_have_set_or_default_memory(&self, amount_kind: RequestsOrLimits) -> bool {
         let mut containers = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
         containers.all(|container| self.container_memory_bytes_with_defaults(container, amount_kind) > 0)

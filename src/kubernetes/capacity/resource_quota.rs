@@ -6,7 +6,8 @@ use super::pods::{RequestsOrLimits, WorkloadPods, parse_quantity_as_bytes};
 use super::scope::{QuotaScopes, ScopeError};
 use crate::kubernetes::{ObjectRef, json};
 
-/// The resources of a quota that count memory. `memory` is another name of `requests.memory`.
+/// The resource names by which a ResourceQuota limits memory, each with the amount of a Pod (requests or limits) that
+/// it counts. `memory` is another name of `requests.memory`.
 const MEMORY_RESOURCES: [(&str, RequestsOrLimits); 3] = [
     ("requests.memory", RequestsOrLimits::Requests),
     ("memory", RequestsOrLimits::Requests),
@@ -29,7 +30,7 @@ pub(crate) struct ResourceQuota {
 pub(crate) struct QuotaMemoryBound {
     /// The resource's name in the quota, such as `requests.memory`.
     pub(crate) resource: &'static str,
-    /// The amount of each Pod that counts against this bound: the request or the limit.
+    /// Selects whether the Pods' memory requests or their memory limits count against the quota's hard limit.
     pub(crate) counted: RequestsOrLimits,
     /// The quota's hard limit, in bytes.
     pub(crate) hard: u64,

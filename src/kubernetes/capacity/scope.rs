@@ -48,8 +48,8 @@ impl QuotaScopes {
         Ok(Self(scopes))
     }
 
-    /// Returns true if these Pods match all of the quota's scopes. Pods whose default `PriorityClass` is unknown count
-    /// as having none.
+    /// Returns true if these Pods match all of the quota's scopes. If the Pods name no `PriorityClass` and the
+    /// cluster's default is unknown, they count as having no class.
     pub(crate) fn match_pods_ignoring_unknown_default_priority(&self, pods: &WorkloadPods) -> bool {
         self.0.iter().all(|scope| match scope {
             QuotaScope::Terminating => pods.has_active_deadline(),

@@ -15,7 +15,8 @@ use crate::needs::Needs;
 use crate::shell::normalise_path;
 use crate::workload::placeholder::is_template_placeholder;
 
-/// The fields of a projected source that name a file whose content the kubelet supplies.
+/// The JSON pointers, within a source of a projected volume, to the paths of files that the kubelet generates, such as
+/// a service account token.
 const KUBELET_FILES: [&str; 5] = [
     "/serviceAccountToken/path",
     "/clusterTrustBundle/path",
@@ -116,8 +117,8 @@ impl<'a> ContainerMounts<'a> {
         Some((mount, inner))
     }
 
-    /// Returns true if `path` is one of the kubelet's symlinks into `..data`. These exist if a ConfigMap, Secret or
-    /// similar volume is mounted without a `subPath`.
+    /// Returns true if `path` is a top-level entry of a ConfigMap, Secret, projected or downward API volume that is
+    /// mounted without a `subPath`. The kubelet creates such an entry as a symlink into the volume's `..data` folder.
     pub(crate) fn is_kubelet_symlink_in_api_object_volume(&self, path: &str) -> bool {
         let Some((index, mount, rest)) = self.find_mount_index_entry_and_path_below(path) else { return false };
         let is_whole = self.entries.get(index).is_some_and(|entry| entry.sub_path.as_deref() == Some(""));
@@ -330,7 +331,8 @@ impl<'a> ContainerMounts<'a> {
         source: &Value,
         path_in_volume: &str,
     ) -> MountedPathContent<'a> {
-        // The kubelet makes each file a symlink to the file of the same name in `..data`.
+        // In a ConfigMap volume, the kubelet makes each file a symlink to the file of the same name in the folder
+        // `..data`, so `..data/x` is looked up as `x`.
         let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);
         let key = config_map_key_for_path(source, path_in_volume);
         self.pod.meter.work(WORK_OF_FIELD * array_at(source, "/items").len());
@@ -421,8 +423,8 @@ impl<'a> ContainerMounts<'a> {
     }
 }
 
-/// Returns true if a projected Secret may provide a file or folder at a path. Without `items`, the Secret may have any
-/// key.
+/// Returns true if a Secret in a projected volume may provide a file or folder at `path_in_volume`. Without `items`,
+/// the Secret may have any key, and so any top-level file.
 fn may_secret_provide_path(secret: &Value, path_in_volume: &str) -> bool {
     let items = array_at(secret, "/items");
     // The kubelet's own folders in a projected volume, such as `..data`, contain the files of all sources.

@@ -20,8 +20,9 @@ pub(crate) struct VolumesAfterInit {
     pub(super) with_unknown_content: Vec<String>,
 }
 
-/// Simulates a script again as on the Pod's first start, when the files that it creates don't exist yet. If that makes
-/// an unknown configuration file known, replaces `invocation` and `outcome` with the new ones and returns true.
+/// Simulates a script again as on the Pod's first start, when the files that it creates don't exist yet. If that
+/// reveals the content of a configuration file that was unknown, overwrites `invocation` and `outcome` with the second
+/// simulation's command and result, and returns true.
 pub(super) fn try_resimulate_with_created_files_absent(
     context: &ContainerContext,
     volumes: &VolumesAfterInit,
@@ -77,11 +78,12 @@ fn is_file_content_known_at_server_start_or_exit(
     !ends.is_empty() && ends.iter().all(|files| matches!(files.look_up_path(path, context), PathEntry::File(_)))
 }
 
-/// Returns true if `path` is on a volume, and only an earlier start of the Pod may have created it.
+/// Returns true if `path` may be assumed absent on the Pod's first start: it is on a writable volume, and only an
+/// earlier start of the Pod could have created it.
 fn may_be_absent_on_first_start(context: &ContainerContext, volumes: &VolumesAfterInit, path: &str) -> bool {
     let Some((_, mount, _)) = context.mounts.find_mount_index_entry_and_path_below(path) else { return false };
-    // A file that a server's script looks for in an emptyDir which no other container mounts must come from elsewhere,
-    // such as an injected container. So it can't be assumed absent.
+    // If a server's script looks for a file in an emptyDir that no other container mounts, the file must come from
+    // outside the manifest, such as from a container that a webhook injects. So that file can't be assumed absent.
     !context.is_in_read_only_mount(path)
         && !context.mounts.is_in_unshared_empty_dir(path)
         && !volumes.with_unknown_content.iter().any(|volume| volume == text_at(mount, "/name"))

@@ -11,15 +11,16 @@ pub(crate) trait ImageKnowledge: Sync {
     /// unknown.
     fn default_working_directory(&self, image: &str) -> Option<&'static str>;
 
-    /// For an image whose start script is replaced if the container sets `args`, describes the input that is then
-    /// missing; `None` for other images.
+    /// Some images skip their own start script if the container sets `args`. For such an image, returns a description,
+    /// for messages, of the input that Plimsoll then lacks to know the server's configuration; `None` for other images.
     fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str>;
 
     /// Returns the redis.conf text of a file that ships in the image, limited to the directives that rules read; `None`
     /// if the file is unknown.
     fn directives_of_bundled_config(&self, image: &str, path: &str) -> Option<&'static str>;
 
-    /// Returns true if a container's image has no configuration and no variables other than those that Plimsoll knows.
+    /// Returns true if Plimsoll knows every configuration file and environment variable that the container's image
+    /// itself supplies; false if the image may bring others.
     fn knows_all_config_and_variables_of_image(&self, container: &Value) -> bool;
 
     /// Returns true if an image is known to have no file or folder at `path`.
@@ -31,7 +32,8 @@ pub(crate) trait ImageKnowledge: Sync {
     /// Returns true if an image is known to set no variable with this name.
     fn is_image_known_to_lack_variable(&self, image: &str, name: &str) -> bool;
 
-    /// Returns the class of characters that a variable of the image's start scripts can contain, whoever sets it.
+    /// Returns the class of characters that the environment variable `name` can contain even if its value is unknown,
+    /// judging by how the image's start scripts use that variable.
     fn possible_characters_of_variable(&self, container: &Value, name: &str) -> TextShape;
 
     /// Returns the effect of a program or shell function in the container's image; `None` if it is unknown.

@@ -113,8 +113,9 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Returns the mounted file that supplies the beginning of the file at `path` when `start_command` runs: that file
-    /// itself, or the original that a script copied there. `None` if there is none.
+    /// Returns the text and place of the mounted file, such as a ConfigMap key, from which the file at `path` stems
+    /// when `start_command` runs. That is the file itself, or the original that a script copied to `path` and may have
+    /// appended to. `None` if there is no such readable file.
     pub(crate) fn read_mounted_source_of_possibly_copied_file(
         &self,
         start_command: &StartCommand,
@@ -127,8 +128,8 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Returns the path of the mounted file that supplies the beginning of the file at `path` when `start_command`
-    /// runs, such as the original of a copy; `None` if there is none.
+    /// Returns the path of the mounted file from which the file at `path` stems when `start_command` runs, such as a
+    /// ConfigMap's redis.conf that a script copied to `path` and may have appended to; `None` if there is none.
     pub(crate) fn find_mounted_source_path_of_possibly_copied_file(
         &self,
         start_command: &StartCommand,

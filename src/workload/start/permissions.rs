@@ -13,8 +13,8 @@ const WORLD_WRITABLE_FOLDERS: [&str; 3] = ["/tmp", "/var/tmp", "/dev/shm"];
 const EXECUTABLE: i64 = 0o111;
 
 impl ContainerMounts<'_> {
-    /// Returns true if `path` is on a mount that the container can't change: a volume built from API objects, or a
-    /// read-only volume.
+    /// Returns true if `path` is on a mount that the container can't change: a ConfigMap, Secret, projected, downward
+    /// API or image volume, or a mount or volume with `readOnly: true`.
     pub(crate) fn is_on_read_only_mount(&self, path: &str) -> bool {
         let Some((_, mount, _)) = self.find_mount_index_entry_and_path_below(path) else { return false };
         has_read_only_flag(mount)
@@ -75,7 +75,7 @@ impl ContainerMounts<'_> {
     }
 }
 
-/// Returns true if the files of a volume come from API objects.
+/// Returns true if a volume is a ConfigMap, Secret, projected or downward API volume.
 fn is_config_map_secret_downward_or_projected_volume(volume: &Value) -> bool {
     ["configMap", "secret", "projected", "downwardAPI"]
         .iter()

@@ -1,4 +1,4 @@
-//! The Pod template that containers are read from, with the objects around it.
+//! The context in which a Pod's containers are analysed: the Pod template, the inventory, the budget and the caches.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
@@ -38,26 +38,27 @@ pub(crate) struct PodContext<'a> {
     pub(crate) claim_templates: BTreeMap<&'a str, usize>,
     /// The other known objects. Each look-up is recorded as a dependency of the model.
     pub(crate) inventory: &'a LookupRecorder<'a>,
-    /// The cache of simulated scripts, if the caller provides one.
+    /// The cache of simulated start scripts, shared between models; `None` if every script is simulated afresh.
     pub(super) script_cache: Option<&'a ScriptCache>,
     /// The work and memory budget for building this model.
     pub(crate) meter: Meter,
-    /// The record of the assumptions (such as that this is the Pod's first start) made for this model, if any are
-    /// allowed.
+    /// The tracker that decides if this model may rest on assumptions, such as that this is the Pod's first start, and
+    /// that records each assumption made.
     pub(crate) assumptions: AssumptionTracker,
-    /// True if a Secret in a projected volume makes every file of the earlier sources unknown, as under rulesets before
-    /// 0.7.
+    /// True if a Secret in a projected volume makes the content of every file from the sources listed before it
+    /// unknown, as under rulesets before 0.7. If false, only the paths that the Secret may provide are unknown.
     pub(crate) secrets_hide_volumes: bool,
-    /// A cache of the long strings already converted for the shell interpreter, keyed by memory address, since
-    /// containers share files.
+    /// A cache of long manifest strings, such as scripts, in the form that the shell interpreter reads, keyed by the
+    /// string's memory address. It avoids a copy for each container that mounts the same file.
     texts: RefCell<HashMap<*const u8, PartialText>>,
-    /// The simulated effects of each sidecar, keyed by its memory address; `None` if its script exceeds the budget.
+    /// A cache of the result of simulating each sidecar's command, keyed by the memory address of the sidecar's JSON.
+    /// An entry is `None` if that simulation exceeded the budget.
     pub(super) effects: RefCell<HashMap<*const Value, Option<Rc<CommandEffects>>>>,
 }
 
 impl<'a> PodContext<'a> {
-    /// Returns the Pod template of a workload. `None` for other kinds, and for an object that a controller created from
-    /// another, such as a Deployment's ReplicaSet.
+    /// Builds the context for analysing a workload's Pod template. `None` if the object's kind has no Pod template, or
+    /// if a controller created the object from another, as with a Deployment's ReplicaSet.
     pub(crate) fn from_workload_object(
         object: &'a Value,
         inventory: &'a LookupRecorder<'a>,
@@ -104,8 +105,9 @@ impl<'a> PodContext<'a> {
         }
     }
 
-    /// Returns a copy in which a projected Secret makes the files of earlier sources unknown, as under rulesets before
-    /// 0.7. `None` if the Pod projects no Secret, or if that already applies.
+    /// Returns a copy of this context with the behaviour of rulesets before 0.7: a Secret in a projected volume makes
+    /// the files of all sources listed before it unknown. `None` if the Pod projects no Secret, or if this context
+    /// already behaves so.
     pub(crate) fn clone_with_legacy_secret_projection_if_used(&self) -> Option<Self> {
         let mut sources = self.volumes.values().flat_map(|volume| array_at(volume, "/projected/sources"));
         let has_secret = !self.secrets_hide_volumes && sources.any(|source| source["secret"].is_object());

@@ -36,7 +36,7 @@ pub(super) fn any_word_contains(command_words: &[String], needle: &str) -> bool 
 pub(super) fn mentions_config_set_of_checked_directive(script: &str, meter: &Meter) -> bool {
     let text = script.as_bytes();
     let positions = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));
-    // Most scripts don't contain "config" at all, so the search starts from that word.
+    // Only the text after each occurrence of "config" is examined, because most scripts don't contain that word at all.
     positions.take_while(|_| meter.work(WORK_OF_SEARCH)).any(|at| {
         let rest = script.get(at + "onfig".len()..).unwrap_or_default();
         let next = rest.trim_start_matches(|letter: char| !letter.is_ascii_alphanumeric());

@@ -18,7 +18,8 @@ use crate::kubernetes::{Pointer, array_at, json_member, text_at};
 use crate::shell::{ContainerAtStartup, ContainerCommand, ContainerFiles, CopyOnWrite, RunMode, ScriptOutcome};
 use crate::workload::assumption::ModelAssumption;
 
-/// The maximum number of init containers. If a Pod has more, none is simulated and its volumes' content is unknown.
+/// The maximum number of init containers that are simulated. If a Pod has more, none is simulated and its volumes'
+/// content is unknown.
 const MAX_INIT_CONTAINERS: usize = 16;
 
 /// The state of a Pod after its init containers have run, from which each container's startup is simulated.
@@ -134,7 +135,8 @@ fn has_conf_file_written_to_volume(files: &ContainerFiles) -> bool {
     files.list_written_volume_files().any(|file| file.ends_with(".conf"))
 }
 
-/// Returns true if a container's command and scripts name a snapshot or an append-only file, and no configuration.
+/// Returns true if an init container seems to only restore a backup: its command and scripts mention an RDB or
+/// append-only file, but neither `.conf` nor `maxmemory`.
 fn looks_like_backup_restore(context: &ContainerContext) -> bool {
     let pod = context.mounts.pod;
     let command_words = read_command_and_args(pod, context.mounts.container);

@@ -37,8 +37,8 @@ pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bo
             return false;
         }
     }
-    // If no container's command names a server program, this container may be the one that starts it, under a name that
-    // no script spells out. So it must then be simulated.
+    // The sidecar is skipped only if some container's command names a server program, such as `redis-server`. Otherwise
+    // the sidecar itself may start the server under a name that no script spells out, and must be simulated.
     let mut containers = array_at(pod.template, "/spec/containers").iter();
     is_repeated
         && containers.any(|other| read_command_and_args(pod, other).iter().any(|word| mentions_server_program(word)))

@@ -16,8 +16,8 @@ const MAX_BYTES: usize = 3 << 20;
 const MAX_RUN_BYTES: usize = 384 << 10;
 /// The maximum number of cached script simulations. It is small enough for a linear search.
 const MAX_RUNS: usize = 128;
-/// The maximum number of cached simulations of one command that are checked for reuse. Four cover its variants: before
-/// and after look-ups, each with and without fixes.
+/// The maximum number of cached simulations of one command that are checked for reuse. Four suffice, since a command is
+/// simulated before and after the objects that it reads are fetched, each time with and without Plimsoll's fixes.
 const MAX_TRIED: usize = 4;
 /// The minimum work, about twenty shell commands, that a script simulation must cost to be worth caching.
 const MIN_WORK: usize = 50_000;
@@ -38,8 +38,8 @@ struct CachedRun {
 }
 
 impl ScriptCache {
-    /// Returns the effects of a command in a container of `namespace`. The command is simulated only if no cached run
-    /// is valid.
+    /// Returns the result of simulating a start command in a container of `namespace`. A cached result is reused if the
+    /// files and variables that it read are unchanged; otherwise the command is simulated.
     pub(super) fn get_cached_effects_or_simulate_command(
         &self,
         namespace: &str,
@@ -80,7 +80,8 @@ impl ScriptCache {
         matching.take(MAX_TRIED).cloned().collect()
     }
 
-    /// Adds a run or moves it to the front, and evicts the least recently used runs if the cache is full.
+    /// Puts a script simulation at the front of the cache, and evicts the least recently used simulations if the cache
+    /// is full.
     fn insert_as_most_recent(&self, run: &Arc<CachedRun>) {
         let mut runs = self.lock();
         runs.retain(|other| !Arc::ptr_eq(other, run));

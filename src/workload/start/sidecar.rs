@@ -12,8 +12,8 @@ use crate::workload::image::image_name;
 /// The maximum number of containers that are searched for the server.
 const MAX_SEARCHED: usize = 16;
 
-/// Returns the path of the first container that looks like a server, else of the first container. A wrong guess only
-/// changes which budget a container is charged to.
+/// Returns the JSON pointer to the first container that looks like a Redis server, else to the first container; `None`
+/// if the Pod has no containers. A wrong guess only changes which budget a container is charged to.
 pub(super) fn guess_server_container(pod: &PodContext) -> Option<Pointer> {
     let containers = pod.list_containers_and_native_sidecars();
     let mut searched = containers.iter().take(if containers.len() > 1 { MAX_SEARCHED } else { 0 });

@@ -23,8 +23,9 @@ pub(super) struct QueryLog {
 }
 
 impl QueryLog {
-    /// Returns true if `container` gives the recorded results. The queries are repeated in the script's order and stop
-    /// at the first difference, so they cause no look-up that the script would not cause.
+    /// Repeats a script's recorded queries about files and variables against `container`, and returns true if all
+    /// results are unchanged. The queries run in the script's order and stop at the first difference, so they cause no
+    /// look-up that the script would not cause.
     pub(super) fn replay_gives_same_results_in(&self, container: &dyn ContainerAtStartup) -> bool {
         self.checks.iter().all(|check| check(container))
     }
@@ -35,7 +36,8 @@ pub(super) struct QueryRecorder<'a> {
     world: &'a dyn ContainerAtStartup,
     /// The queries recorded so far, with their results; `None` once the log has exceeded `MAX_BYTES` and was discarded.
     log: RefCell<Option<QueryLog>>,
-    /// The arguments that were already recorded, by method name, since scripts repeat their queries.
+    /// For each query method, the arguments (such as paths or variable names) already in the log, so that a query which
+    /// a script repeats is recorded only once.
     recorded_arguments: RefCell<BTreeMap<&'static str, BTreeSet<String>>>,
 }
 

@@ -6,7 +6,8 @@ use crate::kubernetes::json;
 
 /// The user that runs a container's commands, according to the `securityContext`.
 pub(super) struct ContainerUser {
-    /// The `runAsUser`; `None` if it is root, or if it is unset and the image's default user applies.
+    /// The UID from the container's or else the Pod's `runAsUser`; `None` if that is root, or if it is unset and the
+    /// image's default user applies.
     pub(super) non_root_uid: Option<i64>,
     /// True if `readOnlyRootFilesystem` is set, so that only volumes are writable.
     pub(super) has_read_only_root: bool,

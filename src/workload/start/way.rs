@@ -20,7 +20,8 @@ pub(crate) struct StartCommand {
     /// The program and its arguments, or only the arguments if the image's entrypoint or start script receives them. An
     /// unknown part is shown as `${…}`.
     pub(crate) argv: Vec<String>,
-    /// The input that is missing to know the arguments after `argv`; `None` if `argv` is complete.
+    /// The missing input, such as an unreadable variable, that keeps the server's arguments after `argv` unknown;
+    /// `None` if `argv` is complete.
     pub(crate) unknown_arguments: Option<Needs>,
     /// The container's files, as the start scripts left them.
     pub(crate) files: CopyOnWrite<ContainerFiles>,
@@ -30,10 +31,10 @@ pub(crate) struct StartCommand {
     pub(crate) directory: Option<String>,
     /// The text on the server's standard input; `None` if there is none or it is unknown.
     pub(crate) stdin: Option<String>,
-    /// The start script's behaviour after it has launched the server.
+    /// The start script's behaviour after it has launched the server, such as whether the script keeps running.
     pub(crate) after: AfterServerStart,
-    /// The input that is missing to know the server's first argument, which names the configuration file; `None` if
-    /// that argument is known or absent.
+    /// The missing input, such as an unreadable variable, that keeps the path of the server's configuration file (its
+    /// first argument) unknown; `None` if that argument is known or absent.
     pub(crate) unknown_file: Option<Needs>,
     /// True if a start script in the image builds the final command line.
     pub(crate) uses_image_script: bool,
@@ -86,8 +87,9 @@ impl StartCommand {
     }
 }
 
-/// Renders a command's arguments up to the first unknown word that could be an option, and returns the missing input
-/// for the rest. An unknown word directly after an option is taken as that option's value.
+/// Converts a command's words to strings, with `${…}` for unknown parts, and stops at the first unknown word that could
+/// be an option. Returns the strings, and the missing input that caused the stop (`None` if all words were converted).
+/// An unknown word directly after an option is taken as that option's value.
 fn render_argv_until_word_may_be_unknown_option(
     words: &[PartialText],
     branch_only_words_by_index: &[(usize, Arc<[PartialText]>)],
@@ -124,8 +126,9 @@ fn render_argv_until_word_may_be_unknown_option(
     (argv, None)
 }
 
-/// Returns a word that a script passes only on some branches, if the preceding option lacks a value without it. No
-/// server would start then, so the word counts as always present. `None` otherwise.
+/// Returns the single unknown word that a script passes only on some branches, if the last option in `argv`, such as
+/// `--replicaof`, would lack a value without it. No server would start without the value, so the word counts as always
+/// present. `None` otherwise.
 fn find_conditional_word_needed_as_option_value<'t>(
     conditional_words: &'t [PartialText],
     next_word: Option<&PartialText>,
@@ -140,8 +143,9 @@ fn find_conditional_word_needed_as_option_value<'t>(
     (is_missing && word.as_known_str().is_none() && word.overall_shape() <= TextShape::Field).then_some(word)
 }
 
-/// Appends options that a script passes only on some branches, each with an unknown value. Returns false if such an
-/// option could be the previous option's value, or could take the next word as its own value.
+/// Appends to `argv` the server options that a script passes only on some branches, each with the value `${unknown}`.
+/// Appends nothing and returns false if such an option could be the previous option's value, or could take `next_word`
+/// as its own value.
 fn try_append_branch_options_with_unknown_values(
     conditional_words: &[PartialText],
     next_word: Option<&PartialText>,
@@ -242,7 +246,8 @@ impl FilesAtStart<'_, '_, '_> {
         matches!(self.read_config_file(path), Err(Needs::Branch(_)))
     }
 
-    /// Returns the missing input for a part of the configuration that the redis.conf parser could not read.
+    /// Returns the input that Plimsoll lacks to read `unseen`, a part of the configuration (such as an included file or
+    /// standard input) that the redis.conf parser could not read.
     pub(crate) fn describe_missing_input(&self, unseen: &redis::Unseen) -> Needs {
         match unseen.what {
             UnseenPart::File => self.read_config_file(&unseen.path).err().unwrap_or(Needs::Budget),
@@ -329,8 +334,8 @@ fn append_config_text_with_value_placeholders(
     Ok(())
 }
 
-/// Appends a line that only some branches write, as its directive with an unknown value. Returns `None` if the
-/// directive is unknown or does more than set a value, as `include` does.
+/// Appends to `rendered` a redis.conf line that only some branches of a script write, with `${unknown}` as its value.
+/// Returns `None` if the directive's name is unknown, or if it does more than set a value, as `include` does.
 fn try_append_branch_directive_with_unknown_value(line: &PartialText, rendered: &mut String) -> Option<()> {
     let start = line.known_prefix().trim_start();
     if (start.is_empty() && line.as_known_str().is_some()) || start.starts_with('#') {

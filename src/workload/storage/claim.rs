@@ -14,8 +14,8 @@ const MAX_MODES: usize = 8;
 pub struct Claim {
     /// The object that declares the claim: the claim itself, or the workload that has its template.
     pub object: ObjectRef,
-    /// The requested storage, or a bound claim's capacity if that is larger; `None` if neither is a valid quantity. The
-    /// amount's JSON pointer refers to `object`.
+    /// The claim's size: the requested storage, or a bound claim's capacity if that is larger; `None` if neither is a
+    /// valid quantity. The JSON pointer in the `Amount` is a path within the object that declares the claim.
     pub storage: Option<Amount>,
     /// The access modes as written: `ReadWriteOnce`, `ReadWriteOncePod`, `ReadWriteMany` or `ReadOnlyMany`.
     pub access_modes: Vec<String>,

@@ -18,8 +18,8 @@ pub use self::obstacle::Obstacle;
 pub struct Storage {
     /// The absolute path of the directory of the RDB and AOF files.
     pub directory: Fact<String>,
-    /// The volume that contains the directory. Unset if the data is on no volume, and so is lost when the container
-    /// restarts. If the container mounts no data volume, this is unset even if the directory is unknown.
+    /// The volume that contains the server's data directory. Unset if the data is on no volume, and so is lost when the
+    /// container restarts. If the container mounts no data volume, this is unset even if the directory is unknown.
     pub volume: Fact<Volume>,
     /// The JSON pointers to the mounts of persistent claims that go unused because the data directory is on no volume.
     /// Other volumes are not listed, since they may serve other purposes, such as the node's time zone or a secrets
@@ -30,7 +30,8 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Returns the input that is missing to know the data volume or its claim; `None` if nothing is missing.
+    /// Returns the missing input, such as an unreadable PersistentVolumeClaim, that keeps the data volume or its claim
+    /// unknown; `None` if nothing is missing.
     #[must_use]
     pub fn needs(&self) -> Option<&Needs> {
         match &self.volume {
@@ -65,15 +66,15 @@ pub struct Volume {
     pub folder: String,
     /// True if the mount has a `subPathExpr`, so that each Pod may have its own folder in the volume.
     pub is_split: bool,
-    /// The volume's type, with its claim if it has one.
+    /// The volume's type, such as emptyDir or PersistentVolumeClaim, with its claim if it has one.
     pub source: VolumeSource,
 }
 
 /// The type of a volume.
 #[derive(Debug, Clone)]
 pub enum VolumeSource {
-    /// A volume from a StatefulSet's claim template. Contains the smallest known claim created from it, else the
-    /// template.
+    /// A volume from a StatefulSet's `volumeClaimTemplates`. The value is the smallest known claim created from the
+    /// template, or the template's own spec if no such claim is known.
     ClaimTemplate(Claim),
     /// A PersistentVolumeClaim that the volume refers to by name.
     Claim(String, Fact<Claim>),
@@ -90,7 +91,7 @@ pub enum VolumeSource {
 }
 
 impl VolumeSource {
-    /// Returns the volume type's name in the model's JSON.
+    /// Returns the volume type's name as `inspect -o json` prints it, such as `claim-template` or `empty-dir`.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {

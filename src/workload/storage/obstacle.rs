@@ -50,8 +50,8 @@ pub(super) fn find_why_directory_is_unwritable(
         .then_some(Obstacle::OwnedByRoot { user })
 }
 
-/// Returns the UID that the image's entrypoint switches to, if the entrypoint leaves the data directory owned by root.
-/// That happens only at the root of a volume, which contains `lost+found`.
+/// Returns the non-root UID that the image's entrypoint switches to, if the entrypoint leaves the data directory owned
+/// by root; `None` otherwise. That happens only if the directory is the top of a volume, which contains `lost+found`.
 fn server_uid_if_entrypoint_leaves_volume_root_owned(startup: &Startup, directory: &str) -> Option<i64> {
     let (_, mount, rest) = startup.mounts.find_mount_index_entry_and_path_below(directory)?;
     let is_root_of_volume = [rest, text_at(mount, "/subPath"), text_at(mount, "/subPathExpr")] == [""; 3];

@@ -19,7 +19,8 @@ pub(crate) fn read_data_storage(startup: &Startup, reading: &ServerConfigWithPat
     let volumes = VolumeReader { startup };
     let mounts = list_pointer_and_volume_name_of_writable_mounts(startup, &volumes);
     let directory = read_data_directory(startup, reading);
-    // Read-only mounts count here too: a directory on a read-only claim is not in the container's root file system.
+    // Read-only mounts also count as possible data volumes, because a data directory on a read-only claim is not in the
+    // container's root file system.
     let mounted = array_at(startup.container, "/volumeMounts").iter();
     let has_volumes = mounted.map(|mount| text_at(mount, "/name")).any(|name| volumes.is_writable_volume_type(name));
     let volume = match &directory {
@@ -72,7 +73,8 @@ fn find_data_volume(volumes: &VolumeReader, directory: &str, reading: &ServerCon
     candidate_volumes.into_iter().find(|volume| !volume.is_unset()).unwrap_or(Fact::Unset)
 }
 
-/// Returns a step of a start script whose effect on files is unknown. It may have made the data directory a symlink.
+/// Describes a command of a start script whose effect on files is unknown; `None` if there is none. Such a command may
+/// have made the data directory a symlink.
 fn find_script_step_with_unknown_effect_on_files<'s>(startup: &'s Startup) -> Option<&'s Needs> {
     startup.process.start_commands.iter().find_map(|command| command.files.reason_why_any_file_may_have_changed())
 }
@@ -107,7 +109,8 @@ impl Workload {
     }
 }
 
-/// Returns the Pod's ordinal from a claim name of the form `<template>-<set>-<ordinal>`.
+/// Returns the Pod's ordinal from a claim name of the form `<template>-<StatefulSet>-<ordinal>`, such as 0 for
+/// `data-cart-0`; `None` for any other name.
 fn parse_pod_ordinal_from_claim(claim_name: &str, template_name: &str, stateful_set_name: &str) -> Option<u32> {
     let ordinal = claim_name.strip_prefix(template_name)?.strip_prefix('-')?;
     ordinal.strip_prefix(stateful_set_name)?.strip_prefix('-')?.parse().ok()

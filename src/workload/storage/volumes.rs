@@ -106,9 +106,9 @@ impl VolumeReader<'_> {
         }
     }
 
-    /// Returns the smallest existing claim that a StatefulSet created from a template. The template is immutable, but
-    /// its claims can be expanded. Only the first Pod's claim is looked up; the others count if the inventory already
-    /// has them.
+    /// Returns the smallest existing claim that a StatefulSet created from a claim template; `None` if none is known.
+    /// Existing claims are read because they can be expanded, while the template is immutable. Only the first Pod's
+    /// claim is looked up; the others count if the inventory already has them.
     fn find_smallest_claim_created_from_template(&self, template_name: &str) -> Option<Claim> {
         let pod = self.startup.pod;
         let name = text_at(pod.object, "/metadata/name");
@@ -134,7 +134,8 @@ fn get_volume_source<'a>(volume: &'a Value, volume_type: &str) -> Option<&'a Val
     volume.get(volume_type).filter(|source| !source.is_null())
 }
 
-/// Returns true if a volume declares a source. The API server defaults a volume without a source to an emptyDir.
+/// Returns true if a volume has a field for its type, such as `hostPath` or `emptyDir`. The API server defaults a
+/// volume without such a field to an emptyDir.
 fn declares_volume_type(volume: &Value) -> bool {
     let fields = volume.as_object().into_iter().flatten();
     fields.filter(|(field, source)| *field != "name" && !source.is_null()).count() > 0

@@ -8,24 +8,24 @@ mod watch;
 
 pub use self::watch::{Peer, Ties, find_ties};
 
-/// The replication topology of the servers of a release.
+/// The way in which the Redis servers of one installation are arranged: standalone, replication, Sentinel or Cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Topology {
-    /// One server, or several independent servers.
+    /// One server, or several independent servers, run without replication.
     Standalone,
-    /// A master and replicas without Sentinels.
+    /// Replicas follow a master, without Sentinels to fail over.
     Replication,
     /// Sentinels watch a master.
     Sentinel,
-    /// Redis Cluster.
+    /// The servers form a Redis Cluster, which shards the keys between them.
     Cluster,
     /// The topology could not be determined.
     Unknown,
 }
 
 impl Topology {
-    /// Returns the first of Cluster, Sentinel, replication and standalone that is among `topologies`; `None` if none
-    /// is.
+    /// Picks one of `topologies` by the precedence Cluster, Sentinel, replication, standalone; `None` if the list is
+    /// empty or contains only `Unknown`.
     pub(crate) fn pick_cluster_else_sentinel_else_simpler(topologies: impl Iterator<Item = Self>) -> Option<Self> {
         const FROM_STRONGEST: [Topology; 4] =
             [Topology::Cluster, Topology::Sentinel, Topology::Replication, Topology::Standalone];
@@ -33,7 +33,7 @@ impl Topology {
         FROM_STRONGEST.into_iter().find(|topology| candidates.contains(topology))
     }
 
-    /// Returns the topology's name in the model's JSON.
+    /// Returns the topology's name as `inspect -o json` prints it, such as `standalone` or `sentinel`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -91,8 +91,8 @@ impl Sentinels {
     /// elsewhere, or be created later.
     #[must_use]
     pub fn known_for(&self, master: &WatchedMaster) -> Option<u64> {
-        // The Sentinels listed in the configuration may be those of the other workloads, so the two counts are not
-        // added.
+        // The other Sentinels that the configuration lists may be the same as the Sentinels found in other workloads,
+        // so the larger of these two counts is used, not their sum.
         Some(self.count?.saturating_add(master.other_sentinels_in_config.max(master.sentinels_in_other_workloads?)))
     }
 

@@ -9,7 +9,8 @@ use crate::workload::fact::{Fact, Setting};
 use crate::workload::flavours;
 use crate::workload::start::Startup;
 
-/// Returns the topology that one server container implies. `reading` is the configuration that the server loads.
+/// Returns the topology (standalone, replication, Sentinel or Cluster) that one server container's configuration, image
+/// and variables imply. `reading` is the configuration that the server loads.
 pub(crate) fn read_server_topology(startup: &Startup, reading: &ServerConfigWithPaths) -> Topology {
     let from_flavour = flavours::infer_topology_from_image_and_env(startup);
     if reading.path_configs.iter().any(enables_cluster_mode) || from_flavour == Some(Topology::Cluster) {
@@ -34,7 +35,8 @@ fn replicaof_names_master(replicaof_directive: &Applied) -> bool {
 fn has_replicaof_option_with_master(argv: &[String]) -> bool {
     let is_option = |word: &String| ["--replicaof", "--slaveof"].iter().any(|name| word.eq_ignore_ascii_case(name));
     let Some(at) = argv.iter().rposition(is_option) else { return false };
-    // Redis splits a single argument at its spaces, as in `--replicaof "no one"`, so the same is done here.
+    // Redis splits a single argument at its spaces, as in `--replicaof "no one"`, so the arguments are split before
+    // they are compared with `no one`.
     !is_replicaof_no_one(argv.iter().skip(at + 1).flat_map(|word| word.split_ascii_whitespace()))
 }
 

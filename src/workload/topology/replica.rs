@@ -44,8 +44,8 @@ impl Workload {
             .all(|host| host.is_some_and(|host| !self.is_hostname_of_own_stateful_set_pod(host)))
     }
 
-    /// Returns true if the servers replicate from a master, and neither the master's host nor an announced address may
-    /// be a Pod's DNS name under `service`.
+    /// Returns true if the workload's servers are replicas that don't rely on per-Pod DNS names under `service`:
+    /// neither their master's host nor their `replica-announce-ip` can be `<pod>.<service>`.
     pub(crate) fn is_replica_that_uses_no_pod_dns_name_of_service(&self, service: &str) -> bool {
         let mut follows = false;
         for config in self.servers().filter_map(|server| server.config.as_ref()) {
@@ -70,7 +70,8 @@ impl Workload {
     }
 }
 
-/// Returns the StatefulSet's name within a Pod's name: `cart` for `cart-0`.
+/// Returns the StatefulSet's name within a Pod's name, such as `cart` for `cart-0`; `None` if the name does not end in
+/// an ordinal.
 pub(super) fn stateful_set_name_of_pod(pod_name: &str) -> Option<&str> {
     let (set, ordinal) = pod_name.rsplit_once('-')?;
     ordinal.parse::<u32>().is_ok().then_some(set)

@@ -139,8 +139,8 @@ struct MasterKey<'a> {
     namespace: &'a str,
 }
 
-/// Returns, for each of `peers`, the other workloads' Sentinels that monitor its servers or its masters. The callbacks
-/// take indices of `peers`.
+/// Returns, for each of `peers`, the other workloads' Sentinels that monitor its servers or its masters. The `usize`
+/// arguments of both callbacks are indices into `peers`.
 ///
 /// `answers_to(server, sentinels, host)` returns true if `host`, which the workload `sentinels` monitors, resolves to
 /// the workload `server`; the first such server is used. `is_same_application` returns true if two workloads belong to
@@ -248,7 +248,8 @@ impl Peer {
         self.sentinel_count.is_some_and(|own| own > 0 && own.saturating_add(other_sentinels) < self.required_sentinels)
     }
 
-    /// Sets the Sentinel count in `ties` to unknown for each master that has too few known Sentinels.
+    /// For each monitored master that has too few known Sentinels to survive the loss of one, records in `ties` that
+    /// the number of Sentinels in other workloads is unknown.
     pub(crate) fn mark_low_sentinel_counts_unknown(&self, ties: &mut Ties) {
         if self.masters.is_empty() && self.has_own_sentinels_but_too_few_even_with(0) {
             ties.fellows.push((UNSEEN_MASTER.to_owned(), None));
@@ -298,8 +299,9 @@ impl Peer {
         false
     }
 
-    /// Returns a key for each monitored master whose host is neither loopback nor a placeholder. Sentinels with equal
-    /// keys discover each other, because they use the same address and master name.
+    /// Returns the identity (name, host and namespace) of each monitored master whose host is neither loopback nor a
+    /// placeholder. Sentinels whose masters have the same identity discover each other, because they use the same
+    /// address and master name.
     fn keys_of_masters_with_routable_known_host(&self) -> impl Iterator<Item = MasterKey<'_>> {
         self.masters.iter().filter(|(_, host)| !is_loopback_or_placeholder_host(host)).map(|(name, host)| {
             let is_address = host.parse::<IpAddr>().is_ok();
