@@ -8,7 +8,7 @@ const HOST_WORDS: [&str; 9] = ["host", "addr", "url", "uri", "server", "node", "
 const SECRET_WORDS: [&str; 3] = ["pass", "secret", "token"];
 const REDIS_SCHEMES: [&str; 5] = ["redis", "rediss", "valkey", "valkeys", "tcp"];
 
-/// A DNS name, parsed as a Service or as a Pod behind a Service.
+/// The Service, or the Pod behind a Service, that a DNS name such as `redis-0.redis.shop.svc` refers to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct ServiceHost {
     pub(crate) namespace: String,
@@ -17,7 +17,8 @@ pub(crate) struct ServiceHost {
     pub(crate) port: Option<u16>,
 }
 
-/// Returns the hosts that a line of configuration names, as a Pod in `namespace` resolves them.
+/// Returns the Services and Pods that a line of a client's configuration may name as hosts. A host name without a
+/// namespace is resolved in `namespace`.
 pub(crate) fn find_hosts_in_line(line: &str, namespace: &str) -> Vec<ServiceHost> {
     let line = line.to_ascii_lowercase();
     let names_hosts = HOST_WORDS.iter().any(|word| line.contains(word));
@@ -63,8 +64,8 @@ pub(super) fn find_proxy_upstreams(line: &str, namespace: &str) -> Vec<ServiceHo
             }
         }
     }
-    // Host names without a port are searched only if the line has no `HOST:PORT`, because a bare name beside one is
-    // just the proxy's alias for it.
+    // Host names without a port are searched only if the line has no `HOST:PORT`. In a proxy's `server redis1
+    // cache:6379`, for example, the bare name `redis1` is just an alias.
     if hosts.is_empty() { find_hosts_in_line(&line.replace(['{', '}'], " "), namespace) } else { hosts }
 }
 

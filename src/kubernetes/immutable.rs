@@ -140,7 +140,8 @@ fn find_conflict_with_default_rolling_update(old: &Value, new: &Value) -> Option
     if !has_default || is_written || !forbids_rolling_update(new_strategy) {
         return None;
     }
-    // A client-side apply replaces a Deployment's whole strategy, and removes a field that is null.
+    // Only a server-side apply keeps the default `rollingUpdate` in these cases: a client-side apply replaces a
+    // Deployment's whole strategy, and removes a field that the manifest sets to null.
     if is_deployment || new_strategy.get("rollingUpdate").is_some() {
         return Some(RefusedChange::new(field, RefusalCause::StoredDefaultOnServerSide));
     }
@@ -178,7 +179,7 @@ fn is_permitted_change_to_immutable_field(field: &str, changed_at: &Pointer, old
         CLAIM_SIZE => claim_storage_request(new) >= claim_storage_request(old),
         "/spec/clusterIP" if types.contains(&"ExternalName") => true,
         // An update may omit `clusterIP`, since the API server keeps the stored value. But a headless Service then
-        // stays headless, and so can't change to another type.
+        // stays headless, and so can't change to a type other than `ClusterIP`.
         "/spec/clusterIP" if text_at(new, field).is_empty() => {
             text_at(old, field) != "None" || matches!(text_at(new, "/spec/type"), "" | "ClusterIP")
         }
@@ -187,7 +188,8 @@ fn is_permitted_change_to_immutable_field(field: &str, changed_at: &Pointer, old
             let is_local = [old, new].iter().all(|service| service["spec"]["externalTrafficPolicy"] == "Local");
             types != ["LoadBalancer"; 2] || !is_local || json::at(new, field).is_none_or(Value::is_null)
         }
-        // The API server fills in `dataSource` and `dataSourceRef` from each other.
+        // A claim's update may omit `dataSource` or `dataSourceRef`, or copy the other's value, because the API server
+        // fills in each from the other.
         "/spec/dataSource" | "/spec/dataSourceRef" => {
             let source = json::at(new, field).unwrap_or(&Value::Null);
             source.is_null() || *source == old["spec"]["dataSource"] || *source == old["spec"]["dataSourceRef"]

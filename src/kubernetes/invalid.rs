@@ -9,7 +9,7 @@ use super::selector::selector_matches_labels;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FieldConflict {
     LabelsMismatchSelector,
-    /// The strategy at this JSON pointer has `rollingUpdate`, which its type forbids.
+    /// The update strategy at this JSON pointer has `rollingUpdate`, which its type (`Recreate` or `OnDelete`) forbids.
     RollingUpdateForbiddenByType(&'static str),
     ZeroSurgeAndUnavailable,
     MountWithoutVolume,

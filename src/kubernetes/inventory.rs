@@ -15,7 +15,7 @@ pub enum Seen<T> {
     Found(T),
     /// The look-up succeeded, and the object does not exist.
     Absent,
-    /// The look-up failed or was not made. The text describes the missing input.
+    /// The look-up failed or was not made. The text describes the missing input, such as "a list of pods in shop".
     Unknown(String),
 }
 

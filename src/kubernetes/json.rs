@@ -11,7 +11,7 @@ const MAX_LINEAR_SEARCH_KEYS: usize = 16;
 /// The estimated bytes of memory that one JSON value takes, not counting its string content.
 pub const NODE_BYTES: usize = 64;
 
-/// Returns the value at a JSON pointer (RFC 6901), like `Value::pointer` but faster.
+/// Returns the value at a JSON pointer (RFC 6901), like `Value::pointer` but faster; `None` if there is none.
 #[must_use]
 pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
     let mut current = tree;
@@ -45,7 +45,7 @@ fn measure_first_key_and_detect_escape(pointer: &str) -> (usize, bool) {
     (pointer.len() - rest.len(), escaped)
 }
 
-/// Returns the value under `key`, without hashing the key if the map is small.
+/// Returns the value under `key` in a JSON object, without hashing the key if the map is small; `None` if it is absent.
 #[must_use]
 pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
     if map.len() > MAX_LINEAR_SEARCH_KEYS {

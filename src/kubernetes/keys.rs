@@ -18,7 +18,7 @@ const PASSIVE_DOMAINS: [&str; 6] = [
     "plimsoll.dev/",
 ];
 
-/// The data keys of one ConfigMap or Secret.
+/// A ConfigMap or Secret, wrapped so that rules can ask which data keys it has without getting their values.
 pub(crate) struct ConfigMapOrSecretKeys<'a>(&'a Value);
 
 impl<'a> ConfigMapOrSecretKeys<'a> {

@@ -3,18 +3,18 @@
 
 use super::object::ObjectRef;
 
-/// A Kubernetes kind, with its API version, resource name and role.
+/// A Kubernetes kind, such as StatefulSet, with its API version, its plural resource name and its [`KindRole`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Kind {
     /// The kind's name, as in `kind: StatefulSet`.
     pub name: &'static str,
-    /// The API group and version that Plimsoll reads.
+    /// The kind's `apiVersion` in which Plimsoll reads its objects, such as `apps/v1`.
     pub api_version: &'static str,
     /// The plural resource name, as in the API server's URL paths.
     pub plural: &'static str,
     /// The short name that kubectl accepts, such as `sts`; empty if there is none.
     pub short: &'static str,
-    /// The relation of this kind's objects to a workload.
+    /// The category of the kind: for example, a StatefulSet is a `Workload` and a ConfigMap is `Configuration`.
     pub role: KindRole,
     /// True if the kind is namespaced, and false if it is cluster-scoped.
     pub namespaced: bool,
@@ -26,13 +26,14 @@ pub struct Kind {
     pub listed: bool,
 }
 
-/// The relation of a kind's objects to a workload.
+/// The category of a Kubernetes kind, such as workload (StatefulSet), configuration (ConfigMap) or policy
+/// (`RedisPolicy`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum KindRole {
     /// A workload or an operator's resource, which the admission webhook reviews.
     Workload,
-    /// An object between a workload and its Pods, such as a ReplicaSet. It is checked as a workload itself if nothing
-    /// controls it.
+    /// An object that a workload creates to manage its Pods, such as a Deployment's ReplicaSet. If it has no controller
+    /// of its own, it is checked as a workload.
     Controller,
     /// A record of the template from which a workload's Pods were created: a `ControllerRevision`.
     Revision,
@@ -121,7 +122,7 @@ static KINDS: &[Kind] = &[
     Kind::new("plimsoll.dev/v1alpha1", "RedisPolicyException", "redispolicyexceptions", KindRole::Policy),
 ];
 
-/// Hashes only the name, for speed: every look-up hashes a kind, and few kinds share a name.
+/// Hashes only the kind's name, for speed: every look-up hashes a kind, and few kinds share a name.
 impl std::hash::Hash for Kind {
     fn hash<H: std::hash::Hasher>(&self, state: &mut H) {
         self.name.hash(state);
@@ -129,7 +130,7 @@ impl std::hash::Hash for Kind {
 }
 
 impl Kind {
-    /// Argo's `Rollout`, which makes ReplicaSets as a Deployment does.
+    /// The kind `Rollout` of Argo Rollouts, which creates ReplicaSets as a Deployment does.
     pub(crate) const ROLLOUT: Self = Self::new_custom_workload("argoproj.io/v1alpha1", "Rollout", "rollouts", "ro");
 
     /// OpenShift's `DeploymentConfig`, which makes `ReplicationControllers`.
@@ -172,8 +173,8 @@ impl Kind {
     pub(crate) const PROMETHEUS_RULE: Self =
         Self::new_related_kind_listed_per_namespace("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules");
 
-    /// A pseudo-kind for looking up the clients of a Service. The list look-up passes the Service's `namespace/name` in
-    /// place of a namespace.
+    /// A pseudo-kind whose list contains the client workloads that connect to a Service. The look-up passes the
+    /// Service's `namespace/name` in place of a namespace.
     pub(crate) const CLIENTS: Self = Self::new("", "", "clients", KindRole::Surroundings);
 
     /// A pseudo-kind whose list contains the workloads of any kind that may run Redis. Only the file and audit doors
@@ -212,17 +213,19 @@ impl Kind {
         ..Self::new("node.k8s.io/v1", "RuntimeClass", "runtimeclasses", KindRole::Surroundings)
     };
 
-    /// `Report` of openreports.io, in which findings are stored. No rule reads it, so [`Kind::all`] omits it.
+    /// The kind `Report` of openreports.io, in which findings are stored. No rule reads it, so [`Kind::all`] omits it.
     pub const REPORT: Self = Self::new("openreports.io/v1alpha1", "Report", "reports", KindRole::Surroundings);
 
     /// `PolicyReport` of wgpolicyk8s.io, the predecessor of the `Report` of openreports.io.
     pub const POLICY_REPORT: Self =
         Self::new("wgpolicyk8s.io/v1alpha2", "PolicyReport", "policyreports", KindRole::Surroundings);
 
-    /// `Node`, whose memory is compared with the requests of Pods. No rule reads it, so [`Kind::all`] omits it.
+    /// The kind `Node`, whose memory is compared with the requests of Pods. No rule reads it, so [`Kind::all`] omits
+    /// it.
     pub const NODE: Self = Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
 
-    /// `Event`. `KINDS` omits it, because an audit reads only the Events of workloads that lack ready Pods.
+    /// The Kubernetes kind `Event`. The table `KINDS` omits it, because an audit reads only the Events of workloads
+    /// that lack ready Pods.
     pub(crate) const EVENT: Self = Self::new("v1", "Event", "events", KindRole::Surroundings);
 
     /// A pseudo-kind whose list contains a namespace's Pods, reduced to the fields needed to compute node memory usage.
@@ -305,8 +308,9 @@ impl Kind {
         Self::workloads().filter(|kind| kind.listed && kind.template == POD_TEMPLATE)
     }
 
-    /// Returns the API version that replaces one which Kubernetes 1.16 removed; `None` for any other version. Source:
-    /// kubernetes.io, "Deprecated API Migration Guide".
+    /// Returns the API version that replaces one which Kubernetes 1.16 removed, such as `apps/v1` for a Deployment of
+    /// `extensions/v1beta1`; `None` for any other version, or for an unknown kind. Source: kubernetes.io, "Deprecated
+    /// API Migration Guide".
     #[must_use]
     pub fn successor(api_version: &str, kind: &str) -> Option<&'static str> {
         if !matches!(api_version, "apps/v1beta1" | "apps/v1beta2" | "extensions/v1beta1") {
@@ -315,7 +319,7 @@ impl Kind {
         Self::find("apps", kind).map(|kind| kind.api_version)
     }
 
-    /// Finds a kind by its API group (empty for the core group) and its name.
+    /// Finds a kind by its API group (empty for the core group) and its name; `None` if Plimsoll doesn't know the kind.
     #[must_use]
     pub fn find(group: &str, name: &str) -> Option<&'static Self> {
         KINDS.iter().chain([&Self::RUNTIME_CLASS]).find(|kind| kind.name == name && kind.group() == group)

@@ -1,4 +1,5 @@
-//! An inventory that replaces or hides one object of another inventory, to show the state after a request.
+//! An inventory that replaces or hides one object of another inventory, to show the cluster as it would be after an
+//! admission request.
 
 use std::sync::Arc;
 

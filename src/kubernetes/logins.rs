@@ -6,12 +6,14 @@ use super::fields::{array_at, text_at};
 
 /// Lower-case substrings of the name of a setting that contains credentials.
 const LOGIN_WORDS: [&str; 7] = ["pass", "pwd", "auth", "secret", "token", "credential", "cert"];
-/// Substrings which indicate that a setting is for a system other than Redis, unless it also names Redis.
+/// Space-separated substrings which indicate that a client's setting, such as `POSTGRES_PASSWORD`, is for a system
+/// other than Redis, unless the setting also names Redis.
 const OTHER_SYSTEMS: &str = "postgres pgpass mysql maria mongo database db_ smtp mail aws s3 oauth oidc jwt ldap rabbit amqp \
                              admin api_key secret_key sentry";
 const REDIS_WORDS: [&str; 6] = ["redis", "valkey", "cache", "queue", "broker", "session"];
 
-/// Returns true if a variable, an option or a line of a file may contain Redis credentials.
+/// Returns true if a client's environment variable, command-line option or configuration line may contain Redis
+/// credentials.
 pub(super) fn may_contain_redis_credentials(lowercase_line: &str) -> bool {
     let name = if lowercase_line.starts_with('-') || lowercase_line.contains(" -") {
         lowercase_line

@@ -13,7 +13,8 @@ pub enum Lookup {
     Object(ObjectRef),
     /// A look-up of all objects of a kind in the given namespace.
     All(&'static Kind, String),
-    /// The Pods of a namespace that have these labels (sorted by key). The result may be truncated if there are many.
+    /// A look-up of the Pods in a namespace that have these labels (sorted by key). The result may be truncated if
+    /// there are many Pods.
     Pods(String, Vec<(String, String)>),
 }
 

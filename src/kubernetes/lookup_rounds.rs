@@ -3,8 +3,8 @@
 use super::lookup::Lookup;
 use super::snapshot::Snapshot;
 
-/// The maximum rounds of look-ups. Three fetch a workload, the objects that it refers to, and the objects that those
-/// refer to.
+/// The maximum rounds of look-ups in one evaluation. Three rounds fetch a workload, then the objects that it refers to,
+/// then the objects that those refer to.
 const MAX_ROUNDS: usize = 3;
 
 /// The number of look-up rounds that an evaluation may still make. Every door fetches the look-ups of a round together.

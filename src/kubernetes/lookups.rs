@@ -18,10 +18,11 @@ pub type LookupFuture<'a> = Pin<Box<dyn Future<Output = Seen<Vec<Arc<Value>>>> +
 
 /// A source of objects, such as the API server. Dropping a returned future cancels the look-up.
 pub trait Lookups: Send + Sync {
-    /// Performs a look-up. The result is never older than the call.
+    /// Fetches the objects that `lookup` asks for. The result is never older than the call.
     fn look(&self, lookup: Lookup) -> LookupFuture<'_>;
 
-    /// Performs a look-up like [`Lookups::look`], but may omit the list items that don't mention `_name`.
+    /// Performs a look-up like [`Lookups::look`], but may omit the listed objects that don't mention the text `_name`,
+    /// such as the name of a ConfigMap.
     fn look_naming(&self, lookup: Lookup, _name: &str) -> LookupFuture<'_> {
         self.look(lookup)
     }

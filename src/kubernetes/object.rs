@@ -8,13 +8,14 @@ use serde_json::Value;
 
 use super::json;
 
-/// The name of one object. `namespace` is empty for cluster-scoped objects, and if a manifest names none.
+/// The full name of a Kubernetes object: its API version, kind, namespace and name. `namespace` is empty for
+/// cluster-scoped objects, and if a manifest names none.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectRef {
-    /// Group and version, such as `apps/v1`.
+    /// The object's API group and version, such as `apps/v1`.
     pub api_version: String,
-    /// The kind, such as `StatefulSet`.
+    /// The object's Kubernetes kind, such as `StatefulSet`.
     pub kind: String,
     /// The namespace; empty if the object has none.
     pub namespace: String,

@@ -29,9 +29,9 @@ pub(crate) fn find_controller_owner(object: &Value) -> Option<ObjectRef> {
     Some(ObjectRef::new(text_at(owner, "/apiVersion"), text_at(owner, "/kind"), namespace, text_at(owner, "/name")))
 }
 
-/// Lists the workloads that an owner reference may stand for: the owner itself and, for a ReplicaSet or
-/// `ReplicationController`, the workloads whose names fit. The owner is also listed under the API version that Plimsoll
-/// reads, which may differ from the reference's.
+/// Lists the workloads that a Pod's or another object's owner reference may stand for: the owner itself and, for a
+/// ReplicaSet or `ReplicationController`, its possible parents by name, such as Deployment `cart` for `cart-59f8d7c9b`.
+/// The owner is also listed under the API version that Plimsoll reads, which may differ from the reference's.
 pub(crate) fn list_possible_owning_workloads(owner: &ObjectRef) -> Vec<ObjectRef> {
     let named = |kind: &Kind, name: &str| ObjectRef::new(kind.api_version, kind.name, &owner.namespace, name);
     let mut workloads = vec![owner.clone()];

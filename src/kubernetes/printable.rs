@@ -20,7 +20,7 @@ pub(crate) fn to_printable_lines(text: &str) -> String {
 
 /// Quotes an argument of a command that a message suggests, so that a shell takes it as one word.
 pub(crate) fn quote_for_shell(text: &str) -> String {
-    // Quoting fails only for NUL, which has already been replaced as unprintable.
+    // `try_quote` fails only for a NUL character, which `to_printable_line` has already replaced.
     shlex::try_quote(&to_printable_line(text)).unwrap_or_default().into_owned()
 }
 

@@ -16,8 +16,8 @@ const PROXY_WORDS: [&str; 6] = ["proxy", "envoy", "nutcracker", "predixy", "soca
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Proxy {
     pub(crate) pod_labels: Map<String, Value>,
-    /// The names of the Services that select the proxy's Pods. Empty until the code that reads the whole namespace
-    /// fills them in.
+    /// The names of the Services that select the proxy's Pods. The list is empty when the proxy is detected, and is
+    /// filled in once the whole namespace has been read.
     pub(crate) services: Vec<String>,
     /// The hosts that the proxy's configuration names.
     pub(crate) upstreams: BTreeSet<ServiceHost>,
@@ -35,7 +35,8 @@ impl Proxy {
         if !is_named && !has_redis_port {
             return None;
         }
-        // A manifest that was only partly parsed has no template labels, so the selector's labels are used.
+        // If a manifest was only partly parsed, its Pod template has no labels, so the selector's `matchLabels` stand
+        // in for the Pod's labels.
         let labels = json::at(template, "/metadata/labels").or(json::at(workload, "/spec/selector/matchLabels"));
         let pod_labels = labels?.as_object()?.clone();
         Some(Self { pod_labels, ..Self::default() })

@@ -5,10 +5,11 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-/// A Kubernetes quantity, exact to 10^-9. Beyond 2^63-1 whole units it is not exact and compares as the largest.
+/// A Kubernetes quantity such as `512Mi` or `100m`, exact to 10^-9. A value beyond 2^63-1 whole units is not exact, and
+/// compares as the largest quantity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Quantity {
-    /// The amount in units of 10^-9.
+    /// The quantity in billionths of a whole unit, such as a byte or a CPU core.
     nanos: i128,
 }
 
@@ -18,7 +19,8 @@ pub struct Quantity {
 pub struct BadQuantity;
 
 const NANO: i128 = 1_000_000_000;
-/// A number with more digits than this saturates to the largest quantity.
+/// The most digits before the decimal point of a quantity with a binary suffix. A longer number saturates to the
+/// largest quantity.
 const MAX_DIGITS: usize = 30;
 const MAX_TEXT_BYTES: usize = 128;
 
@@ -131,7 +133,8 @@ impl UnitScale {
                 if fraction_digits.is_empty() {
                     return units; // Most quantities have no fraction, and the code below is slow.
                 }
-                // Digits after the 27th are dropped: even in exbibytes they amount to about 10^-9 bytes or less.
+                // Fraction digits after the 27th are dropped: even in exbibytes they amount to about 10^-9 bytes or
+                // less.
                 let kept: String = fraction_digits.chars().take(27).collect();
                 let numerator = kept.parse::<i128>().unwrap_or(0);
                 let denominator = 10i128.pow(u32::try_from(kept.len()).unwrap_or(0));
@@ -156,7 +159,8 @@ fn multiply_fraction_into_billionths_rounding_up(numerator: i128, factor: i128, 
     let scaled_whole = numerator / denominator;
     let mut rest = numerator % denominator;
     let mut result = scaled_whole.saturating_mul(factor).saturating_mul(NANO);
-    // This is a long multiplication by `factor * 10^9`, one bit of the multiplier at a time.
+    // The loop below computes `rest * factor * 10^9 / denominator` by long multiplication, one bit of the multiplier at
+    // a time.
     let multiplier = factor.saturating_mul(NANO);
     let mut quotient = 0i128;
     let mut remainder = 0i128;

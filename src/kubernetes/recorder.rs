@@ -35,8 +35,8 @@ impl<'a> LookupRecorder<'a> {
         Self { inventory, recording: RefCell::default() }
     }
 
-    /// Returns an object only if the inventory already has it. The look-up is recorded as optional, so no door fetches
-    /// it.
+    /// Returns an object if the inventory already has it, and otherwise `None`. The look-up is recorded as optional, so
+    /// no door fetches the object.
     pub(crate) fn get_object_without_requesting_fetch(&self, object: ObjectRef) -> Option<&'a Value> {
         let lookup = Lookup::Object(object);
         self.record_lookup(&lookup, false);

@@ -64,12 +64,13 @@ impl Snapshot {
         self.budget = Some(budget);
     }
 
-    /// Records one object under its own name.
+    /// Stores `object` as the result of the look-up by its name.
     pub fn insert_object(&mut self, object: Arc<Value>) {
         self.insert(Lookup::Object(ObjectRef::of(&object)), Seen::Found(vec![object]));
     }
 
-    /// Splits a namespace's list of workloads by kind, and records it as the result of listing each workload kind.
+    /// Splits `seen`, a namespace's workloads of mixed kinds, by kind, and stores each part as the result of listing
+    /// that kind. An absent or unknown result is stored for every workload kind.
     pub fn insert_workloads(&mut self, namespace: &str, seen: &Seen<Vec<Arc<Value>>>) {
         for kind in Kind::with_template() {
             let lookup = Lookup::All(kind, namespace.to_owned());

@@ -4,7 +4,8 @@
 use memchr::memchr2;
 use serde_json::Value;
 
-/// A `Vec` starts with capacity for four elements, and then doubles.
+/// The number of entries assumed for a newly opened JSON list or map: a `Vec` starts with capacity for four, and then
+/// doubles.
 const INITIAL_CAPACITY: usize = 4;
 /// The bytes of one map entry: the value, the key, the key's hash and a slot in the index, which is at most half full.
 const ENTRY_BYTES: usize = size_of::<Value>() + size_of::<String>() + 4 * size_of::<usize>();

@@ -1,4 +1,5 @@
-//! Defines the actions for a finding, and the modes that cap them.
+//! Defines the actions for a finding, such as `warn` or `deny`, and the modes (`observe`, `warn`, `enforce`) that cap
+//! them.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -11,7 +12,7 @@ use crate::rules::Strongest;
 pub enum Action {
     /// The finding is ignored and not reported.
     Off,
-    /// The finding is only reported.
+    /// The finding is reported, but causes no admission warning, patch or denial.
     Audit,
     /// The finding is returned to the user as an admission warning, and the request is allowed.
     Warn,
@@ -69,7 +70,7 @@ impl Mode {
         }
     }
 
-    /// Returns the strongest action that this mode allows.
+    /// Returns the strongest action that this mode allows, such as `Audit` in `observe` mode.
     #[must_use]
     pub fn cap(self) -> Action {
         match self {

@@ -14,13 +14,15 @@ const BASELINE: &str = "baseline";
 /// The `cache` profile evicts keys, so a policy never inherits it from the installation and must name it.
 const CACHE: &str = "cache";
 
-/// The installation's settings, which apply to workloads that no policy matches.
+/// The settings with which Plimsoll was installed, such as `--profile` and `--ruleset`. They apply to workloads that no
+/// policy matches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct InstallationDefaults {
     pub(crate) profile: String,
     pub(crate) ruleset: Option<Ruleset>,
     pub(crate) write_to: FixDestination,
-    /// The aliases of private images, which apply under every policy.
+    /// The mappings from private images to the public images that they behave as (`--image-like`). They apply under
+    /// every policy.
     pub(crate) images: Vec<ImageAlias>,
     /// The namespace whose exceptions every policy honours; `None` if each policy honours only the namespaces that it
     /// lists.
@@ -70,7 +72,7 @@ impl InstallationDefaults {
 
     /// Returns the `RedisPolicy` with unset `extends`, `ruleset` and `writeTo` inherited from these defaults.
     pub(super) fn fill_inherited_fields<'a>(&self, policy: &'a Value) -> Cow<'a, Value> {
-        // A `spec` that is not a mapping is left as it is, so that loading reports it.
+        // A policy's `spec` that is not a mapping is left unchanged, so that parsing the policy reports the error.
         if !should_policies_inherit_install_defaults(self.ruleset) || !policy["spec"].is_object() {
             return Cow::Borrowed(policy);
         }
@@ -88,8 +90,8 @@ impl InstallationDefaults {
         Cow::Owned(policy)
     }
 
-    /// Returns a warning for each field in which a `RedisPolicy` is less strict than these defaults. An explicit value
-    /// in a policy with a `match` is taken as intended.
+    /// Returns a warning for each field in which a `RedisPolicy` is less strict than these defaults. A value that a
+    /// policy with a `match` sets explicitly is taken as intended, and gets no warning.
     pub(crate) fn warn_if_policy_is_less_strict(&self, policy: &Value) -> Vec<Diagnostic> {
         let declared_spec = &policy["spec"];
         let mut warnings = Vec::new();

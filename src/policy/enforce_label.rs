@@ -1,4 +1,4 @@
-//! The labels that choose a namespace's mode.
+//! The namespace labels that switch the webhook off in a namespace, or put the namespace in `enforce` mode.
 
 use std::fmt;
 use std::str::FromStr;

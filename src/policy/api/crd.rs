@@ -14,9 +14,9 @@ use super::schema::{API_VERSION, EXCEPTION, GROUP, KEY_NOUN_KEYWORD, POLICY, Raw
 /// description.
 const ENUM_DESCRIPTIONS: &str = "x-plimsoll-words";
 
-/// The schema of a policy's `spec`.
+/// The JSON Schema of a `RedisPolicy`'s `spec`.
 pub(crate) static POLICY_SPEC: LazyLock<Value> = LazyLock::new(generate_schema::<RawSpec>);
-/// The schema of an exception's `spec`.
+/// The JSON Schema of a `RedisPolicyException`'s `spec`.
 pub(crate) static EXCEPTION_SPEC: LazyLock<Value> = LazyLock::new(generate_schema::<RawException>);
 
 /// Returns the CRDs of `RedisPolicy` and `RedisPolicyException`, each with the name of its file.
@@ -67,7 +67,7 @@ struct KindDefinition<'a> {
     short: &'a str,
     scope: &'a str,
     spec: &'a Value,
-    /// The schemas of the kind's status fields other than `conditions`.
+    /// The JSON Schemas of the custom resource's status fields other than `conditions`, by field name.
     status: Value,
     columns: Value,
 }
@@ -110,7 +110,7 @@ impl KindDefinition<'_> {
 
 fn build_printer_column(name: &str, column_type: &str, json_path: &str, priority: u8) -> Value {
     let mut column = json!({"name": name, "type": column_type, "jsonPath": json_path});
-    // The API server drops a priority of 0, and Argo CD would report that as drift.
+    // A printer column's priority of 0 is omitted, because the API server drops it and Argo CD would report drift.
     if priority > 0 {
         column["priority"] = json!(priority);
     }
@@ -267,7 +267,8 @@ fn to_structural_schema(schema: &Value) -> Value {
             "additionalProperties" if value.is_object() => {
                 drop(result.insert(key.clone(), to_structural_schema(value)));
             }
-            // Unknown keys are preserved, so that Plimsoll can report a misspelt name and suggest the nearest match.
+            // The CRD makes the API server keep unknown keys, such as a misspelt rule id, so that Plimsoll can report
+            // them and suggest the nearest match.
             KEY_NOUN_KEYWORD => drop(result.insert(UNTYPED.to_owned(), true.into())),
             "exclusiveMinimum" => {
                 result.insert("minimum".to_owned(), value.clone());

@@ -70,7 +70,8 @@ pub(crate) fn find_duplicate_exception_error<'a>(
 fn validate_workload_reference(workload: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
     let mut refuse = |field: &str, message: String| errors.push(Diagnostic::new(at.key(field), message));
     let kind = &workload.kind;
-    // Several projects define a kind `Redis` or `Rollout`, so a custom kind from another API group is not an error.
+    // Several projects define a kind `Redis` or `Rollout`, so an exception may name such a kind in an API group that
+    // Plimsoll doesn't know.
     let is_other_project = |known: &Kind| {
         known.is_defined_by_crd()
             && !known.is_of(&workload.api_version)

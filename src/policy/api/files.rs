@@ -25,7 +25,7 @@ pub(crate) struct LoadedPolicyFiles {
     pub(crate) notes: Vec<Diagnostic>,
 }
 
-/// Reads all policies and exceptions from `files`, each of which is a file name for messages and the file's text.
+/// Reads all policies and exceptions from files, each given as its name (for messages) and its text.
 pub(crate) fn load_policy_files(
     defaults: &InstallationDefaults,
     file_names_and_texts: &[(String, String)],
@@ -56,8 +56,8 @@ impl LoadedPolicyFiles {
     ) -> Vec<Diagnostic> {
         let mut errors = document.tag_diagnostics.clone();
         let misread: Vec<Path> = errors.iter().map(|error| error.path.clone()).collect();
-        // If a value already has an error about its YAML tag, further errors at the same path only follow from that and
-        // are dropped.
+        // If a value already has an error about its YAML tag (a `!…` prefix), other errors at the same path are mere
+        // consequences and are dropped.
         let object_errors = self.add_policy_or_exception_and_return_errors(defaults, &document.value).into_iter();
         errors.extend(object_errors.filter(|error| !misread.contains(&error.path.split_character_offset().0)));
         let errors = document.add_spans_and_sort_diagnostics(errors);

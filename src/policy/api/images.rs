@@ -48,7 +48,7 @@ impl ImageAlias {
         })
     }
 
-    /// Returns the alias if it is valid, and otherwise the message of its first error.
+    /// Returns this image alias if its pattern and its public image are valid, and otherwise the first error's message.
     pub(crate) fn into_validated(self) -> Result<Self, String> {
         let pattern_error =
             self.find_pattern_error().map(|error| format!("`{}`: {error}", self.pattern.escape_debug()));

@@ -19,7 +19,7 @@ use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
 use crate::rules::{self, Derivation, RuleInfo, Ruleset, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_did_you_mean_or_choices};
 
-/// Loads a shipped profile, and limits the actions of the rules that are newer than `ruleset`.
+/// Loads a shipped profile, such as `baseline`, and caps the actions of the rules that are newer than `ruleset`.
 pub(crate) fn load_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Diagnostics> {
     let mut policy = load_profile_without_limiting_newer_rules(name)?;
     policy.cap_actions_of_rules_newer_than(ruleset, &[]);
@@ -74,7 +74,8 @@ pub(crate) fn parse_policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
 /// Errors go to `diagnostics`; `None` if they prevent building it.
 fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>) -> Option<Policy> {
     let is_profile = base.is_some();
-    // Shipped profiles skip validation, because building the schema takes longer than most runs. A test validates them.
+    // Shipped profiles skip schema validation, because building the schema takes longer than most runs of the CLI. A
+    // test validates the profiles instead.
     let schema = if is_profile { &Value::Null } else { &*POLICY_SPEC };
     let spec: RawSpec = validate_and_parse_spec(object, schema, diagnostics)?;
     let at = Path::root("spec");
@@ -229,8 +230,8 @@ fn validate_exempt_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diag
     }
 }
 
-/// Applies one entry of `spec.rules` to the policy; unset fields keep the profile's values. An `action` applies to all
-/// severities except those that the entry lists.
+/// Applies one entry of `spec.rules` to the policy, and returns the entry's errors. Unset fields keep the profile's
+/// values. An `action` applies to all severities except those under the entry's `severities`.
 fn apply_rule_setting_and_return_errors(
     policy: &mut Policy,
     rule_definition: &rules::Entry,
@@ -275,8 +276,8 @@ fn apply_rule_setting_and_return_errors(
     diagnostics
 }
 
-/// Pairs an action with the action for findings that stay unfixed. For `mutate` that is `otherwise`, else `fallback`;
-/// for any other action it is the action itself.
+/// Pairs an action with the action for findings that stay unfixed. For `mutate`, unfixed findings get `otherwise`, or
+/// `fallback` if that is `None`. For any other action, they get the action itself.
 fn pair_action_with_action_for_unfixed_findings(
     action: Action,
     otherwise: Option<Action>,

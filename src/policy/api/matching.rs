@@ -27,7 +27,8 @@ pub struct Target {
 }
 
 impl Target {
-    /// Returns the labels of the target's namespace. An unknown namespace gets only `kubernetes.io/metadata.name`.
+    /// Returns the labels of the target's namespace. A namespace that `labels_by_namespace` lacks gets only the label
+    /// `kubernetes.io/metadata.name`.
     pub(crate) fn namespace_labels<'a>(&self, labels_by_namespace: &'a BTreeMap<String, Labels>) -> Cow<'a, Labels> {
         match labels_by_namespace.get(&self.namespace) {
             Some(labels) => Cow::Borrowed(labels),
@@ -40,7 +41,7 @@ impl Target {
         labels_by_namespace.contains_key(&self.namespace)
     }
 
-    /// Creates the target for a workload; `object` is the manifest that the workload was read from.
+    /// Creates the input for selecting a workload's policy; `object` is the manifest that the workload was read from.
     #[must_use]
     pub fn workload(workload: &Workload, object: &Value) -> Self {
         let known = (labels_of(object), workload.flavour, workload.topology);
@@ -174,7 +175,8 @@ impl PolicyLabelSelector {
             })
     }
 
-    /// Returns true if a label in this selector's `matchLabels` violates `other`, so that no object can match both.
+    /// Returns true if `other_selector` rejects a label that this selector's `matchLabels` requires, so that no object
+    /// can match both.
     fn requires_label_rejected_by(&self, other_selector: &Self) -> bool {
         self.match_labels.iter().any(|(key, value)| {
             let mut conditions = other_selector.match_expressions.iter().filter(|requirement| requirement.key == *key);
@@ -211,12 +213,13 @@ impl RawMatch {
             && self.matches_workload_labels_flavour_and_topology(target)
     }
 
-    /// Returns true if `target` meets the conditions on the namespace's name and labels.
+    /// Returns true if `target` meets `namespaces` and `namespaceSelector` of this `spec.match`; other conditions are
+    /// ignored.
     pub(crate) fn matches_namespace_name_and_labels(&self, target: &Target, namespace_labels: &Labels) -> bool {
         self.matches_namespace_name(target) && self.namespace_selector.matches_labels(namespace_labels)
     }
 
-    /// Returns true if `target` meets all conditions except `namespaceSelector`.
+    /// Returns true if `target` meets all conditions of this `spec.match` except `namespaceSelector`.
     pub(crate) fn matches_ignoring_namespace_selector(&self, target: &Target) -> bool {
         self.matches_namespace_name(target) && self.matches_workload_labels_flavour_and_topology(target)
     }
@@ -248,7 +251,8 @@ impl RawMatch {
         intersect_with_empty_as_all(&self.namespaces, &other_match.namespaces)
     }
 
-    /// Returns true if there is a condition on the flavour or topology, which needs the workload's model.
+    /// Returns true if this `spec.match` has `flavours` or `topologies`, which can't be checked without the workload's
+    /// model.
     pub(crate) fn has_flavour_or_topology_condition(&self) -> bool {
         !self.flavours.is_empty() || !self.topologies.is_empty()
     }

@@ -44,7 +44,7 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
 }
 
 impl<T> Typed<T> {
-    /// Adds the file name and the source spans to these diagnostics.
+    /// Returns `errors` sorted, each with the name of this YAML file and the line and column of its field.
     #[must_use]
     pub fn with_spans(&self, errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
         self.document.add_spans_and_sort_diagnostics(errors)

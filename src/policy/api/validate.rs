@@ -231,7 +231,8 @@ fn read_string_array<'a>(schema: &'a Value, keyword: &str) -> impl Iterator<Item
 /// Removes the fields at `invalid_paths`, so that the rest of `value` can still be deserialized.
 pub(crate) fn remove_invalid_fields(mut value: Value, invalid_paths: impl Iterator<Item = Path>) -> Value {
     for path in invalid_paths {
-        // An invalid list item removes its whole list, because removing only the item would shift the others' indices.
+        // If a list item is invalid, its whole list is removed, because removing only the item would shift the indices
+        // of the others.
         let last_key_index = path.segments().iter().rposition(|segment| matches!(segment, Segment::Key(_)));
         let Some((Segment::Key(last), parents)) = last_key_index
             .and_then(|last_key_index| path.segments().get(..=last_key_index))

@@ -103,7 +103,8 @@ pub(crate) fn compile_custom_rules(
             CelExpression::compile_condition(&LANGUAGE, &raw.expression),
             diagnostics,
         );
-        // The message expression is type-checked against the condition, so an invalid condition leaves it unchecked.
+        // If a rule's `expression` doesn't compile, its `messageExpression` is skipped, because that is type-checked
+        // against the `expression`.
         let Some(expression) = expression else { continue };
         let message =
             raw.message_expression.as_ref().map(|text| CelExpression::compile_message(&LANGUAGE, text, &expression));
@@ -205,7 +206,7 @@ impl CustomRule {
         workload: &Workload,
     ) {
         if workload.runs_dragonfly_and_no_redis() {
-            return; // Custom rules are written for Redis' model.
+            return; // A workload with only Dragonfly is skipped, because custom rules are written for Redis' model.
         }
         match self.expression.evaluate_to_bool(context) {
             Ok(true) => {}
@@ -228,8 +229,8 @@ impl CustomRule {
         Finding::new(identity, self.severity, workload.place(Pointer::root()), message)
     }
 
-    /// Builds the `unknown-fact` finding for a failed evaluation. Its `needs` are those of the unknown facts that the
-    /// expression reads, or else describe the error.
+    /// Builds the `unknown-fact` finding for a custom rule whose expression failed. The finding's `needs` lists the
+    /// missing inputs of the unknown facts that the expression reads, or else describes the error.
     fn build_unknown_fact_finding(&self, workload: &Workload, error: &EvalError) -> Finding {
         let unknown_facts = workload.unknown.iter().filter(|unknown| self.expression.reads_fact(unknown.fact.field()));
         let mut needs: Vec<Needs> = unknown_facts.map(|unknown| unknown.needs.clone()).collect();
@@ -284,7 +285,8 @@ impl CustomRuleInput {
         self
     }
 
-    /// Adds the `servers` count, but only if a rule reads it, because counting has to read other workloads.
+    /// Adds the CEL field `workload.servers`, the number of Redis servers, but only if a rule reads it, because
+    /// counting has to read other workloads.
     pub(crate) fn with_server_count_if_any_rule_reads_it(mut self, scene: &Scene, rules: &[CustomRule]) -> Self {
         if !rules.iter().any(CustomRule::reads_server_count) {
             return self;
@@ -319,7 +321,7 @@ fn read_directive_as_json(workload: &Workload, directive_name: &str) -> Value {
         workload.servers().chain(workload.redis_containers()).find_map(|container| container.config.as_ref());
     match container.map(|config| config.directive(directive_name)) {
         Some(Fact::Set(setting)) => setting.value.into(),
-        // A misspelt name must not pass as unset.
+        // Only a known directive is null when unset. A misspelt name must not pass as unset, and so counts as unknown.
         Some(Fact::Unset) if Config::is_known_directive_name(directive_name) => Value::Null,
         Some(Fact::Unset | Fact::Unknown(_)) | None => false.into(),
     }

@@ -55,7 +55,8 @@ pub(super) const VERSION: &[SchemaField] = &[
     nullable_field("patch", FieldType::Int, "has(workload.version.patch)"),
 ];
 
-/// Adds to `model` the labels of the object and of its Pod template, and their annotations with `annotation_keys`.
+/// Adds to `model` all labels of the object and of its Pod template, and those of their annotations whose keys are in
+/// `annotation_keys`.
 pub(super) fn add_labels_and_annotations(
     model: &mut Map<String, Value>,
     workload: &Workload,

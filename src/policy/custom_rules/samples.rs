@@ -68,7 +68,7 @@ pub(crate) fn build_sample_model_with_every_field_set() -> Value {
     })
 }
 
-/// Builds a sample model in which every nullable field is null.
+/// Builds a sample workload model that omits every optional field, so that CEL reads those fields as null.
 pub(crate) fn build_sample_model_without_optional_fields() -> Value {
     json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet", "namespace": "", "name": "cache",

@@ -36,9 +36,9 @@ const MAX_NAMES_IN_HINT: usize = 36;
 const LONG_TEXT_BYTES: u64 = 1024;
 const MAX_ARGUMENT_BYTES: u64 = 4096;
 const MAX_ARGUMENTS: u64 = 64;
-/// The maximum length that a list of containers may have in a CEL expression; more than any real Pod has.
+/// The maximum length of `workload.containers` and similar lists in CEL; more containers than any real Pod has.
 const MAX_CONTAINERS: u64 = 64;
-/// The maximum length of a list of access modes. Kubernetes has four.
+/// The maximum length of a PersistentVolumeClaim's list of access modes in CEL. Kubernetes has four modes.
 const MAX_ACCESS_MODES: u64 = 8;
 
 /// Parses and formats Kubernetes quantities, such as `512Mi`, for the CEL functions `quantity` and `formatQuantity`.
