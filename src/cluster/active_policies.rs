@@ -16,7 +16,8 @@ pub(crate) struct PolicyWatchSnapshot {
     /// The policies and the exceptions, in that order; `None` if they are not watched.
     pub(crate) policies_and_exceptions: Option<[Vec<Arc<Value>>; 2]>,
     pub(crate) namespaces: BTreeMap<String, Labels>,
-    /// The watch errors because of which this snapshot may be stale.
+    /// The errors of the watches of policies, exceptions, namespaces and quotas. If there is any, this snapshot may be
+    /// stale.
     pub(crate) watch_errors: Vec<String>,
 }
 
@@ -52,8 +53,8 @@ pub(crate) struct ActivePolicies {
     /// The `RedisPolicy` objects from the last time that all of them were valid; `None` if they never were.
     last_good: Option<Vec<Arc<Value>>>,
     pub(crate) counts: PolicyCounts,
-    /// True if a namespace's mode label that has no effect is logged. Only the webhook sets this, because only it knows
-    /// which label turns on `enforce`.
+    /// True if a warning is logged for each namespace whose label `plimsoll.dev/mode` has no effect. False in the
+    /// audit, because only the webhook is configured with the label that turns on `enforce`.
     pub(crate) checks_labels: bool,
     logged: LoggedPolicyState,
 }
@@ -64,7 +65,7 @@ struct LoggedPolicyState {
     names: Vec<String>,
     refused: Vec<String>,
     watch_errors: Vec<String>,
-    /// For each namespace whose mode label has no effect, the reason.
+    /// The reason why a namespace's label `plimsoll.dev/mode` has no effect, keyed by the namespace's name.
     ineffective_mode_labels: BTreeMap<String, String>,
 }
 
@@ -94,7 +95,8 @@ impl ActivePolicies {
         let (built, refused) = snapshot.build_policy_set(&self.base, policies, exceptions);
         let is_refused = |object: &Arc<Value>| refused.iter().any(|refused| refused.object == ObjectRef::of(object));
         let is_good = !policies.iter().any(is_refused);
-        // Until a fully valid set has been seen, the valid policies of this set apply.
+        // If any policy is invalid, the last fully valid set stays in force. If there was no such set yet, only the
+        // invalid policies are left out.
         let (set, used) = match &self.last_good {
             Some(good) if !is_good => (snapshot.build_policy_set(&self.base, good, exceptions).0, good.clone()),
             _ => (built, policies.iter().filter(|object| !is_refused(object)).map(Arc::clone).collect()),

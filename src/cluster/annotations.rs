@@ -7,9 +7,10 @@ use super::dry_run::DryRunError;
 use super::lists::{ClusterReader, ReadError};
 use crate::kubernetes::{Kind, ObjectRef};
 
-/// The field manager of annotation patches. A separate manager makes the annotations survive a server-side apply.
+/// The field manager of the annotation patches of `plimsoll adopt`. A separate manager makes the annotations survive a
+/// server-side apply.
 const FIELD_MANAGER: &str = "plimsoll-adopt";
-/// The maximum number of attempts to patch an object whose status keeps changing.
+/// The maximum number of attempts to patch a workload's annotations, if updates of its status keep causing conflicts.
 const MAX_ATTEMPTS: usize = 3;
 
 /// Writes annotations through the client of a `ClusterReader`.

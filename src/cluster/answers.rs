@@ -18,7 +18,8 @@ use super::paths::BuiltRequest;
 const MAX_CONCURRENT_LOOKUPS: usize = 12;
 /// The maximum number of concurrent look-ups in one namespace.
 const MAX_LOOKUPS_PER_NAMESPACE: usize = 8;
-/// The number of bytes that a look-up may read before it needs the single permit for large responses.
+/// The number of bytes after which a look-up counts as large, and has to wait until no other large look-up is being
+/// read.
 const SMALL_LOOKUP_BYTES: usize = 256 << 10;
 /// The maximum size of one response, in bytes. Large responses are read one at a time, because each takes three times
 /// its size until it is parsed.
@@ -49,7 +50,8 @@ pub(super) enum LookupResponseError {
     Forbidden,
     /// The response exceeds the size limit.
     TooLarge,
-    /// Any other failure, with the text that tells the user which input is missing.
+    /// The look-up failed for another reason, such as an unreachable API server. The text is shown to the user as the
+    /// missing input.
     Other(String),
 }
 

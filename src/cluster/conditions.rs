@@ -32,7 +32,8 @@ pub(crate) struct StatusCondition {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PolicyObjectStatus {
     conditions: [StatusCondition; 2],
-    /// The policy's effective mode, capped by `--mode`; `None` unless the object is a policy in force.
+    /// The policy's effective mode, such as `warn`, which is at most the global `--mode`; `None` for an exception, or a
+    /// policy that is not in force.
     mode: Option<Mode>,
 }
 

@@ -12,13 +12,14 @@ use crate::kubernetes::{Kind, ObjectRef, parse_json_without_managed_fields};
 /// The field manager of the audit's dry runs. The webhook uses it to distinguish them from a user's dry runs.
 pub(crate) const AUDIT_MANAGER: &str = "plimsoll-audit-dry-run";
 
-/// The suffix of the API server's message for an immutable field. It follows the quoted value.
+/// The suffix of the API server's error message for an immutable field. In the message, this suffix follows the field's
+/// quoted value.
 const IMMUTABLE_SUFFIX: &str = "field is immutable";
 
 /// The reason why a patch did not pass its dry run.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DryRunError {
-    /// The object's kind is unknown, or its name is invalid.
+    /// The object can't be patched, because Plimsoll does not support its kind, or its name is invalid.
     #[error("{0} can't be patched")]
     NotPatchable(ObjectRef),
     /// The API server refused the patch. The message quotes no field value.

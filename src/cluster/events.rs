@@ -1,5 +1,5 @@
-//! Writes Kubernetes Events. An Event's name is derived from its subject, so the API server stores it only once, even
-//! if several replicas write it.
+//! Writes Kubernetes Events. An Event's name is derived from the object that it is about and a deduplication key, so
+//! the API server stores it only once, even if several replicas of Plimsoll write it.
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;
@@ -27,7 +27,7 @@ pub(crate) struct EventKind {
     pub(crate) event_type: &'static str,
 }
 
-/// An Event that is not written yet.
+/// A Kubernetes Event that is built, but not yet sent to the API server.
 #[derive(Debug)]
 pub(crate) struct NewEvent {
     kind: &'static EventKind,

@@ -49,7 +49,8 @@ impl FairSemaphore {
         Some(FairPermit { _global: global_permit, _namespace: namespace_permit })
     }
 
-    /// Takes permits without waiting; `None` if too few are free.
+    /// Takes `permits` permits for `namespace` without waiting; `None` if too few are free, in the namespace's share or
+    /// overall.
     pub(crate) fn try_acquire(&self, namespace: &str, permits: usize) -> Option<FairPermit> {
         let permits = u32::try_from(permits).ok()?;
         let namespace_permit =

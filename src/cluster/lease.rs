@@ -28,7 +28,8 @@ pub(crate) struct Lease {
     name: String,
     /// This replica's `holderIdentity`.
     identity: String,
-    /// The `resourceVersion` of the Lease while another replica leads, and the time when that version was first seen.
+    /// The `resourceVersion` of the Lease while another replica leads, and the time when this replica first saw that
+    /// version; `None` until it has seen another leader.
     seen: Option<(String, Instant)>,
     owner: Option<OwnerReference>,
 }

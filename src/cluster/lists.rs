@@ -92,7 +92,7 @@ impl ClusterReader {
         Self { client, timeout }
     }
 
-    /// Gets one object by namespace and name.
+    /// Gets one object of `kind` from the API server, by namespace and name.
     ///
     /// # Errors
     /// Fails if the object does not exist, or can't be read.
@@ -178,8 +178,8 @@ impl ClusterReader {
         }
     }
 
-    /// Returns true if API discovery shows that the cluster does not serve this optional kind. Discovery needs no RBAC
-    /// rule, whereas a list without one is forbidden whether or not the kind exists.
+    /// Returns true if `kind` is a custom resource that API discovery shows to be not installed. Discovery needs no
+    /// RBAC rule, whereas a list without such a rule is forbidden whether or not the kind exists.
     pub(crate) async fn is_optional_kind_not_installed(&self, kind: &Kind) -> bool {
         if !kind.is_defined_by_crd() {
             return false;

@@ -1,4 +1,5 @@
-//! The optional kinds whose list the API server has just answered with 404, which means that they are not installed.
+//! Remembers the custom resource kinds whose list the API server has just answered with 404, which means that their
+//! CRDs are not installed.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};

@@ -17,7 +17,7 @@ use crate::kubernetes::{Kind, Seen};
 /// The number of nodes per page of the initial list. It is small, because each node lists up to fifty images.
 const PAGE_ITEMS: u32 = 50;
 
-/// A watch of the size, labels and taints of all nodes.
+/// A watch of the capacity, labels and taints of all Kubernetes nodes.
 pub(crate) struct NodeWatch {
     nodes: Receiver<KindWatchState<Arc<Value>>>,
     /// The watch task, which is aborted on drop.

@@ -23,7 +23,7 @@ const RETRY_DELAYS: (Duration, Duration) = (Duration::from_millis(250), Duration
 pub(crate) struct KindWatchState<T> {
     /// The objects by namespace and name; `None` until the first list has completed.
     pub(crate) objects: Option<Arc<BTreeMap<(String, String), T>>>,
-    /// The error of the watch, because of which `objects` may be stale.
+    /// The error with which the watch currently fails, so that `objects` may be stale; `None` if there is no error.
     pub(crate) watch_error: Option<String>,
     /// The HTTP status with which the API server refused the list or watch, such as 404 for a kind that is not
     /// installed; `None` if it did not refuse.

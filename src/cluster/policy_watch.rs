@@ -42,7 +42,8 @@ pub struct PolicyWatch {
     /// The watches of the policies and of the exceptions; `None` if the policies come from files.
     policies_and_exceptions: Option<(ObjectsReceiver, ObjectsReceiver)>,
     namespaces: Receiver<KindWatchState<Labels>>,
-    /// The watch of resource quotas. It is kept here only to report its errors, because a quota is not a policy.
+    /// The watch of ResourceQuotas, kept here only to report its errors, because a quota is not a policy; `None` if no
+    /// such watch was attached.
     quotas: Option<Arc<QuotaWatch>>,
     /// The background tasks, which are aborted when this struct is dropped.
     tasks: JoinSet<()>,
@@ -74,7 +75,8 @@ impl PolicyWatch {
             Some(namespace.labels().clone())
         }));
         let mut watch = Self { client, base_policies, policies_and_exceptions, namespaces, quotas: None, tasks };
-        // After the timeout, the kinds that are not listed yet are still watched in the background.
+        // Startup waits at most `START_TIMEOUT` for the first lists. Kinds that are not listed by then are still
+        // watched in the background.
         let _ = timeout(START_TIMEOUT, watch.wait_until_first_lists_complete_or_fail()).await;
         watch
     }

@@ -13,9 +13,9 @@ use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 
 use super::lists::{ClusterReader, ReadError, format_root_cause};
 
-/// The time that a node gets to close a finished port-forward.
+/// The time that a Kubernetes node gets to close a finished port-forward, before the forwarding task is aborted.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum number of characters that are shown of the node's error message.
+/// The maximum number of characters that are shown of a Kubernetes node's error message about a failed port-forward.
 const MAX_ERROR_CHARS: usize = 300;
 
 /// A port-forward to a Pod. The node connects to the port only after the API server has accepted the request, and

@@ -17,7 +17,8 @@ const DAY: i64 = 24 * 60 * 60;
 pub struct Exception {
     /// The exception's `metadata.name`.
     pub name: String,
-    /// The exception's namespace. An exception applies only if a policy lists this namespace.
+    /// The exception's namespace. An exception applies only if a policy lists this namespace under
+    /// `spec.exceptions.namespaces`.
     pub namespace: String,
     /// The workload whose findings are waived.
     pub workload: ObjectRef,
@@ -54,8 +55,8 @@ impl Exception {
             || has_name_generated_by_workload(workload, &self.workload)
     }
 
-    /// Returns the earlier of `expires` and `max_days` after creation. An exception from a file counts as created
-    /// `now`.
+    /// Returns the time at which the exception ends: its `expires`, or `max_days` after its creation if that is
+    /// earlier. An exception from a file counts as created `now`.
     pub(crate) fn effective_expiry(&self, max_days: u16, now: Timestamp) -> Timestamp {
         let max_duration = SignedDuration::from_secs(i64::from(max_days) * DAY);
         let capped = self.created.unwrap_or(now).checked_add(max_duration).unwrap_or(Timestamp::MAX);
@@ -80,9 +81,10 @@ fn parse_date_as_utc_midnight(text: &str) -> Option<Timestamp> {
     Offset::UTC.to_timestamp(date.to_datetime(Time::midnight())).ok()
 }
 
-/// Parses an exception's `expires`: a date, or a time in UTC such as `2027-03-01T14:00:00Z`.
+/// Parses an exception's `expires`: a date, or a time in UTC such as `2027-03-01T14:00:00Z`; `None` if `text` is
+/// neither.
 pub(crate) fn parse_expiry(text: &str) -> Option<Timestamp> {
-    // The CRD allows only this format of a time, and a file must not pass if the API server would reject it.
+    // The CRD allows a time only as `2027-03-01T14:00:00Z`, and a file must not pass if the API server would reject it.
     parse_date_as_utc_midnight(text)
         .or_else(|| text.parse().ok().filter(|time: &Timestamp| format!("{time:.0}") == text))
 }

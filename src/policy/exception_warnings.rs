@@ -22,8 +22,8 @@ impl Policies {
         Self::validate_policy_files_against_install_defaults(Some(&InstallationDefaults::default()), files, now)
     }
 
-    /// Validates policy files like [`Self::check`], and warns about policies that are less strict than the
-    /// installation. `installed_defaults` is `None` if the installation's settings are unknown.
+    /// Validates policy files like [`Self::check`], and warns about policies that are less strict than the webhook's
+    /// installed defaults, such as its `--profile`. `installed_defaults` is `None` if those defaults are unknown.
     pub(crate) fn validate_policy_files_against_install_defaults(
         installed_defaults: Option<&InstallationDefaults>,
         file_names_and_texts: &[(String, String)],
@@ -114,7 +114,8 @@ impl Policies {
     fn warn_if_max_days_shortens_exception(&self, exception: &Exception, max_days: u16) -> Option<String> {
         let now = self.now.filter(|now| exception.expires > *now)?;
         let ends = exception.effective_expiry(max_days, now);
-        // A cut of up to 24 hours gets no warning, because a day that has begun counts as a whole day.
+        // An exception that `maxDays` shortens by up to 24 hours gets no warning, because a day that has begun counts
+        // as a whole day.
         let is_cut = exception.expires.duration_since(ends) > SignedDuration::from_hours(24);
         let ends = to_utc_date(ends);
         let message = format!(

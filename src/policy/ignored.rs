@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 pub(crate) struct IgnoredRule {
     /// The id of the ignored rule, or `*` for all rules.
     pub(crate) rule: String,
-    /// The file or release that switches the rule off, with the reason given there.
+    /// The file or release that switches the rule off, with the reason given there, such as `plimsoll.toml: REASON`.
     pub(crate) origin_and_reason: String,
     /// The canonical paths of the files and folders in which the rule is ignored; empty for all.
     pub(crate) paths: Vec<PathBuf>,
-    /// True if `paths` also match the file that a finding points at, and not only the file of the finding's workload.
+    /// True if a finding is also ignored when the file that it points at is under `paths`; false if only the file of
+    /// the finding's workload counts.
     pub(crate) matches_finding_files: bool,
 }
 

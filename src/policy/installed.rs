@@ -71,7 +71,8 @@ impl InstalledWebhookSettings {
         Some(installed)
     }
 
-    /// Returns the mode of a namespace; `None` if the mode depends on the namespace's labels and they are unknown.
+    /// Returns the webhook's mode (`observe`, `warn` or `enforce`) in a namespace; `None` if the mode depends on the
+    /// namespace's labels and they are unknown.
     pub(crate) fn mode_for_namespace(&self, namespace_labels: Option<&Labels>) -> Option<Mode> {
         match &self.enforce_label {
             Some(label) if label.is_set_in(namespace_labels?) => Some(Mode::Enforce),

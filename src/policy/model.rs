@@ -27,8 +27,8 @@ pub struct Policy {
     pub(crate) matches: RawMatch,
     pub(crate) mode: Mode,
     pub(crate) derivation: Derivation,
-    /// The expected write load while Redis saves an RDB snapshot; `None` unless the policy gives a write rate or
-    /// derives maxmemory by headroom.
+    /// The expected write load while Redis saves an RDB snapshot; `None` unless the policy gives a write rate or sets
+    /// `derive: headroom`.
     pub(crate) writes: Option<Writes>,
     pub(crate) write_to: FixDestination,
     pub(crate) purpose: Option<Purpose>,
@@ -36,13 +36,14 @@ pub struct Policy {
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
     pub(crate) on_recovery: OnRecovery,
-    /// The memory limit that the installation gives a new server that sets no memory; `None` if it has no default.
+    /// The memory limit (`--default-memory`) for a new Redis server that sets no memory; `None` if Plimsoll was
+    /// installed without such a default.
     pub(crate) default_memory: Option<MemorySize>,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
     /// The ruleset version that the policy opts into; `None` if it names none.
     pub(crate) ruleset: Option<Ruleset>,
-    /// The original settings of the rules whose actions are capped because the rules are newer than the policy's
-    /// ruleset.
+    /// The original settings, by rule id, of the rules whose actions were lowered (such as from `deny` to `audit`)
+    /// because the rules are newer than the policy's ruleset.
     pub(super) uncapped: BTreeMap<&'static str, RuleSetting>,
     pub(crate) custom: Vec<CustomRule>,
     pub(crate) images: Vec<ImageAlias>,
@@ -69,12 +70,13 @@ pub(crate) struct FindingActions {
 }
 
 impl RuleSetting {
-    /// Returns the actions for a finding of this severity.
+    /// Returns this rule's action, such as `mutate`, for a finding of this severity, and its fallback action if the
+    /// finding can't be fixed.
     pub(crate) fn actions_for_severity(&self, severity: Severity) -> FindingActions {
         self.severities.get(&severity).copied().unwrap_or(self.response)
     }
 
-    /// Returns true if the actions for at least one severity satisfy `predicate`.
+    /// Returns true if, for at least one severity, this rule's action and fallback action satisfy `predicate`.
     pub(crate) fn actions_match_for_any_severity(&self, predicate: impl Fn(FindingActions) -> bool) -> bool {
         if self.severities.is_empty() {
             return predicate(self.response);
@@ -87,7 +89,8 @@ impl RuleSetting {
         self.actions_match_for_any_severity(|response| response.otherwise == Action::Deny)
     }
 
-    /// Returns true if the rule may mutate, and its fix edits the workload and not an object of another kind.
+    /// Returns true if the rule's action is `mutate` for some severity, and its fix edits the workload and not an
+    /// object of another kind.
     pub(crate) fn may_mutate_workload(&self) -> bool {
         self.actions_match_for_any_severity(|response| response.action == Action::Mutate)
             && self.info.fixes_kind.is_none()
@@ -132,30 +135,32 @@ impl Policy {
             return (action.min(Action::Warn), otherwise.min(Action::Warn));
         }
         if violation.is_never_denied || violation.purpose_source.is_some_and(PurposeSource::is_inferred) {
-            // An inferred purpose may lead to a patch, but never to a denial.
+            // A purpose that was inferred from labels or clients, and not declared, may lead to a patch but never to a
+            // denial.
             return (if action == Action::Deny { Action::Warn } else { action }, otherwise.min(Action::Warn));
         }
         (action, otherwise)
     }
 
-    /// Returns true if the violation is denied, at least when it can't be fixed.
+    /// Returns true if this policy denies a request with this violation, at least when the violation can't be fixed.
     pub(crate) fn may_deny(&self, violation: &Violation) -> bool {
         self.action_and_fallback_for(violation).1 == Action::Deny
     }
 
-    /// Returns the ruleset that extended an existing rule to report this violation; `None` if there is no such ruleset,
-    /// or the policy names it or a later one.
+    /// Returns the ruleset that extended an existing rule to report this violation, if this policy has not opted into
+    /// that ruleset yet; `None` if it has, or if the rule always reported such violations.
     pub(crate) fn find_unselected_ruleset_that_added_check(&self, violation: &Violation) -> Option<Ruleset> {
         violation.since.filter(|since| self.ruleset < Some(*since))
     }
 
-    /// Returns true if the policy adds this directive, when missing, to the mounted ConfigMap.
+    /// Returns true if a fix of this policy adds `directive` to the ConfigMap that a server mounts, when the server
+    /// lacks the directive.
     pub(crate) fn fix_adds_directive_to_config_map(&self, directive: &str) -> bool {
         self.delivery == DeliveryMode::ConfigMap
             && self.rules.values().any(|setting| setting.mutates_by_adding_directive(directive))
     }
 
-    /// Lists the rules that are not off and are checked at this door.
+    /// Lists the built-in rules that this policy does not set to `off` and that run at `door`, such as at admission.
     pub(crate) fn list_rules_active_at(&self, door: Door) -> impl Iterator<Item = &RuleSetting> {
         self.rules
             .values()
@@ -200,8 +205,8 @@ impl Policy {
                 None if setting.info.since > Ruleset::FIRST.0 && !is_named => Action::Warn,
                 _ => continue,
             };
-            // A rule that adds a directive applies to most servers, and `fix` would write it under any action but
-            // `off`.
+            // A newer rule that adds a directive is turned off unless the policy names it: it applies to most servers,
+            // and `plimsoll fix` would write the directive under any other action.
             let cap = if setting.info.adds_directive.is_some() && !is_named { Action::Off } else { cap };
             self.uncapped.insert(setting.info.id, setting.clone());
             for response in std::iter::once(&mut setting.response).chain(setting.severities.values_mut()) {
@@ -212,7 +217,7 @@ impl Policy {
     }
 
     /// Turns off the rule that limits Pub/Sub output buffers, if the ruleset makes it opt-in and the policy neither
-    /// configures it nor derives maxmemory by `resilient` or headroom. Such a limit loses messages even on an empty
+    /// configures it nor sets `derive: resilient` or `derive: headroom`. Such a limit loses messages even on an empty
     /// server.
     fn disable_pubsub_buffer_rule_unless_configured(&mut self, configured_rule_ids: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
@@ -254,8 +259,8 @@ impl Policy {
         is_capped.then_some(Ruleset(uncapped.info.since))
     }
 
-    /// Returns the ruleset that the user has to name before the violation affects the exit code; `None` if it already
-    /// does.
+    /// Returns the ruleset that the user has to opt into before this violation affects the CLI's exit code; `None` if
+    /// no newer ruleset is needed for that.
     pub(crate) fn find_ruleset_needed_to_affect_exit_code(&self, violation: &Violation) -> Option<Ruleset> {
         let rule_since = self.uncapped.get(violation.rule.as_str()).map(|uncapped| Ruleset(uncapped.info.since));
         self.find_unselected_ruleset_that_added_check(violation)
@@ -263,7 +268,8 @@ impl Policy {
             .filter(|ruleset| *ruleset > Ruleset::NEWEST_COUNTED_BY_DEFAULT)
     }
 
-    /// Returns a copy of this policy in which the rules up to `ruleset` have their uncapped actions.
+    /// Returns a copy of this policy as if it had opted into `ruleset`: the rules added up to that version get their
+    /// full actions, such as `deny` instead of `audit`.
     pub(crate) fn with_ruleset_raised_to(&self, ruleset: Ruleset) -> Self {
         let mut raised = self.clone();
         raised.ruleset = self.ruleset.max(Some(ruleset));

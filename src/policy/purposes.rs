@@ -1,4 +1,5 @@
-//! The evidence in a repository about its servers' purposes. Only commands that read files have it, never admission.
+//! The evidence in a Git repository about the purposes of its Redis servers, such as cache or queue. Only commands that
+//! read files have this evidence, never admission.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -23,7 +24,8 @@ pub(crate) struct PurposeDeclaration {
 pub(crate) struct ServiceAddress {
     pub(crate) namespace: String,
     pub(crate) name: String,
-    /// The file and line of the Service, or of its release; `None` if it is not among the client's own manifests.
+    /// The file and line of the Service, or of its Helm release; `None` if the Service is not among the manifests of
+    /// the application that connects to it.
     pub(crate) defined_at: Option<(Arc<str>, usize)>,
 }
 
@@ -31,7 +33,7 @@ pub(crate) struct ServiceAddress {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RepositoryPurposes {
     pub(crate) declarations: Vec<PurposeDeclaration>,
-    /// For each Service, a JSON summary of each workload that connects to it.
+    /// A JSON summary of each application workload that connects to a Redis Service, keyed by that Service.
     pub(crate) clients: BTreeMap<ServiceAddress, Vec<Arc<Value>>>,
     /// The NetworkPolicies in plain manifest files, keyed by file.
     pub(crate) network_policies: BTreeMap<Arc<str>, Vec<Arc<Value>>>,

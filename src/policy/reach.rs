@@ -15,7 +15,7 @@ const WEBHOOK_NAME_SUFFIX: &str = ".plimsoll.dev";
 /// The namespace selectors of Plimsoll's webhooks. The default value behaves like the shipped manifests.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct WebhookNamespaceSelectors {
-    /// The selectors registered in the cluster; empty if there are none, or they can't be read.
+    /// The `namespaceSelector` of each Plimsoll webhook in the cluster; empty if there are none, or they can't be read.
     selectors: Vec<Value>,
 }
 

@@ -25,12 +25,12 @@ pub enum InactiveError {
     Expired,
 }
 
-/// The feedback on a policy or exception that is being applied.
+/// The errors and warnings from validating a `RedisPolicy` or `RedisPolicyException` that is being applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reviewed {
-    /// The errors that make the object unusable.
+    /// The validation errors that make the policy or exception unusable; empty if it is valid.
     pub diagnostics: Vec<Diagnostic>,
-    /// The warnings for the object's author.
+    /// The warnings for the author of the policy or exception, such as that an exception has already expired.
     pub warnings: Vec<String>,
 }
 
@@ -72,7 +72,8 @@ impl Policies {
         }
     }
 
-    /// Returns `Ok` if some policy currently honours this `RedisPolicyException`.
+    /// Returns `Ok` if this `RedisPolicyException` is valid, has not expired, and is in a namespace from which some
+    /// policy accepts exceptions.
     ///
     /// # Errors
     /// Returns the reason why the exception is inactive, for its status.

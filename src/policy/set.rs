@@ -38,7 +38,8 @@ pub struct Policies {
     pub(crate) evidence: Option<Arc<RepositoryEvidence>>,
     namespaces: Arc<BTreeMap<String, Labels>>,
     pub(crate) mode: Mode,
-    /// The namespace label that exempts a namespace from the global cap on modes; `None` if no label does.
+    /// The label (`--enforce-label`) that lets a namespace run in `enforce` although the global `--mode` is lower;
+    /// `None` if no such label is configured.
     pub(crate) enforce_label: Option<Arc<EnforceLabel>>,
     /// If true, every policy runs in `enforce`, regardless of the configured modes.
     is_preview: bool,
@@ -59,7 +60,7 @@ pub(crate) enum ShownAdvice {
 }
 
 impl Policies {
-    /// Returns the settings for workloads that no policy matches.
+    /// Returns the settings, such as the profile and the ruleset, for workloads that no policy matches.
     pub(crate) fn installation_defaults(&self) -> InstallationDefaults {
         InstallationDefaults {
             profile: self.fallback.name.clone(),
@@ -84,8 +85,8 @@ impl Policies {
         self
     }
 
-    /// Adds the `[[ignore]]` entries of plimsoll.toml. The newest ruleset in use decides whether their paths are
-    /// matched against the file that contains the finding.
+    /// Adds the `[[ignore]]` entries of plimsoll.toml. The newest ruleset in use decides whether their paths also match
+    /// the file that a finding points at, besides the file of its workload.
     pub(crate) fn with_ignored_rules_from_config(self, entries: &[IgnoredRule]) -> Self {
         let mut entries = entries.to_vec();
         for entry in &mut entries {
@@ -96,7 +97,8 @@ impl Policies {
         self.with_ignored_rules(&entries)
     }
 
-    /// Sets the repository's evidence about its servers' purposes.
+    /// Sets the evidence from a repository's files, such as declarations and clients, about the purposes of its Redis
+    /// servers.
     pub(crate) fn with_repository_purposes(self, repository: RepositoryPurposes) -> Self {
         Self { repository: Some(Arc::new(repository)), ..self }
     }
@@ -107,7 +109,8 @@ impl Policies {
         self.clone().with_repository_purposes(RepositoryPurposes { declarations, ..repository })
     }
 
-    /// Returns a copy of these policies for judging the single workload that `evidence` describes.
+    /// Returns a copy of these policies for judging one workload, with the repository's `evidence` about that
+    /// workload's purpose, such as cache.
     pub(crate) fn with_purpose_evidence(&self, evidence: RepositoryEvidence) -> Self {
         Self { evidence: Some(Arc::new(evidence)), ..self.clone() }
     }
@@ -149,7 +152,8 @@ impl Policies {
         self
     }
 
-    /// Returns a copy of these policies in which the rules up to `ruleset` have their uncapped actions.
+    /// Returns a copy of these policies as if each had opted into `ruleset`: the rules added up to that version get
+    /// their full actions, such as `deny` instead of `audit`.
     pub(crate) fn with_ruleset_raised_to(&self, ruleset: Ruleset) -> Self {
         Self {
             ranked: self.ranked.iter().map(|policy| policy.with_ruleset_raised_to(ruleset)).collect(),
@@ -191,20 +195,21 @@ impl Policies {
         self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset)
     }
 
-    /// Returns the setting that selects the ruleset of `policy`, which must be a reference from [`Self::of`].
+    /// Returns the setting from which the ruleset of `policy` comes, such as `--ruleset` or `spec.ruleset`. `policy`
+    /// must be a reference from [`Self::of`], because it is compared by address.
     pub(crate) fn find_setting_that_selects_ruleset(&self, policy: &Policy) -> RulesetSource {
         if std::ptr::eq(policy, Arc::as_ptr(&self.fallback)) { self.fallback_source } else { RulesetSource::Policy }
     }
 
-    /// Sets the global mode, which caps the mode of every policy.
+    /// Sets the global mode (`observe`, `warn` or `enforce`). No policy runs in a stricter mode than this.
     #[must_use]
     pub fn capped(mut self, mode: Mode) -> Self {
         self.mode = mode;
         self
     }
 
-    /// Returns the policies for one namespace's requests. The global mode cap is lifted if the namespace has the
-    /// enforce label.
+    /// Returns the policies for one namespace's requests. If the namespace has the label of `--enforce-label`, the
+    /// global `--mode` no longer lowers the policies' own modes.
     pub(crate) fn lift_global_mode_cap_if_enforce_label_set(self, namespace: &str) -> Self {
         if self.namespace_has_enforce_label(namespace) { self.capped(Mode::Enforce) } else { self }
     }
@@ -214,7 +219,7 @@ impl Policies {
         self.namespaces.get(namespace).is_some_and(|labels| label.is_set_in(labels))
     }
 
-    /// Sets the current time, against which exceptions expire. Without a time, no exception is honoured.
+    /// Sets the current time, against which exceptions expire. Without a time, no exception waives a finding.
     #[must_use]
     pub fn at(mut self, now: Timestamp) -> Self {
         self.now = Some(now);
@@ -252,20 +257,22 @@ impl Policies {
         matching.unwrap_or(&self.fallback)
     }
 
-    /// Returns the resolver of image aliases; `None` if neither a policy nor the installation has `images`.
+    /// Returns the resolver that maps a private image to the public image that it behaves as; `None` if neither a
+    /// policy's `images` nor `--image-like` defines such an alias.
     pub(crate) fn image_aliases(&self) -> Option<&dyn ImageAliases> {
         let mut policies = self.ranked.iter().chain([&*self.fallback]);
         if policies.all(|policy| policy.images.is_empty()) { None } else { Some(self) }
     }
 
-    /// Parses `object` into a model, resolving the image aliases of these policies; `None` if [`Workload::read`] would
-    /// return `None`.
+    /// Parses `object` into a model, treating private images as the public images that these policies map them to;
+    /// `None` if `object` is not a Redis workload that can be modelled.
     pub(crate) fn read_workload(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Option<Workload> {
         let surroundings = Surroundings::from(inventory).with_image_aliases(self.image_aliases());
         surroundings.read_workload(object).map(Arc::unwrap_or_clone)
     }
 
-    /// Returns a higher-priority policy that might apply to `target`, but selects on namespace labels that are unknown.
+    /// Returns a policy that might apply to `target` instead of the chosen one, because it has a higher priority and
+    /// selects on namespace labels that are unknown; `None` if there is no such policy.
     #[must_use]
     pub fn waits_for_labels(&self, target: &Target) -> Option<&Policy> {
         if target.has_known_namespace_labels(&self.namespaces) {
@@ -322,7 +329,8 @@ impl Policies {
         if self.mode(policy) == Mode::Enforce { policy.on_budget } else { OnBudget::Warn }
     }
 
-    /// Returns the mode of `policy`, capped by the global mode. A preview always runs in `enforce`.
+    /// Returns the lower of the mode of `policy` and the global `--mode`, in the order `observe`, `warn`, `enforce`. A
+    /// preview always runs in `enforce`.
     pub(crate) fn mode(&self, policy: &Policy) -> Mode {
         if self.is_preview { Mode::Enforce } else { self.mode.min(policy.mode) }
     }
@@ -353,7 +361,8 @@ impl Policies {
         Some(if is_uncapped { policy.mode } else { self.mode(policy) })
     }
 
-    /// Returns the unexpired exception that waives `finding`, from a namespace that `policy` honours.
+    /// Returns the unexpired exception that waives `finding`, from a namespace whose exceptions `policy` accepts;
+    /// `None` if there is no such exception.
     pub(crate) fn find_active_exception(&self, policy: &Policy, finding: &Finding) -> Option<&Exception> {
         let now = self.now?;
         let honoured = &policy.exceptions;
@@ -375,8 +384,8 @@ impl Policies {
         applicable.map(|exception| exception.effective_expiry(honoured.max_days, now)).filter(|end| now < *end).min()
     }
 
-    /// Returns the highest `maxDays` among the policies that honour exceptions from `namespace`; `None` if no policy
-    /// does.
+    /// Returns the longest lifetime in days (`maxDays`) that a policy allows an exception from `namespace`; `None` if
+    /// no policy accepts exceptions from there.
     #[must_use]
     pub fn honoured_days(&self, namespace: &str) -> Option<u16> {
         let policies = self.ranked.iter().chain(std::iter::once(&*self.fallback));
@@ -387,8 +396,9 @@ impl Policies {
 }
 
 impl ImageAliases for Policies {
-    /// Finds an image's alias in the policy that matches `object`. Flavour and topology depend on the image, so a
-    /// policy that selects on them may not match in the end, and the next policy is tried too.
+    /// Returns the public image, such as `bitnami/redis`, that `image` behaves as under the policy that matches
+    /// `object`; `None` if it has no alias. Flavour and topology depend on the image, so a policy that selects on them
+    /// may not match in the end, and the next policy is tried too.
     fn find_public_alias_for_image(&self, object: &Value, image: &str) -> Option<String> {
         let target = Target::namespace(text_at(object, "/metadata/namespace"));
         let (namespace, labels) = (target.namespace_labels(&self.namespaces), labels_of(object));

@@ -14,12 +14,12 @@ use crate::kubernetes::ObjectRef;
 use crate::rules::Ruleset;
 use crate::yaml::{Diagnostic, Diagnostics};
 
-/// A policy or exception that can't be used.
+/// A policy or exception from the cluster that is skipped as invalid, with its errors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refused {
     /// The invalid policy or exception.
     pub object: ObjectRef,
-    /// The object's errors; never empty.
+    /// The validation errors of the policy or exception; never empty.
     pub diagnostics: Vec<Diagnostic>,
 }
 
@@ -46,7 +46,8 @@ impl Policies {
         Self::parse_files_with_defaults(&InstallationDefaults::default(), files)
     }
 
-    /// Parses policy files like [`Self::parse`], for an installation with these defaults.
+    /// Parses policy files like [`Self::parse`], with `defaults` as the settings, such as the profile, for workloads
+    /// that no policy matches.
     pub(crate) fn parse_files_with_defaults(
         defaults: &InstallationDefaults,
         files: &[(String, String)],
@@ -67,7 +68,7 @@ impl Policies {
         Ok(profile.with_policies_and_exceptions(policies, exceptions))
     }
 
-    /// Loads the installation's profile, without any policies or exceptions.
+    /// Loads the profile that `defaults` names, such as `baseline`, without any policies or exceptions.
     pub(crate) fn from_installation_defaults(defaults: &InstallationDefaults) -> Result<Self, Diagnostics> {
         Ok(Self::load_profile_with_ruleset(&defaults.profile, defaults.ruleset)?.with_installation_defaults(defaults))
     }

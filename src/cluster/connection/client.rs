@@ -80,11 +80,13 @@ impl ApiServerEndpoint {
         let mut config = self.config.clone();
         let is_plain = config.cluster_url.scheme_str() == Some("http") && self.proxy.is_none();
         if config.root_cert.is_none() && (is_plain || config.accept_invalid_certs) {
-            // The system's root certificates are not needed here, so don't fail if it has none.
+            // Plain HTTP and `insecure-skip-tls-verify` need no root certificates, so an empty list avoids a failure on
+            // a system that has none.
             config.root_cert = Some(Vec::new());
         }
         let mut tls = config.rustls_client_config()?;
-        // In a Pod, kube reloads the CA file when it is rotated, so kube's own verifier is kept.
+        // In a Pod, the kube crate reloads the CA file when it is rotated, so its certificate verifier is not replaced
+        // with Plimsoll's there.
         let is_verified_here = !config.accept_invalid_certs && config.root_cert_file.is_none();
         if is_verified_here && let Some(authorities) = self.config.root_cert.clone() {
             let verifier =
@@ -128,8 +130,8 @@ fn build_proxy_error(proxy_address: &str, error: &dyn std::error::Error) -> BoxE
     format!("proxy {}: {cause}", proxy_address.trim_end_matches('/')).into()
 }
 
-/// Replaces an authentication error that would quote a secret, and a certificate error with advice. Returns any other
-/// error unchanged.
+/// Removes secrets from an authentication error, and replaces a TLS certificate error with advice for the user. Returns
+/// any other error unchanged.
 fn explain_tls_error_or_redact_auth_error(error: BoxError) -> BoxError {
     if let Some(advice) = trust::find_tls_error(&*error).and_then(trust::explain_certificate_error) {
         return advice.into();

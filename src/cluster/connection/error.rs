@@ -18,15 +18,15 @@ pub enum ConnectionError {
         /// The error from reading or using the kubeconfig file.
         error: KubeconfigError,
     },
-    /// The context can't be used.
+    /// The kubeconfig context that `--context` names can't be used.
     #[error("context {context}: {}", describe_kubeconfig_error(.error))]
     Context {
-        /// The name of the context.
+        /// The name of the kubeconfig context that can't be used.
         context: String,
         /// The error from resolving the context in the kubeconfig.
         error: KubeconfigError,
     },
-    /// The cluster or user of the kubeconfig can't be used.
+    /// The context, cluster or user selected in the default kubeconfig can't be used.
     #[error("the kubeconfig: {}", describe_kubeconfig_error(.0))]
     Choice(KubeconfigError),
     /// No kubeconfig names a cluster, and the process does not run in a Pod with a service account.
@@ -34,7 +34,7 @@ pub enum ConnectionError {
         "no API server is known: no kubeconfig names one, and this is no Pod with a service account; give --kubeconfig FILE"
     )]
     Unknown(InferConfigError),
-    /// The credentials can't be used.
+    /// No client can be built from the API server's address, the proxy or the credentials.
     #[error("the API server can't be reached: {}", describe_client_error(.0))]
     Client(kube::Error),
 }

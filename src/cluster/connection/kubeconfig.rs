@@ -63,8 +63,8 @@ impl KubeconfigOptions<'_> {
         Ok(Some(SelectedCluster { config, cluster }))
     }
 
-    /// Returns the cluster's name for messages: from `--server`, `--cluster` or `--context`, or else the current
-    /// context.
+    /// Returns the Kubernetes cluster's name for messages: from `--server`, `--cluster` or `--context`, or else the
+    /// current context; `None` if none of these is set.
     pub(super) fn cluster_display_name(&self) -> Option<String> {
         // Use only the host of the server's URL, because the URL may contain a password.
         let named = self.server.and_then(Uri::host).or(self.cluster).or(self.context);

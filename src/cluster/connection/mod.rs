@@ -35,9 +35,9 @@ pub struct Connection {
     pub user_entry: Option<String>,
     /// The address of the API server; `None` for the address in the cluster entry.
     pub server: Option<Uri>,
-    /// The user to impersonate.
+    /// The user to impersonate, as with `kubectl --as`; `None` keeps the kubeconfig's setting.
     pub user: Option<String>,
-    /// The groups to impersonate.
+    /// The groups to impersonate, as with `kubectl --as-group`; an empty list keeps the kubeconfig's setting.
     pub groups: Vec<String>,
     /// True if a request is retried when the API server is overloaded, after the delay that the server asks for.
     pub retries: bool,

@@ -1,6 +1,6 @@
-//! The keys under which workloads and external Services are indexed, and the queries that a review matches against
-//! them. Only hashes of the keys are stored. Every match is fetched and read anyway, so a collision costs only a
-//! request.
+//! The keys under which workloads and externally exposed Services are indexed, such as a ConfigMap's name or a Pod
+//! label, and the queries that a review matches against them. Only hashes of the keys are stored. Every match is
+//! fetched and read anyway, so a collision costs only a request.
 
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
@@ -19,7 +19,8 @@ enum IndexKey<'a> {
     ConfigMap(&'a str),
     Service(&'a str),
     Claim(&'a str),
-    /// The name prefix of the claims from a `volumeClaimTemplate`, without the ordinal.
+    /// The name prefix of the PersistentVolumeClaims from a `volumeClaimTemplate`, such as `data-redis` for
+    /// `data-redis-0`.
     ClaimPrefix(&'a str),
     /// A label of the workload's Pods, as key and value.
     Label(&'a str, &'a str),
@@ -32,7 +33,8 @@ enum IndexKey<'a> {
     ReferencesDeployment,
     /// The object is a Service with an address outside the cluster.
     External,
-    /// The object is an external Service whose selector requires the workload key with this hash.
+    /// The object is a Service exposed outside the cluster, and its selector requires the Pod label or workload name
+    /// whose index key has this hash.
     Selects(u64),
 }
 
@@ -44,10 +46,10 @@ impl IndexKey<'_> {
     }
 }
 
-/// The index keys of one object.
+/// The keys under which one workload or Service is indexed, such as its Pod labels and the ConfigMaps that it uses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum IndexKeys {
-    /// The hashes of the keys, sorted for binary search.
+    /// The hashes of the object's index keys, sorted for binary search.
     Listed(Box<[u64]>),
     /// The object has too many keys, or could not be parsed, so it matches every index query.
     All,
@@ -165,14 +167,15 @@ fn mentions_sentinel_or_port_26379(object: &Value) -> bool {
 /// An index query for the objects that one review has to read.
 #[derive(Debug, Default)]
 pub(super) struct IndexQuery {
-    /// An object matches if it has any of these key hashes.
+    /// An indexed workload or Service matches the query if it has any of these key hashes.
     any_of: Vec<u64>,
-    /// An object also matches if it has all of these key hashes, unless the list is empty.
+    /// An indexed object also matches the query if it has all of these key hashes. An empty list matches no object.
     all_of: Vec<u64>,
 }
 
 impl IndexQuery {
-    /// Returns the query for the workloads that use a ConfigMap, Service or claim; `None` for any other kind.
+    /// Returns the index query for the workloads that use `object`, which is a ConfigMap, Service or
+    /// PersistentVolumeClaim; `None` for any other kind.
     pub(super) fn for_workloads_using_config_map_service_or_claim(object: &Value) -> Option<Self> {
         let name = text_at(object, "/metadata/name");
         let mut query = Self::default();
@@ -193,7 +196,8 @@ impl IndexQuery {
         Some(query)
     }
 
-    /// Returns the query for the objects that can affect the review of a workload or of an operator's resource.
+    /// Returns the index query for the objects that can affect the review of a workload or of an operator's resource,
+    /// such as the Services that expose it and the workloads that run Sentinels.
     pub(super) fn for_objects_affecting_workload_review(object: &Value, namespace_has_quota: bool) -> Self {
         let mut query = Self::default();
         if json::at(object, "/spec/template").is_some() {

@@ -27,7 +27,8 @@ pub(crate) struct IndexedLookups {
     cluster: Arc<dyn Lookups>,
     /// The object under review.
     object: Arc<Value>,
-    /// The index query, built on first use; `None` if every workload is relevant.
+    /// The index query for the objects related to the reviewed one, built on first use; `None` if every workload of the
+    /// namespace has to be read.
     query: OnceCell<Option<IndexQuery>>,
 }
 
@@ -55,7 +56,8 @@ impl IndexedLookups {
         is_counted.then(|| IndexQuery::for_objects_affecting_workload_review(&self.object, !quotas.is_empty()))
     }
 
-    /// Returns the names of the objects that match the query; `None` if the API server has to list the kind instead.
+    /// Returns the names of the objects of `kind` that the index relates to the object under review; `None` if the API
+    /// server has to list the kind instead.
     async fn find_related_names_unless_full_list_needed(
         &self,
         kind: &Kind,

@@ -101,7 +101,8 @@ async fn may_kind_be_installed(client: &Client, kind: &Kind) -> bool {
     if !served.groups.iter().flat_map(|group| &group.versions).any(|served| served.group_version == kind.api_version) {
         return false;
     }
-    // Check the resource too, because Argo CD and Argo Rollouts share an API group.
+    // The API group alone does not show that the kind is installed: Argo CD and Argo Rollouts share a group. So the
+    // group's resources are checked too.
     let Ok(served) = client.list_api_group_resources(kind.api_version).await else { return true };
     served.resources.iter().any(|resource| resource.name == kind.plural)
 }

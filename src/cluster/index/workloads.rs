@@ -17,7 +17,8 @@ use crate::cluster::missing_kinds::MissingKinds;
 use crate::cluster::observed::{KindWatchState, create_watch_state_channel};
 use crate::kubernetes::{Kind, ObjectRef};
 
-/// The time for which an admitted object counts as indexed. By then the watch has reported the stored object.
+/// The time for which the index remembers an object that the webhook has just admitted. By then the watch has reported
+/// the stored object.
 const RECENT_AGE: Duration = Duration::from_secs(10);
 const MAX_RECENT: usize = 256;
 

@@ -51,13 +51,14 @@ pub struct ClusterLookups {
     quotas: Option<Arc<QuotaWatch>>,
     nodes: Option<Arc<NodeWatch>>,
     singleflight: Arc<Singleflight>,
-    /// The custom resource kinds whose list recently returned 404. Only look-ups through the workload index use this
-    /// cache, so the webhook can bypass it when it rechecks a denial.
+    /// The custom resource kinds whose list recently returned 404. Only look-ups through the workload index read this
+    /// cache, so the webhook gets a fresh list when it repeats a review without the index to confirm a denial.
     pub(crate) missing_kinds: Arc<MissingKinds>,
 }
 
 impl ClusterLookups {
-    /// Creates look-ups that use `client`, and so have its permissions.
+    /// Creates a `ClusterLookups` that reads from the API server through `client`, and so has that client's
+    /// permissions.
     #[must_use]
     pub fn new(client: Client) -> Self {
         Self {
@@ -69,7 +70,7 @@ impl ClusterLookups {
         }
     }
 
-    /// Serves look-ups of ResourceQuotas from this watch.
+    /// Serves look-ups of ResourceQuotas from the cache of the watch `quotas`, instead of from the API server.
     #[must_use]
     pub fn with_quotas(mut self, quotas: Arc<QuotaWatch>) -> Self {
         self.quotas = Some(quotas);
@@ -158,7 +159,8 @@ impl ClusterLookups {
         let requests =
             create_request_builder_if_names_are_valid(kind, kind.api_version, if is_of_node { "" } else { namespace });
         let Some(requests) = requests else { return Seen::Unknown(needs) };
-        // The Pod lists of all nodes share the concurrency limit of a single namespace.
+        // A list of a node's Pods spans all namespaces, so all such lists share the concurrency limit of the empty
+        // namespace name.
         let mut reader = self.client.wait_for_permit_and_create_reader(if is_of_node { "" } else { namespace }).await;
         let (mut objects, mut remaining_bytes) = (Vec::new(), MAX_TREE_BYTES);
         let (mut page, mut token) = (list.page_items, String::new());
@@ -205,7 +207,8 @@ impl ClusterLookups {
         Seen::Unknown(format!("{needs}: there are too many"))
     }
 
-    /// Returns the result of a list request that failed, and remembers a kind that the cluster does not have.
+    /// Converts the error of a list request into `Seen::Absent` or `Seen::Unknown`, and remembers a custom resource
+    /// kind that is not installed (404).
     fn handle_list_error(&self, error: LookupResponseError, list: &ListParameters<'_>, needs: &str) -> SeenObjects {
         let kind = list.kind;
         match error {
@@ -213,10 +216,11 @@ impl ClusterLookups {
                 self.missing_kinds.record_not_found_if_custom_resource(kind);
                 Seen::Absent
             }
-            // An installation older than the support for this optional kind has neither RBAC rules nor webhooks for
-            // it.
+            // A forbidden list of an optional workload kind, such as Argo Rollouts, counts as empty: an installation
+            // older than Plimsoll's support for the kind has neither RBAC rules nor webhooks for it.
             LookupResponseError::Forbidden if kind.is_defined_by_crd() && kind.can_have_findings() => Seen::Absent,
-            // The permission to read VerticalPodAutoscalers is optional.
+            // A forbidden list of VerticalPodAutoscalers counts as empty, because the permission to read them is
+            // optional.
             LookupResponseError::Forbidden if *kind == Kind::VERTICAL_POD_AUTOSCALER => Seen::Absent,
             LookupResponseError::Forbidden => Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
             LookupResponseError::TooLarge => Seen::Unknown(format!("{needs}: one is too large")),
@@ -229,9 +233,9 @@ impl ClusterLookups {
 struct ListParameters<'a> {
     kind: &'static Kind,
     namespace: &'a str,
-    /// A label selector; empty for all.
+    /// The label selector of the list request; empty to list all objects.
     selector: String,
-    /// The initial number of items per page. It is reduced if a response is too large.
+    /// The initial number of items per page of the list. The number is reduced if a response is too large.
     page_items: usize,
     accept: &'static str,
 }
