@@ -8,8 +8,8 @@ use crate::policy::GROUP;
 
 const VERSION: &str = "v1alpha1";
 
-/// The page size of the lists that the webhook watches. It is small because a tenant can put a megabyte of metadata
-/// into each object.
+/// The number of objects per page when the webhook lists a kind that it watches. It is small because a tenant can put a
+/// megabyte of metadata into each object.
 pub(super) const SMALL_PAGE_SIZE: u32 = 10;
 
 /// Returns the `ApiResource` for `kind`, which is `RedisPolicy` or `RedisPolicyException`.

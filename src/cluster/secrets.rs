@@ -1,5 +1,5 @@
-//! Reads one key of a Secret, for `--live-secrets`. Secrets have no `Kind` constant, so no look-up or list can read
-//! them.
+//! Reads one key of a Secret, for `--live-secrets`. Plimsoll defines no `Kind` constant for Secrets, so its ordinary
+//! look-ups and lists can't read them.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

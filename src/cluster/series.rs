@@ -1,8 +1,8 @@
 //! Limits the number of series in a metric that counts findings, because a cluster can have any number of namespaces
 //! and rules.
 
-/// The maximum number of rule and namespace pairs with a series of their own. Further findings are counted under
-/// [`rule_and_namespace_labels_above_series_limit`].
+/// The maximum number of rule and namespace pairs that get their own time series in a metric. Further findings are
+/// counted under the labels from [`rule_and_namespace_labels_above_series_limit`].
 pub(crate) const MAX_SERIES: usize = 2000;
 
 /// Returns the labels `rule` and `namespace` for a finding that gets no series of its own. The namespace label is

@@ -29,7 +29,8 @@ type UidAndGeneration = (String, i64);
 /// A task that patches the status of a policy or exception whenever that status changes.
 pub(crate) struct StatusWriter {
     client: Client,
-    /// The status last written to each object. Without it, replicas that disagree would overwrite each other forever.
+    /// The status that this Plimsoll replica last wrote to each policy or exception. Without this cache, replicas that
+    /// compute different statuses would overwrite each other forever.
     written: BTreeMap<UidAndGeneration, PolicyObjectStatus>,
     is_forbidden_logged: bool,
 }
@@ -43,8 +44,8 @@ impl StatusWriter {
         Self { client, written: BTreeMap::new(), is_forbidden_logged: false }
     }
 
-    /// Writes the statuses for each new state until the channel closes. A failed write is retried with exponential
-    /// backoff, until a newer state replaces it.
+    /// Writes the statuses of the policies and exceptions each time `states` receives a new value, until the channel
+    /// closes. A failed write is retried with exponential backoff, until a newer value arrives.
     pub(crate) async fn write_statuses_until_closed(mut self, mut states: Receiver<Option<Arc<PolicyStatusInput>>>) {
         while states.changed().await.is_ok() {
             let mut pause = RETRY_PAUSES.0;
@@ -63,7 +64,7 @@ impl StatusWriter {
         }
     }
 
-    /// Writes each status that is out of date. Returns false if a write failed.
+    /// Writes the status of each policy and exception whose status is out of date. Returns false if a write failed.
     async fn try_write_changed_statuses(&mut self, state: &PolicyStatusInput) -> bool {
         let mut written = BTreeMap::new();
         let mut is_complete = true;
@@ -100,7 +101,7 @@ impl StatusWriter {
         let params = PatchParams::default();
         match timeout(WRITE_TIMEOUT, api.patch_status(&name.name, &params, &patch)).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(kube::Error::Api(status))) if status.code == 404 => Ok(()), // The object was deleted.
+            Ok(Err(kube::Error::Api(status))) if status.code == 404 => Ok(()), // A deleted object needs no status.
             Ok(Err(kube::Error::Api(status))) if status.code == 403 => {
                 if !std::mem::replace(&mut self.is_forbidden_logged, true) {
                     tracing::warn!(object = %name, "the status can't be written: forbidden");

@@ -1,4 +1,5 @@
-//! Checks one directive against each release that a server may be. Some releases may accept it while others refuse it.
+//! Checks one redis.conf directive against each release that a server's image may contain. Some releases may accept the
+//! directive while others refuse it.
 
 use super::additions::DirectiveOfUnlistedRelease;
 use super::line::{QuoteSyntax, split_line_with_quote_syntax};
@@ -9,10 +10,11 @@ use super::server::{ModuleDirectiveLikelihood, Server, VersionKnowledge};
 use super::value;
 use super::versions::{DirectiveSpec, ModuleDirectiveNames, ReleaseSet, directive_name, find_directive_specs};
 
-/// The server against which directives are checked.
+/// The Redis server or Sentinel against whose possible releases the directives of a configuration are checked.
 pub(crate) struct TargetServer<'a> {
     pub(crate) server: &'a Server,
-    /// The subset of the server's possible releases that parse its command line identically.
+    /// The releases to check against: a group of the server's possible releases that all parse its command line
+    /// identically.
     pub(crate) releases: ReleaseSet,
     pub(crate) is_sentinel: bool,
 }
@@ -30,9 +32,9 @@ pub(crate) struct DirectiveCheckResult {
 
 /// A directive that a release accepts, with the words of its value.
 pub(crate) enum AcceptedDirective {
-    /// A directive of the server itself, not of a module.
+    /// A directive of Redis itself, not of a module, with its row in `versions.txt` and the words of its value.
     BuiltIn(&'static DirectiveSpec, Vec<Vec<u8>>),
-    /// A directive of a Redis module.
+    /// A directive that belongs to a Redis module, with the words of its value.
     OfModule(Vec<Vec<u8>>),
     /// A directive that only releases missing from `versions.txt` accept, with its canonical name and its value.
     Added(&'static str, Vec<Vec<u8>>),
@@ -51,8 +53,8 @@ impl DirectiveCheckResult {
         self.needs_newer_release = true;
     }
 
-    /// Accepts the directive if the server's version certainly supports `addition`. Otherwise rewrites the error to
-    /// name the releases that do.
+    /// Marks the directive as accepted if the image tag certainly has `addition`, a directive or value from a release
+    /// that `versions.txt` lacks. Otherwise rewrites the error to name the releases that have it.
     fn accept_or_name_releases_that_add_directive(
         &mut self,
         server: &Server,
@@ -131,7 +133,7 @@ impl TargetServer<'_> {
         releases_lacking_directive: ReleaseSet,
         answers: &mut PerReleaseCheckResults,
     ) {
-        // A Sentinel loads no modules, and ignores a directive that may belong to a module.
+        // A Sentinel loads no modules, so it ignores an unknown directive in releases that let modules define any name.
         let ignoring = releases_lacking_directive.intersection(ReleaseSet::matching(|release| {
             self.is_sentinel && release.modules == ModuleDirectiveNames::Any
         }));
@@ -223,7 +225,7 @@ struct PerReleaseCheckResults {
     /// All releases that accept the directive.
     all_accepting: ReleaseSet,
     newest_refusing: Option<(ReleaseSet, DirectiveError)>,
-    /// True if the error of at least one refusing release is uncertain.
+    /// True if at least one release only may refuse the directive, for example because a module may define its name.
     is_uncertain: bool,
 }
 
@@ -248,7 +250,8 @@ impl PerReleaseCheckResults {
         let refused = match (&self.newest_accepting, server.knowledge) {
             (None, VersionKnowledge::OutOfRange) => refused.map(|refused| DirectiveError { certain: false, ..refused }),
             (None, _) => refused.map(|refused| DirectiveError { certain: !self.is_uncertain, ..refused }),
-            // The result depends on the exact version, which the image tag does not determine.
+            // Some possible releases accept the directive and the image tag does not give the exact version, so a
+            // refusal by the other releases is reported as uncertain.
             (Some(_), VersionKnowledge::Known)
                 if !is_current && self.all_accepting.intersection(server.same_minor_releases).is_empty() =>
             {

@@ -10,7 +10,8 @@ use super::versions::{Product, ReleaseSet};
 #[derive(Debug)]
 pub(crate) struct AclUsers {
     names: BTreeSet<Vec<u8>>,
-    /// True if the server may support ACL rules for databases, as Valkey does from 9.1.
+    /// True if the server may support ACL rules that limit a user to some databases, such as `db=0,1`, as Valkey does
+    /// from 9.1.
     has_database_rules: bool,
 }
 

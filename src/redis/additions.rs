@@ -1,5 +1,5 @@
-//! Directives and values that are known to be accepted by releases that `versions.txt` lacks. Remove an entry once
-//! `versions.txt` has those releases.
+//! Lists directives and values that newer releases are known to accept, although `versions.txt`, the table of releases
+//! and their directives, lacks those releases. Remove an entry once the table has them.
 
 use std::fmt;
 
@@ -15,27 +15,28 @@ pub(super) struct DirectiveOfUnlistedRelease {
     pub(super) name: &'static str,
     choices: &'static [&'static str],
     product: Product,
-    /// The first patch release with this addition in each minor version, oldest first. All releases after the last
-    /// entry also have the addition.
+    /// The first patch release that accepts this directive or value, for each minor version, oldest first. All releases
+    /// after the last entry also accept it.
     first_versions: &'static [Version],
 }
 
 static ADDITIONS: [DirectiveOfUnlistedRelease; 3] = [
-    // Source: redis/redis, pull requests 15722 and 15800 to 15804.
+    // The source for this directive and its first versions is redis/redis, pull requests 15722 and 15800 to 15804.
     DirectiveOfUnlistedRelease {
         name: BUS_PROTECTION,
         choices: &["yes", "no"],
         product: Product::Redis,
         first_versions: &[[8, 2, 10], [8, 4, 7], [8, 6, 7], [8, 8, 3], [8, 10, 2]],
     },
-    // Source: valkey-io/valkey, pull request 4425.
+    // The source for this value and its first version is valkey-io/valkey, pull request 4425.
     DirectiveOfUnlistedRelease {
         name: "cluster-replica-no-failover",
         choices: &["if-empty"],
         product: Product::Valkey,
         first_versions: &[[9, 2, 0]],
     },
-    // Source: valkey-io/valkey, pull request 3531. `zstd` depends on the build.
+    // The source for this value is valkey-io/valkey, pull request 3531. The value `zstd` is not listed, because support
+    // for it depends on how the server was built.
     DirectiveOfUnlistedRelease {
         name: "rdbcompression",
         choices: &["lz4"],
@@ -51,7 +52,7 @@ impl DirectiveOfUnlistedRelease {
         ADDITIONS.iter().find(|addition| addition.name == name && addition.choices.iter().any(is_choice))
     }
 
-    /// Returns true if every release of `product` from `first` to `last` has this addition.
+    /// Returns true if every release of `product` from `first` to `last` accepts this directive or value.
     pub(super) fn is_supported_throughout_version_range(&self, product: Product, [first, last]: [Version; 2]) -> bool {
         let is_in_patches = |since: &Version| *since <= first && since.get(..2) == last.get(..2);
         product == self.product
@@ -60,7 +61,7 @@ impl DirectiveOfUnlistedRelease {
     }
 }
 
-/// Formats the releases that have the addition, such as `Valkey 9.2.0 and later`.
+/// Formats the releases that accept this directive or value, such as `Valkey 9.2.0 and later`.
 impl fmt::Display for DirectiveOfUnlistedRelease {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let since: Vec<String> =

@@ -10,7 +10,8 @@ pub(crate) struct ParsedCommandLine {
     pub(crate) file: Option<Vec<u8>>,
     /// True if the server also reads configuration from standard input.
     pub(crate) reads_stdin: bool,
-    /// The options in redis.conf syntax, one a line, as the server converts them.
+    /// The command-line options as lines of redis.conf, as the server converts them: `--port 6380` becomes `port
+    /// "6380"`.
     pub(crate) options: Vec<u8>,
     /// For each redis.conf line that the options are converted to, the index of the argument that starts the line.
     pub(crate) line_start_indexes: Vec<usize>,
@@ -46,8 +47,8 @@ pub(crate) fn parse_command_line_per_release(args: &[Vec<u8>], releases: Release
     readings
 }
 
-/// Returns true if all of `releases` parse an option appended to `args` as a new directive. Some releases would parse
-/// it as the value of the preceding option.
+/// Returns true if all of `releases` parse an option appended to `args` as a new directive. Returns false if a release
+/// would take it as the value of the preceding option, which lacks its own value.
 pub(crate) fn all_releases_parse_appended_option_as_new(args: &[Vec<u8>], releases: ReleaseSet) -> bool {
     let option = [b"--maxmemory".to_vec(), b"1".to_vec()];
     let longer = [args, &option].concat();
@@ -109,7 +110,8 @@ fn parse_command_line(args: &[Vec<u8>], syntax: OptionSyntax) -> ParsedCommandLi
 }
 
 impl ParsedCommandLine {
-    /// Starts a new line in `options` for the option `argument`, which is at `index` on the command line.
+    /// Starts a new redis.conf line in `self.options` for `argument`, an option such as `--port` at `index` on the
+    /// command line.
     fn start_config_line_for_option(&mut self, index: usize, argument: &[u8]) {
         if !self.options.is_empty() {
             self.options.push(b'\n');

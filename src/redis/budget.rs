@@ -1,4 +1,5 @@
-//! Limits the work of reading one configuration. A few bytes of files that include each other twice would never finish.
+//! Limits the work of reading one Redis configuration. Without a limit, reading a few tiny files that include each
+//! other twice would never finish.
 
 use super::loaded::Problem;
 
@@ -8,7 +9,8 @@ const MAX_BYTES: usize = 2 << 20;
 const MAX_FILES: usize = 256;
 /// The maximum number of problems that are kept for one Redis configuration. Further problems are mostly repetitions.
 const MAX_PROBLEMS: usize = 100;
-/// The depth at which nested includes count as a cycle. A real server overflows its stack much later.
+/// The depth at which nested `include` directives are reported as a cycle. A real server overflows its stack only at a
+/// much greater depth.
 pub(super) const MAX_INCLUDE_DEPTH: usize = 64;
 
 /// The number of bytes and files that may still be read for one configuration.
@@ -24,12 +26,12 @@ impl Default for ConfigReadBudget {
     }
 }
 
-/// The error for a file that exceeds the read budget.
+/// The error for a configuration file that exceeds the limit on the number or the total size of the files read.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum BudgetExceeded {
-    /// This file is the first to exceed the budget.
+    /// The file being read is the first to exceed the limit on the number or total size of configuration files.
     FirstTime,
-    /// An earlier file exceeded the budget, which was already reported.
+    /// An earlier configuration file already exceeded the read budget, and that was reported then.
     Again,
 }
 
@@ -52,7 +54,8 @@ impl ConfigReadBudget {
     }
 }
 
-/// Appends `problem` unless the list is full. The first certain problem is appended even to a full list.
+/// Appends `problem` unless the list has `MAX_PROBLEMS` entries. The first certain problem, which every possible
+/// version of the server has, is appended even to a full list.
 pub(super) fn push_problem_unless_full(problems: &mut Vec<Problem>, problem: Problem) {
     let is_first_certain = problem.certain && !problems.iter().any(|problem| problem.certain);
     if problems.len() < MAX_PROBLEMS || is_first_certain {

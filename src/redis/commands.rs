@@ -4,16 +4,16 @@ use std::sync::LazyLock;
 
 use super::refused::DirectiveError;
 
-/// The commands of redis-server 7.0.15, sorted.
+/// The sorted names of the commands of redis-server 7.0.15, against which `rename-command` lines are checked.
 static COMMANDS: LazyLock<Vec<&[u8]>> =
     LazyLock::new(|| include_str!("commands.txt").lines().map(str::as_bytes).collect());
 
 /// The names of a server's commands, after the `rename-command` lines read so far.
 #[derive(Debug, Default)]
 pub(crate) struct CommandNames {
-    /// The old names of the renamed commands.
+    /// The command names that `rename-command` lines have taken away, by renaming or disabling the command.
     removed_names: Vec<Vec<u8>>,
-    /// The new names of the renamed commands.
+    /// The new names that `rename-command` lines have given to commands.
     added_names: Vec<Vec<u8>>,
 }
 

@@ -1,6 +1,6 @@
 //! Predicts the reply of a running server to `CONFIG SET`.
 //!
-//! The list of immutable directives has the names that Redis 6.2.5, 7.0.15 and 8.8.0 and Valkey 9.1.0 refuse.
+//! `IMMUTABLE` lists the directives that Redis 6.2.5, 7.0.15 and 8.8.0 and Valkey 9.1.0 refuse to change at run time.
 
 use super::accept::TargetServer;
 use super::refused::has_placeholder;
@@ -61,18 +61,20 @@ const PROTECTED: [&str; 2] = ["dbfilename", "dir"];
 pub(crate) enum ConfigSetReply {
     /// The server accepts the value. Contains the words of the value, as redis.conf would have them.
     Accepted(Vec<String>),
-    /// Every version that the server may be refuses the command. The reason quotes neither the name nor the value.
+    /// Every possible version of the server refuses the `CONFIG SET`. Contains the reason, which quotes neither the
+    /// directive's name nor its value.
     Refused(&'static str),
     /// The reply to `CONFIG SET` can't be predicted, because it depends on the version or on a module.
     Unsure,
 }
 
-/// Returns true if some version accepts the directive `name` only at startup.
+/// Returns true if some Redis or Valkey version accepts the directive `name` only at startup, and refuses it in `CONFIG
+/// SET`.
 pub(crate) fn is_settable_only_at_start(name: &str) -> bool {
     IMMUTABLE.contains(&directive_name(name))
 }
 
-/// Predicts the answer to `CONFIG SET name value`.
+/// Predicts whether the running `server` accepts or refuses `CONFIG SET name value`.
 pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> ConfigSetReply {
     let name = name.to_ascii_lowercase();
     let usual_name = directive_name(&name);
@@ -110,8 +112,8 @@ pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> Co
     }
 }
 
-/// Returns true if a release that the server may be accepts this directive in `CONFIG SET`, although the checks for
-/// redis.conf or the list `IMMUTABLE` would refuse it.
+/// Returns true for the special cases in which a possible release accepts `CONFIG SET name value`, although the checks
+/// for redis.conf or the list `IMMUTABLE` would refuse it. An example is `io-threads` on Valkey.
 fn may_accept_config_set_despite_general_checks(server: &Server, name: &str, value: &str) -> bool {
     match name {
         "io-threads" => server.releases.any(|release| release.product == Product::Valkey),

@@ -12,7 +12,8 @@ const LAST_CLUSTER_PORT: u16 = 55535;
 /// A directive that makes the server exit at startup because of other directives.
 pub(crate) struct DirectiveConflict<'a> {
     pub(crate) line: &'a Applied,
-    /// The description of the conflict, which follows the directive's name in a message.
+    /// The description of the conflict, which follows the directive's name in a message, such as "needs a CA to verify
+    /// peers".
     pub(crate) reason: &'static str,
     pub(crate) advice: &'static str,
     /// True if the conflicting directives could in principle work together, so that a newer release may allow them.
@@ -25,7 +26,8 @@ impl DirectiveConflict<'_> {
     }
 }
 
-/// Returns the first conflict among the directives that were read.
+/// Returns the first conflict between directives that makes the server exit at startup, such as `tls-port` without a
+/// certificate; `None` if there is none.
 pub(crate) fn find_directive_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
     find_duplicate_port_or_missing_listener(loaded)
         .or_else(|| find_missing_tls_certificate_key_or_ca(loaded))

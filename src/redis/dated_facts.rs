@@ -16,7 +16,7 @@ pub(crate) static DATED_FACTS: LazyLock<DatedFacts> = LazyLock::new(|| toml::fro
 
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct DatedFacts {
-    /// The known vulnerabilities, oldest first.
+    /// The known vulnerabilities of Redis and Valkey that let a client run code, oldest first.
     #[serde(rename = "flaw")]
     pub(crate) flaws: Vec<RedisVulnerability>,
     advised: Vec<VersionsByProduct>,
@@ -32,15 +32,15 @@ pub(crate) struct DatedFacts {
 #[derive(Debug, Deserialize)]
 pub(crate) struct RedisVulnerability {
     pub(crate) name: String,
-    /// The first fixed release of each minor version, oldest first.
+    /// The first release that fixes the vulnerability in each minor version of Redis and Valkey, oldest first.
     #[serde(flatten)]
     pub(crate) fixes: VersionsByProduct,
     /// The first vulnerable release; `None` if all older releases are vulnerable.
     pub(crate) first: Option<Version>,
     #[serde(default)]
     pub(crate) cluster_only: bool,
-    /// The ruleset version from which this vulnerability is reported; `None` if it is as old as the rule that reports
-    /// it.
+    /// The ruleset, such as `0.3`, that a user must opt into before this vulnerability denies a request or fails a run;
+    /// `None` if the entry is as old as the rule that reports it and needs no opt-in.
     pub(crate) since: Option<String>,
 }
 
@@ -51,7 +51,7 @@ pub(crate) struct VersionsByProduct {
     valkey: Vec<Version>,
 }
 
-/// A repository prefix whose images the registry no longer serves.
+/// A prefix of image names, such as `public.ecr.aws/bitnami/`, whose images the registry no longer serves.
 #[derive(Debug, Deserialize)]
 pub(crate) struct GoneFolder {
     pub(crate) prefix: String,
@@ -60,7 +60,8 @@ pub(crate) struct GoneFolder {
     /// True if the registry still serves the tag `latest`, and has removed only the tags with a version.
     #[serde(default)]
     pub(crate) keeps_latest: bool,
-    /// The ruleset version from which these removed images are reported; `None` if the entry is as old as its rule.
+    /// The ruleset, such as `0.3`, that a user must opt into before these removed images deny a request or fail a run;
+    /// `None` if the entry is as old as the rule that reports it and needs no opt-in.
     pub(crate) since: Option<String>,
 }
 
@@ -107,8 +108,8 @@ impl RedisVulnerability {
 }
 
 impl DatedFacts {
-    /// Returns the release to recommend for a vulnerability: `first_fixed`, or a later advised patch of the same minor
-    /// version.
+    /// Returns the release to recommend as an upgrade: `first_fixed`, which fixes a vulnerability, or a later patch of
+    /// the same minor version that `dated_facts.toml` lists under `advised`.
     pub(crate) fn recommended_patch_release(&self, product: Product, first_fixed: Version) -> Version {
         let [major, minor, _] = first_fixed;
         let advised = self.advised.iter().flat_map(|releases| releases.versions_for(product)).copied();
@@ -119,7 +120,8 @@ impl DatedFacts {
         self.withdrawn.iter().any(|releases| releases.versions_for(product).contains(&release))
     }
 
-    /// Returns the archived registry namespace that `image` comes from, also if it is pulled through a mirror.
+    /// Returns the registry namespace without updates, such as `bitnamilegacy`, that `image` comes from, also through a
+    /// mirror; `None` if the image is not from such a namespace.
     pub(crate) fn find_archived_namespace_of_image(&self, image: &str) -> Option<&ArchivedRegistryNamespace> {
         self.archives.iter().find(|archive| image.rsplit('/').skip(1).any(|folder| folder == archive.folder))
     }

@@ -1,4 +1,4 @@
-//! Matches the file patterns of `include`, as glob(3) does.
+//! Matches file names against the glob patterns of redis.conf's `include` directive, as glob(3) does.
 
 /// Returns true if the file name matches `pattern`, with `*`, `?` and `[…]` as in glob(3). The match backtracks only to
 /// the last `*`, so the time is at most the product of both lengths for any input.
@@ -27,8 +27,8 @@ pub(super) fn matches_glob_unless_hidden_file(segment: &str, name: &str) -> bool
     matches_glob(segment.as_bytes(), name.as_bytes()) && (!name.starts_with('.') || segment.starts_with('.'))
 }
 
-/// Matches the first byte of `name`, and returns the rest of `pattern` and of `name`; `None` if the byte does not
-/// match.
+/// Matches the first byte of the file name `name` against the start of the glob `pattern`. Returns the rest of
+/// `pattern` and of `name`; `None` if the byte does not match.
 fn match_first_byte_and_return_remainders<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
     let (byte, name_rest) = name.split_first()?;
     let pattern_rest = match pattern {
@@ -40,8 +40,8 @@ fn match_first_byte_and_return_remainders<'a>(pattern: &'a [u8], name: &'a [u8])
     Some((pattern_rest, name_rest))
 }
 
-/// Matches `byte` against the bracket expression whose `[` precedes `pattern`. Returns the pattern after the `]`;
-/// `None` if the byte does not match.
+/// Matches `byte` against a glob's bracket expression, such as `[a-z]`. `pattern` starts just after the `[`. Returns
+/// the pattern after the `]`; `None` if the byte does not match.
 fn match_bracket_and_return_remaining_pattern(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (negated, set) = match pattern {
         [b'!' | b'^', rest @ ..] => (true, rest),

@@ -39,18 +39,20 @@ struct ImageReference<'a> {
 /// The kind of publisher of an image, which decides whether the tag is the server's version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ImagePublisher {
-    /// The product's official image, whose tag is the server's version.
+    /// The image is the official one of Redis, Valkey or KeyDB, so its tag is the server's version.
     Official,
-    /// A third party, such as Bitnami, whose tags are the server's versions.
+    /// The image is from a known third party, such as Bitnami, whose tags are the server's versions.
     Packager,
     /// The image is Redis Stack or the Valkey bundle, whose tags start with the server's major and minor version.
     Bundle,
-    /// Any other publisher. An image built on `redis:7.2.4` may keep that tag, and may contain its own configuration.
+    /// The image's publisher is unknown, so its tag is not trusted. An image built on `redis:7.2.4` may keep that tag,
+    /// and may contain its own configuration.
     Private,
 }
 
 impl Server {
-    /// Returns the server that the image reference `image` runs, as far as the name and tag show.
+    /// Returns the product and version of the server in the image `image`, such as `redis:7.2.4`, as far as the name
+    /// and tag show them.
     #[must_use]
     pub fn of_image(image: &str) -> Self {
         Self::from_image_with_known_releases(image, ReleaseSet::all())
@@ -84,11 +86,13 @@ impl Server {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MeetsMinimumVersion {
     Always,
-    /// The tag is a moving tag, such as `latest`, which can refer to both earlier and later releases.
+    /// The image has a moving tag, such as `latest`, which can refer to releases both before and after the minimum
+    /// version.
     ByMovingTag,
-    /// The image is private, and it is new enough if its tag is the version of Redis.
+    /// The image's publisher is unknown, so the image meets the minimum version only if its tag really is the version
+    /// of Redis.
     IfTagIsRedisVersion,
-    /// The image is older, or its version is unknown.
+    /// The image is older than the required minimum version of Redis, or its version is unknown.
     Never,
 }
 
@@ -98,14 +102,15 @@ pub(crate) fn compare_image_with_minimum_redis(image_reference: &str, minimum: V
     let Some((Product::Redis, maker)) = identify_product_and_publisher(&image) else {
         return MeetsMinimumVersion::Never;
     };
-    // Redis Stack ended with Redis 7.4, and Bitnami's archived images with Redis 8.2.
+    // These images are never new enough: Redis Stack ended with Redis 7.4, and Bitnami's archived images with Redis
+    // 8.2. An image name with a placeholder has no known version.
     if maker == ImagePublisher::Bundle
         || image.folders.contains(&"bitnamilegacy")
         || has_placeholder(image_reference.as_bytes())
     {
         return MeetsMinimumVersion::Never;
     }
-    // A release candidate counts as its release.
+    // The tag's suffix is dropped, so a release candidate such as `8.4-rc1` counts as its release, 8.4.
     let numbers = image.tag.and_then(|tag| parse_tag_version(tag.split('-').next()?));
     let [major, ..] = minimum;
     match (maker, numbers.map(TagVersion::lowest_and_highest_version)) {
@@ -119,8 +124,8 @@ pub(crate) fn compare_image_with_minimum_redis(image_reference: &str, minimum: V
     }
 }
 
-/// Returns true if `image` is the product's official image, or a mirror that keeps its path. No other image is certain
-/// to start as the official image does.
+/// Returns true if `image` is an official image of Redis, Valkey or KeyDB, or a mirror that keeps its path. No other
+/// image is certain to start as the official image does.
 #[must_use]
 pub fn is_official_image(image: &str) -> bool {
     identify_product_and_publisher(&parse_image_reference(image))

@@ -1,13 +1,13 @@
-//! The types of value that directives accept.
+//! The types of value that redis.conf directives accept, such as a boolean, an integer or a memory size.
 
 /// The type of value that a directive accepts, as `versions.txt` declares it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ValueKind {
-    /// `yes` or `no`, in upper or lower case.
+    /// The directive takes `yes` or `no`, in upper or lower case.
     Bool,
-    /// One of the listed keywords, in upper or lower case.
+    /// The directive takes one of these keywords, in upper or lower case.
     OneOf(Vec<&'static str>),
-    /// Any number of the listed keywords, in upper or lower case.
+    /// The directive takes any number of these keywords, in upper or lower case.
     SomeOf(Vec<&'static str>),
     /// An integer between the given minimum and maximum, without `+` or a leading zero.
     Int(i128, i128),
@@ -21,9 +21,9 @@ pub(crate) enum ValueKind {
     MemoryOrPercent,
     /// A memory size, or a negative integer down to the given minimum.
     SignedMemory(i128),
-    /// Any single word.
+    /// The directive takes any single word, which may be empty.
     Text,
-    /// Any single word that is not empty.
+    /// The directive takes any single word that is not empty.
     NonEmptyText,
     /// A file name without a slash.
     FileName,
@@ -31,9 +31,9 @@ pub(crate) enum ValueKind {
     NonEmptyFileName,
     /// The path of a directory that must exist.
     Dir,
-    /// A value of any number of words, including none.
+    /// The directive takes any number of words, including none.
     Words,
-    /// A value of at least one word.
+    /// The directive takes one or more words.
     SomeWords,
     /// The save points of `save`: pairs of seconds and changes, or an empty value.
     Save,
@@ -48,7 +48,7 @@ pub(crate) enum ValueKind {
     LaxOutputBuffer,
     /// The value of `oom-score-adj-values`: three numbers from -2000 to 2000.
     OomScores,
-    /// The classes of keyspace events, as a word made of the given letters.
+    /// The value of `notify-keyspace-events`: one word, such as `KEA`, made of the given letters for classes of events.
     Events(&'static str),
     /// The value of `replicaof`: a host and a port, or `no one`.
     Replicaof,
@@ -56,15 +56,15 @@ pub(crate) enum ValueKind {
     Percentiles,
     /// A template for the process title, with `{name}` variables.
     Template,
-    /// A host name.
+    /// The directive takes a host name: letters, digits, hyphens and dots.
     HostName,
-    /// An IP address, or an empty word.
+    /// The directive takes an IP address, or an empty string.
     Address,
     /// Any single word. The directive is obsolete and has no effect.
     Ignored,
     /// A single word that the server parses with `atoi` or a similar function. Plimsoll does not validate it.
     Lax,
-    /// A value whose syntax is unknown, including its number of words.
+    /// Plimsoll does not know the syntax of the directive's value, not even its number of words, and accepts any value.
     Unsure,
 }
 

@@ -6,7 +6,8 @@
 #[error("unbalanced quotes")]
 pub struct Unbalanced;
 
-/// The rule for the text directly after a closing quote, which differs between servers.
+/// The rule on whether text may directly follow a closing quote in redis.conf, as in `"a"b`. It differs between
+/// releases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum QuoteSyntax {
     /// A closing quote must be followed by whitespace or the end of the line.
@@ -27,7 +28,7 @@ pub fn split_line(line: &[u8]) -> Result<Vec<Vec<u8>>, Unbalanced> {
 
 /// Splits a line into words. `quotes` decides whether a word may continue after a closing quote.
 pub(crate) fn split_line_with_quote_syntax(line: &[u8], quotes: QuoteSyntax) -> Result<Vec<Vec<u8>>, Unbalanced> {
-    // The line is a C string: it ends at the first NUL.
+    // Redis treats the line as a C string, so it ignores everything from the first NUL byte on.
     let line = line.split(|byte| *byte == 0).next().unwrap_or_default();
     let mut words = Vec::with_capacity(4);
     let mut rest = line;

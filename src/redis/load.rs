@@ -30,7 +30,8 @@ use super::text::{ConfigTextSource, JoinedConfigText};
 use super::versions::{DirectiveSpec, KnownRelease, ModuleDirectiveNames, is_directive};
 use super::word::Word;
 
-/// The bytes that each directive is charged against the memory budget, in addition to its words.
+/// The fixed number of bytes that each loaded directive costs in the memory budget, in addition to the cost of its
+/// text.
 const BYTES_PER_DIRECTIVE: usize = 256;
 
 /// Loads the configuration as the server would at startup. Never fails: the errors on which the server would exit are
@@ -40,7 +41,8 @@ pub fn load(start: &Start) -> Loaded {
     load_config_for_all_possible_releases(start).loaded
 }
 
-/// A loaded Redis configuration, with two results for which the public type `Loaded` has no fields.
+/// A loaded Redis configuration, with two extra results that the public type `Loaded` lacks: whether it needs a newer
+/// release, and which `dir` directory is missing.
 #[derive(Default)]
 pub(crate) struct LoadOutcome {
     pub(crate) loaded: Loaded,
@@ -75,8 +77,9 @@ fn has_certain_problem(loaded: &Loaded) -> bool {
     loaded.problems.iter().any(|problem| problem.certain)
 }
 
-/// Returns `newest`, in which a problem stays certain only if the `older` releases fail to start too and the server's
-/// version is within the known range. Releases differ in how they parse the command line.
+/// Returns `newest`, the configuration as the newest releases load it. Its problems stay certain only if the `older`
+/// releases, which parse the command line differently, also fail to start, and the server's version is within the range
+/// of `versions.txt`.
 fn mark_problems_uncertain_unless_all_releases_fail(
     mut newest: Loaded,
     older: &[Loaded],
@@ -130,14 +133,16 @@ struct ConfigLoader<'a> {
     loaded: Loaded,
     users: AclUsers,
     commands: CommandNames,
-    /// The problems for masters that a Sentinel monitors by host name. They are fatal unless `resolve-hostnames yes`
-    /// appears anywhere in the configuration.
+    /// The pending errors for `sentinel monitor` lines that name their master by host name. They are reported unless
+    /// `sentinel resolve-hostnames yes` appears anywhere in the configuration.
     unresolved_host_problems: Vec<Problem>,
     budget: ConfigReadBudget,
     include_depth: usize,
-    /// True once a directive's name was read that only a release missing from `versions.txt` may accept.
+    /// True if the configuration has a directive name that no release in `versions.txt` knows, but a newer release may
+    /// accept.
     has_newer_name: bool,
-    /// True once a value was read that only a release missing from `versions.txt` may accept.
+    /// True if the configuration has a value that the releases in `versions.txt` refuse, but a newer release may
+    /// accept.
     has_newer_value: bool,
     missing_directory: Option<(String, Origin)>,
 }
@@ -226,8 +231,8 @@ impl ConfigLoader<'_> {
             }
             let mut next_paths = Vec::new();
             for folder in paths {
-                // Charge for the work: the pattern may be tried at each byte of a name, and each match is extended by
-                // the rest of the path.
+                // Each directory listing is charged to the work budget: the glob pattern may be tried at each byte of a
+                // file name, and each match is extended by the rest of the path.
                 let names = self.files.list(&folder);
                 let costs =
                     names.iter().flatten().map(|name| folder.len() + pattern.len() + name.len() * segment.len());
@@ -255,7 +260,8 @@ impl ConfigLoader<'_> {
             if line.is_empty() || line.first() == Some(&b'#') {
                 continue;
             }
-            // The cost includes the number of earlier directives, because some lines are compared with all of them.
+            // Each line is charged to the work budget. Its cost includes the number of earlier directives, because some
+            // lines are compared with all of them.
             if !self.files.take_room(BYTES_PER_DIRECTIVE + 2 * line.len() + self.loaded.applied.len()) {
                 return self.record_unreadable_config_part("", UnseenPart::MoreLines, Some(&origin));
             }
@@ -320,7 +326,8 @@ impl ConfigLoader<'_> {
             && !self.target.server.is_covered_by_table
             && split_line_with_quote_syntax(line.text, QuoteSyntax::Open).is_ok()
         {
-            // Valkey 9 accepts text after a closing quote, and newer releases of other products may do so too.
+            // The line has text after a closing quote. Valkey 9 accepts that, and newer releases of other products may
+            // do so too, so the error is uncertain.
             self.has_newer_value |=
                 self.target.server.knowledge != VersionKnowledge::OutOfRange && !line.has_placeholder;
             push_problem_unless_full(
@@ -443,8 +450,8 @@ impl ConfigLoader<'_> {
         Ok(())
     }
 
-    /// Marks unknown directives as uncertain if a module is loaded, because from Redis 8.0 on a module may define any
-    /// name.
+    /// Marks the errors for unknown directive names as uncertain if the configuration loads a module, because from
+    /// Redis 8.0 on a module may define any name.
     fn mark_unknown_names_uncertain_if_module_loaded(&mut self) {
         let may_know = self.target.releases.any(|release| release.modules == ModuleDirectiveNames::Any);
         if !may_know || self.loaded.last("loadmodule").is_none() {
@@ -502,7 +509,8 @@ impl ConfigLoader<'_> {
             return;
         }
         for mut problem in pending {
-            // `resolve-hostnames yes` may be in a file that could not be read.
+            // The error for a master's host name is certain only if the whole configuration was read, because
+            // `resolve-hostnames yes` may be in an unreadable file.
             problem.certain &= self.loaded.unseen.is_empty();
             self.loaded.problems.push(problem);
         }

@@ -21,7 +21,7 @@ pub struct Start<'a> {
     pub working_dir: &'a str,
     /// The content of standard input; `None` if it is unknown.
     pub stdin: Option<&'a [u8]>,
-    /// The files that the server can open.
+    /// The file system from which the server reads its configuration files.
     pub files: &'a dyn Files,
 }
 
@@ -41,10 +41,10 @@ pub trait Files {
     }
 }
 
-/// The result of reading a path.
+/// The result of reading a path in the server's file system: a file's content, a directory, missing or unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FileSeen {
-    /// A file with this content.
+    /// The path is a file with this content.
     Text(Vec<u8>),
     /// The path certainly does not exist.
     Missing,
@@ -69,7 +69,8 @@ pub struct Loaded {
     pub files: Vec<String>,
     /// The server's working directory from a `dir` directive; `None` if no directive sets it.
     pub directory: Option<String>,
-    /// True if every possible version parses an option appended to the command line as a new directive.
+    /// True if every possible version of the server parses an option appended to its command line as a new directive,
+    /// and not as the value of the preceding option.
     pub takes_options: bool,
     /// True if the server only prints something and exits, as with `--version`.
     pub exits: bool,
@@ -78,14 +79,15 @@ pub struct Loaded {
 /// The mode in which `redis-server` runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Mode {
-    /// A server that stores data.
+    /// The process runs as an ordinary Redis server that stores data, not as a Sentinel.
     #[default]
     Server,
-    /// A Sentinel.
+    /// The process runs as a Sentinel, which monitors masters and stores no data.
     Sentinel,
 }
 
-/// One directive that takes effect.
+/// A directive that the server accepted from a line of redis.conf or a command-line option, with its arguments and its
+/// origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Applied {
     /// The directive's canonical name, in lower case and with aliases resolved.
@@ -96,7 +98,7 @@ pub struct Applied {
     pub origin: Origin,
 }
 
-/// The source of a configuration line.
+/// The place that a directive comes from: a line of a file, a line of standard input, or a command-line option.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
     /// A line of a configuration file.
@@ -106,12 +108,12 @@ pub enum Origin {
         /// The line number in the configuration file, starting at 1.
         line: u32,
     },
-    /// A line of standard input.
+    /// The directive comes from a line of the configuration that the server reads from standard input.
     Stdin {
         /// The line number in standard input, starting at 1.
         line: u32,
     },
-    /// An option on the command line.
+    /// The directive comes from an option on the server's command line, such as `--maxmemory 1gb`.
     Args {
         /// The index of the argument with the option's name. The first argument after the program has index 0.
         index: usize,
@@ -123,20 +125,21 @@ pub enum Origin {
 pub struct Problem {
     /// The phase of startup in which the server exits.
     pub stage: Stage,
-    /// The category of the error.
+    /// The category of the configuration error, such as an unknown directive or an invalid value.
     pub kind: ProblemKind,
     /// The source of the faulty line; `None` if no single line causes the error.
     pub origin: Option<Origin>,
-    /// The line number that the server prints. The lines of standard input and the options are numbered after the
-    /// file's lines.
+    /// The line number that the server prints in its error; `None` if Plimsoll predicts none. The lines of standard
+    /// input and the options are numbered after the file's lines.
     pub line: Option<u32>,
-    /// The column of the error in its line, starting at 1: that of the value for an invalid value. `None` if unknown.
+    /// The column of the error in its line, starting at 1; `None` if unknown. For an invalid value, it is the column at
+    /// which the value starts.
     pub column: Option<u32>,
     /// The name of the faulty directive; `None` if the problem is not tied to a directive's name.
     pub directive: Option<String>,
     /// Plimsoll's description of the error, which never contains a secret value.
     pub message: String,
-    /// True if every version that the server may be has this error.
+    /// True if every possible version of the server exits on this error; false if the server may still start.
     pub certain: bool,
     /// True if the line contains a placeholder that is filled in later: `${X}`, `{{ }}`, `%X%` or `__X__`.
     pub placeholder: bool,
@@ -149,9 +152,9 @@ pub enum Stage {
     Config,
     /// The server exits because it can't open a configuration file.
     Open,
-    /// The server exits after it has parsed the whole configuration.
+    /// The server parses the whole configuration but then fails to start, for example on a missing TLS certificate.
     Start,
-    /// The server crashes with a signal.
+    /// The server crashes with a signal while it loads the configuration, for example on a cycle of includes.
     Crash,
 }
 
@@ -168,7 +171,7 @@ pub enum ProblemKind {
     Value,
     /// A file is missing, or the includes form a cycle.
     File,
-    /// Directives that exclude each other.
+    /// Directives are valid alone but keep the server from starting, such as `replicaof` with `cluster-enabled yes`.
     Conflict,
 }
 
@@ -177,10 +180,10 @@ pub enum ProblemKind {
 pub struct Unseen {
     /// The path of the unreadable file or folder; `-` for standard input, and empty if the part has no path.
     pub path: String,
-    /// The kind of input that could not be read.
+    /// The kind of configuration input that could not be read, such as a file, standard input or a directory listing.
     pub what: UnseenPart,
-    /// The origin of the `include` of the file; `None` for the main file and standard input, which are read before the
-    /// options.
+    /// The origin of the line, usually an `include`, that leads to the unreadable part; `None` for the main file and
+    /// standard input, which are read before the command-line options.
     pub origin: Option<Origin>,
     /// The number of directives that took effect before the unreadable part.
     pub applied: usize,
@@ -189,13 +192,14 @@ pub struct Unseen {
 /// The kind of configuration input that could not be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnseenPart {
-    /// The content of a file is unknown. The implementor of [`Files`] has the reason.
+    /// The content of a configuration file is unknown. Only the implementor of [`Files`] can give the reason.
     File,
     /// The content of the server's standard input is unknown.
     Input,
     /// The entries of a directory are unknown, so the glob pattern of an `include` can't be expanded.
     Names,
-    /// An `include` or a whole line with a placeholder that is filled in later.
+    /// An `include` path or a whole line is a placeholder, such as `${EXTRA}`, so the directives that it adds are
+    /// unknown.
     Include,
     /// The remaining files were skipped, because the limit on the number or total size of files was reached.
     MoreFiles,
@@ -213,7 +217,7 @@ pub struct Persistence {
 }
 
 impl Loaded {
-    /// Returns the last line that sets `directive`, which overrides the earlier lines.
+    /// Returns the last line that sets `directive`, which overrides the earlier lines; `None` if no line sets it.
     #[must_use]
     pub fn last(&self, directive: &str) -> Option<&Applied> {
         self.applied.iter().rev().find(|applied| applied.name == directive)

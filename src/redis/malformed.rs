@@ -2,7 +2,8 @@
 //! `versions.txt` lacks.
 //!
 //! New releases have turned yes/no into enums, single words into lists and numbers into sizes, and have widened ranges.
-//! So this module lists known mistakes, and does not try to predict how a directive may be extended.
+//! So this module lists known mistakes, such as `maxmemory 512Mi`, and does not try to predict how a directive may be
+//! extended.
 
 use super::kind::ValueKind;
 use super::memory::Bytes;
@@ -21,7 +22,7 @@ pub(super) fn is_invalid_even_in_future_releases(kind: &ValueKind, words: &[Vec<
     {
         return true;
     }
-    // One argument may contain several words.
+    // The value is split again at whitespace, because one argument may contain several words, as `"900 1"` does.
     let words = words.iter().flat_map(|word| word.split(u8::is_ascii_whitespace));
     let words: Vec<&[u8]> = words.filter(|word| !word.is_empty()).collect();
     if has_too_few_arguments(kind, &words) {
@@ -71,15 +72,16 @@ fn has_too_few_arguments(kind: &ValueKind, words: &[&[u8]]) -> bool {
     }
 }
 
-/// Returns true for a comment, an option, or the syntax of a shell or of another file format.
+/// Returns true if `word` starts a comment (`#`) or an option (`--`), or is punctuation of a shell or another file
+/// format, such as `&&` or `=`.
 fn is_comment_option_or_shell_syntax(word: &[u8]) -> bool {
     word.starts_with(b"#")
         || word.starts_with(b"--")
         || equals_any_ignoring_case(word, &["=", ":", ";", "\\", "&", "&&", "|", "||"])
 }
 
-/// Returns true if `word`, an extra argument of a directive, is a detached unit, a `.conf` file or the name of another
-/// directive.
+/// Returns true if `word`, an extra argument of a directive, is a detached unit (the `mb` of `512 mb`), a `.conf` file
+/// or the name of another directive.
 fn is_stray_size_unit_or_conf_path_or_directive(kind: &ValueKind, word: &[u8]) -> bool {
     // Some valid keywords, such as `save` in `shutdown-on-sigterm save`, are also names of directives.
     let is_name = !matches!(kind, ValueKind::SomeOf(_)) && std::str::from_utf8(word).is_ok_and(is_directive);
@@ -97,7 +99,8 @@ fn is_known_syntax_mistake_for_value_kind(kind: &ValueKind, word: &[u8]) -> bool
         ValueKind::Bool => equals_any_ignoring_case(word, &["on", "off", "1", "0"]),
         ValueKind::Int(_, LAST_PORT) => !is_integer_up_to_max_port(word),
         ValueKind::Replicaof => !is_integer_up_to_max_port(word) && !looks_like_directive_name_or_enum_value(word),
-        // Helm writes a large number as `1e+06`.
+        // An integer with `+` is always a mistake: it comes from Helm, which writes a large number as `1e+06`. So is a
+        // Kubernetes unit such as `Ki`.
         ValueKind::Int(..) => is_numeric && (word.contains(&b'+') || word.ends_with(b"i")),
         _ if accepts_memory_size(kind) && is_numeric => {
             let amount = word.strip_suffix(b"%").unwrap_or(word);

@@ -2,10 +2,11 @@
 
 use super::versions::{all_directive_specs, is_directive};
 
-/// The length from which a directive's name is matched with two typos. A shorter name is matched with one typo.
+/// The name length from which a misspelling may differ from a directive's name by two typos. Shorter names allow one
+/// typo.
 const LONG_NAME: usize = 10;
-/// The length up to which a hyphen-separated word of a directive's name counts as a different word, and not as a typo,
-/// if two of its letters differ.
+/// The maximum length of a short word in a directive's name, such as `tls` in `tls-port`. If two letters of such a word
+/// differ, the name counts as another directive and not as a typo.
 const SHORT_WORD: usize = 4;
 
 /// Returns the directive of which the lower-case `name` is a misspelling; `None` if `name` is valid or has no close
@@ -20,7 +21,7 @@ pub(crate) fn correct_misspelled_directive(name: &str) -> Option<&'static str> {
 
 fn correct_misspelling<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a str> {
     let mut nearest: Option<(usize, &str)> = None;
-    // Names with an underscore are skipped, because newer releases also have each of them with hyphens.
+    // Known names with an underscore are never suggested, because newer releases also have each of them with hyphens.
     for &directive in known_names.iter().filter(|directive| !directive.contains('_')) {
         let allowed = if directive.len() < LONG_NAME { 1 } else { 2 };
         if directive.len().abs_diff(name.len()) > allowed {
@@ -37,7 +38,8 @@ fn correct_misspelling<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a st
     is_typo.then_some(directive)
 }
 
-/// Removes the hyphens, and the endings `s` and `ed` of each word.
+/// Removes the hyphens from a directive's name, and the endings `s` and `ed` from each of its words, so that names that
+/// differ only in these compare equal.
 fn strip_hyphens_and_s_or_ed_endings(name: &str) -> String {
     name.split('-').map(|word| word.trim_end_matches("ed").trim_end_matches('s')).collect()
 }

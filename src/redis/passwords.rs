@@ -8,16 +8,16 @@ use super::loaded::{Applied, Origin};
 use super::refused::has_placeholder;
 use super::word::Word;
 
-/// The form of a password in a directive.
+/// The way in which a directive gives its password: empty, as plain text, as a template or as a variable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PasswordForm {
-    /// An empty string, which means no password.
+    /// The password is an empty string, which means that there is no password.
     Empty,
     /// A password in plain text.
     Literal,
-    /// Text that contains a placeholder, so the password is never empty.
+    /// The password contains a placeholder, such as `pre-${X}` or `{{ .password }}`, and is treated as never empty.
     Template,
-    /// Only a variable, such as `${PASSWORD}`, whose value may be empty.
+    /// The whole password is a variable, such as `${PASSWORD}`, whose value may be empty.
     Variable,
 }
 
@@ -28,7 +28,8 @@ pub(crate) enum AnonymousAccess {
     Admitted,
     /// A client without a password gets the error `NOAUTH`.
     Refused,
-    /// A client without a password may run only some commands, or an ACL rule has a placeholder.
+    /// The access of a client without a password is unclear: it may run only some commands, or an ACL rule has a
+    /// placeholder.
     Unclear,
 }
 
@@ -71,8 +72,8 @@ impl Applied {
     }
 }
 
-/// Returns true if a password is a placeholder. The test is stricter than `has_placeholder`, because real passwords
-/// also contain `$`, `%` and `@`.
+/// Returns true if the password `word` is a placeholder that is filled in later, such as `${PASSWORD}`. The test is
+/// stricter than `has_placeholder`, because real passwords also contain `$`, `%` and `@`.
 pub(crate) fn is_password_placeholder(word: &[u8]) -> bool {
     let is_marked =
         !word.first().is_some_and(u8::is_ascii_alphanumeric) || word.iter().any(|byte| b"{([:".contains(byte));

@@ -3,7 +3,7 @@
 
 use super::loaded::{Origin, Problem, ProblemKind, Stage};
 
-/// A line of configuration that is being loaded.
+/// One line of Redis configuration that the loader is parsing, with its number and its origin.
 pub(crate) struct RedisConfLine<'a> {
     /// The line number, starting at 1, within the joined text of the file, standard input and options.
     pub(crate) number: u32,
@@ -24,7 +24,8 @@ impl<'a> RedisConfLine<'a> {
         self.has_placeholder && (starts_with_bracket || has_placeholder(first))
     }
 
-    /// Converts `error` to a `Problem` at this line. The problem is never certain if the line has a placeholder.
+    /// Converts `error` to a `Problem` at this line. If the line has a placeholder such as `${X}`, the problem is
+    /// marked as uncertain, because the filled-in line may be valid.
     pub(crate) fn to_problem(&self, directive: Option<&str>, error: DirectiveError) -> Problem {
         Problem {
             stage: Stage::Config,
@@ -48,7 +49,8 @@ pub(crate) struct DirectiveError {
 }
 
 impl DirectiveError {
-    /// Returns the error for a value that another version might accept.
+    /// Returns an error for an invalid value, marked as uncertain because another version of the server might accept
+    /// the value.
     pub(crate) fn uncertain_invalid_value(message: String) -> Self {
         Self { certain: false, ..Self::invalid_value(message) }
     }
@@ -64,7 +66,8 @@ impl DirectiveError {
     }
 }
 
-/// The opening and closing delimiters of placeholders. `ENC[…]` is a value that SOPS has encrypted.
+/// The opening and closing delimiters of template placeholders, such as `${X}` and `{{ x }}`. `ENC[…]` is a value that
+/// SOPS has encrypted.
 const BRACKETS: [(&str, &str); 10] = [
     ("${", "}"),
     ("$(", ")"),
@@ -125,8 +128,8 @@ fn has_only_uppercase_digits_and_underscores(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_' || byte.is_ascii_digit())
 }
 
-/// Returns the column to report, in characters from 1: that of the first argument for an error in the value, and
-/// otherwise 1.
+/// Returns the column, in characters from 1, at which to report an error in `line`: the start of the first argument for
+/// an error in the value, and otherwise 1. Returns `None` if that argument is missing.
 fn find_problem_column(line: &[u8], kind: ProblemKind) -> Option<u32> {
     let text = String::from_utf8_lossy(line);
     let column = match kind {

@@ -12,12 +12,13 @@ pub(crate) enum RedisClientTask {
     Ping,
 }
 
-/// The reason why an ACL user can't perform a task.
+/// The reason why a Redis ACL user can't replicate, monitor or ping a server, such as being switched off or lacking a
+/// command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AclDenial {
     Undeclared,
     Off,
-    /// The user may not run this command.
+    /// The ACL user may not run the command with this name, such as `PSYNC`, which the client needs.
     Command(&'static str),
     /// The user may not use the Pub/Sub channel on which Sentinels discover each other.
     Channel,
@@ -74,7 +75,8 @@ pub(crate) fn find_acl_denial(
         }
     }
     let Some(rules) = declared else {
-        // A server that declares no users may get them at run time.
+        // A user without a `user` line is reported only if the server declares other users, because a server that
+        // declares none may get them at run time. The user `default` always exists.
         return (user_name != b"default" && !users.is_empty()).then_some(AclDenial::Undeclared);
     };
     if rules.iter().rfind(|rule| matches!(rule.as_str(), "on" | "off" | "reset")).is_none_or(|rule| rule != "on") {
@@ -110,7 +112,8 @@ fn acl_rules_allow_command(rules: &[String], command: &str, command_categories: 
         match (rule.as_str(), rule.split_at_checked(1)) {
             ("allcommands", _) => is_allowed = true,
             ("nocommands" | "reset", _) => is_allowed = false,
-            // `+info|server` allows only some calls, which may be the ones that matter.
+            // A rule for one subcommand, such as `+info|server`, counts as allowing the command, because the client may
+            // need only that subcommand.
             (_, Some(("+", target))) if target.split('|').next() == Some(command) => is_allowed = true,
             (_, Some((sign @ ("+" | "-"), target)))
                 if target == command || target == "@all" || command_categories.contains(&target) =>

@@ -18,7 +18,7 @@ pub struct Monitor {
     pub port: u16,
     /// The number of Sentinels that must agree that the master is down.
     pub quorum: u32,
-    /// The source of the `sentinel monitor` line.
+    /// The file line or command-line argument that the `sentinel monitor` directive comes from.
     pub origin: Origin,
 }
 
@@ -81,8 +81,8 @@ pub(crate) fn validate_sentinel_directive(words: &[Vec<u8>], loaded: &Loaded) ->
     }
 }
 
-/// Validates the arguments of `sentinel monitor`. All servers recorded in `tests/data/redis-conf/` refuse the same
-/// values.
+/// Validates the arguments of `sentinel monitor`. Its errors are certain, because all real servers recorded in
+/// `tests/data/redis-conf/` refuse the same values.
 fn validate_monitor_directive(
     master_name: &str,
     port: &str,

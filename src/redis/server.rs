@@ -7,7 +7,7 @@ use super::versions::{KnownRelease, ModuleDirectiveNames, OptionSyntax, Product,
 /// The product and version of a server, as far as they can be inferred from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Server {
-    /// The releases that the server may be.
+    /// The releases in `versions.txt` that the server's image may contain, judging by its name and tag.
     pub(crate) releases: ReleaseSet,
     /// The known releases with the image tag's minor version, such as 8.6.3 for the tag 8.6.0. A directive that one of
     /// them accepts is not reported.
@@ -27,7 +27,8 @@ pub struct Server {
     may_have_baked_config: bool,
 }
 
-/// The extent to which a server's version is known.
+/// The extent to which a server's version is known from its image tag: known, unknown, or outside the range of
+/// `versions.txt`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum VersionKnowledge {
     /// The image tag gives a version within the range of `versions.txt`.
@@ -38,12 +39,12 @@ pub(crate) enum VersionKnowledge {
     OutOfRange,
 }
 
-/// The modules that the image loads in addition to the `loadmodule` lines of the configuration.
+/// The Redis modules that the image's entrypoint loads, in addition to those in the configuration's `loadmodule` lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PreloadedModules {
     /// The modules bundled with Docker Hub's Redis 8, which the image's entrypoint loads.
     Bundled,
-    /// The loaded modules are unknown.
+    /// Plimsoll does not know which Redis modules, if any, the image loads by itself.
     Unknown,
 }
 
@@ -135,8 +136,8 @@ impl Server {
         self.may_have_baked_config
     }
 
-    /// Returns true if the server may have the newest command-line syntax, and that syntax parses an option appended to
-    /// `args` as a new directive.
+    /// Returns true if the server may be a release with the newest command-line parser, and that parser reads an option
+    /// appended to `args` as a new directive, not as the preceding option's value.
     pub(crate) fn newest_releases_parse_appended_option_as_new(&self, args: &[Vec<u8>]) -> bool {
         let newest = self
             .releases
@@ -158,7 +159,8 @@ impl Server {
         })
     }
 
-    /// Returns true if every release that the image tag can refer to has `addition`.
+    /// Returns true if every release that the image tag can refer to accepts `addition`, a directive or value from a
+    /// release that `versions.txt` lacks.
     pub(super) fn certainly_supports_directive(&self, addition: &DirectiveOfUnlistedRelease) -> bool {
         self.tagged_version.is_some_and(|(product, tag_version)| {
             addition.is_supported_throughout_version_range(product, tag_version.lowest_and_highest_version())
@@ -170,15 +172,15 @@ impl Server {
         self.name.as_deref().unwrap_or("any version that is known")
     }
 
-    /// Returns how likely the directive `name`, which `releases_lacking_it` do not know, is to belong to a module;
-    /// `None` if it cannot.
+    /// Returns the likelihood that the directive `name`, which `releases_lacking_it` do not know, belongs to a Redis
+    /// module; `None` if it can't belong to one.
     pub(crate) fn check_if_directive_may_belong_to_module(
         &self,
         releases_lacking_it: ReleaseSet,
         name: &str,
     ) -> Option<ModuleDirectiveLikelihood> {
         if name.contains([':', '=']) {
-            return None; // No module may register such a name.
+            return None; // No Redis module may register a directive with `:` or `=` in its name.
         }
         let some_release_allows = |names| {
             !releases_lacking_it.intersection(ReleaseSet::matching(|release| release.modules == names)).is_empty()
@@ -204,7 +206,7 @@ impl Server {
 /// The likelihood that a directive that the server itself does not know belongs to a module.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ModuleDirectiveLikelihood {
-    /// The directive belongs to a bundled module that is loaded.
+    /// The directive belongs to a module that the official Redis 8 image loads, as `search-threads` does.
     Bundled,
     /// The directive may belong to a loaded module.
     Possible,

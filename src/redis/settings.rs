@@ -1,5 +1,5 @@
 //! Computes the values that `CONFIG GET *` would return for the directives that a configuration sets. They are used in
-//! tests against real servers, and for directives whose lines accumulate.
+//! tests against real servers, and for directives such as `save`, whose lines add up instead of overriding each other.
 
 use std::collections::BTreeMap;
 

@@ -41,8 +41,8 @@ fn find_problem_of_conflicting_directives(loaded: &Loaded) -> Option<Problem> {
     Some(new_uncertain_startup_problem(Some(line), format!("{}: it {reason}", line.name)))
 }
 
-/// Returns a problem if `bind` has a comment or an option among its addresses. The server reads the `#` in `bind
-/// 127.0.0.1 # local` as an address.
+/// Returns a problem if `bind` has a comment or an option among its addresses; `None` otherwise. In `bind 127.0.0.1 #
+/// local`, the server reads the `#` as an address.
 fn find_comment_or_option_in_bind_addresses(loaded: &Loaded) -> Option<Problem> {
     let bind = loaded.last("bind")?;
     let bad_address =

@@ -9,7 +9,7 @@ use super::loaded::Origin;
 #[derive(Debug, Default)]
 pub(crate) struct JoinedConfigText {
     bytes: Vec<u8>,
-    /// The byte offset at which each source starts in `bytes`, with that source.
+    /// The byte offset in `bytes` at which each file, standard input or the options start, paired with that source.
     parts: Vec<(usize, ConfigTextSource)>,
 }
 
@@ -17,7 +17,8 @@ pub(crate) struct JoinedConfigText {
 pub(crate) enum ConfigTextSource {
     File(Arc<str>),
     Stdin,
-    /// The command-line options, with the index of the argument that starts each line.
+    /// The text comes from the command-line options. Contains, for each of its lines, the index of the argument that
+    /// starts the line.
     Options(Vec<usize>),
 }
 
@@ -25,8 +26,8 @@ pub(crate) enum ConfigTextSource {
 const READ_CHUNK_BYTES: usize = 1024;
 
 impl JoinedConfigText {
-    /// Appends the content of a file or of standard input. As in redis-server, a NUL byte drops the rest of its chunk,
-    /// including the newline.
+    /// Appends the content of a file or of standard input. redis-server reads each line in chunks of 1024 bytes and
+    /// drops the rest of a chunk after a NUL byte, including the newline. This method does the same.
     pub(crate) fn append_source(&mut self, source: ConfigTextSource, content: &[u8]) {
         self.parts.push((self.bytes.len(), source));
         if !content.contains(&0) {
@@ -60,7 +61,7 @@ impl JoinedConfigText {
             }
             offset += line.len() + 1;
             line_in_part += 1;
-            // Without a file, the options follow an empty line that belongs to no source.
+            // `part` is `None` only for the empty line that precedes the options when there is no configuration file.
             let part = started_parts.checked_sub(1).and_then(|part| self.parts.get(part));
             let origin = match part.map(|(_, part)| part) {
                 Some(ConfigTextSource::File(path)) => Origin::File { path: Arc::clone(path), line: line_in_part },

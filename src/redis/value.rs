@@ -1,4 +1,4 @@
-//! Validates the values of directives as a server does.
+//! Validates the values of redis.conf directives as redis-server does.
 
 use std::net::IpAddr;
 
@@ -206,7 +206,8 @@ fn validate_output_buffer_limit_before_redis_7(words: &[Vec<u8>]) -> Result<(), 
 }
 
 fn validate_oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
-    // The order of the three scores is not checked, because the server only warns about a wrong order.
+    // The order of the three values of `oom-score-adj-values` is not checked, because the server only warns about a
+    // wrong order.
     if words.len() == 3
         && words.iter().all(|word| {
             matches!(parse_leading_integer(word), LeadingInteger { value: -2000..=2000, is_whole_word: true })

@@ -37,17 +37,18 @@ pub(crate) enum OptionSyntax {
     /// argument.
     ValueRequired,
     /// An option that lacks its value takes the next argument even if that starts with `--`. But an option and its
-    /// value may be one argument, and `--save` needs no value.
+    /// value may be one argument, as in `"--port 6380"`, and `--save` needs no value.
     BareSave,
     /// An option that lacks its value takes the next argument even if that starts with `--`. But an option and its
     /// value may be one argument, and neither `--save` nor `--sentinel` needs a value.
     BareSaveAndSentinel,
 }
 
-/// The unknown directive names that a release accepts as the directives of a module.
+/// The rule by which a release decides which unknown directive names may belong to a Redis module: none, those with a
+/// dot, or any.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ModuleDirectiveNames {
-    /// Every unknown directive is an error.
+    /// The release has no directives for modules, so every unknown directive is an error.
     None,
     /// An unknown directive may belong to a module if its name contains a dot.
     Dotted,
@@ -112,8 +113,8 @@ impl ReleaseSet {
         self.0 == 0
     }
 
-    /// Returns true if the newest release that is in only one of the two sets is in `self`. Products are ordered as in
-    /// `versions.txt`.
+    /// Returns true if `self` has the newer release, ignoring the releases that are in both sets. "Newer" means later
+    /// in `versions.txt`, which is ordered by product and then version.
     pub(crate) fn has_newest_unshared_release(self, other: Self) -> bool {
         self.0 > other.0
     }
@@ -133,7 +134,7 @@ impl ReleaseSet {
 /// One row of `versions.txt`: a directive, the type of its value, and the releases that accept it.
 #[derive(Debug)]
 pub(crate) struct DirectiveSpec {
-    /// The name as it is written in redis.conf, which may be an alias.
+    /// The directive's name as it is written in redis.conf, which may be an alias such as `slaveof` for `replicaof`.
     pub(crate) spelling: &'static str,
     /// The canonical name, which is the directive's name in Redis 7.0.
     pub(crate) name: &'static str,
@@ -147,7 +148,7 @@ pub(crate) struct DirectiveSpec {
 #[derive(Debug, Default)]
 struct VersionTable {
     releases: Vec<KnownRelease>,
-    /// All rows for directives, sorted by `spelling`.
+    /// All directive rows of `versions.txt`, sorted by the name as written in redis.conf (`spelling`).
     directives: Vec<DirectiveSpec>,
 }
 

@@ -1,8 +1,8 @@
 //! Formats and parses the directives that Plimsoll writes, whose name or value may have several words.
 //!
 //! `client-output-buffer-limit` has one line for each client class, and the lines accumulate. So Plimsoll treats the
-//! class as part of the name. Each word becomes a separate argument, because Redis 6.2 and 7.0.0 refuse several words
-//! in one argument.
+//! class as part of the directive's name, as in `client-output-buffer-limit replica`. Each word becomes a separate
+//! argument, because Redis 6.2 and 7.0.0 refuse several words in one argument.
 
 use super::loaded::{Loaded, Origin};
 use super::memory::Bytes;
@@ -75,7 +75,8 @@ pub(crate) fn arguments_may_set_directive<'w>(words: impl Iterator<Item = &'w st
         if let Some(option) = word.strip_prefix("--") {
             is_within = option.eq_ignore_ascii_case(strip_client_class_from_buffer_limit_name(name));
         }
-        // A variable may expand to any client class.
+        // An argument with `$` counts as setting the directive, because a variable may expand to any client class of
+        // `client-output-buffer-limit`.
         if is_within && (class.is_none() || word.contains('$') || parse_client_class_index(word.as_bytes()) == class) {
             return true;
         }
@@ -84,8 +85,8 @@ pub(crate) fn arguments_may_set_directive<'w>(words: impl Iterator<Item = &'w st
 }
 
 impl Server {
-    /// Returns true if every possible release parses the argument `""` as an empty value. A variable that the shell
-    /// splits at whitespace can't pass a really empty argument.
+    /// Returns true if every possible release reads an argument that consists of two quote characters, `""`, as an
+    /// empty value. This matters for options in a shell variable, whose word splitting can't produce an empty argument.
     pub(crate) fn always_parses_quotes_inside_argument(&self) -> bool {
         !self.releases.any(|release| !release.splits_single_argument)
     }

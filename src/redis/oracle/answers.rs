@@ -9,7 +9,8 @@ use crate::redis::kind::ValueKind;
 use crate::redis::line::QuoteSyntax;
 use crate::redis::versions::{DirectiveSpec, ReleaseSet, all_known_releases, find_directive_specs};
 
-/// The recorded answers of real servers, by product and version.
+/// The JSON recordings of the directives that real servers know, with their values and defaults, by product and
+/// version.
 const ANSWERS: [(&str, &str); 17] = [
     ("redis-6.2.5", include_str!("../../../tests/data/servers/redis-6.2.5.json")),
     ("redis-6.2.7", include_str!("../../../tests/data/servers/redis-6.2.7.json")),
@@ -36,13 +37,13 @@ const MACHINE_DEPENDENT_DEFAULTS: [&str; 9] =
 
 /// The directives that a recorded server knows, although `versions.txt` does not list them for its version.
 const UNLISTED_DIRECTIVES: [(&str, &str); 5] = [
-    // Only `CONFIG GET` and `CONFIG SET` know this directive, and redis.conf does not.
+    // Redis 6.2 knows `watchdog-period` only in `CONFIG GET` and `CONFIG SET`, not in redis.conf.
     ("redis-6.2", "watchdog-period"),
-    // Debian backported these directives to older versions.
+    // The recorded servers know these Lua directives only because Debian backported them to older versions.
     ("redis-", "lua-enable-deprecated-api"),
     ("valkey-8.1.1", "lua-enable-deprecated-api"),
     ("valkey-8.1.1", "lua-enable-insecure-api"),
-    // This directive belongs to a built-in module.
+    // This directive belongs to Redis 8's built-in module for vector sets, so `versions.txt` does not list it.
     ("redis-8", "vset-force-single-threaded-execution"),
 ];
 
@@ -129,7 +130,8 @@ fn the_version_table_matches_the_recorded_answers() {
         }
         for line in crate::redis::versions::all_directive_specs() {
             let is_gettable = !matches!(line.kind, ValueKind::Ignored | ValueKind::Unsure) && line.default.is_some();
-            // Some of these servers were built without TLS.
+            // The `tls-` directives may be missing from a recording, because some recorded servers were built without
+            // TLS.
             let is_built = !line.spelling.starts_with("tls-");
             if is_gettable
                 && is_built

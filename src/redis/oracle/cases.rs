@@ -14,7 +14,8 @@ const DIR: &str = "/oracle";
 /// The directives whose values were recorded for servers other than Redis 7.0.15.
 const COMPARED: [&str; 4] = ["maxmemory", "maxmemory-policy", "appendonly", "save"];
 
-/// The skipped cases, with reasons. A parser can't decide them, because they need a real directory, module or startup.
+/// The names of the recorded test cases that are skipped, each with its reason. A parser can't predict their outcome,
+/// because it depends on a real directory, module or startup.
 const SKIPPED_CASES: &[(&str, &str)] = &[
     ("modules/two-missing", "needs a module: a name without folder is looked for in the system's library folders"),
     ("modules/not-a-module", "needs a module: the file is there and is none"),
@@ -25,7 +26,8 @@ const SKIPPED_CASES: &[(&str, &str)] = &[
     ("stdin/dev-stdin", "needs a live directory: /dev"),
 ];
 
-/// The prefixes of the cases that are skipped for servers other than Redis 7.0.15, with reasons.
+/// The name prefixes of the recorded test cases that are skipped for servers other than Redis 7.0.15, each with its
+/// reason.
 const SKIPPED_FOR_OTHER_VERSIONS: &[(&str, &str)] = &[
     ("memory/1", "no maxmemory is beyond 2^63: servers stop, wrap or refuse there"),
     ("memory/8589934592gb", "the same"),
@@ -134,8 +136,8 @@ fn compare_startup_outcome(loaded: &Loaded, recorded: &Value) -> Result<(), Stri
     }
 }
 
-/// Checks that the loaded settings equal the recorded settings. If `names` is given, only those directives are
-/// compared.
+/// Checks that the settings that the loader computed equal those that a real server reported for the same
+/// configuration. Only the directives in `names` are compared, or all if it is `None`.
 fn compare_settings(
     loaded: &Loaded,
     recorded: &Value,

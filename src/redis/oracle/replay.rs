@@ -1,5 +1,6 @@
-//! Tests that the valid lines of each release would not have been refused with certainty on the day it came out, when
-//! `versions.txt` lacked that release and all later releases.
+//! Tests that Plimsoll never certainly refuses a valid redis.conf line of a release that it does not know yet. For each
+//! release, the test hides that release and all later ones from `versions.txt`, and then loads the release's valid
+//! lines.
 
 use super::tags::load_args_and_config;
 use crate::redis::Server;
@@ -8,7 +9,8 @@ use crate::redis::versions::{
     DirectiveSpec, KnownRelease, Product, ReleaseSet, all_directive_specs, all_known_releases,
 };
 
-/// Sample values for the types that list no choices. A sample is used only if the release under test accepts it.
+/// Sample values for directives whose value type has no fixed keywords or range. A sample is used only if the release
+/// under test accepts it.
 const SAMPLES: [&str; 16] = [
     "yes",
     "no",
@@ -45,7 +47,8 @@ fn list_sample_values(directive: &DirectiveSpec) -> Vec<String> {
     values
 }
 
-/// Lists the images that can contain `release`, starting with its exact tag.
+/// Lists the image references that can contain `release`, starting with its exact tag: `redis:7.2.4`, `redis:7.2`,
+/// `redis:latest` and so on.
 fn list_images_for_release(release: &KnownRelease) -> Vec<String> {
     let [major, minor, patch] = release.first;
     let (official, name) = match release.product {

@@ -88,7 +88,8 @@ fn a_name_is_known_to_the_versions_that_have_it() {
     assert_refused("redis:8.6.3", "primaryauth x");
     assert_accepted("eqalpha/keydb:x86_64_v6.3.4", "server-threads 4\nactive-replica yes\nmulti-master yes");
     assert_refused("eqalpha/keydb:x86_64_v6.3.4", "appenddirname aof");
-    // A patch release may backport a directive: 8.0.6 has this directive, and other minor versions got it too.
+    // The result is uncertain for Redis 7.2.11, because a patch release may backport a directive: 8.0.6 has this
+    // directive, and other minor versions got it too.
     assert_uncertain("redis:7.2.11", "lua-enable-deprecated-api yes");
     assert_refused("redis:7.2.4", "maxmemmory 100mb");
 }
@@ -171,7 +172,8 @@ fn refuses_a_malformed_line_even_for_an_unlisted_release() {
             assert_refused(image, line);
         }
     }
-    // Only some of the releases that `redis:7` may refer to know this directive.
+    // The malformed value `1Ki` is refused for certain, although only some of the releases that `redis:7` may refer to
+    // know this directive.
     assert_refused("redis:7", "set-max-listpack-entries 1Ki");
 }
 

@@ -1,4 +1,5 @@
-//! Recognises lists that can be shown unredacted, because their passwords come from variables or files.
+//! Recognises lists of arguments, directives or environment variables that can be shown unredacted, because their
+//! passwords come from variables or files.
 
 use serde_json::Value;
 

@@ -1,5 +1,5 @@
-//! Redacts passwords from JSON and from source lines, and in doubt hides too much. `words.rs` lists the names and
-//! options that indicate a password.
+//! Redacts passwords from JSON and from quoted lines of manifests and redis.conf. A value that may or may not be a
+//! password is hidden. `words.rs` lists the names and options that indicate a password.
 
 mod lists;
 mod object;

@@ -7,7 +7,8 @@ use super::references::takes_all_passwords_from_variables_or_files;
 use super::renames::{RENAME, RenameCommandScanner};
 use super::words::{HIDDEN, PASSWORD_OPTIONS_IN_SCRIPT, SECRET_NAME_PARTS, name_suggests_secret, option_takes_secret};
 
-/// The annotation that contains the whole manifest on one line, including its passwords.
+/// The annotation in which `kubectl apply` stores the whole manifest on one line, including its passwords. Its value is
+/// always redacted.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Returns a copy of `value` with the same structure, in which the secrets are replaced.
@@ -65,7 +66,8 @@ fn redact_argument_list(list: &[Value]) -> Value {
             continue;
         };
         let is_option = text.starts_with('-');
-        // If `rename-command` and the new name are in the same argument, `redact_line` hides only the name.
+        // True if this argument has the secret new name for a `rename-command` in an earlier argument, and so is hidden
+        // whole. If both are in the same argument, `redact_line` hides only the name.
         let has_new_name = renames.scan_for_offset_of_new_command_name(text).is_some_and(|start| {
             RenameCommandScanner::default().scan_for_offset_of_new_command_name(text) != Some(start)
         });
@@ -99,7 +101,8 @@ fn redact_line(text: &str) -> String {
     }
 }
 
-/// Returns the byte offset at which the first password in `lowercase_line` may begin.
+/// Returns the byte offset at which the first password in `lowercase_line` may begin; `None` if no word of the line
+/// indicates a password.
 fn find_offset_of_possible_password(lowercase_line: &str) -> Option<usize> {
     let mut starts = Vec::new();
     for part in SECRET_NAME_PARTS {

@@ -11,7 +11,8 @@ use super::words::{HIDDEN, PROBE_PASSWORD_OPTIONS, SAFE_PROBE_WORDS};
 const SEPARATORS: &str = " \t\n\"'`;|&()<>=![]{},";
 /// The shell keywords after which a new command begins.
 const COMMAND_KEYWORDS: [&str; 7] = ["if", "then", "else", "do", "while", "until", "elif"];
-/// The words after which a number is not a password. A number is also safe after an option, a script or another number.
+/// The words in a probe's command after which a number is not a password, as in `timeout 5`. A number is also safe
+/// after an option, a script or another number.
 const WORDS_BEFORE_NUMBER: [&str; 4] = ["timeout", "sleep", "exit", "eq"];
 
 /// Returns a copy of a container's `probe` with possible passwords in its command, and all HTTP header values,
@@ -33,7 +34,8 @@ fn redact_command_arguments(command: &mut [Value]) {
     let mut previous_word = String::new();
     for word in command {
         let Some(text) = word.as_str().map(str::to_owned) else { continue };
-        // Without a shell only `$(NAME)` is a variable.
+        // A probe's argument is a variable only in the form `$(NAME)`, because no shell expands it. Any other argument
+        // that starts with `$` may be a password.
         let reference = text.strip_prefix("$(").and_then(|text| text.strip_suffix(')'));
         if !reference.is_some_and(has_only_alphanumerics_and_underscores) {
             *word = if text.starts_with('$') {
@@ -46,10 +48,11 @@ fn redact_command_arguments(command: &mut [Value]) {
     }
 }
 
-/// Returns `text`, an argument or a shell script, up to the first word that may be a password. `previous_word` is the
-/// argument before `text`.
+/// Returns `text`, an argument or a shell script of a probe, with everything from the first word that may be a password
+/// replaced by `(redacted)`. `previous_word` is the argument before `text`.
 fn redact_from_first_possible_password(text: &str, previous_word: &str) -> String {
-    // `NAME=` is an assignment only in a script after `-c`. Elsewhere it may be part of a password.
+    // `NAME=` is a shell assignment, and so safe to show, only in a script after `sh -c`. Elsewhere it may be part of a
+    // password.
     let mut begins_command = previous_word.starts_with('-') && previous_word.ends_with('c');
     let mut previous_word = previous_word;
     let mut offset = 0;

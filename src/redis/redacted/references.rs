@@ -7,7 +7,7 @@ pub(super) fn takes_all_passwords_from_variables_or_files(line: &str) -> bool {
     let mut words = line.split_whitespace().peekable();
     let mut has_reference = false;
     if words.peek().is_some_and(|first| first.eq_ignore_ascii_case("user")) {
-        return false; // Any word of an ACL may be a password.
+        return false; // Any word of an ACL `user` line may be a password.
     }
     while let Some(word) = words.next() {
         if !name_suggests_secret(word) && !PASSWORD_OPTIONS_IN_SCRIPT.iter().any(|option| option.trim() == word) {

@@ -1,5 +1,5 @@
-//! Recognises values that only refer to a password, such as the name of a Secret. A diff must show them, or it can't be
-//! applied.
+//! Recognises values that only refer to a password, such as the name of a Secret. A suggested diff must show them
+//! unredacted, or the user can't apply it.
 
 use serde_json::Value;
 
@@ -52,8 +52,8 @@ fn is_exec_probe_without_literal_password(probe: &Value) -> bool {
     plain.is_ok_and(|plain| plain.get("exec").is_some() && redact_probe(&plain) == plain)
 }
 
-/// Returns true if a line of a Helm template names a Secret, or if its value is a variable or a `{{ }}` action without
-/// a literal.
+/// Returns true if a line of a Helm template is safe to show: it only names a Secret or its key, or its value is a
+/// variable or a `{{ }}` action without a string literal.
 pub(crate) fn is_template_line_without_literal_secret(line: &str) -> bool {
     let entry = line.trim().trim_start_matches("- ");
     let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_alphabetic());

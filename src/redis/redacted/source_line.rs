@@ -1,4 +1,4 @@
-//! Finds the part of a line of YAML, JSON or redis.conf that a source excerpt may show.
+//! Finds the start of a line of YAML, JSON or redis.conf that a report can quote without revealing a password.
 //!
 //! A password can look like anything, and its name may be on another line. So a line is shown only up to the first word
 //! that is not known to be safe. Safe words are keys, the values of some fields, booleans, small numbers, references to
@@ -13,7 +13,7 @@ use crate::redis::versions::is_directive;
 /// The marker that replaces the rest of a line if that rest is not known to be free of passwords.
 pub(crate) const ELLIPSIS: &str = "…";
 
-/// Fields whose values are never passwords.
+/// The space-separated names of manifest fields whose values are never passwords, and so may be shown.
 const SAFE_FIELDS: &str = "accessModes apiVersion app architecture claimName clusterIP clusterSize component containerPort controlledResources \
     cpu enabled expires failureThreshold fsGroup host hostNetwork hostPort image imagePullPolicy kind maxReplicas maxSurge \
     maxUnavailable medium memory minAvailable minReplicas mountPath name namespace nodePort path persistenceEnabled \
@@ -23,12 +23,13 @@ const SAFE_FIELDS: &str = "accessModes apiVersion app architecture claimName clu
 /// The suffixes of further field names whose values are never passwords.
 const SAFE_FIELD_SUFFIXES: &str =
     "Class Count Limit Mode Name Path Percent Policy Port Preset Seconds Size Strategy Type Version";
-/// The names of programs, and their common arguments, that are safe to show.
+/// The space-separated names of programs and their common arguments, which are never passwords and so may be shown.
 const PROGRAMS: &str = "redis-server redis-sentinel redis-cli valkey-server valkey-sentinel valkey-cli keydb-server exec sh \
     bash -c -ec echo ping";
-/// The punctuation of YAML and the shell, which contains no data.
+/// The space-separated punctuation tokens of YAML and the shell, which can't be passwords and so may be shown.
 const PUNCTUATION: &str = ": - --- | |- |+ > >- >> && ; \\";
-/// The keywords of redis.conf that `versions.txt` does not list.
+/// The space-separated keywords of redis.conf that count as directives here, although `versions.txt` does not list
+/// them.
 const STATEMENTS: &str = "include loadmodule rename-command sentinel user";
 
 /// The start of a line that contains no password and so may be shown.
@@ -44,17 +45,19 @@ pub(crate) struct ShowablePrefix {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum NextWordKind {
     Anything,
-    /// The next word is the `value` of an environment variable, whose `name` may come later and reveal it as a
-    /// password.
+    /// The next word is the `value` of an environment variable. It may be a password, because the variable's `name` may
+    /// come only later in the file.
     Variable,
-    /// The value of a field in [`SAFE_FIELDS`], which is never a password.
+    /// The next word is the value of a field in [`SAFE_FIELDS`], such as `image`, and so is never a password.
     Field,
-    /// The next word is an argument of a directive that has this many arguments remaining. Numbers may follow the last
-    /// argument.
+    /// The next word is an argument of a redis.conf directive, of which this many more arguments may be shown. After
+    /// those, short numbers and IP addresses may still be shown.
     Arguments(u8),
-    /// An argument of `rename-command`, with the number of words before the new name, which acts as a password.
+    /// The next word is an argument of `rename-command`. Contains the number of words that remain before the command's
+    /// new name, which acts as a password.
     Rename(u8),
-    /// A word that follows a mention of a password. It is treated as a password unless it is a key.
+    /// The next word follows a mention of a password, such as `--requirepass`. It is treated as a password unless it is
+    /// a YAML key.
     MaybePassword,
     Password,
     Comment,
@@ -96,7 +99,8 @@ pub(crate) fn find_password_free_prefix(
         expected = after;
         length = key.map_or(range.end, |(_, end)| end);
     }
-    // A password may consist only of separator characters, which `split_into_word_ranges` skips.
+    // The rest of the line is hidden if a password is still expected, because a password may consist only of separators
+    // such as `[]`, which `split_into_word_ranges` skips.
     let has_rest = expected == NextWordKind::Password && !text[length..].trim().is_empty();
     if has_rest {
         ShowablePrefix { length, rest_marker: Some(HIDDEN) }
@@ -117,8 +121,8 @@ pub(crate) fn find_offset_of_trailing_yaml_key(text: &str) -> Option<usize> {
     Some(range.start - usize::from(text[..range.start].ends_with(['"', '\''])))
 }
 
-/// Returns the kind of word that follows `text`, from its last word other than punctuation. For example, a password
-/// follows `- --requirepass`.
+/// Predicts whether the word after `text` may be a password, from the last word of `text` other than punctuation. For
+/// example, a password follows `- --requirepass`.
 fn predict_word_kind_after_text(text: &str) -> NextWordKind {
     let words = split_into_word_ranges(text);
     let Some(range) = words.iter().rfind(|range| !is_in_space_separated_list(PUNCTUATION, &text[(*range).clone()]))
@@ -151,7 +155,8 @@ fn predict_word_kind_after_yaml_key(key: &str, current_kind: NextWordKind) -> Ne
     }
 }
 
-/// Returns the kind of word that follows `word`; `None` if `word` itself is not safe to show.
+/// Returns the kind of word expected after `word`, such as a password or a directive's argument; `None` if `word`
+/// itself may be a password and must not be shown.
 fn predict_next_word_kind_if_safe_to_show(word: &str, current_kind: NextWordKind) -> Option<NextWordKind> {
     if is_in_space_separated_list(PUNCTUATION, word) {
         return Some(current_kind);
@@ -195,7 +200,8 @@ fn predict_next_word_kind_if_safe_to_show(word: &str, current_kind: NextWordKind
     }
 }
 
-/// Returns the kind of word that follows the directive name `word`; `None` if `word` is not a directive.
+/// Returns the kind of word expected after the directive name `word`, such as a password after `requirepass`; `None` if
+/// `word` is not a directive.
 fn predict_next_word_kind_if_directive(word: &str) -> Option<NextWordKind> {
     let name = word.to_ascii_lowercase();
     if !is_directive(&name) && !is_in_space_separated_list(STATEMENTS, &name) {
@@ -217,7 +223,8 @@ fn suggests_that_password_follows(word: &str) -> bool {
         || matches!(name.as_str(), "a" | "auth")
 }
 
-/// Returns true for `768mb` or `1Gi`. A bare number may be a password.
+/// Returns true for a size with a unit, such as `768mb` or `1Gi`. Returns false for a bare number, which may be a
+/// password.
 fn is_size_with_unit(word: &str) -> bool {
     let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit());
     unit.len() < word.len() && ["kb", "mb", "gb", "Ki", "Mi", "Gi"].iter().any(|known| known.eq_ignore_ascii_case(unit))
@@ -230,7 +237,7 @@ fn is_boolean_null_or_up_to_three_digits(word: &str) -> bool {
         || ((1..=3).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// Returns true for `10.0.0.7` or `-::1`.
+/// Returns true if `word` looks like an IP address in a `bind` directive, such as `10.0.0.7` or `-::1`.
 fn looks_like_ip_address(word: &str) -> bool {
     word.contains(['.', ':']) && word.bytes().all(|byte| byte.is_ascii_digit() || b".:-*".contains(&byte))
 }

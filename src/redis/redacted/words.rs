@@ -109,7 +109,7 @@ pub(super) const SAFE_PROBE_WORDS: [&str; 77] = [
     "masters",
 ];
 
-/// Fields of a container whose values may be passwords.
+/// The fields of a container that can contain a password in plain text.
 const FIELDS: [&str; 3] = ["command", "args", "env"];
 
 /// Returns true if `name` contains a word that indicates a secret, such as `password` or `token`.
