@@ -62,15 +62,15 @@ pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
     }
 }
 
-/// Changes the data outcome from restored to unknown if a server with unbounded data gets its first memory limit.
+/// Changes the data outcome from restored to unknown if a server gets its first memory limit. An old maxmemory proves
+/// nothing, because a server loads all its data even if that is above its maxmemory.
 pub(super) fn flag_risk_of_first_memory_limit(change: &mut RedisChange, scene: &Scene) {
     if !matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded)) {
         return;
     }
     let successions = scene.list_server_changes();
-    let limits = successions
-        .iter()
-        .filter_map(|succession| Scene::find_newly_imposed_memory_limit(succession.old, succession.new?));
+    let limits =
+        successions.iter().filter_map(|succession| Scene::find_first_memory_limit(succession.old, succession.new?));
     if let Some(limit) = limits.min() {
         let limit = size::format_quantity(limit);
         change.data = Some(DataOutcome::Unknown);

@@ -48,10 +48,17 @@ impl<'a> Scene<'a> {
     /// Returns the server's memory limit in bytes, if the old server had neither a memory limit nor a maxmemory.
     pub(crate) fn find_newly_imposed_memory_limit(old_server: &Container, server: &Container) -> Option<u64> {
         let maxmemory = old_server.config.as_ref().and_then(|config| config.maxmemory.value());
-        let was_bounded = maxmemory.is_some_and(|setting| setting.value > 0)
-            || old_server.memory.most_bytes().is_some()
-            || old_server.memory.malformed_limit().is_some();
-        if was_bounded { None } else { server.memory.most_bytes() }
+        if maxmemory.is_some_and(|setting| setting.value > 0) {
+            None
+        } else {
+            Self::find_first_memory_limit(old_server, server)
+        }
+    }
+
+    /// Returns the server's memory limit in bytes, if the old server had none.
+    pub(crate) fn find_first_memory_limit(old_server: &Container, server: &Container) -> Option<u64> {
+        let had_limit = old_server.memory.most_bytes().is_some() || old_server.memory.malformed_limit().is_some();
+        if had_limit { None } else { server.memory.most_bytes() }
     }
 
     /// Returns true while an earlier rollout is unfinished. The object in an update request includes the stored

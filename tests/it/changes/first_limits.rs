@@ -51,7 +51,7 @@ fn a_maxmemory_helps_only_if_it_is_deployed_before_the_limit() {
     compare_under("0.7", UNBOUNDED, &bounded).passes_as(&["restarted"]);
     let compared = compare_under("0.7", &bounded, &limited);
     compared.passes_as(&["restarted"]);
-    assert_eq!(compared.changes[0]["data"], "loaded");
+    assert_eq!(compared.changes[0]["data"], "unknown");
 }
 
 #[test]
