@@ -212,7 +212,7 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
     let servers = containers.iter().filter(|container| container.role == Role::Server).count();
     let mut workload = Workload {
         flavour: Flavour::detect_from_server_startup(redis.or(dragonfly).map(|server| &server.startup)),
-        topology: Topology::pick_cluster_else_sentinel_else_simpler(topologies).unwrap_or(Topology::Unknown),
+        topology: Topology::pick_most_complex(topologies).unwrap_or(Topology::Unknown),
         replicas,
         pod_memory: read_pod_level_memory(pod.object, &pod.template_at),
         template: pod.template_at.clone(),

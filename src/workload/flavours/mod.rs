@@ -274,7 +274,5 @@ pub(crate) fn find_uid_if_entrypoint_skips_volume_chown(start: &Startup) -> Opti
 /// Returns the topology that the image and the environment variables indicate; `None` if they indicate none. If
 /// flavours disagree, the order of precedence is Redis Cluster, Sentinel, replication, standalone.
 pub(crate) fn infer_topology_from_image_and_env(start: &Startup) -> Option<Topology> {
-    Topology::pick_cluster_else_sentinel_else_simpler(
-        FLAVOURS.iter().filter_map(|flavour| flavour.infer_topology_from_image_and_env(start)),
-    )
+    Topology::pick_most_complex(FLAVOURS.iter().filter_map(|flavour| flavour.infer_topology_from_image_and_env(start)))
 }

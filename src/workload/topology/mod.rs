@@ -26,7 +26,7 @@ pub enum Topology {
 impl Topology {
     /// Picks one of `topologies` by the precedence Cluster, Sentinel, replication, standalone; `None` if the list is
     /// empty or contains only `Unknown`.
-    pub(crate) fn pick_cluster_else_sentinel_else_simpler(topologies: impl Iterator<Item = Self>) -> Option<Self> {
+    pub(crate) fn pick_most_complex(topologies: impl Iterator<Item = Self>) -> Option<Self> {
         const FROM_STRONGEST: [Topology; 4] =
             [Topology::Cluster, Topology::Sentinel, Topology::Replication, Topology::Standalone];
         let candidates: Vec<Self> = topologies.collect();
