@@ -112,18 +112,18 @@ impl HelmDirectiveKeys {
     }
 
     /// Returns the Helm keys and values that set maxmemory or its policy through the chart's dedicated keys, without
-    /// switching to the chart's default policy, which evicts keys. Empty if those keys can't be used. `merged_values`
-    /// includes the chart's defaults, and `user_values` does not.
+    /// switching to the chart's default policy, which evicts keys. Empty if those keys can't be used.
+    /// `values_with_chart_defaults` includes the chart's defaults, and `user_values` does not.
     pub(crate) fn list_maxmemory_key_edits_keeping_policy<'v>(
         self,
         directive: &str,
         value: &'v str,
-        merged_values: &Value,
+        values_with_chart_defaults: &Value,
         user_values: &Value,
     ) -> Vec<(&'static str, &'v str)> {
         let Self::DedicatedKeys { maxmemory, policy, .. } = self else { return Vec::new() };
         let is_in_force =
-            find_by_dotted_key(merged_values, maxmemory).is_some_and(|size| !size.is_null() && size != "");
+            find_by_dotted_key(values_with_chart_defaults, maxmemory).is_some_and(|size| !size.is_null() && size != "");
         let keeps_choice =
             find_by_dotted_key(user_values, policy).is_none_or(|chosen| chosen.is_null() || chosen == DEFAULT_POLICY);
         match directive {
@@ -135,18 +135,18 @@ impl HelmDirectiveKeys {
     }
 
     /// Returns the Helm keys and values that set all of `directives` in a new release. If they replace the chart's
-    /// default redis.conf text, they repeat those of its `default_lines` that set other directives.
+    /// default redis.conf text, they repeat those of its `chart_default_config_lines` that set other directives.
     pub(crate) fn list_helm_values_that_set_directives(
         self,
         directives: &[(&str, String)],
-        default_lines: &[&str],
+        chart_default_config_lines: &[&str],
     ) -> Vec<(&'static str, Value)> {
         let mut lines: Vec<String> = directives.iter().map(|(name, value)| format!("{name} {value}")).collect();
         let value_of = |wanted: &str| directives.iter().find(|(name, _)| *name == wanted).map(|(_, value)| value);
         let all = directives.iter();
         match self {
             Self::Lines(key) => {
-                let mut kept = default_lines.to_vec();
+                let mut kept = chart_default_config_lines.to_vec();
                 kept.retain(|line| line.split(' ').next().and_then(value_of).is_none());
                 kept.extend(lines.iter().map(String::as_str));
                 vec![(key, (kept.join("\n") + "\n").into())]

@@ -35,13 +35,13 @@ pub(crate) struct IgnoredResources {
 
 impl ChartRelease {
     /// Finds resources or a `resourcesPreset` under a Helm key that the chart ignores; `None` if there are none, or if
-    /// the correct key sets memory. `chart_prefix` is the key prefix of the chart, such as `valkey.`. `unused_top_keys`
-    /// are the top-level keys from which no workload is rendered.
+    /// the correct key sets memory. `chart_prefix` is the key prefix of the chart, such as `valkey.`.
+    /// `top_keys_rendering_no_workload` are the top-level keys from which no workload is rendered.
     pub(crate) fn find_resources_under_key_the_chart_ignores(
         self,
         values: &Value,
         chart_prefix: &str,
-        unused_top_keys: &[&str],
+        top_keys_rendering_no_workload: &[&str],
     ) -> Option<IgnoredResources> {
         if !self.is_dedicated_redis_chart()
             || sets_memory_limit_or_request(values, &format!("{chart_prefix}{}", self.server.resources))
@@ -50,7 +50,7 @@ impl ChartRelease {
         }
         let has_default_preset = self.chart.has_presets
             && !sets_non_default_resources_preset(values, &format!("{chart_prefix}{}", self.server.resources));
-        let enabled = unused_top_keys.iter().filter(|top| values[**top]["enabled"] != false);
+        let enabled = top_keys_rendering_no_workload.iter().filter(|top| values[**top]["enabled"] != false);
         for start in std::iter::once(chart_prefix.to_owned()).chain(enabled.map(|top| format!("{top}."))) {
             for section in SECTION_PREFIXES {
                 let ending = format!("{section}resources");

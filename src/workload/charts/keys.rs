@@ -227,16 +227,16 @@ pub(crate) enum RequiredHelmValue {
 }
 
 impl RequiredHelmValue {
-    /// Returns the Helm key and its value, with the placeholder `$SOURCE` replaced by `secret_value_from`; `None` if
-    /// the user must supply the value.
+    /// Returns the Helm key and its value, with the placeholder `$SOURCE` replaced by `value_for_source_placeholder`;
+    /// `None` if the user must supply the value.
     pub(crate) fn to_key_and_json_unless_user_supplied(
         self,
-        secret_value_from: &Value,
+        value_for_source_placeholder: &Value,
     ) -> Option<(&'static str, Value)> {
         let Self::To(key, text) = self else { return None };
         Some((
             key,
-            serde_json::from_str(&text.replace("$SOURCE", &secret_value_from.to_string()))
+            serde_json::from_str(&text.replace("$SOURCE", &value_for_source_placeholder.to_string()))
                 .unwrap_or_else(|_| text.into()),
         ))
     }
