@@ -24,12 +24,12 @@ pub(crate) struct EffectiveDirectives {
 
 impl EffectiveDirectives {
     /// Returns the effective value of a directive, with the place that sets it.
-    pub(crate) fn get_effective_value(&self, name: &str) -> Fact<Setting<String>> {
-        if let Some((_, value)) = self.overrides.iter().find(|(assumed, _)| assumed == name) {
+    pub(crate) fn get_effective_value(&self, directive_name: &str) -> Fact<Setting<String>> {
+        if let Some((_, value)) = self.overrides.iter().find(|(assumed, _)| assumed == directive_name) {
             return value.clone();
         }
-        self.find_value_common_to_all_paths(name, |path_config| {
-            let (value, origin) = path_config.loaded.setting(name)?;
+        self.find_value_common_to_all_paths(directive_name, |path_config| {
+            let (value, origin) = path_config.loaded.setting(directive_name)?;
             Some(Setting { value, origin: path_config.places.place_of_directive(origin) })
         })
     }
@@ -108,10 +108,11 @@ impl ExecutionPathConfig {
     }
 }
 
-/// Returns true if `problem` is the server's rejection of a line that sets the directive `name`.
-fn is_error_in_directive(problem: &redis::Problem, name: &str) -> bool {
+/// Returns true if `problem` is the server's rejection of a line that sets the directive `directive_name`.
+fn is_error_in_directive(problem: &redis::Problem, directive_name: &str) -> bool {
     let directive = problem.directive.as_deref().map(redis::directive_name);
-    problem.stage == Stage::Config && directive == Some(redis::strip_client_class_from_buffer_limit_name(name))
+    problem.stage == Stage::Config
+        && directive == Some(redis::strip_client_class_from_buffer_limit_name(directive_name))
 }
 
 #[cfg(test)]

@@ -112,11 +112,12 @@ impl ExecutionPathConfig {
             && self.missing_input.is_none()
     }
 
-    /// Returns true if the container exits at startup on this execution path because of `name`, a directive that
-    /// Plimsoll does not know. This presumes that the image's Redis version does not know it either.
-    pub(crate) fn exits_on_unknown_directive(&self, name: &str) -> bool {
+    /// Returns true if the container exits at startup on this execution path because of `directive_name`, a directive
+    /// that Plimsoll does not know. This presumes that the image's Redis version does not know it either.
+    pub(crate) fn exits_on_unknown_directive(&self, directive_name: &str) -> bool {
         let mut problems = self.loaded.problems.iter();
-        let has_line = problems.any(|problem| problem.directive.as_deref() == Some(name) && !problem.placeholder);
+        let has_line =
+            problems.any(|problem| problem.directive.as_deref() == Some(directive_name) && !problem.placeholder);
         let is_server = self.loaded.mode == redis::Mode::Server; // Some Sentinel versions skip unknown directives.
         has_line
             && is_server
@@ -130,11 +131,11 @@ impl ExecutionPathConfig {
         self.missing_input.clone().or_else(|| self.first_unreadable_file.clone())
     }
 
-    /// Returns the missing input for an unreadable file that could change the directive `name`; `None` if there is no
-    /// such file.
-    pub(crate) fn find_unreadable_file_affecting_directive(&self, name: &str) -> Option<Needs> {
+    /// Returns the missing input for an unreadable file that could change the directive `directive_name`; `None` if
+    /// there is no such file.
+    pub(crate) fn find_unreadable_file_affecting_directive(&self, directive_name: &str) -> Option<Needs> {
         let needs = self.first_unreadable_file.as_ref()?;
-        if self.loaded.is_certain(name) { None } else { Some(needs.clone()) }
+        if self.loaded.is_certain(directive_name) { None } else { Some(needs.clone()) }
     }
 }
 

@@ -39,11 +39,12 @@ struct SourceFilePlace {
 
 impl ConfigPlaces {
     /// Builds the map from configuration lines and arguments to their places in Kubernetes objects, for one execution
-    /// path. `position` locates the server's arguments in `command` and `args`, if they are written there.
+    /// path. `server_arguments_position` locates the server's arguments in `command` and `args`, if they are written
+    /// there.
     pub(crate) fn new(
         start: &Startup,
         command: &StartCommand,
-        position: Option<ArgvPosition>,
+        server_arguments_position: Option<ArgvPosition>,
         loaded: &Loaded,
     ) -> Self {
         let mut files = BTreeMap::new();
@@ -61,7 +62,7 @@ impl ConfigPlaces {
             fallback_place: find_flags_variable_or_script_place(start).unwrap_or_else(|| container.clone()),
             container_place: container,
             files,
-            manifest_position: position,
+            manifest_position: server_arguments_position,
             command_words: array_at(start.container, "/command").len(),
             args_words: array_at(start.container, "/args").len(),
         }
