@@ -76,11 +76,12 @@ impl Workload {
         Some(proven)
     }
 
-    /// Stores in each container a second configuration, taken from `reading`. That is the same workload, read as if a
-    /// Secret in a projected volume made all of the volume's files unknown. Rulesets before 0.7 judge that version.
-    pub(super) fn store_variant_with_secret_volumes_unknown(&mut self, reading: Reading) {
-        self.is_cut_short |= reading.is_cut_short();
-        let hidden = reading.workload();
+    /// Stores in each container a second configuration, taken from `reading_with_secret_volumes_unknown`. That is the
+    /// same workload, read as if a Secret in a projected volume made all of the volume's files unknown. Rulesets before
+    /// 0.7 judge that version.
+    pub(super) fn store_variant_with_secret_volumes_unknown(&mut self, reading_with_secret_volumes_unknown: Reading) {
+        self.is_cut_short |= reading_with_secret_volumes_unknown.is_cut_short();
+        let hidden = reading_with_secret_volumes_unknown.workload();
         let unknown =
             hidden.as_ref().map(|hidden| subtract_unknown_facts(&hidden.unknown, &self.unknown)).unwrap_or_default();
         for (index, container) in self.containers.iter_mut().enumerate() {
@@ -155,22 +156,23 @@ impl Workload {
         }
     }
 
-    /// Compares `self`, a model built with `assumptions`, with `proven`, the model built without them. Returns `self`
-    /// with its additional facts marked as assumed; `None` if it contradicts `proven`, loses a fact or adds none.
+    /// Compares `self`, a model built with `assumptions`, with `model_without_assumptions`, the model built without
+    /// them. Returns `self` with its additional facts marked as assumed; `None` if it contradicts
+    /// `model_without_assumptions`, loses a fact or adds none.
     pub(super) fn keep_if_assumptions_only_add_facts(
         mut self,
-        proven: &Self,
+        model_without_assumptions: &Self,
         assumptions: &[ModelAssumption],
     ) -> Option<Self> {
         let mut adds_facts = false;
         let is_first_start = assumptions.contains(&ModelAssumption::FirstStart);
-        if is_first_start && proven.containers.iter().any(has_certain_config_error) {
+        if is_first_start && model_without_assumptions.containers.iter().any(has_certain_config_error) {
             return None;
         }
         // When assuming a first start, with no older redis.conf on the volume, a line that the server newly rejects in
         // a copied file is a real error. It is not evidence that the assumption is wrong.
         let may_refuse = is_first_start && !assumptions.contains(&ModelAssumption::UndeclaredVariableIsUnset);
-        for (container, before) in self.containers.iter_mut().zip(&proven.containers) {
+        for (container, before) in self.containers.iter_mut().zip(&model_without_assumptions.containers) {
             if before.role == Role::Unknown && !container.role.is_redis() {
                 container.clone_from(before);
                 continue;
@@ -198,7 +200,7 @@ impl Workload {
             }
         }
         self.unknown = list_unknown_facts(&self);
-        let mut workload_facts = subtract_unknown_facts(&proven.unknown, &self.unknown);
+        let mut workload_facts = subtract_unknown_facts(&model_without_assumptions.unknown, &self.unknown);
         workload_facts.retain(|unknown| matches!(unknown.fact, FactName::Topology | FactName::Quorum));
         self.containers
             .iter_mut()

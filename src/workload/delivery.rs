@@ -49,17 +49,17 @@ impl Container {
 /// even if its configuration files are unknown; `None` if there is no safe place.
 pub(crate) fn find_where_to_append_server_option(
     start: &Startup,
-    reading: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithPaths,
 ) -> Option<OptionAppendTarget> {
-    if reading.has_rejected_or_missing_config()
-        || !reading.path_configs.iter().all(|path_config| path_config.accepts_appended_options)
+    if server_config.has_rejected_or_missing_config()
+        || !server_config.path_configs.iter().all(|path_config| path_config.accepts_appended_options)
     {
         return None;
     }
     if !takes_directives_through_script(start)
-        && reading.path_configs.iter().all(|path_config| path_config.missing_input.is_none())
+        && server_config.path_configs.iter().all(|path_config| path_config.missing_input.is_none())
     {
-        match choose_delivery_even_if_config_unreadable(start, reading, 1) {
+        match choose_delivery_even_if_config_unreadable(start, server_config, 1) {
             Delivery::Args => return Some(OptionAppendTarget::Args),
             Delivery::Env(name) => return Some(OptionAppendTarget::Env(name)),
             _ => {}
@@ -67,35 +67,43 @@ pub(crate) fn find_where_to_append_server_option(
     }
     let script =
         start.process.is_scripted.then(|| InlineScript::find_server_script_in_container(start.container))??;
-    (!may_run_several_servers_at_once(start, reading, &script)).then_some(OptionAppendTarget::Script)
+    (!may_run_several_servers_at_once(start, server_config, &script)).then_some(OptionAppendTarget::Script)
 }
 
 /// Returns true if the start script may run several servers at once. Plimsoll then appends no option, since each server
 /// would get a maxmemory derived from the whole memory limit.
-fn may_run_several_servers_at_once(start: &Startup, reading: &ServerConfigWithPaths, script: &InlineScript) -> bool {
-    let has_single_known_path = reading.path_configs.len() == 1 && reading.config.unseen.is_none();
+fn may_run_several_servers_at_once(
+    start: &Startup,
+    server_config: &ServerConfigWithPaths,
+    script: &InlineScript,
+) -> bool {
+    let has_single_known_path = server_config.path_configs.len() == 1 && server_config.config.unseen.is_none();
     let runs_in_background =
-        reading.path_configs.iter().any(|path_config| path_config.after == AfterServerStart::RunsConcurrently)
+        server_config.path_configs.iter().any(|path_config| path_config.after == AfterServerStart::RunsConcurrently)
             || script.text.contains("daemonize yes");
     (runs_in_background && !has_single_known_path) || start.process.unseen == Some(SEVERAL_SERVERS)
 }
 
 /// Chooses the delivery of directives for one server container. The delivery is unknown if the configuration is
 /// unreadable.
-pub(crate) fn choose_delivery(start: &Startup, reading: &ServerConfigWithPaths, server_count: usize) -> Delivery {
-    match &reading.config.unseen {
+pub(crate) fn choose_delivery(
+    start: &Startup,
+    server_config: &ServerConfigWithPaths,
+    servers_in_pod: usize,
+) -> Delivery {
+    match &server_config.config.unseen {
         Some(needs) => Delivery::Unknown(needs.clone()),
-        None => choose_delivery_even_if_config_unreadable(start, reading, server_count),
+        None => choose_delivery_even_if_config_unreadable(start, server_config, servers_in_pod),
     }
 }
 
 fn choose_delivery_even_if_config_unreadable(
     start: &Startup,
-    reading: &ServerConfigWithPaths,
-    server_count: usize,
+    server_config: &ServerConfigWithPaths,
+    servers_in_pod: usize,
 ) -> Delivery {
     let Startup { mounts, process, .. } = start;
-    let takes_options = reading.path_configs.iter().all(|path_config| path_config.accepts_appended_options);
+    let takes_options = server_config.path_configs.iter().all(|path_config| path_config.accepts_appended_options);
     if !takes_options && !process.is_scripted {
         return Delivery::Display(
             "redis-server may take what is added for a value of the last option: first split that option into separate arguments"
@@ -111,12 +119,12 @@ fn choose_delivery_even_if_config_unreadable(
         ));
     }
     if process.is_scripted {
-        return match plan_overlay(start, reading, server_count) {
+        return match plan_overlay(start, server_config, servers_in_pod) {
             Ok(overlay) => Delivery::Overlay(overlay),
             Err(why) => Delivery::Display(why.to_string()),
         };
     }
-    if reading.config.image_command.is_some() {
+    if server_config.config.image_command.is_some() {
         return Delivery::Args;
     }
     choose_args_delivery_or_manual_advice(mounts.container, process)

@@ -184,11 +184,11 @@ impl DragonflyFlags {
         }
     }
 
-    fn add_flags_from_files(&mut self, mounts: &ContainerMounts, paths: &PartialText) {
-        let Some(paths) = paths.as_known_str() else {
-            return self.mark_earlier_flags_unknown(paths.missing_input_of_first_unknown_piece());
+    fn add_flags_from_files(&mut self, mounts: &ContainerMounts, comma_separated_paths: &PartialText) {
+        let Some(comma_separated_paths) = comma_separated_paths.as_known_str() else {
+            return self.mark_earlier_flags_unknown(comma_separated_paths.missing_input_of_first_unknown_piece());
         };
-        for path in paths.split(',').filter(|path| !path.is_empty()) {
+        for path in comma_separated_paths.split(',').filter(|path| !path.is_empty()) {
             let file = match mounts.look_up_path(path) {
                 MountedPathContent::File(file) => file,
                 MountedPathContent::Unknown(needs) => return self.mark_earlier_flags_unknown(needs),
@@ -261,10 +261,10 @@ impl DragonflyFlags {
     }
 }
 
-fn flag_value_to_fact(name: &str, value: &PartialText, origin: Place) -> Fact<Setting<String>> {
+fn flag_value_to_fact(flag_name: &str, value: &PartialText, origin: Place) -> Fact<Setting<String>> {
     match value.as_known_str() {
         None => Fact::Unknown(value.missing_input_of_first_unknown_piece()),
-        Some(known) if is_template_placeholder(known) => Fact::Unknown(Needs::directive(name)),
+        Some(known) if is_template_placeholder(known) => Fact::Unknown(Needs::directive(flag_name)),
         Some(known) => Fact::Set(Setting { value: known.to_owned(), origin }),
     }
 }
