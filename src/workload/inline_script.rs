@@ -71,8 +71,8 @@ fn find_shell_c_script_index_and_dialect(words: &[&str]) -> Option<(usize, Diale
     None
 }
 
-fn is_shell(word: &str) -> bool {
-    matches!(base_name(word), "sh" | "ash" | "dash" | "bash")
+fn is_shell(program: &str) -> bool {
+    matches!(base_name(program), "sh" | "ash" | "dash" | "bash")
 }
 
 /// Returns true if a command starts a server, directly or through wrappers, so that appended arguments reach the
@@ -87,10 +87,10 @@ fn is_server_start_command(words: &[ShellWord]) -> bool {
     is_run && !command.iter().any(is_other_job)
 }
 
-fn is_server_program(word: &str) -> bool {
-    let name = base_name(word);
+fn is_server_program(program: &str) -> bool {
+    let name = base_name(program);
     (is_server_or_sentinel_program_name(name) && name.ends_with("-server"))
-        || role_started_by_image_script(word) == Some(Role::Server)
+        || role_started_by_image_script(program) == Some(Role::Server)
 }
 
 fn is_wrapper_that_runs_its_arguments(program: &str) -> bool {

@@ -105,12 +105,12 @@ impl Answers {
         name.strip_prefix("slave").is_some_and(|number| number.parse::<u32>().is_ok())
     }
 
-    /// Lists a master's replicas whose replication state in `INFO` is `state`, each as a text such as
+    /// Lists a master's replicas whose replication state in `INFO` is `replication_state`, each as a text such as
     /// `ip=10.0.0.7,port=6379,state=online,offset=14,lag=0`.
-    pub(crate) fn list_replicas_in_state(&self, state: &str) -> Vec<&str> {
+    pub(crate) fn list_replicas_in_state(&self, replication_state: &str) -> Vec<&str> {
         let replicas =
             self.info.iter().filter(|(name, _)| Self::is_replica_info_field(name)).map(|(_, replica)| replica);
-        replicas.filter(|replica| find_replica_attribute(replica, "state") == Some(state)).collect()
+        replicas.filter(|replica| find_replica_attribute(replica, "state") == Some(replication_state)).collect()
     }
 
     /// Lists the online replicas that have stopped acknowledging, or that lag by more than the replication backlog.

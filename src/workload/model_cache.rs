@@ -63,9 +63,9 @@ impl ModelCache {
 }
 
 impl CacheEntries {
-    fn get_models_and_mark_used(&mut self, name: &ObjectRef) -> Vec<Arc<CachedModel>> {
+    fn get_models_and_mark_used(&mut self, object_ref: &ObjectRef) -> Vec<Arc<CachedModel>> {
         self.clock += 1;
-        let Some(entry) = self.objects.get_mut(name) else { return Vec::new() };
+        let Some(entry) = self.objects.get_mut(object_ref) else { return Vec::new() };
         entry.last_used = self.clock;
         entry.models.clone()
     }

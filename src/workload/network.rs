@@ -66,19 +66,19 @@ pub(crate) fn read_governing_service(
     Some(GoverningService { name, service, other_headless: None })
 }
 
-fn read_service(reference: ObjectRef, manifest: &Value, workload: &Value) -> Service {
-    let ip = text_at(manifest, "/spec/clusterIP");
+fn read_service(service_ref: ObjectRef, service_manifest: &Value, stateful_set: &Value) -> Service {
+    let ip = text_at(service_manifest, "/spec/clusterIP");
     let mut service = Service {
-        object: reference,
+        object: service_ref,
         headless: ip == "None",
         allocated: !ip.is_empty() && ip != "None",
-        exposed: describe_external_exposure(manifest)
-            .or_else(|| describe_use_of_service_host_variable(manifest, workload)),
+        exposed: describe_external_exposure(service_manifest)
+            .or_else(|| describe_use_of_service_host_variable(service_manifest, stateful_set)),
         mapped_ports: Vec::new(),
         unresolved_ports: Vec::new(),
     };
-    let named = read_container_ports_by_name(workload);
-    for port in array_at(manifest, "/spec/ports") {
+    let named = read_container_ports_by_name(stateful_set);
+    for port in array_at(service_manifest, "/spec/ports") {
         if service.mapped_ports.len() + service.unresolved_ports.len() == MAX_PORTS {
             break;
         }

@@ -45,13 +45,14 @@ pub(crate) enum OverlayError {
 
 /// Returns the name of the overlay volume for the user's volume. A name over 63 characters is shortened with a hash.
 #[must_use]
-pub fn overlay_volume_name(volume: &str) -> String {
-    let plain = format!("{volume}{SUFFIX}");
+pub fn overlay_volume_name(original_volume_name: &str) -> String {
+    let plain = format!("{original_volume_name}{SUFFIX}");
     if plain.len() <= NAME_LIMIT {
         return plain;
     }
-    let digest: String = Sha256::digest(volume.as_bytes()).iter().take(4).map(|byte| format!("{byte:02x}")).collect();
-    let kept: String = volume.chars().take(NAME_LIMIT - SUFFIX.len() - 1 - digest.len()).collect();
+    let digest: String =
+        Sha256::digest(original_volume_name.as_bytes()).iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+    let kept: String = original_volume_name.chars().take(NAME_LIMIT - SUFFIX.len() - 1 - digest.len()).collect();
     format!("{kept}-{digest}{SUFFIX}")
 }
 
@@ -71,14 +72,14 @@ pub fn is_overlay_volume(volume: &Value) -> bool {
 /// that is read last must be in a ConfigMap that is mounted as a whole folder. That folder may already be an overlay.
 pub(crate) fn plan_overlay(
     startup: &Startup,
-    reading: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithPaths,
     server_count: usize,
 ) -> Result<Overlay, OverlayError> {
     let Startup { mounts, at, .. } = startup;
     if server_count > 1 {
         return Err(OverlayError::SeveralServers);
     }
-    let path = find_mounted_path_of_last_loaded_config(startup, reading)?;
+    let path = find_mounted_path_of_last_loaded_config(startup, server_config)?;
     if startup
         .process
         .files_read_by_scripts
@@ -88,7 +89,7 @@ pub(crate) fn plan_overlay(
         return Err(OverlayError::ReadByScript { path });
     }
     // The file that the server loads may be a copy of the mounted file, so both paths are checked.
-    let loaded_files = reading.path_configs.iter().filter_map(|path_config| path_config.loaded.files.last());
+    let loaded_files = server_config.path_configs.iter().filter_map(|path_config| path_config.loaded.files.last());
     for path in loaded_files.chain([&path]) {
         if let Some(who) = find_probe_or_hook_that_may_read_file(&startup.to_container_context(), path) {
             return Err(OverlayError::ReadByOther { who, path: path.clone() });
@@ -155,10 +156,10 @@ fn may_glob_match_overlay_folder(glob: &str, config_folder: &str) -> bool {
 /// possible start commands end with different files.
 fn find_mounted_path_of_last_loaded_config(
     startup: &Startup,
-    reading: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithPaths,
 ) -> Result<String, OverlayError> {
     let mut last: Option<String> = None;
-    for (start_command, loaded) in startup.process.start_commands.iter().zip(&reading.path_configs) {
+    for (start_command, loaded) in startup.process.start_commands.iter().zip(&server_config.path_configs) {
         let path = loaded.loaded.files.last().ok_or(OverlayError::NoFile)?;
         let origin = startup
             .find_mounted_source_path_of_possibly_copied_file(start_command, path)

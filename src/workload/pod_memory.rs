@@ -24,8 +24,8 @@ pub(crate) fn record_pod_limit_in_containers(containers: &mut [Container], pod: 
 /// Returns the effective memory limit of a container in bytes, like `Memory::limit_bytes`, but from the object alone,
 /// without look-ups.
 #[must_use]
-pub fn declared_limit(object: &Value, template: &Pointer, container: &str) -> Option<u64> {
-    let spec = template.join("spec");
+pub fn declared_limit(object: &Value, pod_template_at: &Pointer, container_name: &str) -> Option<u64> {
+    let spec = pod_template_at.join("spec");
     let mut memory = None;
     let mut others = Some(0_u64);
     for field in ["containers", "initContainers"] {
@@ -36,7 +36,7 @@ pub fn declared_limit(object: &Value, template: &Pointer, container: &str) -> Op
                 continue;
             }
             let container_memory = read_declared_memory(value, &list.key(index));
-            if text_at(value, "/name") == container {
+            if text_at(value, "/name") == container_name {
                 memory = Some(container_memory);
             } else {
                 others = others
@@ -46,7 +46,7 @@ pub fn declared_limit(object: &Value, template: &Pointer, container: &str) -> Op
         }
     }
     let mut memory = memory?;
-    let pod = read_pod_level_memory(object, template);
+    let pod = read_pod_level_memory(object, pod_template_at);
     memory.pod_limit = pod.limit.map(|amount| PodLimit { amount, others });
     memory.limit_bytes()
 }

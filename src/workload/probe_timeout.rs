@@ -28,15 +28,15 @@ pub struct InnerTimeout {
 }
 
 impl InnerTimeout {
-    /// Returns the command's argument with the timeout replaced by `seconds`.
+    /// Returns the command's argument with the timeout replaced by `new_timeout_seconds`.
     #[must_use]
-    pub fn raised(&self, seconds: i64) -> String {
-        format!("{}{seconds}{}", self.before, self.after)
+    pub fn raised(&self, new_timeout_seconds: i64) -> String {
+        format!("{}{new_timeout_seconds}{}", self.before, self.after)
     }
 
     /// Returns a timeout that is written in a mounted script, so that no patch of the workload can raise it.
-    pub(super) fn from_mounted_script(path: &str, seconds: i64) -> Self {
-        Self { seconds, at: Pointer::root(), before: path.to_owned(), after: String::new() }
+    pub(super) fn from_mounted_script(script_path: &str, seconds: i64) -> Self {
+        Self { seconds, at: Pointer::root(), before: script_path.to_owned(), after: String::new() }
     }
 
     /// Returns the path of the mounted script that contains the timeout; `None` if the probe's command contains it.

@@ -67,40 +67,40 @@ pub(crate) fn read_probes(container: &Value, container_at: &Pointer, previous: P
 
 fn read_probe_or_reuse_if_unchanged(
     container: &Value,
-    field: &str,
+    probe_field: &str,
     container_at: &Pointer,
     previous: Option<Probe>,
 ) -> Option<Probe> {
-    let declared = json_member(container, field).filter(|probe| probe.is_object())?;
+    let declared = json_member(container, probe_field).filter(|probe| probe.is_object())?;
     match previous {
         Some(previous) if json::equal(&previous.declared, declared) => Some(previous),
-        _ => Some(read_probe(declared, &container_at.key(field))),
+        _ => Some(read_probe(declared, &container_at.key(probe_field))),
     }
 }
 
-fn read_probe(declared: &Value, probe_at: &Pointer) -> Probe {
-    let command = strings_at(declared, "/exec/command");
+fn read_probe(probe_json: &Value, probe_at: &Pointer) -> Probe {
+    let command = strings_at(probe_json, "/exec/command");
     let inner = find_shortest_timeout_in_probe_command(&command, &probe_at.join("exec/command"));
     Probe {
         at: probe_at.clone(),
-        initial_delay_seconds: read_number_or_default(declared, "initialDelaySeconds", 0),
-        timeout_seconds: read_number_or_default(declared, "timeoutSeconds", 1),
-        period_seconds: read_number_or_default(declared, "periodSeconds", 10),
-        failure_threshold: read_number_or_default(declared, "failureThreshold", 3),
-        is_open: NUMERIC_FIELDS.iter().any(|field| json_member(declared, field).is_some_and(Value::is_string)),
+        initial_delay_seconds: read_number_or_default(probe_json, "initialDelaySeconds", 0),
+        timeout_seconds: read_number_or_default(probe_json, "timeoutSeconds", 1),
+        period_seconds: read_number_or_default(probe_json, "periodSeconds", 10),
+        failure_threshold: read_number_or_default(probe_json, "failureThreshold", 3),
+        is_open: NUMERIC_FIELDS.iter().any(|field| json_member(probe_json, field).is_some_and(Value::is_string)),
         script_unknown: match inner {
             CommandTimeout::Unlimited => is_command_without_redis_cli(&command),
             CommandTimeout::Limited(_) => false,
             CommandTimeout::Unreadable => true,
         },
         inner: if let CommandTimeout::Limited(inner) = inner { Some(inner) } else { None },
-        declared: declared.clone(),
+        declared: probe_json.clone(),
     }
 }
 
 /// Reads a numeric field of a probe. Like the API server, this treats 0 as unset and returns the default.
-fn read_number_or_default(declared: &Value, field: &str, default: i64) -> i64 {
-    json_member(declared, field).and_then(Value::as_i64).filter(|value| *value != 0).unwrap_or(default)
+fn read_number_or_default(probe_json: &Value, field: &str, default: i64) -> i64 {
+    json_member(probe_json, field).and_then(Value::as_i64).filter(|value| *value != 0).unwrap_or(default)
 }
 
 /// Returns true if a probe has a command that does not call `redis-cli` or `valkey-cli`, and so may run a script with a

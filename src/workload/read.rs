@@ -269,12 +269,12 @@ fn add_dragonfly_topology_and_unknown_facts(workload: &mut Workload, pod: &PodCo
 }
 
 impl<'a> AnalysedContainer<'a> {
-    /// Detects a container's role and reads its configuration. Increments `redis_count`, the number of the Pod's
-    /// servers and Sentinels so far, if the container is one.
-    fn from_startup(mut startup: Startup<'a>, redis_count: &mut usize) -> Self {
+    /// Detects a container's role and reads its configuration. Increments `redis_containers_so_far`, the number of
+    /// the Pod's servers and Sentinels so far, if the container is one.
+    fn from_startup(mut startup: Startup<'a>, redis_containers_so_far: &mut usize) -> Self {
         let mut role = detect_role(startup.container, &startup.process);
-        *redis_count += usize::from(role.is_redis());
-        if role.is_redis() && *redis_count > MAX_REDIS_CONTAINERS {
+        *redis_containers_so_far += usize::from(role.is_redis());
+        if role.is_redis() && *redis_containers_so_far > MAX_REDIS_CONTAINERS {
             role = Role::Unknown;
             let needs = Needs::thing("a Pod with at most {} servers and Sentinels")
                 .with_custom_reason_for_unknown_fact("the Pod has more than {} servers and Sentinels");

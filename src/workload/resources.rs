@@ -206,10 +206,10 @@ impl Malformed {
 const MIN_CONTAINER_BYTES: u64 = 1 << 20;
 
 /// Reads the memory in the `resources` of a container or Pod spec, without LimitRange defaults or the Pod's limit.
-pub(crate) fn read_declared_memory(container: &Value, at: &Pointer) -> Memory {
+pub(crate) fn read_declared_memory(container_or_pod_spec: &Value, at: &Pointer) -> Memory {
     let mut memory = Memory::default();
     for (path, is_limit) in [("/resources/requests/memory", false), ("/resources/limits/memory", true)] {
-        let Some(value) = json::at(container, path).filter(|value| !value.is_null()) else { continue };
+        let Some(value) = json::at(container_or_pod_spec, path).filter(|value| !value.is_null()) else { continue };
         match parse_memory_amount(value, at.join(path)) {
             // The kubelet treats a limit of 0 as no limit.
             Ok(amount) if is_limit && amount.bytes == 0 => {}

@@ -28,9 +28,9 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
-    /// Returns the container role, server or Sentinel, of the process that the image's start script at `_path` runs;
-    /// `None` if the script is not of this flavour.
-    fn role_started_by_image_script(&self, _path: &str) -> Option<Role> {
+    /// Returns the container role, server or Sentinel, of the process that the image's start script at `_script_path`
+    /// runs; `None` if the script is not of this flavour.
+    fn role_started_by_image_script(&self, _script_path: &str) -> Option<Role> {
         None
     }
 
@@ -96,12 +96,12 @@ pub(crate) trait FlavourFacts: Sync {
     }
 
     /// Returns true if the image is known not to set this environment variable.
-    fn image_lacks_variable(&self, _image: &str, _name: &str) -> bool {
+    fn image_lacks_variable(&self, _image: &str, _variable_name: &str) -> bool {
         false
     }
 
     /// Returns the form that the value of a variable in the image's scripts is known to have, such as a single word.
-    fn find_value_shape_of_variable(&self, _container: &Value, _name: &str) -> Option<TextShape> {
+    fn find_value_shape_of_variable(&self, _container: &Value, _variable_name: &str) -> Option<TextShape> {
         None
     }
 
@@ -110,7 +110,7 @@ pub(crate) trait FlavourFacts: Sync {
     fn find_effect_of_image_provided_command(
         &self,
         _container: &Value,
-        _name: &str,
+        _command_name: &str,
         _arguments: &[PartialText],
     ) -> Option<ImageCommandBehaviour> {
         None

@@ -37,17 +37,17 @@ impl FlagsVariable {
     }
 }
 
-/// Returns the content of the file that `file_variable` names, or else the value of the variable `name`; `None` if the
-/// manifest sets neither.
+/// Returns the content of the file that `file_variable` names, or else the value of the variable `value_variable`;
+/// `None` if the manifest sets neither.
 pub(super) fn read_file_or_env_value_within_budget(
     start: &Startup,
     files: &FilesAtStart,
-    name: &str,
+    value_variable: &str,
     file_variable: Option<&str>,
 ) -> Option<PartialText> {
     /// The worst-case memory per byte of a value after it is split into words, which occurs with one-letter words.
     const SPLIT: usize = 64;
-    let value = read_value_from_file_or_env(start, files, name, file_variable)?;
+    let value = read_value_from_file_or_env(start, files, value_variable, file_variable)?;
     let meter = files.world.budget_meter();
     Some(if meter.lend(SPLIT * value.size_in_bytes()) { value } else { PartialText::fully_unknown(Needs::Budget) })
 }
@@ -55,26 +55,26 @@ pub(super) fn read_file_or_env_value_within_budget(
 fn read_value_from_file_or_env(
     start: &Startup,
     files: &FilesAtStart,
-    name: &str,
+    value_variable: &str,
     file_variable: Option<&str>,
 ) -> Option<PartialText> {
     let environment = &start.environment;
     // Assume that an unreadable Secret sets only passwords, and not the variable that names a file of options.
     let Some(file_variable) = file_variable.filter(|file_variable| environment.declares_variable(file_variable)) else {
-        return environment.value_from_manifest(name);
+        return environment.value_from_manifest(value_variable);
     };
     let Some(path) = environment.get_known_value(file_variable) else {
         return Some(PartialText::fully_unknown(Needs::variable(file_variable)));
     };
     if path.is_empty() {
-        return environment.value_from_manifest(name);
+        return environment.value_from_manifest(value_variable);
     }
     match files.look_up_path(path) {
         PathEntry::File(content) if !files.world.budget_meter().lend(2 * content.size_in_bytes()) => {
             Some(PartialText::fully_unknown(Needs::Budget))
         }
         PathEntry::File(content) => Some(content.text_or_unknown_if_branch_dependent(path).without_trailing_newlines()),
-        PathEntry::Missing => environment.value_from_manifest(name),
+        PathEntry::Missing => environment.value_from_manifest(value_variable),
         PathEntry::Folder => Some(PartialText::fully_unknown(Needs::thing("the text of {}").with(path))),
         PathEntry::Unknown(needs) => Some(PartialText::fully_unknown(needs)),
     }

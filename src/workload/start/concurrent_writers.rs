@@ -95,16 +95,16 @@ fn find_config_change_by_probes_or_sidecars(server_context: &ContainerContext, i
 }
 
 /// Returns true if a command, or a script that it calls, reconfigures the server. The scripts are searched only if
-/// `has_reconfiguring_script` is true, that is, if any script of the Pod does so.
+/// `pod_has_reconfiguring_script` is true, that is, if any script of the Pod does so.
 fn command_reconfigures_server(
     pod: &PodContext,
     command_words: &[String],
     is_sentinel: bool,
-    has_reconfiguring_script: bool,
+    pod_has_reconfiguring_script: bool,
 ) -> bool {
     let sets = |script: &str| script_reconfigures_server(&pod.meter, script, is_sentinel);
     sets(&command_words.join(" "))
-        || (has_reconfiguring_script
+        || (pod_has_reconfiguring_script
             && list_name_and_text_of_called_scripts(pod, command_words).iter().any(|(_, script)| sets(script)))
 }
 

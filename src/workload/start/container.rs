@@ -271,8 +271,8 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
 /// Returns the assumption that rules out a line break in the unknown rest of a redis.conf line, such as
 /// `PasswordIsOneWord` if the line starts with `requirepass`; `None` unless the directive takes a password or an
 /// address.
-fn find_assumption_that_value_has_no_line_break(line_start: &str) -> Option<ModelAssumption> {
-    let mut words = line_start.split_whitespace();
+fn find_assumption_that_value_has_no_line_break(redis_conf_line_start: &str) -> Option<ModelAssumption> {
+    let mut words = redis_conf_line_start.split_whitespace();
     let name = words.next().filter(|name| *name != "sentinel").or_else(|| words.next())?;
     match name {
         "requirepass" | "masterauth" | "primaryauth" | "auth-pass" | "sentinel-pass" => {

@@ -72,17 +72,16 @@ impl ContainerEnvironment {
     }
 
     /// Returns the value of a variable; `None` if it is not declared or not fully known.
-    pub(crate) fn get_known_value(&self, name: &str) -> Option<&str> {
-        self.values.get(name)?.as_known_str()
+    pub(crate) fn get_known_value(&self, variable_name: &str) -> Option<&str> {
+        self.values.get(variable_name)?.as_known_str()
     }
 
     /// Returns the value that the manifest gives a variable, or an unknown text if an unreadable source may set it;
     /// otherwise `None`.
-    pub(crate) fn value_from_manifest(&self, name: &str) -> Option<PartialText> {
-        self.values
-            .get(name)
-            .cloned()
-            .or_else(|| self.unreadable_source.is_some().then(|| PartialText::fully_unknown(Needs::variable(name))))
+    pub(crate) fn value_from_manifest(&self, variable_name: &str) -> Option<PartialText> {
+        self.values.get(variable_name).cloned().or_else(|| {
+            self.unreadable_source.is_some().then(|| PartialText::fully_unknown(Needs::variable(variable_name)))
+        })
     }
 
     /// Returns the value of a variable as scripts see it. An undeclared variable is unknown, since the image may set
@@ -234,11 +233,12 @@ impl ContainerEnvironment {
     }
 
     /// Returns true if a variable that is set from a Secret is a password, and so counts as one shell word.
-    fn try_treat_secret_as_one_word_password(&self, name: &str, secret_key_ref: &Value) -> bool {
-        if has_password_like_name(name) && json_member(secret_key_ref, "optional") != Some(&Value::Bool(true)) {
+    fn try_treat_secret_as_one_word_password(&self, variable_name: &str, secret_key_ref: &Value) -> bool {
+        if has_password_like_name(variable_name) && json_member(secret_key_ref, "optional") != Some(&Value::Bool(true))
+        {
             return true;
         }
-        looks_like_credential_variable(name, text_at(secret_key_ref, "/key"))
+        looks_like_credential_variable(variable_name, text_at(secret_key_ref, "/key"))
             && self.assumptions.record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord)
     }
 
