@@ -327,23 +327,25 @@ impl<'a> ContainerMounts<'a> {
 
     fn look_up_path_in_config_map_volume(
         &self,
-        name: &str,
-        source: &Value,
+        config_map_name: &str,
+        volume_source: &Value,
         path_in_volume: &str,
     ) -> MountedPathContent<'a> {
         // In a ConfigMap volume, the kubelet makes each file a symlink to the file of the same name in the folder
         // `..data`, so `..data/x` is looked up as `x`.
         let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);
-        let key = config_map_key_for_path(source, path_in_volume);
-        self.pod.meter.work(WORK_OF_FIELD * array_at(source, "/items").len());
-        let optional = json_member(source, "optional") == Some(&Value::Bool(true));
-        let config_map = match self.pod.look_up_config_map(name) {
+        let key = config_map_key_for_path(volume_source, path_in_volume);
+        self.pod.meter.work(WORK_OF_FIELD * array_at(volume_source, "/items").len());
+        let optional = json_member(volume_source, "optional") == Some(&Value::Bool(true));
+        let config_map = match self.pod.look_up_config_map(config_map_name) {
             Seen::Found(config_map) => config_map,
             Seen::Absent if optional => return MountedPathContent::Missing,
             Seen::Absent => {
-                return MountedPathContent::Unknown(Needs::absent(self.pod.config_map_ref(name)));
+                return MountedPathContent::Unknown(Needs::absent(self.pod.config_map_ref(config_map_name)));
             }
-            Seen::Unknown(_) => return MountedPathContent::Unknown(Needs::object(self.pod.config_map_ref(name))),
+            Seen::Unknown(_) => {
+                return MountedPathContent::Unknown(Needs::object(self.pod.config_map_ref(config_map_name)));
+            }
         };
         if path_in_volume.is_empty() {
             return MountedPathContent::Folder;
@@ -353,17 +355,19 @@ impl<'a> ContainerMounts<'a> {
         }
         let Some(key) = key else { return MountedPathContent::Missing };
         if let Some(text) = string_in_map(config_map, "/data", key) {
-            let place = Place::new(self.pod.config_map_ref(name), Pointer::new("/data").key(key));
+            let place = Place::new(self.pod.config_map_ref(config_map_name), Pointer::new("/data").key(key));
             return MountedPathContent::File(MountedFileText { place, text: Cow::Borrowed(text) });
         }
         if let Some(encoded) = string_in_map(config_map, "/binaryData", key) {
             self.pod.meter.work(encoded.len());
             if let Some(text) = decode_base64_text(encoded) {
-                let place = Place::new(self.pod.config_map_ref(name), Pointer::new("/binaryData").key(key));
+                let place = Place::new(self.pod.config_map_ref(config_map_name), Pointer::new("/binaryData").key(key));
                 return MountedPathContent::File(MountedFileText { place, text: Cow::Owned(text) });
             }
             return MountedPathContent::Unknown(
-                Needs::thing("binaryData key {} of {}").with(key).with(Needs::object(self.pod.config_map_ref(name))),
+                Needs::thing("binaryData key {} of {}")
+                    .with(key)
+                    .with(Needs::object(self.pod.config_map_ref(config_map_name))),
             );
         }
         MountedPathContent::Missing

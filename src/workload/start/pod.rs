@@ -62,7 +62,7 @@ impl<'a> PodContext<'a> {
     pub(crate) fn from_workload_object(
         object: &'a Value,
         inventory: &'a LookupRecorder<'a>,
-        scripts: Option<&'a ScriptCache>,
+        script_cache: Option<&'a ScriptCache>,
     ) -> Option<Self> {
         let kind = Kind::of(&ObjectRef::of(object))?;
         if kind.role == KindRole::Controller && is_controlled_by_deployment_or_custom_resource(object) {
@@ -82,7 +82,7 @@ impl<'a> PodContext<'a> {
             volumes: volumes.map(|volume| (text_at(volume, "/name"), volume)).collect(),
             claim_templates: claims.map(|(index, claim)| (text_at(claim, "/metadata/name"), index)).collect(),
             inventory,
-            script_cache: scripts,
+            script_cache,
             meter: Meter::new(inventory.budget()),
             assumptions: AssumptionTracker::default(),
             secrets_hide_volumes: false,

@@ -53,7 +53,7 @@ impl<'a> QueryRecorder<'a> {
 
     fn query_and_record<T>(
         &self,
-        method: &'static str,
+        query_name: &'static str,
         argument: &str,
         query: fn(&dyn ContainerAtStartup, &str) -> T,
     ) -> T
@@ -62,7 +62,7 @@ impl<'a> QueryRecorder<'a> {
     {
         let answer = query(self.world, argument);
         let mut recorded = self.recorded_arguments.borrow_mut();
-        let arguments = recorded.entry(method).or_default();
+        let arguments = recorded.entry(query_name).or_default();
         if self.is_recording() && !arguments.contains(argument) {
             arguments.insert(argument.to_owned());
             self.record_query_with_replay_check(
@@ -79,14 +79,14 @@ impl<'a> QueryRecorder<'a> {
 
     fn record_query_with_replay_check<T>(
         &self,
-        entry: T,
-        check: impl Fn(&dyn ContainerAtStartup, &T) -> bool + Send + Sync + 'static,
+        arguments_and_result: T,
+        gives_same_result: impl Fn(&dyn ContainerAtStartup, &T) -> bool + Send + Sync + 'static,
     ) where
         T: Hash + Send + Sync + 'static,
     {
         let Some(mut transcript) = self.log.take() else { return };
-        transcript.bytes += size_of::<(Check, T)>() + estimate_bytes_in_memory(&entry);
-        transcript.checks.push(Box::new(move |world| check(world, &entry)));
+        transcript.bytes += size_of::<(Check, T)>() + estimate_bytes_in_memory(&arguments_and_result);
+        transcript.checks.push(Box::new(move |world| gives_same_result(world, &arguments_and_result)));
         self.log.replace((transcript.bytes <= MAX_BYTES).then_some(transcript));
     }
 }

@@ -130,11 +130,11 @@ fn render_argv_until_word_may_be_unknown_option(
 /// `--replicaof`, would lack a value without it. No server would start without the value, so the word counts as always
 /// present. `None` otherwise.
 fn find_conditional_word_needed_as_option_value<'t>(
-    conditional_words: &'t [PartialText],
+    branch_only_words: &'t [PartialText],
     next_word: Option<&PartialText>,
     argv: &[String],
 ) -> Option<&'t PartialText> {
-    let [word] = conditional_words else { return None };
+    let [word] = branch_only_words else { return None };
     let at = argv.iter().rposition(|word| word.starts_with("--"))?;
     let values = argv.len() - 1 - at;
     let takes_two = matches!(argv.get(at).map(String::as_str), Some("--replicaof" | "--slaveof"));
@@ -147,17 +147,17 @@ fn find_conditional_word_needed_as_option_value<'t>(
 /// Appends nothing and returns false if such an option could be the previous option's value, or could take `next_word`
 /// as its own value.
 fn try_append_branch_options_with_unknown_values(
-    conditional_words: &[PartialText],
+    branch_only_words: &[PartialText],
     next_word: Option<&PartialText>,
     argv: &mut Vec<String>,
 ) -> bool {
     let is_option =
         |word: &PartialText| word.as_known_str().is_some_and(|word| word.starts_with("--") && !word.contains(' '));
     let awaits_value = argv.last().is_some_and(|last| last.starts_with("--"));
-    if awaits_value || !conditional_words.first().is_some_and(is_option) || !next_word.is_none_or(is_option) {
+    if awaits_value || !branch_only_words.first().is_some_and(is_option) || !next_word.is_none_or(is_option) {
         return false;
     }
-    for word in conditional_words.iter().filter(|word| is_option(word)) {
+    for word in branch_only_words.iter().filter(|word| is_option(word)) {
         argv.push(word.as_known_str().unwrap_or_default().to_owned());
         argv.push("${unknown}".to_owned());
     }
@@ -246,13 +246,13 @@ impl FilesAtStart<'_, '_, '_> {
         matches!(self.read_config_file(path), Err(Needs::Branch(_)))
     }
 
-    /// Returns the input that Plimsoll lacks to read `unseen`, a part of the configuration (such as an included file or
-    /// standard input) that the redis.conf parser could not read.
-    pub(crate) fn describe_missing_input(&self, unseen: &redis::Unseen) -> Needs {
-        match unseen.what {
-            UnseenPart::File => self.read_config_file(&unseen.path).err().unwrap_or(Needs::Budget),
+    /// Returns the input that Plimsoll lacks to read a part of the configuration (such as an included file or standard
+    /// input) that the redis.conf parser could not read.
+    pub(crate) fn describe_missing_input(&self, unreadable_config_part: &redis::Unseen) -> Needs {
+        match unreadable_config_part.what {
+            UnseenPart::File => self.read_config_file(&unreadable_config_part.path).err().unwrap_or(Needs::Budget),
             UnseenPart::Input => Needs::answer("what is on standard input"),
-            UnseenPart::Names => Needs::thing("the files of {}").with(&unseen.path),
+            UnseenPart::Names => Needs::thing("the files of {}").with(&unreadable_config_part.path),
             UnseenPart::Include => Needs::thing("the final text of this include"),
             UnseenPart::MoreFiles => Needs::thing("fewer or smaller configuration files")
                 .with_custom_reason_for_unknown_fact("the configuration files are too many or too large"),
@@ -312,11 +312,11 @@ fn render_config_with_placeholders(content: &FileContent, context: &ContainerCon
 }
 
 fn append_config_text_with_value_placeholders(
-    part: &PartialText,
+    config_text: &PartialText,
     rendered: &mut String,
     context: &ContainerContext,
 ) -> Result<(), Needs> {
-    for piece in part.pieces() {
+    for piece in config_text.pieces() {
         match piece {
             TextPiece::Known(known) => rendered.push_str(known),
             TextPiece::Unknown(unknown) => {
