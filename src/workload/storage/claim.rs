@@ -24,10 +24,16 @@ pub struct Claim {
 }
 
 impl Claim {
-    /// Reads a claim from its `spec`. `capacity` is the `status.capacity.storage` of a bound claim.
-    pub(super) fn from_spec(object: ObjectRef, spec_at: &Pointer, spec: &Value, capacity: Option<&Value>) -> Self {
+    /// Reads a claim from its `spec`. `status_capacity` is the `status.capacity.storage` of a bound claim.
+    pub(super) fn from_spec(
+        object: ObjectRef,
+        spec_at: &Pointer,
+        spec: &Value,
+        status_capacity: Option<&Value>,
+    ) -> Self {
         let storage_at = spec_at.join("resources/requests/storage");
-        let capacity = capacity.and_then(|capacity| Amount::parse_quantity(capacity, storage_at.clone()));
+        let status_capacity =
+            status_capacity.and_then(|status_capacity| Amount::parse_quantity(status_capacity, storage_at.clone()));
         let requested = json::at(spec, "/resources/requests/storage")
             .and_then(|requested| Amount::parse_quantity(requested, storage_at));
         let modes = Some(array_at(spec, "/accessModes")).filter(|modes| modes.len() <= MAX_MODES).unwrap_or_default();
@@ -35,7 +41,7 @@ impl Claim {
         Self {
             object,
             // On a tie, `max_by_key` returns the last amount, which is the request as the user wrote it.
-            storage: capacity.into_iter().chain(requested).max_by_key(|amount| amount.bytes),
+            storage: status_capacity.into_iter().chain(requested).max_by_key(|amount| amount.bytes),
             access_modes: modes
                 .iter()
                 .filter_map(Value::as_str)

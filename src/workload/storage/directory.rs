@@ -12,15 +12,15 @@ use crate::workload::flavours;
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 
-/// Reads the data directory of one server. `reading` is the configuration that the server loads.
-pub(super) fn read_data_directory(startup: &Startup, reading: &ServerConfigWithPaths) -> Fact<String> {
-    if let Some(needs) = &reading.config.unseen {
+/// Reads the data directory of one server. `server_config` is the configuration that the server loads.
+pub(super) fn read_data_directory(startup: &Startup, server_config: &ServerConfigWithPaths) -> Fact<String> {
+    if let Some(needs) = &server_config.config.unseen {
         return Fact::Unknown(needs.clone());
     }
-    if !reading.is_same_on_all_paths(|loaded| loaded.directory.clone()) {
-        return Fact::Unknown(missing_input_when_execution_paths_differ(&reading.path_configs));
+    if !server_config.is_same_on_all_paths(|loaded| loaded.directory.clone()) {
+        return Fact::Unknown(missing_input_when_execution_paths_differ(&server_config.path_configs));
     }
-    let Some(loaded) = reading.config_of_first_execution_path() else { return Fact::Unset };
+    let Some(loaded) = server_config.config_of_first_execution_path() else { return Fact::Unset };
     let written = loaded.last("dir").and_then(|dir| dir.words.first()?.text());
     let directory = match (written, &loaded.directory) {
         (Some(written), Some(_)) if has_placeholder(written.as_bytes()) => {

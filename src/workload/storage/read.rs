@@ -14,11 +14,11 @@ use crate::workload::fact::Fact;
 use crate::workload::model::Workload;
 use crate::workload::start::Startup;
 
-/// Reads the storage of one server container. `reading` is the configuration that the server loads.
-pub(crate) fn read_data_storage(startup: &Startup, reading: &ServerConfigWithPaths) -> Storage {
+/// Reads the storage of one server container. `server_config` is the configuration that the server loads.
+pub(crate) fn read_data_storage(startup: &Startup, server_config: &ServerConfigWithPaths) -> Storage {
     let volumes = VolumeReader { startup };
     let mounts = list_pointer_and_volume_name_of_writable_mounts(startup, &volumes);
-    let directory = read_data_directory(startup, reading);
+    let directory = read_data_directory(startup, server_config);
     // Read-only mounts also count as possible data volumes, because a data directory on a read-only claim is not in the
     // container's root file system.
     let mounted = array_at(startup.container, "/volumeMounts").iter();
@@ -27,7 +27,7 @@ pub(crate) fn read_data_storage(startup: &Startup, reading: &ServerConfigWithPat
         _ if !has_volumes => Fact::Unset,
         Fact::Set(directory) => {
             match (
-                find_data_volume(&volumes, directory, reading),
+                find_data_volume(&volumes, directory, server_config),
                 find_script_step_with_unknown_effect_on_files(startup),
             ) {
                 (Fact::Unset, Some(change)) => {
@@ -59,8 +59,8 @@ pub(crate) fn read_data_storage(startup: &Startup, reading: &ServerConfigWithPat
 }
 
 /// Returns the volume from which a server loads its data at startup, given its data directory.
-fn find_data_volume(volumes: &VolumeReader, directory: &str, reading: &ServerConfigWithPaths) -> Fact<Volume> {
-    let has_aof = matches!(reading.config.persistence.value(), Some(Persistence::Aof | Persistence::Both));
+fn find_data_volume(volumes: &VolumeReader, directory: &str, server_config: &ServerConfigWithPaths) -> Fact<Volume> {
+    let has_aof = matches!(server_config.config.persistence.value(), Some(Persistence::Aof | Persistence::Both));
     let candidates = [
         // Since Redis 7, append-only files have their own folder, and the server ignores an RDB snapshot beside that
         // folder.

@@ -52,9 +52,9 @@ impl VolumeReader<'_> {
 
     /// Returns the JSON pointer and value of the StatefulSet's claim template with this name, which overrides a volume
     /// of the same name; `None` if there is none.
-    fn find_claim_template(&self, name: &str) -> Option<(Pointer, &Value)> {
+    fn find_claim_template(&self, template_name: &str) -> Option<(Pointer, &Value)> {
         let templates = array_at(self.startup.pod.object, "/spec/volumeClaimTemplates");
-        let index = *self.startup.pod.claim_templates.get(name)?;
+        let index = *self.startup.pod.claim_templates.get(template_name)?;
         Some((Pointer::new("/spec/volumeClaimTemplates").key(index), templates.get(index)?))
     }
 
