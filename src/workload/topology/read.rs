@@ -10,19 +10,21 @@ use crate::workload::flavours;
 use crate::workload::start::Startup;
 
 /// Returns the topology (standalone, replication, Sentinel or Cluster) that one server container's configuration, image
-/// and variables imply. `reading` is the configuration that the server loads.
-pub(crate) fn read_server_topology(startup: &Startup, reading: &ServerConfigWithPaths) -> Topology {
+/// and variables imply. `server_config` is the configuration that the server loads.
+pub(crate) fn read_server_topology(startup: &Startup, server_config: &ServerConfigWithPaths) -> Topology {
     let from_flavour = flavours::infer_topology_from_image_and_env(startup);
-    if reading.path_configs.iter().any(enables_cluster_mode) || from_flavour == Some(Topology::Cluster) {
+    if server_config.path_configs.iter().any(enables_cluster_mode) || from_flavour == Some(Topology::Cluster) {
         return Topology::Cluster;
     }
-    let is_replica =
-        reading.path_configs.iter().any(|config| config.loaded.last("replicaof").is_some_and(replicaof_names_master))
-            || startup.process.start_commands.iter().any(|command| has_replicaof_option_with_master(&command.argv));
+    let is_replica = server_config
+        .path_configs
+        .iter()
+        .any(|config| config.loaded.last("replicaof").is_some_and(replicaof_names_master))
+        || startup.process.start_commands.iter().any(|command| has_replicaof_option_with_master(&command.argv));
     match from_flavour {
         _ if is_replica => Topology::Replication,
         Some(topology) => topology,
-        None if reading.config.unseen.is_some() => Topology::Unknown,
+        None if server_config.config.unseen.is_some() => Topology::Unknown,
         None => Topology::Standalone,
     }
 }
@@ -60,16 +62,21 @@ const MAX_MASTERS: usize = 256;
 pub(crate) fn read_sentinels(
     workload_name: &str,
     sentinel_count: Option<u64>,
-    reading: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithPaths,
 ) -> Sentinels {
-    let masters =
-        reading.path_configs.first().map(|first| read_monitored_masters(workload_name, first)).unwrap_or_default();
-    let is_alike = reading.is_same_on_all_paths(|loaded| {
+    let masters = server_config
+        .path_configs
+        .first()
+        .map(|first| read_monitored_masters(workload_name, first))
+        .unwrap_or_default();
+    let is_alike = server_config.is_same_on_all_paths(|loaded| {
         let monitors = loaded.sentinel_monitors().into_iter();
         monitors.map(|monitor| (monitor.name, monitor.quorum)).collect::<Vec<_>>()
     });
-    let quorum = match (&reading.config.unseen, masters.first()) {
-        (_, Some(_)) if !is_alike => Fact::Unknown(missing_input_when_execution_paths_differ(&reading.path_configs)),
+    let quorum = match (&server_config.config.unseen, masters.first()) {
+        (_, Some(_)) if !is_alike => {
+            Fact::Unknown(missing_input_when_execution_paths_differ(&server_config.path_configs))
+        }
         (None, Some(master)) => Fact::Set(master.quorum.clone()),
         (Some(needs), _) => Fact::Unknown(needs.clone()),
         (None, None) => Fact::Unknown(Needs::thing("the `sentinel monitor` line, which is written at startup")),

@@ -107,8 +107,8 @@ impl Workload {
 }
 
 /// Raises a Sentinel count so that the quorum is still reached after one Sentinel is lost.
-fn raise_sentinel_count_above_quorum(count: u64, quorum: u64) -> u64 {
-    count.max(quorum.saturating_add(1))
+fn raise_sentinel_count_above_quorum(sentinel_count: u64, quorum: u64) -> u64 {
+    sentinel_count.max(quorum.saturating_add(1))
 }
 
 /// The summary of a workload's servers and Sentinels, from which [`find_ties`] works out which Sentinels monitor which
@@ -214,7 +214,7 @@ struct ServerAndSentinelIndices {
 /// Finds the workloads whose servers are monitored by the Sentinels of another workload.
 fn pair_servers_with_sentinels_of_other_workloads(
     peers: &[Peer],
-    host_resolves_to_server: impl Fn(usize, usize, &str) -> bool,
+    is_server_at_host_that_sentinels_monitor: impl Fn(usize, usize, &str) -> bool,
 ) -> Vec<ServerAndSentinelIndices> {
     let mut servers: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.has_servers) {
@@ -229,7 +229,7 @@ fn pair_servers_with_sentinels_of_other_workloads(
             let others = candidates.flatten().filter(|(_, server)| server.object != peer.object);
             let first_match = others
                 .map(|(index, _)| *index)
-                .filter(|server| host_resolves_to_server(*server, sentinels, host))
+                .filter(|server| is_server_at_host_that_sentinels_monitor(*server, sentinels, host))
                 .min();
             watched.extend(first_match.map(|server| ServerAndSentinelIndices { server, sentinels }));
         }
