@@ -205,20 +205,20 @@ impl ClientFacts {
         client
     }
 
-    /// Adds the Redis hosts and other client facts found in the Helm value at the dotted `path`, and in its children.
-    fn collect_facts_from_helm_values(&mut self, path: &str, value: &Value, origin: &ClientConfigSource) {
+    /// Adds the Redis hosts and other client facts found in the Helm value at `dotted_key_path`, and in its children.
+    fn collect_facts_from_helm_values(&mut self, dotted_key_path: &str, value: &Value, origin: &ClientConfigSource) {
         match value {
             Value::Object(fields) => {
                 for (key, field) in fields {
                     // An environment variable is written as `{name: REDIS_HOST, value: cart}`, so the variable's name
                     // replaces the key `value` in the dotted path.
                     let key = if key == "value" { text_at(value, "/name") } else { key };
-                    self.collect_facts_from_helm_values(&format!("{path}.{key}"), field, origin);
+                    self.collect_facts_from_helm_values(&format!("{dotted_key_path}.{key}"), field, origin);
                 }
             }
             Value::Array(items) => {
                 for item in items {
-                    self.collect_facts_from_helm_values(path, item, origin);
+                    self.collect_facts_from_helm_values(dotted_key_path, item, origin);
                 }
             }
             Value::String(lines) if lines.contains('\n') => {
@@ -226,13 +226,13 @@ impl ClientFacts {
                     self.collect_hosts_and_facts_from_config_line(line, origin, &Pointer::root(), None);
                 }
             }
-            Value::String(scalar) => match path.rsplit('.').next() {
+            Value::String(scalar) => match dotted_key_path.rsplit('.').next() {
                 Some("chart") => self.signs.add_evidence_from_chart_name(scalar),
                 Some("image" | "repository") => {
                     self.signs.try_add_evidence_from_container(scalar, "");
                 }
                 _ => self.collect_hosts_and_facts_from_config_line(
-                    &format!("{path}={scalar}"),
+                    &format!("{dotted_key_path}={scalar}"),
                     origin,
                     &Pointer::root(),
                     None,

@@ -40,10 +40,10 @@ pub(crate) fn find_argo_rollout_of_scaled_down_deployment<'a>(
 
 /// Returns true if OpenKruise applies an update to the running Pods, because only images or the template's metadata
 /// change. If Plimsoll added a fix, OpenKruise would reject the update, or replace the Pods and lose their `emptyDir`.
-pub(crate) fn is_kruise_in_place_update(stored: &Value, new: &Value) -> bool {
+pub(crate) fn is_kruise_in_place_update(stored: &Value, received: &Value) -> bool {
     let policies = ["/spec/updateStrategy/type", "/spec/updateStrategy/rollingUpdate/podUpdatePolicy"];
-    policies.iter().any(|at| text_at(new, at).starts_with("InPlace"))
-        && pod_spec_without_images(stored) == pod_spec_without_images(new)
+    policies.iter().any(|at| text_at(received, at).starts_with("InPlace"))
+        && pod_spec_without_images(stored) == pod_spec_without_images(received)
 }
 
 fn pod_spec_without_images(object: &Value) -> Option<Value> {

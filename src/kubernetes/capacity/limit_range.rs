@@ -41,16 +41,16 @@ pub(crate) fn list_limit_ranges_for_workload<'a>(workload: &Value, inventory: &'
     inventory.look(&lookup).found().unwrap_or_default()
 }
 
-/// Returns true if no LimitRange rejects a workload's Pods when `container` has `bytes` as its memory request and
-/// limit.
+/// Returns true if no LimitRange rejects a workload's Pods when `container` has `memory_bytes` as its memory request
+/// and limit.
 pub(crate) fn limit_ranges_allow_memory(
     workload: &Value,
     container: &Pointer,
-    bytes: u64,
+    memory_bytes: u64,
     inventory: &dyn Inventory,
 ) -> bool {
     let mut sized = workload.clone();
-    let memory = serde_json::json!({"memory": Quantity::of_bytes(bytes).to_string()});
+    let memory = serde_json::json!({"memory": Quantity::of_bytes(memory_bytes).to_string()});
     if let Some(container) = sized.pointer_mut(container.as_str()) {
         json_patch::merge(container, &serde_json::json!({"resources": {"requests": memory, "limits": memory}}));
     }

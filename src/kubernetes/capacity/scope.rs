@@ -96,8 +96,8 @@ impl QuotaScope {
         Self::parse(text("scopeName"), text("operator"), values.collect())
     }
 
-    fn parse(name: &str, operator: &str, values: Vec<String>) -> Result<Self, ScopeError> {
-        let scope = match name {
+    fn parse(scope_name: &str, operator: &str, values: Vec<String>) -> Result<Self, ScopeError> {
+        let scope = match scope_name {
             "Terminating" => Self::Terminating,
             "NotTerminating" => Self::NotTerminating,
             "NotBestEffort" => Self::NotBestEffort,
@@ -110,7 +110,9 @@ impl QuotaScope {
             other => return Err(ScopeError::Unknown(format!("its scope `{other}`"))),
         };
         if operator != "Exists" || !values.is_empty() {
-            return Err(invalid_scope_error(&format!("the operator of scope {name} is `Exists`, without values")));
+            return Err(invalid_scope_error(&format!(
+                "the operator of scope {scope_name} is `Exists`, without values"
+            )));
         }
         Ok(scope)
     }
