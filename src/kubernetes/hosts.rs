@@ -18,8 +18,8 @@ pub(crate) struct ServiceHost {
 }
 
 /// Returns the Services and Pods that a line of a client's configuration may name as hosts. A host name without a
-/// namespace is resolved in `namespace`.
-pub(crate) fn find_hosts_in_line(line: &str, namespace: &str) -> Vec<ServiceHost> {
+/// namespace is resolved in `default_namespace`.
+pub(crate) fn find_hosts_in_line(line: &str, default_namespace: &str) -> Vec<ServiceHost> {
     let line = line.to_ascii_lowercase();
     let names_hosts = HOST_WORDS.iter().any(|word| line.contains(word));
     let mut hosts = Vec::new();
@@ -41,7 +41,7 @@ pub(crate) fn find_hosts_in_line(line: &str, namespace: &str) -> Vec<ServiceHost
             None => (address, None),
         };
         if url.is_some() || (!is_after_secret_word && (port.is_some() || (names_hosts && !word.ends_with(':')))) {
-            add_each_service_or_pod_dns_name_may_mean(&mut hosts, name, port, namespace);
+            add_each_service_or_pod_dns_name_may_mean(&mut hosts, name, port, default_namespace);
         }
     }
     hosts
@@ -49,7 +49,7 @@ pub(crate) fn find_hosts_in_line(line: &str, namespace: &str) -> Vec<ServiceHost
 
 /// Returns the hosts in a line of a proxy's configuration. Proxies embed `HOST:PORT` in tokens such as `TCP:cache:6379`
 /// and `cache:6379:1`.
-pub(super) fn find_proxy_upstreams(line: &str, namespace: &str) -> Vec<ServiceHost> {
+pub(super) fn find_proxy_upstreams(line: &str, default_namespace: &str) -> Vec<ServiceHost> {
     let mut hosts = Vec::new();
     for word in line.split_whitespace() {
         let without_password = word.rsplit('@').next().unwrap_or_default();
@@ -59,14 +59,14 @@ pub(super) fn find_proxy_upstreams(line: &str, namespace: &str) -> Vec<ServiceHo
                 if let Ok(port) = port.parse()
                     && name.starts_with(char::is_alphabetic)
                 {
-                    add_each_service_or_pod_dns_name_may_mean(&mut hosts, name, Some(port), namespace);
+                    add_each_service_or_pod_dns_name_may_mean(&mut hosts, name, Some(port), default_namespace);
                 }
             }
         }
     }
     // Host names without a port are searched only if the line has no `HOST:PORT`. In a proxy's `server redis1
     // cache:6379`, for example, the bare name `redis1` is just an alias.
-    if hosts.is_empty() { find_hosts_in_line(&line.replace(['{', '}'], " "), namespace) } else { hosts }
+    if hosts.is_empty() { find_hosts_in_line(&line.replace(['{', '}'], " "), default_namespace) } else { hosts }
 }
 
 /// Adds each interpretation of a DNS name: `a.b` is a Service in namespace `b`, or a Pod behind Service `b`.
@@ -74,7 +74,7 @@ fn add_each_service_or_pod_dns_name_may_mean(
     hosts: &mut Vec<ServiceHost>,
     name: &str,
     port: Option<u16>,
-    own_namespace: &str,
+    default_namespace: &str,
 ) {
     let (name, has_svc_suffix) = match name.split_once(".svc") {
         Some((name, rest)) if rest.is_empty() || rest.starts_with('.') => (name, true),
@@ -85,9 +85,9 @@ fn add_each_service_or_pod_dns_name_may_mean(
         return;
     }
     let interpretations = match labels.as_slice() {
-        [service] => vec![(None, *service, own_namespace)],
+        [service] => vec![(None, *service, default_namespace)],
         [first, second] if !has_svc_suffix && first.ends_with(|last: char| last.is_ascii_digit()) => {
-            vec![(None, *first, *second), (Some(*first), *second, own_namespace)]
+            vec![(None, *first, *second), (Some(*first), *second, default_namespace)]
         }
         [service, namespace] => vec![(None, *service, *namespace)],
         [pod, service, namespace] => vec![(Some(*pod), *service, *namespace)],

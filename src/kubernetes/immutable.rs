@@ -172,26 +172,26 @@ fn list_immutable_fields(object: &Value) -> &'static [&'static str] {
 }
 
 /// Returns true if the API server permits this change to an otherwise immutable field, such as growing a claim.
-/// `changed_at` is relative to `field`.
-fn is_permitted_change_to_immutable_field(field: &str, changed_at: &Pointer, old: &Value, new: &Value) -> bool {
+/// `changed_at` is relative to `field_pointer`.
+fn is_permitted_change_to_immutable_field(field_pointer: &str, changed_at: &Pointer, old: &Value, new: &Value) -> bool {
     let types = [old, new].map(|service| text_at(service, "/spec/type"));
-    match field {
+    match field_pointer {
         CLAIM_SIZE => claim_storage_request(new) >= claim_storage_request(old),
         "/spec/clusterIP" if types.contains(&"ExternalName") => true,
         // An update may omit `clusterIP`, since the API server keeps the stored value. But a headless Service then
         // stays headless, and so can't change to a type other than `ClusterIP`.
-        "/spec/clusterIP" if text_at(new, field).is_empty() => {
-            text_at(old, field) != "None" || matches!(text_at(new, "/spec/type"), "" | "ClusterIP")
+        "/spec/clusterIP" if text_at(new, field_pointer).is_empty() => {
+            text_at(old, field_pointer) != "None" || matches!(text_at(new, "/spec/type"), "" | "ClusterIP")
         }
         "/spec/loadBalancerClass" => types != ["LoadBalancer"; 2],
         HEALTH_PORT => {
             let is_local = [old, new].iter().all(|service| service["spec"]["externalTrafficPolicy"] == "Local");
-            types != ["LoadBalancer"; 2] || !is_local || json::at(new, field).is_none_or(Value::is_null)
+            types != ["LoadBalancer"; 2] || !is_local || json::at(new, field_pointer).is_none_or(Value::is_null)
         }
         // A claim's update may omit `dataSource` or `dataSourceRef`, or copy the other's value, because the API server
         // fills in each from the other.
         "/spec/dataSource" | "/spec/dataSourceRef" => {
-            let source = json::at(new, field).unwrap_or(&Value::Null);
+            let source = json::at(new, field_pointer).unwrap_or(&Value::Null);
             source.is_null() || *source == old["spec"]["dataSource"] || *source == old["spec"]["dataSourceRef"]
         }
         // The storage class may move from the beta annotation into `storageClassName`.

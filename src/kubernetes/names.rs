@@ -27,8 +27,8 @@ fn has_dns_label_syntax(part: &str) -> bool {
 
 /// Returns true unless two manifests name different namespaces. An empty namespace matches any, because it is chosen
 /// when the manifest is applied.
-pub(crate) fn may_be_same_namespace(first: &str, second: &str) -> bool {
-    first == second || first.is_empty() || second.is_empty()
+pub(crate) fn may_be_same_namespace(first_namespace: &str, second_namespace: &str) -> bool {
+    first_namespace == second_namespace || first_namespace.is_empty() || second_namespace.is_empty()
 }
 
 /// Returns the name of a generated object without the hash suffix that Kustomize derives from its content; `None` if

@@ -26,8 +26,8 @@ pub(crate) struct Proxy {
 impl Proxy {
     /// Returns the proxy that a workload without Redis runs, judging by its name and its first container; `None` if it
     /// is no proxy. Sidecars are ignored, because they serve only their own Pod.
-    pub(super) fn detect_in_workload(workload: &Value, template: &Value) -> Option<Self> {
-        let container = array_at(template, "/spec/containers").first()?;
+    pub(super) fn detect_in_workload(workload: &Value, pod_template: &Value) -> Option<Self> {
+        let container = array_at(pod_template, "/spec/containers").first()?;
         let is_named = contains_proxy_keyword(text_at(workload, "/metadata/name"))
             || contains_proxy_keyword(strip_image_registry_and_path(text_at(container, "/image")))
             || iter_strings_at(container, "/command").next().is_some_and(|program| contains_proxy_keyword(&program));
@@ -37,13 +37,13 @@ impl Proxy {
         }
         // If a manifest was only partly parsed, its Pod template has no labels, so the selector's `matchLabels` stand
         // in for the Pod's labels.
-        let labels = json::at(template, "/metadata/labels").or(json::at(workload, "/spec/selector/matchLabels"));
+        let labels = json::at(pod_template, "/metadata/labels").or(json::at(workload, "/spec/selector/matchLabels"));
         let pod_labels = labels?.as_object()?.clone();
         Some(Self { pod_labels, ..Self::default() })
     }
 
-    pub(super) fn add_upstreams_from_line(&mut self, line: &str, namespace: &str) {
-        self.upstreams.extend(find_proxy_upstreams(line, namespace));
+    pub(super) fn add_upstreams_from_line(&mut self, line: &str, default_namespace: &str) {
+        self.upstreams.extend(find_proxy_upstreams(line, default_namespace));
     }
 }
 

@@ -22,8 +22,9 @@ pub(crate) enum SelectorOperator {
 
 impl SelectorOperator {
     /// Returns true if a label meets the requirement; `label_value` is `None` for a label that is not set.
-    pub(crate) fn matches_label(self, label_value: Option<&str>, values: &[impl PartialEq<str>]) -> bool {
-        let is_listed = label_value.is_some_and(|label_value| values.iter().any(|listed| listed == label_value));
+    pub(crate) fn matches_label(self, label_value: Option<&str>, selector_values: &[impl PartialEq<str>]) -> bool {
+        let is_listed =
+            label_value.is_some_and(|label_value| selector_values.iter().any(|listed| listed == label_value));
         match self {
             Self::In => is_listed,
             Self::NotIn => !is_listed,

@@ -34,16 +34,16 @@ pub(crate) fn estimate_parsed_json_bytes(json: &str) -> usize {
 }
 
 /// Returns the number of bytes before the closing quote of a JSON string, given the text after the opening quote.
-fn length_until_closing_quote(text: &[u8]) -> usize {
+fn length_until_closing_quote(after_opening_quote: &[u8]) -> usize {
     let mut length = 0;
-    while let Some(offset) = text.get(length..).and_then(|rest| memchr2(b'"', b'\\', rest)) {
+    while let Some(offset) = after_opening_quote.get(length..).and_then(|rest| memchr2(b'"', b'\\', rest)) {
         length += offset;
-        if text[length] == b'"' {
+        if after_opening_quote[length] == b'"' {
             return length;
         }
         length += 2; // Skip the backslash and the character that it escapes.
     }
-    text.len()
+    after_opening_quote.len()
 }
 
 #[cfg(test)]
