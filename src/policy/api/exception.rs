@@ -53,12 +53,13 @@ pub(crate) fn parse_exception(object: &Value) -> Result<Exception, Vec<Diagnosti
     }
 }
 
-/// Returns an error if `exception` has the same namespace and name as one of `others`.
+/// Returns an error if `exception` has the same namespace and name as one of `loaded_exceptions`.
 pub(crate) fn find_duplicate_exception_error<'a>(
-    mut others: impl Iterator<Item = &'a Exception>,
+    mut loaded_exceptions: impl Iterator<Item = &'a Exception>,
     exception: &Exception,
 ) -> Option<Diagnostic> {
-    let is_duplicate = others.any(|other| (&other.namespace, &other.name) == (&exception.namespace, &exception.name));
+    let is_duplicate =
+        loaded_exceptions.any(|other| (&other.namespace, &other.name) == (&exception.namespace, &exception.name));
     let message = format!(
         "there are two exceptions {}/{}; only one of them can be in a cluster",
         exception.namespace, exception.name
@@ -67,8 +68,8 @@ pub(crate) fn find_duplicate_exception_error<'a>(
 }
 
 /// Reports the fields of an exception's `spec.workload` that can't match any workload which Plimsoll checks.
-fn validate_workload_reference(workload: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
-    let mut refuse = |field: &str, message: String| errors.push(Diagnostic::new(at.key(field), message));
+fn validate_workload_reference(workload: &RawWorkload, field_path: &Path, errors: &mut Vec<Diagnostic>) {
+    let mut refuse = |field: &str, message: String| errors.push(Diagnostic::new(field_path.key(field), message));
     let kind = &workload.kind;
     // Several projects define a kind `Redis` or `Rollout`, so an exception may name such a kind in an API group that
     // Plimsoll doesn't know.

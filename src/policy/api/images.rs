@@ -104,14 +104,14 @@ impl fmt::Display for ImageAlias {
 }
 
 /// Reports the errors in `spec.images` that the schema can't detect: bad or repeated patterns, and unknown images.
-pub(super) fn validate_image_aliases(images: &[ImageAlias], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn validate_image_aliases(images: &[ImageAlias], field_path: &Path, diagnostics: &mut Vec<Diagnostic>) {
     for (index, alias) in images.iter().enumerate() {
         let is_repeated = images.iter().take(index).any(|earlier| earlier.pattern == alias.pattern);
         let repeated = is_repeated.then(|| "is in an earlier entry too, and the first match counts".to_owned());
         for (field, message) in
             [("match", alias.find_pattern_error().or(repeated)), ("like", alias.find_public_image_error())]
         {
-            diagnostics.extend(message.map(|message| Diagnostic::new(at.index(index).key(field), message)));
+            diagnostics.extend(message.map(|message| Diagnostic::new(field_path.index(index).key(field), message)));
         }
     }
 }

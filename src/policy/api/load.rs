@@ -43,12 +43,12 @@ fn load_profile_without_limiting_newer_rules(name: &str) -> Result<Policy, Diagn
     policy.ok_or_else(|| Diagnostics(document.add_spans_and_sort_diagnostics(diagnostics)))
 }
 
-/// Returns an error if `policy` has the same name or priority as one of `others`.
+/// Returns an error if `policy` has the same name or priority as one of `loaded_policies`.
 pub(crate) fn find_name_or_priority_conflict<'a>(
-    mut others: impl Iterator<Item = &'a Policy>,
+    mut loaded_policies: impl Iterator<Item = &'a Policy>,
     policy: &Policy,
 ) -> Option<Diagnostic> {
-    others.find_map(|other| {
+    loaded_policies.find_map(|other| {
         let spec = Path::root("spec");
         if other.name == policy.name {
             let message = format!("there are two policies of the name {}", policy.name);
@@ -137,15 +137,15 @@ fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diag
 
 fn apply_rule_settings(
     policy: &mut Policy,
-    raw: BTreeMap<String, RawRule>,
-    at: &Path,
+    settings_by_rule_id: BTreeMap<String, RawRule>,
+    field_path: &Path,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    for (id, rule) in raw {
-        let at = at.key(&id);
+    for (id, rule) in settings_by_rule_id {
+        let field_path = field_path.key(&id);
         match rules::entry(&id) {
-            Some(entry) => diagnostics.extend(apply_rule_setting_and_return_errors(policy, entry, rule, &at)),
-            None => diagnostics.push(Diagnostic::new(at, format_unknown_rule_error(&id))),
+            Some(entry) => diagnostics.extend(apply_rule_setting_and_return_errors(policy, entry, rule, &field_path)),
+            None => diagnostics.push(Diagnostic::new(field_path, format_unknown_rule_error(&id))),
         }
     }
 }
@@ -156,17 +156,17 @@ fn hash_policy_spec(object: &Value) -> String {
     format!("{:.16x}", Sha256::digest(spec.to_string()))
 }
 
-fn validate_policy_spec(spec: &RawSpec, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
-    spec.matches.validate(&at.key("match"), diagnostics);
-    let namespaces_path = at.key("exceptions").key("namespaces");
+fn validate_policy_spec(spec: &RawSpec, spec_path: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    spec.matches.validate(&spec_path.key("match"), diagnostics);
+    let namespaces_path = spec_path.key("exceptions").key("namespaces");
     validate_namespace_names(
         &spec.exceptions.namespaces,
         "name each: there is no pattern",
         &namespaces_path,
         diagnostics,
     );
-    validate_image_aliases(&spec.images, &at.key("images"), diagnostics);
-    validate_exempt_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
+    validate_image_aliases(&spec.images, &spec_path.key("images"), diagnostics);
+    validate_exempt_users(&spec.exempt_users, &spec_path.key("exemptUsers"), diagnostics);
     diagnostics.extend(reject_write_to_pods_with_config_map_delivery(spec.write_to, spec.delivery));
 }
 
@@ -212,7 +212,7 @@ fn merge_maxmemory_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writ
 /// The prefix of every service account's user name.
 const SERVICE_ACCOUNT_PREFIX: &str = "system:serviceaccount:";
 
-fn validate_exempt_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+fn validate_exempt_users(users: &[String], field_path: &Path, diagnostics: &mut Vec<Diagnostic>) {
     for (index, user) in users.iter().enumerate() {
         let stem = user.strip_suffix('*').unwrap_or(user);
         let message = if user == "*" {
@@ -226,7 +226,7 @@ fn validate_exempt_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diag
         } else {
             continue;
         };
-        diagnostics.push(Diagnostic::new(at.index(index), message.to_owned()));
+        diagnostics.push(Diagnostic::new(field_path.index(index), message.to_owned()));
     }
 }
 
@@ -236,7 +236,7 @@ fn apply_rule_setting_and_return_errors(
     policy: &mut Policy,
     rule_definition: &rules::Entry,
     rule: RawRule,
-    at: &Path,
+    field_path: &Path,
 ) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     let profile = policy.rules.get(rule_definition.info.id);
@@ -245,20 +245,22 @@ fn apply_rule_setting_and_return_errors(
     let fallback = if inherited.action == Action::Mutate { inherited.otherwise } else { Action::Warn };
     let response =
         pair_action_with_action_for_unfixed_findings(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
-    let action_path = if rule.is_bare_action { at.clone() } else { at.key("action") };
+    let action_path = if rule.is_bare_action { field_path.clone() } else { field_path.key("action") };
     diagnostics.extend(
         rule.action.and_then(|written| reject_mutate_without_safe_fix(rule_definition.info, written, &action_path)),
     );
-    diagnostics
-        .extend(rule.otherwise.and_then(|_| reject_otherwise_without_mutate(response.action, &at.key("otherwise"))));
+    diagnostics.extend(
+        rule.otherwise.and_then(|_| reject_otherwise_without_mutate(response.action, &field_path.key("otherwise"))),
+    );
     let kept = profile.filter(|_| rule.action.is_none()).map(|setting| setting.severities.clone());
     let mut severities = kept.unwrap_or_default();
     severities.extend(rule.severities.into_iter().map(|(severity, raw)| {
-        let at = at.key("severities").key(severity.name());
-        let action_path = if raw.is_bare_action { at.clone() } else { at.key("action") };
+        let field_path = field_path.key("severities").key(severity.name());
+        let action_path = if raw.is_bare_action { field_path.clone() } else { field_path.key("action") };
         diagnostics.extend(reject_mutate_without_safe_fix(rule_definition.info, raw.action, &action_path));
-        diagnostics
-            .extend(raw.otherwise.and_then(|_| reject_otherwise_without_mutate(raw.action, &at.key("otherwise"))));
+        diagnostics.extend(
+            raw.otherwise.and_then(|_| reject_otherwise_without_mutate(raw.action, &field_path.key("otherwise"))),
+        );
         (severity, pair_action_with_action_for_unfixed_findings(raw.action, raw.otherwise, Action::Warn))
     }));
     let check = match (profile, &rule.params) {
@@ -271,33 +273,33 @@ fn apply_rule_setting_and_return_errors(
                 RuleSetting { info: rule_definition.info, check, response, severities, is_only_for_caches: false };
             policy.rules.insert(rule_definition.info.id, setting);
         }
-        Err(error) => diagnostics.push(Diagnostic::new(at.key("params"), error.to_string())),
+        Err(error) => diagnostics.push(Diagnostic::new(field_path.key("params"), error.to_string())),
     }
     diagnostics
 }
 
 /// Pairs an action with the action for findings that stay unfixed. For `mutate`, unfixed findings get `otherwise`, or
-/// `fallback` if that is `None`. For any other action, they get the action itself.
+/// `default_otherwise` if that is `None`. For any other action, they get the action itself.
 fn pair_action_with_action_for_unfixed_findings(
     action: Action,
     otherwise: Option<Action>,
-    fallback: Action,
+    default_otherwise: Action,
 ) -> FindingActions {
-    let otherwise = if action == Action::Mutate { otherwise.unwrap_or(fallback) } else { action };
+    let otherwise = if action == Action::Mutate { otherwise.unwrap_or(default_otherwise) } else { action };
     FindingActions { action, otherwise }
 }
 
 /// Returns an error if the action is `mutate` and the rule never has a safe fix.
-fn reject_mutate_without_safe_fix(info: &RuleInfo, action: Action, at: &Path) -> Option<Diagnostic> {
+fn reject_mutate_without_safe_fix(info: &RuleInfo, action: Action, field_path: &Path) -> Option<Diagnostic> {
     let message = format!("{} has no safe fix, so nothing can be mutated; write deny, warn, audit or off", info.id);
-    (action == Action::Mutate && !info.fix.is_ever_safe()).then(|| Diagnostic::new(at.clone(), message))
+    (action == Action::Mutate && !info.fix.is_ever_safe()).then(|| Diagnostic::new(field_path.clone(), message))
 }
 
 /// Returns an error for an `otherwise` that has no effect, because the written or inherited action is not `mutate`.
-fn reject_otherwise_without_mutate(action: Action, at: &Path) -> Option<Diagnostic> {
+fn reject_otherwise_without_mutate(action: Action, field_path: &Path) -> Option<Diagnostic> {
     let message = format!(
         "is for what `mutate` can't fix, and the action here is {}; leave it out, or write action: mutate",
         action.name()
     );
-    (action != Action::Mutate).then(|| Diagnostic::new(at.clone(), message))
+    (action != Action::Mutate).then(|| Diagnostic::new(field_path.clone(), message))
 }

@@ -186,20 +186,20 @@ impl PolicyLabelSelector {
         })
     }
 
-    fn validate(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    fn validate(&self, field_path: &Path, diagnostics: &mut Vec<Diagnostic>) {
         for (key, value) in &self.match_labels {
             if !is_valid_label_value(value) {
                 let message = format!("`{value}` is not a valid label value, so nothing would match");
-                diagnostics.push(Diagnostic::new(at.key("matchLabels").key(key), message));
+                diagnostics.push(Diagnostic::new(field_path.key("matchLabels").key(key), message));
             }
         }
         for (index, expression) in self.match_expressions.iter().enumerate() {
-            let at = at.key("matchExpressions").index(index).key("values");
+            let field_path = field_path.key("matchExpressions").index(index).key("values");
             let wants_values = matches!(expression.operator, SelectorOperator::In | SelectorOperator::NotIn);
             if wants_values && expression.values.is_empty() {
-                diagnostics.push(Diagnostic::new(at, "In and NotIn take at least one value".to_owned()));
+                diagnostics.push(Diagnostic::new(field_path, "In and NotIn take at least one value".to_owned()));
             } else if !wants_values && !expression.values.is_empty() {
-                diagnostics.push(Diagnostic::new(at, "Exists and DoesNotExist take no values".to_owned()));
+                diagnostics.push(Diagnostic::new(field_path, "Exists and DoesNotExist take no values".to_owned()));
             }
         }
     }
@@ -274,11 +274,11 @@ impl RawMatch {
             && (self.topologies.is_empty() || self.topologies.iter().any(|listed| Topology::from(*listed) == *topology))
     }
 
-    pub(crate) fn validate(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    pub(crate) fn validate(&self, field_path: &Path, diagnostics: &mut Vec<Diagnostic>) {
         const INSTEAD: &str = "for a pattern, use labels and namespaceSelector";
-        validate_namespace_names(&self.namespaces, INSTEAD, &at.key("namespaces"), diagnostics);
-        self.namespace_selector.validate(&at.key("namespaceSelector"), diagnostics);
-        self.selector.validate(&at.key("selector"), diagnostics);
+        validate_namespace_names(&self.namespaces, INSTEAD, &field_path.key("namespaces"), diagnostics);
+        self.namespace_selector.validate(&field_path.key("namespaceSelector"), diagnostics);
+        self.selector.validate(&field_path.key("selector"), diagnostics);
     }
 }
 
@@ -291,12 +291,17 @@ fn intersect_with_empty_as_all<T: Clone + PartialEq>(first: &[T], second: &[T]) 
     if shared.is_empty() { None } else { Some(shared) }
 }
 
-/// Reports invalid namespace names, which would silently match nothing. `advice` is appended to each message.
-pub(crate) fn validate_namespace_names(names: &[String], advice: &str, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+/// Reports invalid namespace names, which would silently match nothing. `advice_for_error` ends each message.
+pub(crate) fn validate_namespace_names(
+    names: &[String],
+    advice_for_error: &str,
+    field_path: &Path,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     for (index, name) in names.iter().enumerate() {
         if !is_dns_label(name) {
-            let message = format!("`{name}` is not a valid name of a namespace; {advice}");
-            diagnostics.push(Diagnostic::new(at.index(index), message));
+            let message = format!("`{name}` is not a valid name of a namespace; {advice_for_error}");
+            diagnostics.push(Diagnostic::new(field_path.index(index), message));
         }
     }
 }

@@ -104,17 +104,17 @@ pub(crate) fn validate_and_parse_spec<T: DeserializeOwned>(
 pub(crate) fn validate_and_deserialize<T: DeserializeOwned>(
     value: &Value,
     schema: &Value,
-    at: &Path,
+    field_path: &Path,
     errors: &mut Vec<Diagnostic>,
 ) -> Option<T> {
     let mut new_errors = Vec::new();
-    validate_against_schema(schema, value, at, &mut new_errors);
+    validate_against_schema(schema, value, field_path, &mut new_errors);
     let root = Path::root("value");
-    let places = new_errors.iter().map(|error| error.path.relative_to_or_self(at).prefixed_with(&root));
+    let places = new_errors.iter().map(|error| error.path.relative_to_or_self(field_path).prefixed_with(&root));
     let valid_part = remove_invalid_fields(json!({"value": value}), places)["value"].take();
     let result = T::deserialize(valid_part);
     if let (Err(error), true) = (&result, new_errors.is_empty()) {
-        new_errors.push(Diagnostic::new(at.clone(), error.to_string()));
+        new_errors.push(Diagnostic::new(field_path.clone(), error.to_string()));
     }
     errors.append(&mut new_errors);
     result.ok()

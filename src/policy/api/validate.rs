@@ -88,16 +88,16 @@ fn list_enum_values(branch: &Value) -> impl Iterator<Item = &str> {
     constant.into_iter().chain(read_string_array(branch, "enum"))
 }
 
-fn find_error_if_value_is_not_allowed(allowed: &[&str], allows_mapping: bool, value: &Value) -> Option<String> {
+fn find_error_if_value_is_not_allowed(allowed_strings: &[&str], allows_mapping: bool, value: &Value) -> Option<String> {
     let or_mapping = if allows_mapping { " or a mapping" } else { "" };
     match value {
-        _ if allowed.is_empty() => None,
-        Value::String(word) if allowed.contains(&word.as_str()) => None,
+        _ if allowed_strings.is_empty() => None,
+        Value::String(word) if allowed_strings.contains(&word.as_str()) => None,
         Value::Object(_) if allows_mapping => None,
         Value::String(word) => {
-            let hint = format_did_you_mean_or_choices(word, allowed);
-            let choices = if find_similar_name(word, allowed).is_some() {
-                format!(" (one of {}{or_mapping})", allowed.join(", "))
+            let hint = format_did_you_mean_or_choices(word, allowed_strings);
+            let choices = if find_similar_name(word, allowed_strings).is_some() {
+                format!(" (one of {}{or_mapping})", allowed_strings.join(", "))
             } else {
                 String::new()
             };
@@ -111,7 +111,7 @@ fn find_error_if_value_is_not_allowed(allowed: &[&str], allows_mapping: bool, va
             };
             Some(format!(
                 "must be one of {}{or_mapping}, found {}{quoting_hint}",
-                allowed.join(", "),
+                allowed_strings.join(", "),
                 describe_value_for_error(value)
             ))
         }

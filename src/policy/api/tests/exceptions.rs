@@ -39,9 +39,9 @@ fn reports_misspelt_names_and_invalid_dates() {
 
 /// Asserts that the sample exception has the `expected` errors once `from` is replaced with `to`.
 #[track_caller]
-fn assert_errors_after_replacing(from: &str, to: &str, expected: &[&str]) {
+fn assert_load_errors_after_replacing_text_in_exception(from: &str, to: &str, expected_errors: &[&str]) {
     assert!(EXCEPTION.contains(from), "{from}");
-    assert_load_errors(&EXCEPTION.replace(from, to), expected);
+    assert_load_errors(&EXCEPTION.replace(from, to), expected_errors);
 }
 
 #[test]
@@ -49,9 +49,13 @@ fn rejects_an_exception_that_could_never_match() {
     assert_eq!(load_policy_text(EXCEPTION).unwrap().exceptions.len(), 1);
     for (kind, right) in [("Statefulset", "StatefulSet"), ("sts", "StatefulSet"), ("deployments", "Deployment")] {
         let expected = format!("mine.yaml:5: spec.workload.kind: `{kind}` is not a kind; write {right}");
-        assert_errors_after_replacing("kind: StatefulSet", &format!("kind: {kind}"), &[&expected]);
+        assert_load_errors_after_replacing_text_in_exception(
+            "kind: StatefulSet",
+            &format!("kind: {kind}"),
+            &[&expected],
+        );
     }
-    assert_errors_after_replacing(
+    assert_load_errors_after_replacing_text_in_exception(
         "kind: StatefulSet",
         "kind: CronJob",
         &[
@@ -62,9 +66,13 @@ fn rejects_an_exception_that_could_never_match() {
         let expected = format!(
             "mine.yaml:5: spec.workload.apiVersion: a StatefulSet is of `apps/v1`, not of `{version}`; write apps/v1"
         );
-        assert_errors_after_replacing("apiVersion: apps/v1", &format!("apiVersion: {version}"), &[&expected]);
+        assert_load_errors_after_replacing_text_in_exception(
+            "apiVersion: apps/v1",
+            &format!("apiVersion: {version}"),
+            &[&expected],
+        );
     }
-    assert_errors_after_replacing(
+    assert_load_errors_after_replacing_text_in_exception(
         "namespace: shop, name: ledger",
         "namespace: 'team-*', name: 'redis-*'",
         &[
@@ -72,7 +80,7 @@ fn rejects_an_exception_that_could_never_match() {
             "mine.yaml:5: spec.workload.name: `redis-*` is not a valid name of a StatefulSet; write one whole name",
         ],
     );
-    assert_errors_after_replacing(
+    assert_load_errors_after_replacing_text_in_exception(
         "[maxmemory-missing]",
         "[custom/payments/*, custom/lacks-team, lacks-team, unknown-fact]",
         &[

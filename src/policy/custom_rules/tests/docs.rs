@@ -14,14 +14,14 @@ const PAGE: &str = include_str!("../../../../docs/custom-rules.md");
 const FIELDS: &str = include_str!("../../../../docs/reference/workload-fields.md");
 
 /// Lists the fenced code blocks of `docs/custom-rules.md` that are tagged with `language`.
-fn list_code_blocks(language: &str) -> Vec<&'static str> {
+fn list_code_blocks_of_custom_rules_page(language: &str) -> Vec<&'static str> {
     let opening = format!("```{language}\n");
     PAGE.split(&opening).skip(1).map(|rest| rest.split("\n```").next().unwrap()).collect()
 }
 
 #[test]
 fn cel_examples_compile_and_evaluate() {
-    let examples: Vec<&str> = list_code_blocks("cel").into_iter().flat_map(str::lines).collect();
+    let examples: Vec<&str> = list_code_blocks_of_custom_rules_page("cel").into_iter().flat_map(str::lines).collect();
     assert!(examples.len() >= 10, "{examples:?}");
     for text in examples {
         let expression =
@@ -34,7 +34,8 @@ fn cel_examples_compile_and_evaluate() {
                 .unwrap_or_else(|error| panic!("{text}: {error}"));
         }
     }
-    let refused: Vec<&str> = list_code_blocks("cel refused").into_iter().flat_map(str::lines).collect();
+    let refused: Vec<&str> =
+        list_code_blocks_of_custom_rules_page("cel refused").into_iter().flat_map(str::lines).collect();
     assert!(!refused.is_empty());
     for text in refused {
         assert!(
@@ -46,7 +47,7 @@ fn cel_examples_compile_and_evaluate() {
 
 #[test]
 fn policy_examples_load() {
-    let policies = list_code_blocks("yaml");
+    let policies = list_code_blocks_of_custom_rules_page("yaml");
     assert!(!policies.is_empty());
     for text in policies {
         Policies::parse(&[("docs/custom-rules.md".to_owned(), text.to_owned())]).unwrap();
@@ -57,12 +58,12 @@ fn policy_examples_load() {
 fn field_reference_matches_the_field_table() {
     let start = FIELDS.find("<!-- fields").unwrap();
     let (_, documented) = FIELDS[start..].split_once("-->\n").unwrap();
-    let expected = format_field_tables();
+    let expected = format_workload_fields_as_markdown_tables();
     assert!(documented == expected, "docs/reference/workload-fields.md ends in:\n{expected}");
 }
 
 /// Formats a Markdown table of the fields of each object type, under the first path that reaches the type.
-fn format_field_tables() -> String {
+fn format_workload_fields_as_markdown_tables() -> String {
     let mut text = String::new();
     let workload = schema::build_workload_schema();
     let mut queue: Vec<(String, &'static [SchemaField], &Value)> = vec![("workload".to_owned(), WORKLOAD, &workload)];

@@ -58,7 +58,7 @@ const TOKENS: [&str; 48] = [
 ];
 
 /// Generates boolean CEL expressions, of which many pass the type checker.
-fn bool_expression() -> impl Strategy<Value = String> {
+fn arbitrary_boolean_cel_expression() -> impl Strategy<Value = String> {
     let number = prop_oneof![
         Just("1".to_owned()),
         Just("workload.containers.size()".to_owned()),
@@ -106,7 +106,7 @@ proptest! {
 
     /// If the type checker missed a null, the trial on the sample models would report "don't fit together".
     #[test]
-    fn type_checked_expression_evaluates_without_error(text in bool_expression()) {
+    fn type_checked_expression_evaluates_without_error(text in arbitrary_boolean_cel_expression()) {
         match CelExpression::compile_condition(&LANGUAGE, &text) {
             Ok(expression) => {
                 let result = expression.evaluate_to_bool(&LANGUAGE.build_evaluation_context(&samples::build_sample_model_with_every_field_set(), &[]));

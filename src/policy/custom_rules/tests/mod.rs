@@ -12,30 +12,33 @@ mod messages;
 mod schema;
 mod verdicts;
 
-fn compile(text: &str) -> Result<CelExpression, cel::CompileError> {
-    CelExpression::compile_condition(&LANGUAGE, text)
+fn compile_cel_condition(cel_source: &str) -> Result<CelExpression, cel::CompileError> {
+    CelExpression::compile_condition(&LANGUAGE, cel_source)
 }
 
 #[track_caller]
-fn assert_rejected(text: &str, expected_error: &str) {
-    let diagnostic = compile(text).unwrap_err().to_string();
-    assert!(diagnostic.contains(expected_error), "{text}: {diagnostic}");
+fn assert_compile_error_contains(cel_source: &str, expected_error: &str) {
+    let diagnostic = compile_cel_condition(cel_source).unwrap_err().to_string();
+    assert!(diagnostic.contains(expected_error), "{cel_source}: {diagnostic}");
 }
 
 #[track_caller]
-fn assert_evaluates_to(text: &str, model: &Value, expected: Result<bool, &str>) {
-    let expression = compile(text).unwrap_or_else(|diagnostic| panic!("{text}: {diagnostic}"));
+fn assert_evaluates_to(cel_source: &str, model: &Value, expected: Result<bool, &str>) {
+    let expression =
+        compile_cel_condition(cel_source).unwrap_or_else(|diagnostic| panic!("{cel_source}: {diagnostic}"));
     let unseen: Vec<&str> =
         model["unknown"].as_array().unwrap().iter().map(|fact| fact["fact"].as_str().unwrap()).collect();
     let actual = expression.evaluate_to_bool(&LANGUAGE.build_evaluation_context(model, &unseen));
     match (actual, expected) {
-        (Ok(actual), Ok(expected)) => assert_eq!(actual, expected, "{text}"),
-        (Err(actual), Err(expected_error)) => assert!(actual.to_string().contains(expected_error), "{text}: {actual}"),
-        (actual, expected) => panic!("{text}: {actual:?} is not {expected:?}"),
+        (Ok(actual), Ok(expected)) => assert_eq!(actual, expected, "{cel_source}"),
+        (Err(actual), Err(expected_error)) => {
+            assert!(actual.to_string().contains(expected_error), "{cel_source}: {actual}");
+        }
+        (actual, expected) => panic!("{cel_source}: {actual:?} is not {expected:?}"),
     }
 }
 
-fn build_model_with_unknown(fact: &str) -> Value {
+fn build_sample_model_with_unknown_fact(fact: &str) -> Value {
     let mut model = samples::build_sample_model_with_every_field_set();
     model[fact] = Value::Null;
     model["unknown"] = json!([{"fact": fact, "needs": "ConfigMap shop/cache"}]);
@@ -44,65 +47,80 @@ fn build_model_with_unknown(fact: &str) -> Value {
 
 #[test]
 fn rejects_an_invalid_expression_with_its_position() {
-    assert_rejected("", "empty");
-    assert_rejected("workload.replicas >", "not valid CEL");
-    assert_rejected("workload.replica == 3", "column 9: there is no field `replica`");
-    assert_rejected(
+    assert_compile_error_contains("", "empty");
+    assert_compile_error_contains("workload.replicas >", "not valid CEL");
+    assert_compile_error_contains("workload.replica == 3", "column 9: there is no field `replica`");
+    assert_compile_error_contains(
         "workload.name == 'a' ||\n  workload.memory.limit == 3",
         "line 2, column 18: there is no field `limit`",
     );
-    assert_rejected("object.spec.replicas == 3", "column 1: there is no `object`");
-    assert_rejected("workload.containers.all(c, d.name == '')", "column 28: there is no `d`");
-    assert_rejected("workload.name.matches('a.*')", "there is no function `matches`");
-    assert_rejected("timestamp('2020-01-01T00:00:00Z') == null", "there is no function `timestamp`");
-    assert_rejected("now() > 3", "there is no function `now`");
-    assert_rejected("optional.of(1).hasValue()", "there is no");
-    assert_rejected("workload.?name == ''", "not valid CEL");
-    assert_rejected("dyn(workload).x", "there is no function `dyn`");
-    assert_rejected("type(workload.name) == string", "there is no function `type`");
-    assert_rejected("{'a': 1}.a == 1", "maps are not taken");
-    assert_rejected("a.B{x: 1} == null", "messages are not taken");
-    assert_rejected("workload.containers.all(workload, true)", "not `workload`");
-    assert_rejected("@result == 1", "not valid CEL");
+    assert_compile_error_contains("object.spec.replicas == 3", "column 1: there is no `object`");
+    assert_compile_error_contains("workload.containers.all(c, d.name == '')", "column 28: there is no `d`");
+    assert_compile_error_contains("workload.name.matches('a.*')", "there is no function `matches`");
+    assert_compile_error_contains("timestamp('2020-01-01T00:00:00Z') == null", "there is no function `timestamp`");
+    assert_compile_error_contains("now() > 3", "there is no function `now`");
+    assert_compile_error_contains("optional.of(1).hasValue()", "there is no");
+    assert_compile_error_contains("workload.?name == ''", "not valid CEL");
+    assert_compile_error_contains("dyn(workload).x", "there is no function `dyn`");
+    assert_compile_error_contains("type(workload.name) == string", "there is no function `type`");
+    assert_compile_error_contains("{'a': 1}.a == 1", "maps are not taken");
+    assert_compile_error_contains("a.B{x: 1} == null", "messages are not taken");
+    assert_compile_error_contains("workload.containers.all(workload, true)", "not `workload`");
+    assert_compile_error_contains("@result == 1", "not valid CEL");
 }
 
 #[test]
 fn types_are_checked() {
-    assert_rejected("workload.name", "must be a bool, found string");
-    assert_rejected("workload.name == 3", "column 15: string never equals int");
-    assert_rejected("workload.name > 3", "have an order");
-    assert_rejected("workload.name + 3 == 'a3'", "added, found string and int");
-    assert_rejected("workload.containers == 'a'", "never equals");
-    assert_rejected("'a' in workload.name", "`in` takes a list");
-    assert_rejected("workload.memory == workload.memory", "object");
-    assert_rejected("has(workload.memory)", "`memory` is always there");
-    assert_rejected("workload.containers.name == ''", "list of object has no field `name`");
-    assert_rejected("workload.containers['redis'].name == ''", "this takes int, found string");
-    assert_rejected("workload.kind ? true : false", "this takes bool, found string");
-    assert_rejected("workload.kind == 'Pod' ? 1 : 'b'", "must be a bool");
-    assert_rejected("1u == 1", "without `u`");
-    assert_rejected("1.5 * 2 == 3.0", "found double and int");
-    assert_rejected("quantity('1 GiB') > 3", "`1 GiB` is not a quantity");
-    assert_rejected("'3' in [1, 2]", "string is never in a list of int");
-    assert_rejected("workload.name.startsWith(3)", "this takes string, found int");
-    assert_rejected("workload.containers.map(c, c.name) == [1]", "never equals");
+    assert_compile_error_contains("workload.name", "must be a bool, found string");
+    assert_compile_error_contains("workload.name == 3", "column 15: string never equals int");
+    assert_compile_error_contains("workload.name > 3", "have an order");
+    assert_compile_error_contains("workload.name + 3 == 'a3'", "added, found string and int");
+    assert_compile_error_contains("workload.containers == 'a'", "never equals");
+    assert_compile_error_contains("'a' in workload.name", "`in` takes a list");
+    assert_compile_error_contains("workload.memory == workload.memory", "object");
+    assert_compile_error_contains("has(workload.memory)", "`memory` is always there");
+    assert_compile_error_contains("workload.containers.name == ''", "list of object has no field `name`");
+    assert_compile_error_contains("workload.containers['redis'].name == ''", "this takes int, found string");
+    assert_compile_error_contains("workload.kind ? true : false", "this takes bool, found string");
+    assert_compile_error_contains("workload.kind == 'Pod' ? 1 : 'b'", "must be a bool");
+    assert_compile_error_contains("1u == 1", "without `u`");
+    assert_compile_error_contains("1.5 * 2 == 3.0", "found double and int");
+    assert_compile_error_contains("quantity('1 GiB') > 3", "`1 GiB` is not a quantity");
+    assert_compile_error_contains("'3' in [1, 2]", "string is never in a list of int");
+    assert_compile_error_contains("workload.name.startsWith(3)", "this takes string, found int");
+    assert_compile_error_contains("workload.containers.map(c, c.name) == [1]", "never equals");
 }
 
 #[test]
 fn nullable_field_needs_a_null_check() {
-    assert_rejected("workload.maxmemory_bytes > 3", "`workload.maxmemory_bytes` can be null here; write `has(");
-    assert_rejected("workload.maxmemory_bytes == null && workload.maxmemory_bytes > 3", "can be null here");
-    assert_rejected("workload.maxmemory_bytes > 3 && has(workload.maxmemory_bytes)", "can be null here");
-    assert_rejected("has(workload.maxmemory_bytes) || workload.maxmemory_bytes > 3", "can be null here");
-    assert_rejected("(has(workload.quorum) || workload.kind == 'Pod') && workload.quorum > 1", "can be null here");
-    assert_rejected("!(workload.quorum == null && workload.kind == 'Pod') && workload.quorum > 1", "can be null here");
-    assert_rejected("workload.probes.liveness.timeoutSeconds == 5", "`workload.probes.liveness` can be null here");
-    assert_rejected(
+    assert_compile_error_contains(
+        "workload.maxmemory_bytes > 3",
+        "`workload.maxmemory_bytes` can be null here; write `has(",
+    );
+    assert_compile_error_contains(
+        "workload.maxmemory_bytes == null && workload.maxmemory_bytes > 3",
+        "can be null here",
+    );
+    assert_compile_error_contains("workload.maxmemory_bytes > 3 && has(workload.maxmemory_bytes)", "can be null here");
+    assert_compile_error_contains("has(workload.maxmemory_bytes) || workload.maxmemory_bytes > 3", "can be null here");
+    assert_compile_error_contains(
+        "(has(workload.quorum) || workload.kind == 'Pod') && workload.quorum > 1",
+        "can be null here",
+    );
+    assert_compile_error_contains(
+        "!(workload.quorum == null && workload.kind == 'Pod') && workload.quorum > 1",
+        "can be null here",
+    );
+    assert_compile_error_contains(
+        "workload.probes.liveness.timeoutSeconds == 5",
+        "`workload.probes.liveness` can be null here",
+    );
+    assert_compile_error_contains(
         "workload.containers.all(c, has(c.memory.limit_bytes)) && workload.containers.all(c, c.memory.limit_bytes > 1)",
         "can be null",
     );
     // A null check of the outer loop variable `c` does not cover the inner `c`.
-    assert_rejected(
+    assert_compile_error_contains(
         "workload.containers.all(c, has(c.memory.limit_bytes) && workload.containers.all(c, c.memory.limit_bytes > 1))",
         "can be null",
     );
@@ -124,7 +142,7 @@ fn nullable_field_needs_a_null_check() {
         "workload.quorum == null",
         "workload.quorum == workload.sentinels",
     ] {
-        if let Err(diagnostic) = compile(valid) {
+        if let Err(diagnostic) = compile_cel_condition(valid) {
             panic!("{valid}: {diagnostic}");
         }
     }
@@ -173,7 +191,7 @@ fn expressions_read_the_model() {
 
 #[test]
 fn unknown_fact_is_an_error_and_not_null() {
-    let model = build_model_with_unknown("maxmemory_bytes");
+    let model = build_sample_model_with_unknown_fact("maxmemory_bytes");
     assert_evaluates_to("workload.maxmemory_bytes == null", &model, Err("maxmemory_bytes could not be determined"));
     assert_evaluates_to("has(workload.maxmemory_bytes)", &model, Err("could not be determined"));
     assert_evaluates_to("!has(workload.maxmemory_origin)", &model, Err("could not be determined"));
@@ -210,23 +228,23 @@ fn oversized_value_counts_as_unknown() {
 
 #[test]
 fn size_and_time_are_bounded() {
-    assert_rejected(&format!("'{}' == ''", "x".repeat(2048)), "at most 2048");
-    assert_rejected(&format!("1{} == 2", "+1".repeat(900)), "words and marks");
-    assert_rejected(&format!("{}1{} == 1", "(".repeat(60), ")".repeat(60)), "not valid CEL");
-    assert_rejected(&format!("1{} == 2", "+1".repeat(200)), "nested more than 64 deep");
-    assert_rejected(&format!("workload{} == 2", ".a".repeat(200)), "nested more than 64 deep");
+    assert_compile_error_contains(&format!("'{}' == ''", "x".repeat(2048)), "at most 2048");
+    assert_compile_error_contains(&format!("1{} == 2", "+1".repeat(900)), "words and marks");
+    assert_compile_error_contains(&format!("{}1{} == 1", "(".repeat(60), ")".repeat(60)), "not valid CEL");
+    assert_compile_error_contains(&format!("1{} == 2", "+1".repeat(200)), "nested more than 64 deep");
+    assert_compile_error_contains(&format!("workload{} == 2", ".a".repeat(200)), "nested more than 64 deep");
     let nest = |depth: usize| {
         let open: String = (0..depth).map(|level| format!("workload.containers.all(c{level}, ")).collect();
         format!("{open}c0.name == ''{}", ")".repeat(depth))
     };
-    assert_rejected(&nest(3), "steps on a large workload");
-    assert_rejected(&nest(4), "loops are nested more than 3 deep");
-    assert_rejected(
+    assert_compile_error_contains(&nest(3), "steps on a large workload");
+    assert_compile_error_contains(&nest(4), "loops are nested more than 3 deep");
+    assert_compile_error_contains(
         "workload.containers.map(a, workload.containers.map(b, a.name + b.name)).size() > 0 && workload.containers.map(a, workload.containers.map(b, a.name + b.name + a.name)).size() > 1",
         "steps",
     );
     let doubled = (0..40).fold("'x'".to_owned(), |text, _| format!("[{text}].map(x, x + x)[0]"));
-    assert!(compile(&format!("{doubled} == ''")).is_err());
+    assert!(compile_cel_condition(&format!("{doubled} == ''")).is_err());
 }
 
 /// Evaluates the costliest allowed expressions on the largest model that is within the size limits.
@@ -251,7 +269,7 @@ fn costliest_allowed_expressions_finish() {
     let context = LANGUAGE.build_evaluation_context(&model, &[]);
     let mut allowed = 0;
     for text in &worst {
-        let Ok(expression) = compile(text) else { continue };
+        let Ok(expression) = compile_cel_condition(text) else { continue };
         allowed += 1;
         expression.evaluate_to_bool(&context).unwrap_or_else(|error| panic!("{text}: {error}"));
     }
@@ -301,29 +319,37 @@ fn reports_every_error_of_every_rule() {
         build_raw_rule("twice", "true"),
         build_raw_rule("twice", "true"),
     ];
-    let diagnostics = list_load_errors(&rules);
+    let diagnostics = list_compile_errors_of_custom_rules(&rules);
     let messages: Vec<String> = diagnostics.iter().map(|diagnostic| diagnostic.message.clone()).collect();
     assert_eq!(messages.len(), 6, "{messages:#?}");
-    assert!(list_load_errors(&vec![build_raw_rule("x", "true"); 65])[0].message.contains("at most 64"));
+    assert!(
+        list_compile_errors_of_custom_rules(&vec![build_raw_rule("x", "true"); 65])[0].message.contains("at most 64")
+    );
     let nest = "workload.containers.all(a, workload.containers.exists_one(b, a.name == b.name))";
     let many: Vec<RawCustomRule> = (0..20).map(|number| build_raw_rule(&format!("r{number}"), nest)).collect();
-    assert!(list_load_errors(&many)[0].message.contains("steps together"));
+    assert!(list_compile_errors_of_custom_rules(&many)[0].message.contains("steps together"));
 }
 
-fn list_load_errors(raw_rules: &[RawCustomRule]) -> Vec<Diagnostic> {
+fn list_compile_errors_of_custom_rules(raw_rules: &[RawCustomRule]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     compile_custom_rules("mine", raw_rules, &Path::default(), &mut diagnostics);
     diagnostics
 }
 
 /// Appends each field and its nested fields to `all`, with their dotted paths.
-fn collect_fields(fields: &'static [SchemaField], path: &str, all: &mut Vec<(String, &'static SchemaField)>) {
+fn collect_nested_fields_with_paths(
+    fields: &'static [SchemaField],
+    path: &str,
+    fields_by_path: &mut Vec<(String, &'static SchemaField)>,
+) {
     for field in fields {
         let path = format!("{path}.{}", field.name);
-        all.push((path.clone(), field));
+        fields_by_path.push((path.clone(), field));
         match field.kind {
-            FieldType::Object(inner) => collect_fields(inner, &path, all),
-            FieldType::List(FieldType::Object(inner), _) => collect_fields(inner, &format!("{path}[]"), all),
+            FieldType::Object(inner) => collect_nested_fields_with_paths(inner, &path, fields_by_path),
+            FieldType::List(FieldType::Object(inner), _) => {
+                collect_nested_fields_with_paths(inner, &format!("{path}[]"), fields_by_path);
+            }
             _ => {}
         }
     }
@@ -339,10 +365,10 @@ fn the_table_has_every_field_that_inspect_prints() {
 #[test]
 fn examples_of_fields_are_expressions_that_read_them() {
     let mut all = Vec::new();
-    collect_fields(WORKLOAD, "workload", &mut all);
+    collect_nested_fields_with_paths(WORKLOAD, "workload", &mut all);
     for (path, field) in all {
-        let expression =
-            compile(field.example).unwrap_or_else(|diagnostic| panic!("{path}: {}: {diagnostic}", field.example));
+        let expression = compile_cel_condition(field.example)
+            .unwrap_or_else(|diagnostic| panic!("{path}: {}: {diagnostic}", field.example));
         expression
             .evaluate_to_bool(
                 &LANGUAGE.build_evaluation_context(&samples::build_sample_model_with_every_field_set(), &[]),

@@ -11,10 +11,10 @@ use crate::policy::action::Action;
 use crate::policy::set::Policies;
 use crate::workload::Workload;
 
-fn parse_policy_with_rules(rules: &str) -> Policies {
+fn parse_policy_with_custom_rules(custom_rules_yaml: &str) -> Policies {
     let head =
         "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: payments}\nspec:\n  customRules:\n";
-    Policies::parse(&[("mine.yaml".into(), format!("{head}{rules}"))]).unwrap()
+    Policies::parse(&[("mine.yaml".into(), format!("{head}{custom_rules_yaml}"))]).unwrap()
 }
 
 fn build_stateful_set(replicas: u64, command: &Value) -> Value {
@@ -27,11 +27,16 @@ fn build_stateful_set(replicas: u64, command: &Value) -> Value {
     })
 }
 
-fn lru_command() -> Value {
+fn redis_command_with_maxmemory_and_lru() -> Value {
     json!(["redis-server", "--maxmemory", "700mb", "--maxmemory-policy", "allkeys-lru"])
 }
 
-fn validate_request(policies: &Policies, object: Value, old: Option<Value>, subresource: Option<&str>) -> Verdict {
+fn run_validating_webhook(
+    policies: &Policies,
+    object: Value,
+    old: Option<Value>,
+    subresource: Option<&str>,
+) -> Verdict {
     let request = Request {
         operation: if old.is_some() { Operation::Update } else { Operation::Create },
         subresource: subresource.map(str::to_owned),
@@ -47,7 +52,7 @@ fn validate_request(policies: &Policies, object: Value, old: Option<Value>, subr
     decide(policies, Hook::Validate, &request, &inventory)
 }
 
-fn list_custom_findings(verdict: &Verdict) -> Vec<(String, Action)> {
+fn list_messages_and_actions_of_custom_findings(verdict: &Verdict) -> Vec<(String, Action)> {
     let by_custom_rules = verdict.judged.iter().filter(|judged| judged.finding.rule.is_custom());
     by_custom_rules.map(|judged| (judged.finding.message.clone(), judged.action)).collect()
 }
@@ -62,28 +67,38 @@ const NO_LRU: &str = "  - name: no-lru-on-ledger
 
 #[test]
 fn a_custom_rule_denies_with_its_message() {
-    let verdict = validate_request(&parse_policy_with_rules(NO_LRU), build_stateful_set(1, &lru_command()), None, None);
+    let verdict = run_validating_webhook(
+        &parse_policy_with_custom_rules(NO_LRU),
+        build_stateful_set(1, &redis_command_with_maxmemory_and_lru()),
+        None,
+        None,
+    );
     let denial = verdict.denial.unwrap();
     assert_eq!(denial, "custom/payments/no-lru-on-ledger: this namespace evicts nothing, cache has allkeys-lru");
     assert!(verdict.audit_annotations["findings"].contains("custom/payments/no-lru-on-ledger=deny"));
     let compliant = json!(["redis-server", "--maxmemory", "700mb", "--maxmemory-policy", "noeviction"]);
     assert_eq!(
-        validate_request(&parse_policy_with_rules(NO_LRU), build_stateful_set(1, &compliant), None, None).denial,
+        run_validating_webhook(&parse_policy_with_custom_rules(NO_LRU), build_stateful_set(1, &compliant), None, None)
+            .denial,
         None
     );
 }
 
 #[test]
 fn existing_violation_only_warns_on_update() {
-    let mut new = build_stateful_set(1, &lru_command());
+    let mut new = build_stateful_set(1, &redis_command_with_maxmemory_and_lru());
     new["metadata"]["labels"] = json!({"team": "shop"});
-    let verdict =
-        validate_request(&parse_policy_with_rules(NO_LRU), new, Some(build_stateful_set(1, &lru_command())), None);
+    let verdict = run_validating_webhook(
+        &parse_policy_with_custom_rules(NO_LRU),
+        new,
+        Some(build_stateful_set(1, &redis_command_with_maxmemory_and_lru())),
+        None,
+    );
     assert_eq!(verdict.denial, None);
-    assert_eq!(list_custom_findings(&verdict)[0].1, Action::Warn);
-    let verdict = validate_request(
-        &parse_policy_with_rules(NO_LRU),
-        build_stateful_set(1, &lru_command()),
+    assert_eq!(list_messages_and_actions_of_custom_findings(&verdict)[0].1, Action::Warn);
+    let verdict = run_validating_webhook(
+        &parse_policy_with_custom_rules(NO_LRU),
+        build_stateful_set(1, &redis_command_with_maxmemory_and_lru()),
         Some(build_stateful_set(1, &json!(["redis-server"]))),
         None,
     );
@@ -95,9 +110,9 @@ fn failing_message_expression_falls_back_to_the_message() {
     let rule =
         "  - {name: index, expression: 'false', message: plain, messageExpression: 'workload.containers[9].name'}\n";
     assert_eq!(
-        list_custom_findings(&validate_request(
-            &parse_policy_with_rules(rule),
-            build_stateful_set(1, &lru_command()),
+        list_messages_and_actions_of_custom_findings(&run_validating_webhook(
+            &parse_policy_with_custom_rules(rule),
+            build_stateful_set(1, &redis_command_with_maxmemory_and_lru()),
             None,
             None
         )),
@@ -105,9 +120,9 @@ fn failing_message_expression_falls_back_to_the_message() {
     );
     let rule = "  - {name: lines, expression: 'false', message: plain, messageExpression: '\"a\\nb\"'}\n";
     assert_eq!(
-        list_custom_findings(&validate_request(
-            &parse_policy_with_rules(rule),
-            build_stateful_set(1, &lru_command()),
+        list_messages_and_actions_of_custom_findings(&run_validating_webhook(
+            &parse_policy_with_custom_rules(rule),
+            build_stateful_set(1, &redis_command_with_maxmemory_and_lru()),
             None,
             None
         ))[0]
@@ -123,7 +138,7 @@ fn unknown_fact_warns_and_does_not_deny() {
     pod["containers"][0]["volumeMounts"] = json!([{"name": "conf", "mountPath": "/conf"}]);
     pod["volumes"] = json!([{"name": "conf", "configMap": {"name": "cache"}}]);
     let rule = "  - {name: capped, action: deny, message: x, expression: 'has(workload.maxmemory_bytes)'}\n";
-    let verdict = validate_request(&parse_policy_with_rules(rule), object, None, None);
+    let verdict = run_validating_webhook(&parse_policy_with_custom_rules(rule), object, None, None);
     assert_eq!(verdict.denial, None);
     let unknown = verdict.judged.iter().find(|judged| judged.finding.subject == "custom/payments/capped").unwrap();
     assert_eq!(unknown.finding.rule, "unknown-fact");
@@ -138,7 +153,12 @@ fn unknown_fact_warns_and_does_not_deny() {
 #[test]
 fn an_error_at_run_time_is_an_unknown_fact() {
     let rule = "  - {name: index, action: deny, message: x, expression: \"workload.containers[9].name == ''\"}\n";
-    let verdict = validate_request(&parse_policy_with_rules(rule), build_stateful_set(1, &lru_command()), None, None);
+    let verdict = run_validating_webhook(
+        &parse_policy_with_custom_rules(rule),
+        build_stateful_set(1, &redis_command_with_maxmemory_and_lru()),
+        None,
+        None,
+    );
     assert_eq!(verdict.denial, None);
     let unknown = verdict.judged.iter().find(|judged| judged.finding.subject == "custom/payments/index").unwrap();
     assert!(unknown.finding.needs.as_ref().unwrap().to_string().contains("a list has no such entry"), "{unknown:?}");
@@ -148,10 +168,10 @@ fn an_error_at_run_time_is_an_unknown_fact() {
 fn a_scale_may_be_denied_but_never_to_zero() {
     let rule = "  - {name: three, action: deny, message: three at least, expression: 'has(workload.replicas) && workload.replicas >= 3'}\n";
     let scale = |replicas| {
-        validate_request(
-            &parse_policy_with_rules(rule),
-            build_stateful_set(replicas, &lru_command()),
-            Some(build_stateful_set(3, &lru_command())),
+        run_validating_webhook(
+            &parse_policy_with_custom_rules(rule),
+            build_stateful_set(replicas, &redis_command_with_maxmemory_and_lru()),
+            Some(build_stateful_set(3, &redis_command_with_maxmemory_and_lru())),
             Some("scale"),
         )
     };
@@ -162,10 +182,10 @@ fn a_scale_may_be_denied_but_never_to_zero() {
 
 #[test]
 fn custom_rule_applies_to_files_too() {
-    let object = build_stateful_set(1, &lru_command());
+    let object = build_stateful_set(1, &redis_command_with_maxmemory_and_lru());
     let inventory = Snapshot::new();
     let workload = Workload::read(&object, &inventory).unwrap();
-    let judged = judge(&parse_policy_with_rules(NO_LRU), &workload, &object, &inventory);
+    let judged = judge(&parse_policy_with_custom_rules(NO_LRU), &workload, &object, &inventory);
     let custom = judged.iter().find(|judged| judged.finding.rule.is_custom()).unwrap();
     assert_eq!((custom.action, custom.finding.severity.name()), (Action::Deny, "high"));
     assert_eq!(custom.finding.fingerprint().len(), 32);
