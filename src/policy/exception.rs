@@ -55,20 +55,20 @@ impl Exception {
             || has_name_generated_by_workload(workload, &self.workload)
     }
 
-    /// Returns the time at which the exception ends: its `expires`, or `max_days` after its creation if that is
-    /// earlier. An exception from a file counts as created `now`.
-    pub(crate) fn effective_expiry(&self, max_days: u16, now: Timestamp) -> Timestamp {
-        let max_duration = SignedDuration::from_secs(i64::from(max_days) * DAY);
+    /// Returns the time at which the exception ends: its `expires`, or the maximum number of days after its creation if
+    /// that is earlier. An exception from a file counts as created `now`.
+    pub(crate) fn effective_expiry(&self, max_days_after_creation: u16, now: Timestamp) -> Timestamp {
+        let max_duration = SignedDuration::from_secs(i64::from(max_days_after_creation) * DAY);
         let capped = self.created.unwrap_or(now).checked_add(max_duration).unwrap_or(Timestamp::MAX);
         self.expires.min(capped)
     }
 
-    /// Formats `end` as a date, with the time of day unless the exception's `expires` is at midnight UTC.
-    pub(crate) fn format_expiry(&self, end: Timestamp) -> String {
+    /// Formats `effective_expiry` as a date, with the time of day unless the exception's `expires` is at midnight UTC.
+    pub(crate) fn format_expiry(&self, effective_expiry: Timestamp) -> String {
         if self.expires.as_second() % DAY == 0 {
-            return to_utc_date(end).to_string();
+            return to_utc_date(effective_expiry).to_string();
         }
-        end.strftime("%Y-%m-%d at %H:%M UTC").to_string()
+        effective_expiry.strftime("%Y-%m-%d at %H:%M UTC").to_string()
     }
 }
 

@@ -80,12 +80,12 @@ fn report_if_expired_expiring_or_unused(
 
 fn build_exception_finding(
     exception: &Exception,
-    rule: &'static str,
+    rule_id: &'static str,
     severity: Severity,
-    pointer: &str,
+    json_pointer: &str,
     message: String,
 ) -> Finding {
     let subject = format!("{}/{}", exception.namespace, exception.name);
-    let identity = Identity { rule: rule.into(), workload: exception.workload.clone(), subject };
-    Finding::new(identity, severity, Place::new(exception.to_object_ref(), Pointer::new(pointer)), message)
+    let identity = Identity { rule: rule_id.into(), workload: exception.workload.clone(), subject };
+    Finding::new(identity, severity, Place::new(exception.to_object_ref(), Pointer::new(json_pointer)), message)
 }

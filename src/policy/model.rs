@@ -192,14 +192,18 @@ impl Policy {
     }
 
     /// Caps the actions of rules newer than `ruleset`, so that an upgrade of Plimsoll never starts to deny or patch.
-    /// `configured_rule_ids` are the rules that the policy configures explicitly.
-    pub(super) fn cap_actions_of_rules_newer_than(&mut self, ruleset: Option<Ruleset>, configured_rule_ids: &[String]) {
+    /// Also applies the defaults of `ruleset` to the rules that the policy does not configure explicitly.
+    pub(super) fn cap_actions_of_rules_newer_than(
+        &mut self,
+        ruleset: Option<Ruleset>,
+        rule_ids_set_explicitly_by_policy: &[String],
+    ) {
         self.ruleset = ruleset;
-        self.disable_pubsub_buffer_rule_unless_configured(configured_rule_ids);
-        self.enable_fix_that_disables_rdb_on_caches(configured_rule_ids);
+        self.disable_pubsub_buffer_rule_unless_configured(rule_ids_set_explicitly_by_policy);
+        self.enable_fix_that_disables_rdb_on_caches(rule_ids_set_explicitly_by_policy);
         let is_resilient = self.derivation.is_resilient();
         for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.fix_limits_output_buffer())) {
-            let is_named = configured_rule_ids.iter().any(|id| id == setting.info.id);
+            let is_named = rule_ids_set_explicitly_by_policy.iter().any(|id| id == setting.info.id);
             let cap = match ruleset {
                 Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
                 None if setting.info.since > Ruleset::FIRST.0 && !is_named => Action::Warn,
@@ -219,14 +223,14 @@ impl Policy {
     /// Turns off the rule that limits Pub/Sub output buffers, if the ruleset makes it opt-in and the policy neither
     /// configures it nor sets `derive: resilient` or `derive: headroom`. Such a limit loses messages even on an empty
     /// server.
-    fn disable_pubsub_buffer_rule_unless_configured(&mut self, configured_rule_ids: &[String]) {
+    fn disable_pubsub_buffer_rule_unless_configured(&mut self, rule_ids_set_explicitly_by_policy: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
         if is_derived || !rules::ruleset::should_limit_pubsub_buffers_only_if_configured(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
             if setting.mutates_by_adding_directive(OutputBufferClass::Subscriber.directive_name())
-                && !configured_rule_ids.iter().any(|id| id == setting.info.id)
+                && !rule_ids_set_explicitly_by_policy.iter().any(|id| id == setting.info.id)
             {
                 setting.response = FindingActions { action: Action::Off, otherwise: Action::Off };
             }
@@ -235,12 +239,12 @@ impl Policy {
 
     /// Enables the fix that writes `save ""` for caches, if the ruleset allows that and the policy does not configure
     /// the rule. A cache then passes a profile that requires a volume.
-    fn enable_fix_that_disables_rdb_on_caches(&mut self, configured_rule_ids: &[String]) {
+    fn enable_fix_that_disables_rdb_on_caches(&mut self, rule_ids_set_explicitly_by_policy: &[String]) {
         if !rules::ruleset::should_exempt_caches_from_data_loss_denials(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
-            let is_named = configured_rule_ids.iter().any(|id| id == setting.info.id);
+            let is_named = rule_ids_set_explicitly_by_policy.iter().any(|id| id == setting.info.id);
             if setting.info.adds_directive == Some(rules::SAVE) && setting.is_off_for_all_severities() && !is_named {
                 setting.response = FindingActions { action: Action::Mutate, otherwise: Action::Warn };
                 setting.is_only_for_caches = true;

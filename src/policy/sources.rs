@@ -50,9 +50,9 @@ impl Policies {
     /// that no policy matches.
     pub(crate) fn parse_files_with_defaults(
         defaults: &InstallationDefaults,
-        files: &[(String, String)],
+        file_names_and_texts: &[(String, String)],
     ) -> Result<Self, Diagnostics> {
-        let loaded = super::api::files::load_policy_files(defaults, files)?;
+        let loaded = super::api::files::load_policy_files(defaults, file_names_and_texts)?;
         Self::from_policies_and_exceptions_in_files(defaults, loaded.policies, loaded.exceptions)
     }
 
