@@ -115,7 +115,7 @@ impl ActivePolicies {
         Some(policy_state)
     }
 
-    fn publish_policy_set(&mut self, set: Policies, refused: &[Refused], watch_errors: Vec<String>) {
+    fn publish_policy_set(&mut self, set: Policies, invalid_objects: &[Refused], watch_errors: Vec<String>) {
         let names: Vec<String> = set.names().map(str::to_owned).collect();
         let mut idle_labels = BTreeMap::new();
         for (namespace, labels) in set.namespaces() {
@@ -126,8 +126,9 @@ impl ActivePolicies {
             }
         }
         self.in_force.store(Arc::new(set));
-        self.counts = PolicyCounts { active: names.len(), refused: refused.len(), failing_watches: watch_errors.len() };
-        let refused = refused.iter().map(format_invalid_object_with_errors).collect();
+        self.counts =
+            PolicyCounts { active: names.len(), refused: invalid_objects.len(), failing_watches: watch_errors.len() };
+        let refused = invalid_objects.iter().map(format_invalid_object_with_errors).collect();
         self.log_changes_since_last_state(LoggedPolicyState {
             names,
             refused,

@@ -42,8 +42,8 @@ pub(crate) fn read_generation(object: &Value) -> i64 {
     object.pointer("/metadata/generation").and_then(Value::as_i64).unwrap_or_default()
 }
 
-fn build_accepted_condition(object: &Value, invalid_objects: &[Refused]) -> StatusCondition {
-    let name = ObjectRef::of(object);
+fn build_accepted_condition(policy_or_exception: &Value, invalid_objects: &[Refused]) -> StatusCondition {
+    let name = ObjectRef::of(policy_or_exception);
     match invalid_objects.iter().find(|refused| refused.object == name) {
         None => StatusCondition { name: "Accepted", is_true: true, reason: "Valid", message: "it is valid".to_owned() },
         Some(refused) => {
@@ -54,11 +54,11 @@ fn build_accepted_condition(object: &Value, invalid_objects: &[Refused]) -> Stat
 }
 
 /// Computes the desired `status` of a `RedisPolicy`.
-pub(crate) fn compute_policy_status(object: &Value, state: &PolicyStatusInput) -> PolicyObjectStatus {
-    let accepted = build_accepted_condition(object, &state.refused);
-    let name = ObjectRef::of(object).name;
+pub(crate) fn compute_policy_status(policy: &Value, state: &PolicyStatusInput) -> PolicyObjectStatus {
+    let accepted = build_accepted_condition(policy, &state.refused);
+    let name = ObjectRef::of(policy).name;
     let (holds, reason, message) = match state.in_force.get(&name) {
-        Some(generation) if *generation == self::read_generation(object) => {
+        Some(generation) if *generation == self::read_generation(policy) => {
             (true, "InForce", "it is in force".to_owned())
         }
         Some(generation) => (true, "OlderInForce", format!("generation {generation} of it stays in force")),
@@ -70,8 +70,8 @@ pub(crate) fn compute_policy_status(object: &Value, state: &PolicyStatusInput) -
 }
 
 /// Computes the desired `status` of a `RedisPolicyException`.
-pub(crate) fn compute_exception_status(object: &Value, state: &PolicyStatusInput) -> PolicyObjectStatus {
-    let active = match state.set.is_active(object) {
+pub(crate) fn compute_exception_status(exception: &Value, state: &PolicyStatusInput) -> PolicyObjectStatus {
+    let active = match state.set.is_active(exception) {
         Ok(()) => {
             StatusCondition { name: "Active", is_true: true, reason: "Honoured", message: "it is honoured".to_owned() }
         }
@@ -79,11 +79,11 @@ pub(crate) fn compute_exception_status(object: &Value, state: &PolicyStatusInput
             StatusCondition { name: "Active", is_true: false, reason: "NotHonoured", message: error.to_string() }
         }
     };
-    PolicyObjectStatus { conditions: [build_accepted_condition(object, &state.refused), active], mode: None }
+    PolicyObjectStatus { conditions: [build_accepted_condition(exception, &state.refused), active], mode: None }
 }
 
-fn find_stored_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
-    let conditions = object.pointer("/status/conditions").and_then(Value::as_array)?;
+fn find_stored_condition<'a>(stored_object: &'a Value, condition_type: &str) -> Option<&'a Value> {
+    let conditions = stored_object.pointer("/status/conditions").and_then(Value::as_array)?;
     conditions.iter().find(|condition| condition.get("type").and_then(Value::as_str) == Some(condition_type))
 }
 
@@ -92,31 +92,31 @@ fn format_condition_status(condition: &StatusCondition) -> &'static str {
 }
 
 /// Returns true if the object's stored `status` already equals `status`, for the current generation.
-pub(crate) fn is_status_up_to_date(object: &Value, status: &PolicyObjectStatus) -> bool {
-    let stored_mode = object.pointer("/status/mode").and_then(Value::as_str);
+pub(crate) fn is_status_up_to_date(stored_object: &Value, status: &PolicyObjectStatus) -> bool {
+    let stored_mode = stored_object.pointer("/status/mode").and_then(Value::as_str);
     if stored_mode != status.mode.map(Mode::name) {
         return false;
     }
     status.conditions.iter().all(|condition| {
-        find_stored_condition(object, condition.name).is_some_and(|stored| {
+        find_stored_condition(stored_object, condition.name).is_some_and(|stored| {
             stored["status"] == format_condition_status(condition)
                 && stored["reason"] == condition.reason
                 && stored["message"] == condition.message
-                && stored["observedGeneration"] == read_generation(object)
+                && stored["observedGeneration"] == read_generation(stored_object)
         })
     })
 }
 
 /// Builds the `status` for a merge patch of a policy or exception. A mode of `None` becomes null, which removes the
 /// stored mode.
-pub(crate) fn build_status_json(object: &Value, status: &PolicyObjectStatus) -> Value {
-    let conditions = status.conditions.each_ref().map(|condition| build_condition_json(object, condition));
+pub(crate) fn build_status_json(stored_object: &Value, status: &PolicyObjectStatus) -> Value {
+    let conditions = status.conditions.each_ref().map(|condition| build_condition_json(stored_object, condition));
     json!({"mode": status.mode.map(Mode::name), "conditions": conditions})
 }
 
 /// Builds the JSON of a condition. `lastTransitionTime` is kept if the condition's status is unchanged.
-fn build_condition_json(object: &Value, condition: &StatusCondition) -> Value {
-    let since = find_stored_condition(object, condition.name)
+fn build_condition_json(stored_object: &Value, condition: &StatusCondition) -> Value {
+    let since = find_stored_condition(stored_object, condition.name)
         .filter(|stored| stored["status"] == format_condition_status(condition));
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or(Timestamp::UNIX_EPOCH).to_string();
     json!({
@@ -124,7 +124,7 @@ fn build_condition_json(object: &Value, condition: &StatusCondition) -> Value {
         "status": format_condition_status(condition),
         "reason": condition.reason,
         "message": condition.message,
-        "observedGeneration": read_generation(object),
+        "observedGeneration": read_generation(stored_object),
         "lastTransitionTime": since.map_or_else(|| now.into(), |stored| stored["lastTransitionTime"].clone()),
     })
 }

@@ -32,11 +32,11 @@ pub(crate) struct KindWatchState<T> {
 
 impl<T> KindWatchState<T> {
     /// Returns the watch's error, or a message that the first list is still pending; `None` if the objects are current.
-    pub(crate) fn explain_staleness(&self, plural_name: &str) -> Option<String> {
+    pub(crate) fn explain_staleness(&self, plural_kind_name: &str) -> Option<String> {
         if self.has_first_list_completed_or_failed() {
             self.watch_error.clone()
         } else {
-            Some(format!("{plural_name} were not listed yet"))
+            Some(format!("{plural_kind_name} were not listed yet"))
         }
     }
 

@@ -49,12 +49,12 @@ pub(crate) fn format_label_selector_if_valid(labels: &[(String, String)]) -> Opt
     Some(pairs.join(","))
 }
 
-/// Returns the parameters for one page of a list, and omits `selector` and `continue_token` if they are empty. The
+/// Returns the parameters for one page of a list, and omits an empty `label_selector` or `continue_token`. The
 /// request has no `resourceVersion`, so it is a quorum read.
-pub(crate) fn build_page_params(selector: &str, limit: usize, continue_token: &str) -> ListParams {
+pub(crate) fn build_page_params(label_selector: &str, max_items: usize, continue_token: &str) -> ListParams {
     ListParams {
-        label_selector: (!selector.is_empty()).then(|| selector.to_owned()),
-        limit: u32::try_from(limit).ok(),
+        label_selector: (!label_selector.is_empty()).then(|| label_selector.to_owned()),
+        limit: u32::try_from(max_items).ok(),
         continue_token: (!continue_token.is_empty()).then(|| continue_token.to_owned()),
         ..ListParams::default()
     }

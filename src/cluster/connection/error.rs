@@ -11,7 +11,7 @@ use kube::config::{InferConfigError, KubeconfigError};
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionError {
     /// The kubeconfig can't be used.
-    #[error("{}: {}", .path.display(), describe_kubeconfig_error(.error))]
+    #[error("{}: {}", .path.display(), format_kubeconfig_error_without_secrets(.error))]
     File {
         /// The path of the kubeconfig.
         path: PathBuf,
@@ -19,7 +19,7 @@ pub enum ConnectionError {
         error: KubeconfigError,
     },
     /// The kubeconfig context that `--context` names can't be used.
-    #[error("context {context}: {}", describe_kubeconfig_error(.error))]
+    #[error("context {context}: {}", format_kubeconfig_error_without_secrets(.error))]
     Context {
         /// The name of the kubeconfig context that can't be used.
         context: String,
@@ -27,7 +27,7 @@ pub enum ConnectionError {
         error: KubeconfigError,
     },
     /// The context, cluster or user selected in the default kubeconfig can't be used.
-    #[error("the kubeconfig: {}", describe_kubeconfig_error(.0))]
+    #[error("the kubeconfig: {}", format_kubeconfig_error_without_secrets(.0))]
     Choice(KubeconfigError),
     /// No kubeconfig names a cluster, and the process does not run in a Pod with a service account.
     #[error(
@@ -35,7 +35,7 @@ pub enum ConnectionError {
     )]
     Unknown(InferConfigError),
     /// No client can be built from the API server's address, the proxy or the credentials.
-    #[error("the API server can't be reached: {}", describe_client_error(.0))]
+    #[error("the API server can't be reached: {}", format_client_error_without_secrets(.0))]
     Client(kube::Error),
 }
 
@@ -68,7 +68,7 @@ pub(super) enum ClientSetupError {
 
 impl From<kube::Error> for ClientSetupError {
     fn from(error: kube::Error) -> Self {
-        Self::Other(describe_client_error(&error))
+        Self::Other(format_client_error_without_secrets(&error))
     }
 }
 
@@ -78,7 +78,7 @@ impl From<ClientSetupError> for ConnectionError {
     }
 }
 
-fn describe_kubeconfig_error(error: &KubeconfigError) -> String {
+fn format_kubeconfig_error_without_secrets(error: &KubeconfigError) -> String {
     match error {
         // The parser's own message quotes lines of the kubeconfig, which contain tokens and keys.
         KubeconfigError::Parse(error) => match error.location() {
@@ -97,7 +97,7 @@ fn describe_kubeconfig_error(error: &KubeconfigError) -> String {
     }
 }
 
-fn describe_client_error(error: &kube::Error) -> String {
+fn format_client_error_without_secrets(error: &kube::Error) -> String {
     match error {
         kube::Error::Service(cause) => cause.to_string(),
         kube::Error::Auth(cause) => describe_auth_error(cause),

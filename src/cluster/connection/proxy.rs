@@ -13,42 +13,46 @@ pub(super) fn read_non_empty_env_var_or_lowercase_form(name: &str) -> Option<Str
     names.into_iter().find_map(|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
 }
 
-/// Returns the proxy for the API server `server`; `None` for a direct connection. The kubeconfig's `proxy-url` always
+/// Returns the proxy for the API server; `None` for a direct connection. The kubeconfig's `proxy-url` always
 /// applies. `HTTPS_PROXY` and `HTTP_PROXY` apply unless the server is on loopback or in `NO_PROXY`.
 pub(super) fn choose_proxy(
-    server: &Uri,
-    proxy_url: Option<&str>,
-    read_variable: &dyn Fn(&str) -> Option<String>,
+    api_server: &Uri,
+    kubeconfig_proxy_url: Option<&str>,
+    read_env_var: &dyn Fn(&str) -> Option<String>,
 ) -> Result<Option<Intercept>, ClientSetupError> {
-    if let Some(url) = proxy_url.filter(|url| !url.is_empty()) {
-        return parse_proxy_url("proxy-url", url, server).map(Some);
+    if let Some(url) = kubeconfig_proxy_url.filter(|url| !url.is_empty()) {
+        return parse_proxy_url("proxy-url", url, api_server).map(Some);
     }
-    let name = if server.scheme_str() == Some("https") { "HTTPS_PROXY" } else { "HTTP_PROXY" };
-    let Some(url) = read_variable(name) else { return Ok(None) };
-    if is_loopback(server) || matches_no_proxy(server, &read_variable("NO_PROXY").unwrap_or_default()) {
+    let name = if api_server.scheme_str() == Some("https") { "HTTPS_PROXY" } else { "HTTP_PROXY" };
+    let Some(url) = read_env_var(name) else { return Ok(None) };
+    if is_loopback(api_server) || matches_no_proxy(api_server, &read_env_var("NO_PROXY").unwrap_or_default()) {
         return Ok(None);
     }
-    parse_proxy_url(name, &url, server).map(Some)
+    parse_proxy_url(name, &url, api_server).map(Some)
 }
 
 /// Parses the URL of a proxy. The error names the setting and not the URL, which may contain a password.
-fn parse_proxy_url(setting_name: &'static str, proxy_url: &str, server: &Uri) -> Result<Intercept, ClientSetupError> {
-    let proxy = Matcher::builder().all(proxy_url).build().intercept(server);
+fn parse_proxy_url(
+    setting_name: &'static str,
+    proxy_url: &str,
+    api_server: &Uri,
+) -> Result<Intercept, ClientSetupError> {
+    let proxy = Matcher::builder().all(proxy_url).build().intercept(api_server);
     let is_supported =
         |proxy: &Intercept| matches!(proxy.uri().scheme_str(), Some("http" | "https" | "socks5" | "socks5h"));
     proxy.filter(is_supported).ok_or(ClientSetupError::Proxy(setting_name))
 }
 
-fn is_loopback(server: &Uri) -> bool {
-    let host = server.host().unwrap_or_default();
+fn is_loopback(api_server: &Uri) -> bool {
+    let host = api_server.host().unwrap_or_default();
     host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 /// Returns true if `NO_PROXY` matches the server. Like Go, this accepts `*`, `*.DOMAIN` and `HOST:PORT`, which hyper's
 /// `Matcher` does not.
-fn matches_no_proxy(server: &Uri, no_proxy: &str) -> bool {
-    let usual_port = if server.scheme_str() == Some("https") { 443 } else { 80 };
-    let port = format!(":{}", server.port_u16().unwrap_or(usual_port));
+fn matches_no_proxy(api_server: &Uri, no_proxy: &str) -> bool {
+    let usual_port = if api_server.scheme_str() == Some("https") { 443 } else { 80 };
+    let port = format!(":{}", api_server.port_u16().unwrap_or(usual_port));
     let mut hosts = Vec::new();
     for entry in no_proxy.split(',').map(str::trim) {
         if entry == "*" {
@@ -57,7 +61,7 @@ fn matches_no_proxy(server: &Uri, no_proxy: &str) -> bool {
         let host = entry.strip_suffix(&port).filter(|_| entry.parse::<IpAddr>().is_err()).unwrap_or(entry);
         hosts.push(host.trim_start_matches('*').trim_matches(['[', ']']));
     }
-    Matcher::builder().all("http://proxy").no(hosts.join(",")).build().intercept(server).is_none()
+    Matcher::builder().all("http://proxy").no(hosts.join(",")).build().intercept(api_server).is_none()
 }
 
 #[cfg(test)]

@@ -198,22 +198,22 @@ impl IndexQuery {
 
     /// Returns the index query for the objects that can affect the review of a workload or of an operator's resource,
     /// such as the Services that expose it and the workloads that run Sentinels.
-    pub(super) fn for_objects_affecting_workload_review(object: &Value, namespace_has_quota: bool) -> Self {
+    pub(super) fn for_objects_affecting_workload_review(reviewed_workload: &Value, namespace_has_quota: bool) -> Self {
         let mut query = Self::default();
-        if json::at(object, "/spec/template").is_some() {
-            query
-                .any_of
-                .extend(hash_name_and_pod_labels(object).into_iter().map(|key| IndexKey::Selects(key).to_hash()));
+        if json::at(reviewed_workload, "/spec/template").is_some() {
+            query.any_of.extend(
+                hash_name_and_pod_labels(reviewed_workload).into_iter().map(|key| IndexKey::Selects(key).to_hash()),
+            );
         } else {
             query.any_of.push(IndexKey::External.to_hash());
         }
-        if mentions_sentinel_or_port_26379(object) {
+        if mentions_sentinel_or_port_26379(reviewed_workload) {
             query.any_of.push(IndexKey::Sentinels.to_hash());
         }
         if namespace_has_quota {
             query.any_of.push(IndexKey::PendingPods.to_hash());
         }
-        if text_at(object, "/kind") == "Deployment" {
+        if text_at(reviewed_workload, "/kind") == "Deployment" {
             query.any_of.push(IndexKey::ReferencesDeployment.to_hash());
         }
         query

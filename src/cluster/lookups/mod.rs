@@ -209,7 +209,12 @@ impl ClusterLookups {
 
     /// Converts the error of a list request into `Seen::Absent` or `Seen::Unknown`, and remembers a custom resource
     /// kind that is not installed (404).
-    fn handle_list_error(&self, error: LookupResponseError, list: &ListParameters<'_>, needs: &str) -> SeenObjects {
+    fn handle_list_error(
+        &self,
+        error: LookupResponseError,
+        list: &ListParameters<'_>,
+        lookup_description: &str,
+    ) -> SeenObjects {
         let kind = list.kind;
         match error {
             LookupResponseError::NotFound => {
@@ -222,9 +227,9 @@ impl ClusterLookups {
             // A forbidden list of VerticalPodAutoscalers counts as empty, because the permission to read them is
             // optional.
             LookupResponseError::Forbidden if *kind == Kind::VERTICAL_POD_AUTOSCALER => Seen::Absent,
-            LookupResponseError::Forbidden => Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
-            LookupResponseError::TooLarge => Seen::Unknown(format!("{needs}: one is too large")),
-            LookupResponseError::Other(reason) => Seen::Unknown(format!("{needs}: {reason}")),
+            LookupResponseError::Forbidden => Seen::Unknown(format!("{lookup_description}: {FORBIDDEN}")),
+            LookupResponseError::TooLarge => Seen::Unknown(format!("{lookup_description}: one is too large")),
+            LookupResponseError::Other(reason) => Seen::Unknown(format!("{lookup_description}: {reason}")),
         }
     }
 }
