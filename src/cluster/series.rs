@@ -2,12 +2,12 @@
 //! and rules.
 
 /// The maximum number of rule and namespace pairs that get their own time series in a metric. Further findings are
-/// counted under the labels from [`rule_and_namespace_labels_above_series_limit`].
+/// counted under the labels from [`overflow_series_rule_and_namespace_labels`].
 pub(crate) const MAX_SERIES: usize = 2000;
 
 /// Returns the labels `rule` and `namespace` for a finding that gets no series of its own. The namespace label is
 /// `_others`, which is not a valid name of a namespace.
-pub(crate) fn rule_and_namespace_labels_above_series_limit(rule: &str) -> (String, String) {
-    let rule = if rule.contains('/') { "custom" } else { rule };
-    (rule.to_owned(), "_others".to_owned())
+pub(crate) fn rule_and_namespace_labels_above_series_limit(rule_id: &str) -> (String, String) {
+    let rule_id = if rule_id.contains('/') { "custom" } else { rule_id };
+    (rule_id.to_owned(), "_others".to_owned())
 }

@@ -88,16 +88,16 @@ impl StatusWriter {
 
     async fn patch_status_ignoring_403_and_404(
         &mut self,
-        object: &Value,
+        policy_or_exception: &Value,
         status: &PolicyObjectStatus,
     ) -> Result<(), StatusWriteError> {
-        let name = ObjectRef::of(object);
+        let name = ObjectRef::of(policy_or_exception);
         let resource = api_resource_for_policy_or_exception(&name.kind);
         let api: Api<DynamicObject> = match name.namespace.as_str() {
             "" => Api::all_with(self.client.clone(), &resource),
             namespace => Api::namespaced_with(self.client.clone(), namespace, &resource),
         };
-        let patch = Patch::Merge(json!({"status": build_status_json(object, status)}));
+        let patch = Patch::Merge(json!({"status": build_status_json(policy_or_exception, status)}));
         let params = PatchParams::default();
         match timeout(WRITE_TIMEOUT, api.patch_status(&name.name, &params, &patch)).await {
             Ok(Ok(_)) => Ok(()),
