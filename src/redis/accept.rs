@@ -59,10 +59,10 @@ impl DirectiveCheckResult {
         &mut self,
         server: &Server,
         addition: &DirectiveOfUnlistedRelease,
-        words: Vec<Vec<u8>>,
+        value_words: Vec<Vec<u8>>,
     ) {
         if server.certainly_supports_directive(addition) {
-            self.accepted = Some(AcceptedDirective::Added(addition.name, words));
+            self.accepted = Some(AcceptedDirective::Added(addition.name, value_words));
             self.refused = None;
         } else if let Some(refused) = &mut self.refused {
             refused.message = format!("this line is known only from {addition}");
@@ -71,11 +71,12 @@ impl DirectiveCheckResult {
 }
 
 impl TargetServer<'_> {
-    /// Checks the directive `name`, which must be in lower case, with the value `words` against each possible release.
+    /// Checks the directive `name`, which must be in lower case, with the value `value_words` against each possible
+    /// release.
     pub(crate) fn check_directive_in_all_possible_releases(
         &self,
         name: &str,
-        words: Vec<Vec<u8>>,
+        value_words: Vec<Vec<u8>>,
     ) -> DirectiveCheckResult {
         let mut answers = PerReleaseCheckResults::default();
         let mut known = ReleaseSet::NONE;
@@ -93,22 +94,23 @@ impl TargetServer<'_> {
             ];
             for (group, split_quotes) in groups {
                 if !group.is_empty() {
-                    let parsed = split_and_validate_directive_value(directive, &words, split_quotes);
-                    may_be_newer |= parsed.is_err() && !is_invalid_even_in_future_releases(&directive.kind, &words);
+                    let parsed = split_and_validate_directive_value(directive, &value_words, split_quotes);
+                    may_be_newer |=
+                        parsed.is_err() && !is_invalid_even_in_future_releases(&directive.kind, &value_words);
                     answers.add_result_of_releases(
                         group,
-                        parsed.map(|words| AcceptedDirective::BuiltIn(directive, words)),
+                        parsed.map(|value_words| AcceptedDirective::BuiltIn(directive, value_words)),
                     );
                 }
             }
         }
         may_be_newer |=
-            known.is_empty() && !words.is_empty() && looks_like_directive_name_or_enum_value(name.as_bytes());
-        let added = DirectiveOfUnlistedRelease::find_by_name_and_value(directive_name(name), &words)
-            .map(|addition| (addition, words.clone()));
+            known.is_empty() && !value_words.is_empty() && looks_like_directive_name_or_enum_value(name.as_bytes());
+        let added = DirectiveOfUnlistedRelease::find_by_name_and_value(directive_name(name), &value_words)
+            .map(|addition| (addition, value_words.clone()));
         let unknown = self.releases.difference(known);
         if !unknown.is_empty() {
-            self.add_results_for_releases_lacking_directive(name, words, unknown, &mut answers);
+            self.add_results_for_releases_lacking_directive(name, value_words, unknown, &mut answers);
         }
         let mut answer = answers.into_overall_result_for_server(self.server);
         if name.contains([':', '='])
@@ -120,8 +122,8 @@ impl TargetServer<'_> {
         if may_be_newer && !self.server.is_covered_by_table {
             answer.mark_error_as_maybe_valid_in_newer_release();
         }
-        if let Some((addition, words)) = added {
-            answer.accept_or_name_releases_that_add_directive(self.server, addition, words);
+        if let Some((addition, value_words)) = added {
+            answer.accept_or_name_releases_that_add_directive(self.server, addition, value_words);
         }
         answer
     }
@@ -131,7 +133,7 @@ impl TargetServer<'_> {
         name: &str,
         value_words: Vec<Vec<u8>>,
         releases_lacking_directive: ReleaseSet,
-        answers: &mut PerReleaseCheckResults,
+        results: &mut PerReleaseCheckResults,
     ) {
         // A Sentinel loads no modules, so it ignores an unknown directive in releases that let modules define any name.
         let ignoring = releases_lacking_directive.intersection(ReleaseSet::matching(|release| {
@@ -143,7 +145,7 @@ impl TargetServer<'_> {
             releases_lacking_directive.difference(ignoring)
         };
         if refusing != releases_lacking_directive {
-            answers.add_result_of_releases(ignoring, Ok(AcceptedDirective::Ignored));
+            results.add_result_of_releases(ignoring, Ok(AcceptedDirective::Ignored));
         }
         if refusing.is_empty() {
             return;
@@ -163,7 +165,7 @@ impl TargetServer<'_> {
             None if name.contains('=') => Err(equals_sign_in_name_error()),
             None => Err(self.unknown_directive_error("", true)),
         };
-        answers.add_result_of_releases(refusing, answer);
+        results.add_result_of_releases(refusing, answer);
     }
 
     fn unknown_directive_error(&self, message_suffix: &str, certain: bool) -> DirectiveError {

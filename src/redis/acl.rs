@@ -24,8 +24,11 @@ impl AclUsers {
     }
 
     /// Validates the arguments of a `user` line and records the user's name. The error never quotes a password.
-    pub(crate) fn validate_user_line_and_record_name(&mut self, words: &[Vec<u8>]) -> Result<(), ValueError> {
-        let (name, rules) = words.split_first().ok_or_else(|| ValueError::new("it takes a name"))?;
+    pub(crate) fn validate_user_line_and_record_name(
+        &mut self,
+        user_name_and_rules: &[Vec<u8>],
+    ) -> Result<(), ValueError> {
+        let (name, rules) = user_name_and_rules.split_first().ok_or_else(|| ValueError::new("it takes a name"))?;
         if !self.names.insert(name.clone()) {
             return Err(ValueError::new("a user is declared once only"));
         }

@@ -46,8 +46,8 @@ static ADDITIONS: [DirectiveOfUnlistedRelease; 3] = [
 ];
 
 impl DirectiveOfUnlistedRelease {
-    pub(super) fn find_by_name_and_value(name: &str, words: &[Vec<u8>]) -> Option<&'static Self> {
-        let [word] = words else { return None };
+    pub(super) fn find_by_name_and_value(name: &str, value_words: &[Vec<u8>]) -> Option<&'static Self> {
+        let [word] = value_words else { return None };
         let is_choice = |choice: &&str| choice.as_bytes().eq_ignore_ascii_case(word);
         ADDITIONS.iter().find(|addition| addition.name == name && addition.choices.iter().any(is_choice))
     }

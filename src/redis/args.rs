@@ -110,13 +110,13 @@ fn parse_command_line(args: &[Vec<u8>], syntax: OptionSyntax) -> ParsedCommandLi
 }
 
 impl ParsedCommandLine {
-    /// Starts a new redis.conf line in `self.options` for `argument`, an option such as `--port` at `index` on the
-    /// command line.
-    fn start_config_line_for_option(&mut self, index: usize, argument: &[u8]) {
+    /// Starts a new redis.conf line in `self.options` for `argument`, an option such as `--port` at `argument_index` on
+    /// the command line.
+    fn start_config_line_for_option(&mut self, argument_index: usize, argument: &[u8]) {
         if !self.options.is_empty() {
             self.options.push(b'\n');
         }
-        self.line_start_indexes.push(index);
+        self.line_start_indexes.push(argument_index);
         self.options.extend(argument.get(2..).unwrap_or_default());
         self.options.push(b' ');
     }

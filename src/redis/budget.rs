@@ -36,20 +36,20 @@ pub(super) enum BudgetExceeded {
 }
 
 impl ConfigReadBudget {
-    /// Subtracts a file of `bytes` bytes from the budget.
+    /// Subtracts a file of `file_size_bytes` bytes from the budget.
     ///
     /// # Errors
     /// Fails if the file exceeds the budget, and for every file after that.
-    pub(super) fn charge_file(&mut self, bytes: usize) -> Result<(), BudgetExceeded> {
+    pub(super) fn charge_file(&mut self, file_size_bytes: usize) -> Result<(), BudgetExceeded> {
         if self.remaining_files == 0 {
             return Err(BudgetExceeded::Again);
         }
-        if bytes > self.remaining_bytes || self.remaining_files == 1 {
+        if file_size_bytes > self.remaining_bytes || self.remaining_files == 1 {
             self.remaining_files = 0;
             return Err(BudgetExceeded::FirstTime);
         }
         self.remaining_files -= 1;
-        self.remaining_bytes -= bytes;
+        self.remaining_bytes -= file_size_bytes;
         Ok(())
     }
 }

@@ -68,10 +68,10 @@ pub(crate) enum ConfigSetReply {
     Unsure,
 }
 
-/// Returns true if some Redis or Valkey version accepts the directive `name` only at startup, and refuses it in `CONFIG
-/// SET`.
-pub(crate) fn is_settable_only_at_start(name: &str) -> bool {
-    IMMUTABLE.contains(&directive_name(name))
+/// Returns true if some Redis or Valkey version accepts the directive `directive` only at startup, and refuses it in
+/// `CONFIG SET`.
+pub(crate) fn is_settable_only_at_start(directive: &str) -> bool {
+    IMMUTABLE.contains(&directive_name(directive))
 }
 
 /// Predicts whether the running `server` accepts or refuses `CONFIG SET name value`.

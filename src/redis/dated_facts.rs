@@ -108,12 +108,12 @@ impl RedisVulnerability {
 }
 
 impl DatedFacts {
-    /// Returns the release to recommend as an upgrade: `first_fixed`, which fixes a vulnerability, or a later patch of
-    /// the same minor version that `dated_facts.toml` lists under `advised`.
-    pub(crate) fn recommended_patch_release(&self, product: Product, first_fixed: Version) -> Version {
-        let [major, minor, _] = first_fixed;
+    /// Returns the release to recommend as an upgrade: `first_fixed_release`, which fixes a vulnerability, or a later
+    /// patch of the same minor version that `dated_facts.toml` lists under `advised`.
+    pub(crate) fn recommended_patch_release(&self, product: Product, first_fixed_release: Version) -> Version {
+        let [major, minor, _] = first_fixed_release;
         let advised = self.advised.iter().flat_map(|releases| releases.versions_for(product)).copied();
-        advised.filter(|release| release.starts_with(&[major, minor])).fold(first_fixed, Version::max)
+        advised.filter(|release| release.starts_with(&[major, minor])).fold(first_fixed_release, Version::max)
     }
 
     pub(crate) fn is_release_withdrawn(&self, product: Product, release: Version) -> bool {

@@ -58,17 +58,17 @@ impl Server {
         Self::from_image_with_known_releases(image, ReleaseSet::all())
     }
 
-    /// Infers the server from an image's name and tag, as if `versions.txt` listed only the releases `known`.
-    pub(super) fn from_image_with_known_releases(image: &str, known: ReleaseSet) -> Self {
+    /// Infers the server from an image's name and tag, as if `versions.txt` listed only the releases `listed_releases`.
+    pub(super) fn from_image_with_known_releases(image: &str, listed_releases: ReleaseSet) -> Self {
         let image = parse_image_reference(image);
         let Some((product, maker)) =
             identify_product_and_publisher(&image).filter(|(_, maker)| *maker != ImagePublisher::Private)
         else {
             let mut server = Self::unknown();
-            server.releases = known;
+            server.releases = listed_releases;
             return server;
         };
-        let product_releases = known.intersection(ReleaseSet::matching(|release| release.product == product));
+        let product_releases = listed_releases.intersection(ReleaseSet::matching(|release| release.product == product));
         match (maker, image.tag.and_then(parse_tag_version)) {
             (_, None) => Self::with_unknown_version(product_releases),
             (ImagePublisher::Bundle, Some(tag_version)) => {

@@ -77,19 +77,19 @@ fn has_certain_problem(loaded: &Loaded) -> bool {
     loaded.problems.iter().any(|problem| problem.certain)
 }
 
-/// Returns `newest`, the configuration as the newest releases load it. Its problems stay certain only if the `older`
-/// releases, which parse the command line differently, also fail to start, and the server's version is within the range
-/// of `versions.txt`.
+/// Returns `loaded_by_newest`, the configuration as the newest releases load it. Its problems stay certain only if the
+/// older releases, which parse the command line differently, also fail to start, and the server's version is within the
+/// range of `versions.txt`.
 fn mark_problems_uncertain_unless_all_releases_fail(
-    mut newest: Loaded,
-    older: &[Loaded],
+    mut loaded_by_newest: Loaded,
+    loaded_by_older_releases: &[Loaded],
     knowledge: VersionKnowledge,
 ) -> Loaded {
-    let all_refuse = has_certain_problem(&newest) && older.iter().all(has_certain_problem);
-    for problem in &mut newest.problems {
+    let all_refuse = has_certain_problem(&loaded_by_newest) && loaded_by_older_releases.iter().all(has_certain_problem);
+    for problem in &mut loaded_by_newest.problems {
         problem.certain &= all_refuse && knowledge != VersionKnowledge::OutOfRange;
     }
-    newest
+    loaded_by_newest
 }
 
 fn load_config_for_one_group_of_releases(start: &Start, parsed: &CommandLineForReleases) -> LoadOutcome {
@@ -178,12 +178,20 @@ impl ConfigLoader<'_> {
         super::start::add_startup_problems(&mut self.loaded, self.files);
     }
 
-    /// Appends the content of the file `name` to `text`. If `name` is a glob pattern, appends all matching files.
-    fn append_file_or_glob(&mut self, text: &mut JoinedConfigText, name: &str, include_origin: Option<&Origin>) {
-        let path = self.resolve_path_against_working_directory(name);
-        if name.is_empty() && include_origin.is_some() {
+    /// Appends the content of the file `path_or_glob` to `text`. If `path_or_glob` is a glob pattern, appends all
+    /// matching files.
+    fn append_file_or_glob(
+        &mut self,
+        text: &mut JoinedConfigText,
+        path_or_glob: &str,
+        include_origin: Option<&Origin>,
+    ) {
+        let path = self.resolve_path_against_working_directory(path_or_glob);
+        if path_or_glob.is_empty() && include_origin.is_some() {
             self.record_problem(Stage::Open, ProblemKind::File, include_origin.cloned(), "an include names no file");
-        } else if name.contains(['*', '?', '[']) && self.target.releases.any(|release| release.supports_include_globs) {
+        } else if path_or_glob.contains(['*', '?', '['])
+            && self.target.releases.any(|release| release.supports_include_globs)
+        {
             for path in self.expand_glob(&path, include_origin) {
                 self.append_file_content(text, &path, include_origin);
             }
@@ -276,10 +284,10 @@ impl ConfigLoader<'_> {
         }
     }
 
-    /// Returns the first argument of the last line that sets the directive `name`, in lower case; `None` if no line
-    /// does.
-    fn effective_first_argument_in_lowercase(&self, name: &str) -> Option<Vec<u8>> {
-        Some(self.loaded.last(name)?.words.first()?.bytes().to_ascii_lowercase())
+    /// Returns the first argument of the last line that sets the directive `directive`, in lower case; `None` if no
+    /// line does.
+    fn effective_first_argument_in_lowercase(&self, directive: &str) -> Option<Vec<u8>> {
+        Some(self.loaded.last(directive)?.words.first()?.bytes().to_ascii_lowercase())
     }
 
     fn load_line(&mut self, line: &RedisConfLine) {

@@ -55,9 +55,9 @@ impl Applied {
         own != other && [own, other].iter().all(|password| !password.is_empty() && !has_placeholder(password))
     }
 
-    /// Returns true if this line is `sentinel <directive> …`.
-    pub(crate) fn is_sentinel_directive(&self, directive: &str) -> bool {
-        self.name == "sentinel" && self.words.first().is_some_and(|word| equals_ignoring_case(word, directive))
+    /// Returns true if this line is `sentinel <subcommand> …`.
+    pub(crate) fn is_sentinel_directive(&self, subcommand: &str) -> bool {
+        self.name == "sentinel" && self.words.first().is_some_and(|word| equals_ignoring_case(word, subcommand))
     }
 
     fn password_bytes(&self) -> Option<&[u8]> {
@@ -97,9 +97,11 @@ pub(crate) fn parse_user_lines_of_acl_file(path: &str, text: &str) -> Vec<Applie
 
 /// Returns the access that the ACL user `default` gives to clients without a password; `None` if no line declares that
 /// user. A declared user is off until a rule enables it.
-pub(crate) fn evaluate_anonymous_access<'a>(users: impl Iterator<Item = &'a Applied>) -> Option<AnonymousAccess> {
+pub(crate) fn evaluate_anonymous_access<'a>(
+    acl_user_lines: impl Iterator<Item = &'a Applied>,
+) -> Option<AnonymousAccess> {
     let mut rights = None;
-    for user in users {
+    for user in acl_user_lines {
         let Some((name, rules)) = user.words.split_first() else { continue };
         if has_placeholder(name.bytes()) {
             return Some(AnonymousAccess::Unclear);

@@ -59,13 +59,13 @@ impl RedisClientTask {
 ///
 /// Returns `None` if the user may perform the task, or if a placeholder or an ACL selector makes the result unknown.
 pub(crate) fn find_acl_denial(
-    users: &[Applied],
+    acl_user_lines: &[Applied],
     user_name: &[u8],
     task: RedisClientTask,
     has_channels_by_default: bool,
 ) -> Option<AclDenial> {
     let mut declared = None;
-    for user in users {
+    for user in acl_user_lines {
         let (declared_name, rules) = user.words.split_first()?;
         if has_placeholder(declared_name.bytes()) {
             return None;
@@ -77,7 +77,7 @@ pub(crate) fn find_acl_denial(
     let Some(rules) = declared else {
         // A user without a `user` line is reported only if the server declares other users, because a server that
         // declares none may get them at run time. The user `default` always exists.
-        return (user_name != b"default" && !users.is_empty()).then_some(AclDenial::Undeclared);
+        return (user_name != b"default" && !acl_user_lines.is_empty()).then_some(AclDenial::Undeclared);
     };
     if rules.iter().rfind(|rule| matches!(rule.as_str(), "on" | "off" | "reset")).is_none_or(|rule| rule != "on") {
         return Some(AclDenial::Off);

@@ -63,9 +63,10 @@ pub(crate) fn is_resolve_hostnames_enabled(loaded: &Loaded) -> bool {
     })
 }
 
-/// Returns true if `words`, the arguments of a `sentinel` line, monitor a master by host name and not by IP address.
-pub(crate) fn monitors_master_by_host_name(words: &[Vec<u8>]) -> bool {
-    let [directive, _, host, ..] = words else { return false };
+/// Returns true if `sentinel_line_arguments`, the arguments of a `sentinel` line, monitor a master by host name and not
+/// by IP address.
+pub(crate) fn monitors_master_by_host_name(sentinel_line_arguments: &[Vec<u8>]) -> bool {
+    let [directive, _, host, ..] = sentinel_line_arguments else { return false };
     let host = String::from_utf8_lossy(host);
     directive.eq_ignore_ascii_case(b"monitor") && host.parse::<std::net::IpAddr>().is_err()
 }

@@ -43,9 +43,9 @@ impl JoinedConfigText {
     }
 
     /// Appends the options of the command line, on lines of their own.
-    pub(crate) fn append_options(&mut self, options: &[u8], line_start_indexes: Vec<usize>) {
+    pub(crate) fn append_options(&mut self, options: &[u8], argument_index_per_line: Vec<usize>) {
         self.bytes.push(b'\n');
-        self.parts.push((self.bytes.len(), ConfigTextSource::Options(line_start_indexes)));
+        self.parts.push((self.bytes.len(), ConfigTextSource::Options(argument_index_per_line)));
         self.bytes.extend(options);
     }
 

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 pub(crate) struct ValueError(Cow<'static, str>);
 
 impl ValueError {
-    pub(super) fn new(expected: impl Into<Cow<'static, str>>) -> Self {
-        Self(expected.into())
+    pub(super) fn new(expected_value_message: impl Into<Cow<'static, str>>) -> Self {
+        Self(expected_value_message.into())
     }
 }

@@ -24,9 +24,9 @@ fn parse_client_class_index_in_buffer_limit_name(name: &str) -> Option<usize> {
     parse_client_class_index(name.strip_prefix(BUFFER_LIMIT)?.strip_prefix(' ')?.as_bytes())
 }
 
-/// Returns true if `name` is `client-output-buffer-limit` followed by a client class.
-pub(crate) fn is_buffer_limit_with_client_class(name: &str) -> bool {
-    parse_client_class_index_in_buffer_limit_name(name).is_some()
+/// Returns true if `directive_name` is `client-output-buffer-limit` followed by a client class.
+pub(crate) fn is_buffer_limit_with_client_class(directive_name: &str) -> bool {
+    parse_client_class_index_in_buffer_limit_name(directive_name).is_some()
 }
 
 /// Removes the client class from a name such as `client-output-buffer-limit replica`. Returns other names unchanged.
@@ -46,12 +46,12 @@ pub(crate) fn split_directive_name_and_value(line: &str) -> Option<(&str, &str)>
 
 /// Returns the name and value of each limit for replicas or subscribers in a `client-output-buffer-limit` line. The
 /// result is empty if `name` is another directive.
-pub(crate) fn list_replica_and_pubsub_buffer_limits(name: &str, words: &[String]) -> Vec<(&'static str, String)> {
+pub(crate) fn list_replica_and_pubsub_buffer_limits(name: &str, value_words: &[String]) -> Vec<(&'static str, String)> {
     if name != BUFFER_LIMIT {
         return Vec::new();
     }
     let mut limits = Vec::new();
-    for (class, values) in words.chunks(4).filter_map(<[String]>::split_first) {
+    for (class, values) in value_words.chunks(4).filter_map(<[String]>::split_first) {
         let class = parse_client_class_index(class.as_bytes());
         let name = [REPLICA_BUFFER, SUBSCRIBER_BUFFER]
             .into_iter()
@@ -67,13 +67,13 @@ pub(crate) fn directive_to_arguments(name: &str, value: &str) -> Vec<String> {
     line.split(' ').map(|word| if word == EMPTY_WORD { String::new() } else { word.to_owned() }).collect()
 }
 
-/// Returns true if the command-line arguments `words` may set the directive `name`.
-pub(crate) fn arguments_may_set_directive<'w>(words: impl Iterator<Item = &'w str>, name: &str) -> bool {
-    let class = parse_client_class_index_in_buffer_limit_name(name);
+/// Returns true if the command-line arguments `arguments` may set the directive `directive`.
+pub(crate) fn arguments_may_set_directive<'w>(arguments: impl Iterator<Item = &'w str>, directive: &str) -> bool {
+    let class = parse_client_class_index_in_buffer_limit_name(directive);
     let mut is_within = false;
-    for word in words {
+    for word in arguments {
         if let Some(option) = word.strip_prefix("--") {
-            is_within = option.eq_ignore_ascii_case(strip_client_class_from_buffer_limit_name(name));
+            is_within = option.eq_ignore_ascii_case(strip_client_class_from_buffer_limit_name(directive));
         }
         // An argument with `$` counts as setting the directive, because a variable may expand to any client class of
         // `client-output-buffer-limit`.
@@ -93,10 +93,13 @@ impl Server {
 }
 
 impl Loaded {
-    /// Returns the output buffer limits for the client class in `name`, and the origin of the last line that sets them.
-    /// A line with a placeholder may be for any class, and is returned whole.
-    pub(super) fn find_buffer_limit_of_client_class(&self, name: &str) -> Option<(String, &Origin)> {
-        let class = parse_client_class_index_in_buffer_limit_name(name)?;
+    /// Returns the output buffer limits for the client class in `directive_with_client_class`, and the origin of the
+    /// last line that sets them. A line with a placeholder may be for any class, and is returned whole.
+    pub(super) fn find_buffer_limit_of_client_class(
+        &self,
+        directive_with_client_class: &str,
+    ) -> Option<(String, &Origin)> {
+        let class = parse_client_class_index_in_buffer_limit_name(directive_with_client_class)?;
         let mut setting = None;
         for applied in self.all(BUFFER_LIMIT) {
             let words: Vec<String> = applied.words.iter().map(ToString::to_string).collect();

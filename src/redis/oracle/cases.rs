@@ -137,15 +137,17 @@ fn compare_startup_outcome(loaded: &Loaded, recorded: &Value) -> Result<(), Stri
 }
 
 /// Checks that the settings that the loader computed equal those that a real server reported for the same
-/// configuration. Only the directives in `names` are compared, or all if it is `None`.
+/// configuration. Only the directives in `only_directives` are compared, or all if it is `None`.
 fn compare_settings(
     loaded: &Loaded,
     recorded: &Value,
     defaults: &serde_json::Map<String, Value>,
-    names: Option<&[&str]>,
+    only_directives: Option<&[&str]>,
 ) -> Result<(), String> {
     let Some(config) = recorded["config"].as_object() else { return Ok(()) };
-    let is_asked = |name: &str| names.is_none_or(|names| names.contains(&name)) && !is_secret_directive(name);
+    let is_asked = |name: &str| {
+        only_directives.is_none_or(|only_directives| only_directives.contains(&name)) && !is_secret_directive(name)
+    };
     let mut expected: BTreeMap<String, String> = config
         .iter()
         .map(|(name, value)| (name.clone(), decode_string_or_base64(value).replace("$DIR", DIR)))

@@ -31,30 +31,30 @@ impl Files for File<'_> {
     }
 }
 
-pub(super) fn load_args_and_config(server: &Server, args: &[&str], text: Option<&str>) -> Loaded {
+pub(super) fn load_args_and_config(server: &Server, args: &[&str], redis_conf: Option<&str>) -> Loaded {
     let args: Vec<Vec<u8>> = args.iter().map(|word| word.as_bytes().to_vec()).collect();
-    load(&Start { server, argv0: "redis-server", args: &args, working_dir: "/", stdin: None, files: &File(text) })
+    load(&Start { server, argv0: "redis-server", args: &args, working_dir: "/", stdin: None, files: &File(redis_conf) })
 }
 
-fn load_config_for_image(image: &str, text: &'static str) -> Loaded {
-    load_args_and_config(&Server::of_image(image), &["/redis.conf"], Some(text))
+fn load_config_for_image(image: &str, redis_conf: &'static str) -> Loaded {
+    load_args_and_config(&Server::of_image(image), &["/redis.conf"], Some(redis_conf))
 }
 
 #[track_caller]
-fn assert_accepted(image: &str, text: &'static str) {
-    let problems = load_config_for_image(image, text).problems;
+fn assert_accepted(image: &str, redis_conf: &'static str) {
+    let problems = load_config_for_image(image, redis_conf).problems;
     assert!(problems.is_empty(), "{image}: {problems:?}");
 }
 
 #[track_caller]
-fn assert_refused(image: &str, text: &'static str) {
-    let problems = load_config_for_image(image, text).problems;
+fn assert_refused(image: &str, redis_conf: &'static str) {
+    let problems = load_config_for_image(image, redis_conf).problems;
     assert!(problems.iter().any(|problem| problem.certain), "{image}: {problems:?}");
 }
 
 #[track_caller]
-fn assert_uncertain(image: &str, text: &'static str) {
-    let problems = load_config_for_image(image, text).problems;
+fn assert_uncertain(image: &str, redis_conf: &'static str) {
+    let problems = load_config_for_image(image, redis_conf).problems;
     assert!(!problems.is_empty() && problems.iter().all(|problem| !problem.certain), "{image}: {problems:?}");
 }
 

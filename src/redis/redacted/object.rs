@@ -67,7 +67,7 @@ fn redact_argument_list(list: &[Value]) -> Value {
         };
         let is_option = text.starts_with('-');
         // True if this argument has the secret new name for a `rename-command` in an earlier argument, and so is hidden
-        // whole. If both are in the same argument, `redact_line` hides only the name.
+        // whole. If both are in the same argument, `redact_line_from_first_possible_secret` hides only the name.
         let has_new_name = renames.scan_for_offset_of_new_command_name(text).is_some_and(|start| {
             RenameCommandScanner::default().scan_for_offset_of_new_command_name(text) != Some(start)
         });

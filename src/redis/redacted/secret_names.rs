@@ -45,8 +45,8 @@ fn is_secret_reference_or_free_of_passwords(name: &str, value: &Value) -> bool {
     is_file || ["existingsecret", "secretname", "allow_empty"].iter().any(|part| name.contains(part))
 }
 
-/// Returns true if redaction would not change the exec probe. `${NAME}` is rewritten first, because `redact_probe`
-/// recognises only `$NAME`.
+/// Returns true if redaction would not change the exec probe. `${NAME}` is rewritten first, because
+/// `redact_probe_passwords_and_header_values` recognises only `$NAME`.
 fn is_exec_probe_without_literal_password(probe: &Value) -> bool {
     let plain = serde_json::from_str::<Value>(&probe.to_string().replace("${", "$"));
     plain.is_ok_and(|plain| plain.get("exec").is_some() && redact_probe(&plain) == plain)

@@ -109,9 +109,9 @@ pub(crate) fn find_password_free_prefix(
     }
 }
 
-/// Returns true if `gap`, the text between two words, contains `""` or `''`.
-fn contains_empty_quotes(gap: &str) -> bool {
-    ["\"\"", "''", "\\\"\\\""].iter().any(|empty| gap.contains(empty))
+/// Returns true if `text_between_words` contains `""` or `''`.
+fn contains_empty_quotes(text_between_words: &str) -> bool {
+    ["\"\"", "''", "\\\"\\\""].iter().any(|empty| text_between_words.contains(empty))
 }
 
 /// Returns the byte offset of the mapping key at the end of `text`; `None` if `text` does not end in a key.
