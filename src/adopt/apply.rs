@@ -202,7 +202,7 @@ impl WorkloadAdoptionPlan {
         let mut annotations = Map::new();
         annotations.insert(ADOPT.to_owned(), Value::from("true"));
         annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
-        match annotator.patch_annotations_if_unchanged(&self.subject.stored, &annotations).await {
+        match annotator.patch_annotations_unless_changed_since_read(&self.subject.stored, &annotations).await {
             Ok(stored) => {
                 self.subject.stored = Arc::new(stored);
                 self.subject.is_adopted = true;

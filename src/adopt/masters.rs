@@ -63,7 +63,7 @@ fn read_memory_of_master_named_in_config(manifest: &ManifestWorkload, derivation
     let scene = Scene::new(&context, &manifest.workload, manifest.object(), manifest.inventory());
     let config = manifest.workload.servers().next()?.config.as_ref()?;
     let workload =
-        scene.find_master_workload_at_host(config.master_host_per_start_command().flatten().next()?)?.workload;
+        scene.find_master_workload_at_host(config.replicaof_host_per_start_command().flatten().next()?)?.workload;
     let server = workload.servers().next()?;
     let limit = server.memory.limit_bytes();
     let name = workload.object.name.clone();

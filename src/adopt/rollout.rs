@@ -126,7 +126,10 @@ impl RolloutPrediction {
         manifest: &ManifestWorkload,
         rolled_object: &Arc<Value>,
     ) -> Self {
-        let Some(rolled) = policies.read_workload(rolled_object, manifest.inventory()) else { return Self::default() };
+        let Some(rolled) = policies.parse_redis_workload_using_image_aliases(rolled_object, manifest.inventory())
+        else {
+            return Self::default();
+        };
         let mut rollout = Self { maxmemory: read_maxmemory_by_container(&rolled), ..Self::default() };
         for server in rolled.servers().filter(|server| rollout.maxmemory.contains_key(&server.name)) {
             if let Some(policy) = server.config.as_ref().and_then(|config| config.maxmemory_policy.value()) {

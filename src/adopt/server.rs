@@ -86,7 +86,7 @@ impl ServerInfo {
             replication_id: sanitise_info_value(info.text("master_replid").unwrap_or_default()),
             eviction_policy: sanitise_info_value(info.text("maxmemory_policy").unwrap_or_default()),
             has_config_file: info.text("config_file").is_some_and(|path| !path.is_empty()),
-            is_loading: is_busy || answers.has_never_synced(),
+            is_loading: is_busy || answers.is_replica_that_never_reached_its_master(),
         })
     }
 

@@ -99,7 +99,7 @@ impl WorkloadAdoptionPlan {
         // Servers whose undo failed stay in the annotation, so that the next run can retry them.
         let remaining = Some(measurement).filter(|measurement| !measurement.set.is_empty());
         annotations.insert(MEASURED_ANNOTATION.to_owned(), remaining.as_ref().map(Measurement::to_annotation).into());
-        match annotator.patch_annotations_if_unchanged(&self.subject.stored, &annotations).await {
+        match annotator.patch_annotations_unless_changed_since_read(&self.subject.stored, &annotations).await {
             Ok(_) => {
                 let removed = annotations.iter().filter(|(_, value)| value.is_null());
                 self.changes.extend(removed.map(|(name, _)| format!("removed {name}")));

@@ -12,7 +12,7 @@ use super::outages::{MonitoredWorkload, OutageEvidence, find_outages};
 use super::pods::{ContainerExit, FailingContainer, PodState, RedisPodIndex};
 use super::restarts::{BACKOFF_RESET_SECONDS, CRASH_LOOP_MIN_RESTARTS, InferredRestart, infer_restart_cause};
 use crate::engine::{MissedPlan, OwnerRelation};
-use crate::kubernetes::{ObjectRef, find_argo_rollout_of_scaled_down_deployment, string_in_map};
+use crate::kubernetes::{ObjectRef, find_argo_rollout_of_deployment_scaled_to_zero, string_in_map};
 use crate::manifests::ManifestWorkload;
 use crate::report::{AdoptionState, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory, format_count_with_noun};
 use crate::rules::{ADOPT, Harm, Measurement, has_no_maxmemory};
@@ -39,7 +39,7 @@ pub(crate) fn read_workload_histories(
     for workload in workloads {
         let name = &workload.workload.object;
         let mut workload_pods = pods.list_pods_of_workload(name);
-        if let Some(rollout) = find_argo_rollout_of_scaled_down_deployment(workload.object(), workload.inventory()) {
+        if let Some(rollout) = find_argo_rollout_of_deployment_scaled_to_zero(workload.object(), workload.inventory()) {
             workload_pods.extend(pods.list_pods_of_workload(&ObjectRef::of(rollout)));
         }
         // A shrunk Pod is audited as a workload of its own, so its incidents are reported there.

@@ -57,9 +57,9 @@ pub(super) fn infer_restart_cause(
     let messages =
         evidence.list_event_messages(pod, container.started.map_or(now, Timestamp::as_second) - BACKOFF_RESET_SECONDS);
     let kills = ["liveness", "startup"].map(|probe| format!("Container {} failed {probe} probe", container.name));
-    let is_killed = messages.iter().any(|message| kills.iter().any(|kill| message.starts_with(kill)));
+    let is_killed = messages.iter().any(|event_text| kills.iter().any(|kill| event_text.starts_with(kill)));
     let back_off = format!("Back-off restarting failed container {} ", container.name);
-    let has_backed_off = messages.iter().any(|message| message.starts_with(&back_off));
+    let has_backed_off = messages.iter().any(|event_text| event_text.starts_with(&back_off));
     let restarts = i64::try_from(container.restarts).unwrap_or(i64::MAX);
     let has_short_runs =
         pod.created.is_some_and(|created| (now - created.as_second()) / restarts.max(1) < BACKOFF_RESET_SECONDS);

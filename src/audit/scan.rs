@@ -81,7 +81,7 @@ pub(crate) async fn scan_cluster(reader: &ClusterReader, scope: &AuditScope) -> 
         match kind.kept {
             Ok(documents) => kept.extend(documents),
             Err(ReadError::NotFound) if kind.kind.is_defined_by_crd() => {}
-            Err(ReadError::Forbidden) if reader.is_optional_kind_not_installed(kind.kind).await => {}
+            Err(ReadError::Forbidden) if reader.is_custom_kind_missing_from_api_discovery(kind.kind).await => {}
             Err(error) => unread.push((kind.kind, error)),
         }
     }

@@ -34,5 +34,5 @@ pub(super) fn find_removed_or_weakened_purpose(
     }
     let declaration = PurposeDeclaration { purpose, paths: Vec::new(), workloads: Vec::new() };
     let note = format!("{note}, which counts only after this change");
-    Some(LostPurpose { note, policies: Some(new.policies.with_purpose_declarations(vec![declaration])) })
+    Some(LostPurpose { note, policies: Some(new.policies.with_purpose_declarations_replaced(vec![declaration])) })
 }

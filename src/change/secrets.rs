@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::differences::RandomFieldDetector;
 use crate::kubernetes::{
-    ChangedKey, ObjectRef, array_at, list_changed_secret_keys, list_changes_api_server_would_reject,
-    lowercase_command_line, text_at,
+    ChangedKey, ObjectRef, array_at, join_command_and_args_in_lowercase, list_changed_secret_keys,
+    list_changes_api_server_would_reject, text_at,
 };
 use crate::manifests::ManifestWorkload;
 use crate::workload::Role;
@@ -140,7 +140,7 @@ fn index_references_by_secret_name<'a>(workload: &'a ManifestWorkload) -> BTreeM
 }
 
 fn is_password_variable(container: &Value, variable_name: &str) -> bool {
-    let line = lowercase_command_line(container);
+    let line = join_command_and_args_in_lowercase(container);
     let mut values = line.split("requirepass").skip(1).filter_map(|rest| rest.split_whitespace().next());
     looks_like_password_name(variable_name) || values.any(|value| value.contains(&variable_name.to_ascii_lowercase()))
 }

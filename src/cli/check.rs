@@ -68,7 +68,7 @@ impl CheckArgs {
         let mut settings =
             if self.changed { self.input.load_settings_of_working_directory()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_defaults_from_settings(&settings)?;
-        let mut policies = policy_args.load_policies()?.with_ignored_rules_from_config(&settings.file.ignored);
+        let mut policies = policy_args.load_policies()?.with_ignored_rules_from_plimsoll_toml(&settings.file.ignored);
         policies.shown_advice = if outputs.shows_advice() { ShownAdvice::All } else { ShownAdvice::None };
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
         let baseline = self.read_baseline(baseline_file, &settings)?;

@@ -110,7 +110,7 @@ impl FixCommand {
             .policies
             .with_defaults_from_settings(&settings)?
             .load_policies()?
-            .with_ignored_rules_from_config(&settings.file.ignored);
+            .with_ignored_rules_from_plimsoll_toml(&settings.file.ignored);
         if let Some(size) = self.memory {
             policies = policies.with_fix_for_missing_memory_limit(size.bytes());
         }

@@ -3,7 +3,7 @@
 use super::args::diagnostics::print_diagnostics;
 use crate::policy::{
     InstalledWebhookSettings, Labels, MODE_LABEL, Mode, Policies, Target, WebhookNamespaceSelectors,
-    explain_ineffective_mode_label,
+    message_if_mode_label_has_no_effect,
 };
 use crate::yaml::Diagnostic;
 
@@ -30,7 +30,9 @@ pub(super) fn warn_of_ineffective_mode_labels(
     includes_namespace: impl Fn(&str) -> bool,
 ) {
     let mut notes = Vec::new();
-    for (namespace, labels) in policies.namespaces().iter().filter(|(namespace, _)| includes_namespace(namespace)) {
+    for (namespace, labels) in
+        policies.labels_by_namespace_name().iter().filter(|(namespace, _)| includes_namespace(namespace))
+    {
         if let Some(reason) = explain_namespace_mode_label(policies, reach, installed, namespace, labels) {
             notes.push(Diagnostic { message: format!("namespace {namespace}: {reason}"), ..Diagnostic::default() });
         }
@@ -50,7 +52,7 @@ fn explain_namespace_mode_label(
     }
     let enforcing = installed.and_then(|installed| installed.enforce_label.as_ref());
     if let Some(label) = enforcing.filter(|label| label.is_set_in(labels)) {
-        if let Some(reason) = reach.explain_namespace_exclusion(policies, namespace) {
+        if let Some(reason) = reach.explain_why_webhook_skips_namespace(policies, namespace) {
             return Some(format!("the label {label} has no effect: {reason}"));
         }
         let policy = policies.of(&Target::namespace(namespace));
@@ -62,5 +64,5 @@ fn explain_namespace_mode_label(
             ));
         }
     }
-    explain_ineffective_mode_label(labels, enforcing)
+    message_if_mode_label_has_no_effect(labels, enforcing)
 }

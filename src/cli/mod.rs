@@ -40,7 +40,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory as _, Parser, Subcommand};
 
 use self::args::file_names::escape_or_reject_option_like_file_names;
-use crate::kubernetes::{Quantity, to_printable_lines};
+use crate::kubernetes::{Quantity, to_printable_text_keeping_line_feeds};
 use crate::manifests::{run_as_helm_wrapper_if_requested, set_max_file_size};
 
 pub(crate) use self::failure::CliError;
@@ -157,7 +157,8 @@ pub(crate) fn run_with_arguments(arguments: Vec<OsString>) -> ExitCode {
     match run_command(arguments) {
         Ok(code) => code,
         Err(failure) => {
-            let _ = writeln!(std::io::stderr(), "plimsoll: {}", to_printable_lines(&failure.to_string()));
+            let _ =
+                writeln!(std::io::stderr(), "plimsoll: {}", to_printable_text_keeping_line_feeds(&failure.to_string()));
             ExitCode::from(failure.exit_code())
         }
     }

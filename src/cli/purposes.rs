@@ -22,7 +22,9 @@ pub(super) fn warn_if_ruleset_ignores_purposes<'a>(
     sets: impl IntoIterator<Item = &'a ManifestSet>,
     policies: &Policies,
 ) {
-    if !policies.any_policy(|policy| !ruleset::should_infer_and_respect_server_purpose(policy.ruleset)) {
+    if !policies
+        .any_policy_or_fallback_satisfies(|policy| !ruleset::should_infer_and_respect_server_purpose(policy.ruleset))
+    {
         return;
     }
     for workload in sets.into_iter().flat_map(|set| set.redis_workloads_with_image_aliases(Some(policies))) {

@@ -13,7 +13,7 @@ use super::args::log::LogArgs;
 use super::failure::CliError;
 use crate::admission::{Health, serve_probes_and_metrics};
 use crate::audit::{AuditStatus, ContinuousAudit, LiveQuerySettings};
-use crate::cluster::{Lease, replica_identity};
+use crate::cluster::{Lease, format_replica_id_from_hostname_and_pid};
 use crate::policy::Policies;
 
 /// The name of the Lease that elects the one audit replica that writes reports.
@@ -77,7 +77,8 @@ impl WatchArgs {
         let probes = self.metrics_listen.map(|address| serve_probes_and_metrics(address, Arc::clone(&audit.status)));
         let _probes = probes.transpose().map_err(|error| CliError::Run(error.to_string()))?;
         let name = audit.namespace.as_ref().map_or(LEASE.to_owned(), |namespace| format!("{LEASE}-{namespace}"));
-        let mut lease = Lease::new(audit.client.clone(), &self.lease_namespace, &name, &replica_identity());
+        let mut lease =
+            Lease::new(audit.client.clone(), &self.lease_namespace, &name, &format_replica_id_from_hostname_and_pid());
         tokio::select! {
             () = run_audit_while_leader(&audit, &mut lease) => {}
             _ = terminate.recv() => {}
@@ -102,7 +103,7 @@ impl Health for AuditStatus {
 async fn run_audit_while_leader(audit: &ContinuousAudit, lease: &mut Lease) {
     lease.set_own_service_account_as_owner().await;
     loop {
-        lease.acquire().await;
+        lease.wait_until_acquired().await;
         tokio::select! {
             () = audit.run_forever() => {}
             () = lease.renew_until_lost() => {}

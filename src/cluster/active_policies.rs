@@ -7,9 +7,9 @@ use arc_swap::ArcSwap;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::conditions::{PolicyStatusInput, read_generation};
+use super::conditions::{PolicyStatusInput, read_metadata_generation_or_zero};
 use crate::kubernetes::ObjectRef;
-use crate::policy::{Labels, Policies, Refused, explain_ineffective_mode_label};
+use crate::policy::{Labels, Policies, Refused, message_if_mode_label_has_no_effect};
 
 /// A snapshot of the watched policies, exceptions and namespace labels.
 pub(crate) struct PolicyWatchSnapshot {
@@ -24,7 +24,7 @@ pub(crate) struct PolicyWatchSnapshot {
 impl PolicyWatchSnapshot {
     /// Builds a policy set from `base`, the watched namespace labels, and these policies and exceptions. Also returns
     /// the invalid objects.
-    pub(crate) fn build_policy_set(
+    pub(crate) fn build_policy_set_and_list_invalid_objects(
         &self,
         base: &Policies,
         policies: &[Arc<Value>],
@@ -83,22 +83,24 @@ impl ActivePolicies {
 
     /// Puts the watched policies into force, or the last valid ones if any is invalid. Returns the data from which
     /// their `status` is computed; `None` if policies are not watched.
-    pub(crate) fn apply_snapshot_and_return_status_input(
+    pub(crate) fn publish_last_valid_policies_and_return_status_data(
         &mut self,
         snapshot: PolicyWatchSnapshot,
     ) -> Option<PolicyStatusInput> {
         let Some([policies, exceptions]) = &snapshot.policies_and_exceptions else {
             let set = self.base.clone().with_namespaces(snapshot.namespaces);
-            self.publish_policy_set(set, &[], snapshot.watch_errors);
+            self.put_policies_in_force_and_update_counts_and_log(set, &[], snapshot.watch_errors);
             return None;
         };
-        let (built, refused) = snapshot.build_policy_set(&self.base, policies, exceptions);
+        let (built, refused) = snapshot.build_policy_set_and_list_invalid_objects(&self.base, policies, exceptions);
         let is_refused = |object: &Arc<Value>| refused.iter().any(|refused| refused.object == ObjectRef::of(object));
         let is_good = !policies.iter().any(is_refused);
         // If any policy is invalid, the last fully valid set stays in force. If there was no such set yet, only the
         // invalid policies are left out.
         let (set, used) = match &self.last_good {
-            Some(good) if !is_good => (snapshot.build_policy_set(&self.base, good, exceptions).0, good.clone()),
+            Some(good) if !is_good => {
+                (snapshot.build_policy_set_and_list_invalid_objects(&self.base, good, exceptions).0, good.clone())
+            }
             _ => (built, policies.iter().filter(|object| !is_refused(object)).map(Arc::clone).collect()),
         };
         if is_good {
@@ -107,20 +109,28 @@ impl ActivePolicies {
         let policy_state = PolicyStatusInput {
             policies: policies.clone(),
             exceptions: exceptions.clone(),
-            in_force: used.iter().map(|object| (ObjectRef::of(object).name, read_generation(object))).collect(),
+            in_force: used
+                .iter()
+                .map(|object| (ObjectRef::of(object).name, read_metadata_generation_or_zero(object)))
+                .collect(),
             refused,
             set: set.clone().at(Timestamp::now()),
         };
-        self.publish_policy_set(set, &policy_state.refused, snapshot.watch_errors);
+        self.put_policies_in_force_and_update_counts_and_log(set, &policy_state.refused, snapshot.watch_errors);
         Some(policy_state)
     }
 
-    fn publish_policy_set(&mut self, set: Policies, invalid_objects: &[Refused], watch_errors: Vec<String>) {
+    fn put_policies_in_force_and_update_counts_and_log(
+        &mut self,
+        set: Policies,
+        invalid_objects: &[Refused],
+        watch_errors: Vec<String>,
+    ) {
         let names: Vec<String> = set.names().map(str::to_owned).collect();
         let mut idle_labels = BTreeMap::new();
-        for (namespace, labels) in set.namespaces() {
+        for (namespace, labels) in set.labels_by_namespace_name() {
             if self.checks_labels
-                && let Some(reason) = explain_ineffective_mode_label(labels, set.enforce_label.as_deref())
+                && let Some(reason) = message_if_mode_label_has_no_effect(labels, set.enforce_label.as_deref())
             {
                 idle_labels.insert(namespace.clone(), reason);
             }
@@ -184,7 +194,7 @@ mod tests {
         /// Updates the set with these policies, and returns the names of the policies in force.
         fn update_with(&mut self, policies: &[Arc<Value>]) -> Vec<String> {
             let own = Some([policies.to_vec(), Vec::new()]);
-            self.apply_snapshot_and_return_status_input(PolicyWatchSnapshot {
+            self.publish_last_valid_policies_and_return_status_data(PolicyWatchSnapshot {
                 policies_and_exceptions: own,
                 namespaces: BTreeMap::new(),
                 watch_errors: Vec::new(),

@@ -32,7 +32,7 @@ impl Annotator {
     ///
     /// # Errors
     /// Fails if the patch is refused, or if the object's spec or these annotations differ from `previously_read`.
-    pub(crate) async fn patch_annotations_if_unchanged(
+    pub(crate) async fn patch_annotations_unless_changed_since_read(
         &self,
         previously_read: &Value,
         annotations: &Map<String, Value>,
@@ -50,9 +50,9 @@ impl Annotator {
                 return Err(AnnotateError::Changed);
             }
             let patch = json!({"metadata": {"resourceVersion": now["resourceVersion"], "annotations": annotations}});
-            match self.0.send_merge_patch(&object, &params, &patch).await {
-                Err(DryRunError::Refused(message))
-                    if message.contains("has been modified") && attempt < MAX_ATTEMPTS =>
+            match self.0.send_merge_patch_and_return_patched_object(&object, &params, &patch).await {
+                Err(DryRunError::Refused(refusal))
+                    if refusal.contains("has been modified") && attempt < MAX_ATTEMPTS =>
                 {
                     attempt += 1;
                 }

@@ -66,7 +66,7 @@ impl BoundedLookupClient {
 
     /// Waits for a concurrency permit of `namespace`, and returns the reader for one look-up.
     pub(super) async fn wait_for_permit_and_create_reader(&self, namespace: &str) -> LookupResponseReader<'_> {
-        let permit = self.lookup_permits.acquire(namespace, 1).await;
+        let permit = self.lookup_permits.acquire_unless_above_namespace_limit(namespace, 1).await;
         LookupResponseReader {
             client: &self.client,
             bytes_read: 0,

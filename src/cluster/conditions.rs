@@ -38,7 +38,7 @@ pub(crate) struct PolicyObjectStatus {
 }
 
 /// Returns an object's `metadata.generation`; 0 if it is unset.
-pub(crate) fn read_generation(object: &Value) -> i64 {
+pub(crate) fn read_metadata_generation_or_zero(object: &Value) -> i64 {
     object.pointer("/metadata/generation").and_then(Value::as_i64).unwrap_or_default()
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn compute_policy_status(policy: &Value, state: &PolicyStatusInput) -
     let accepted = build_accepted_condition(policy, &state.refused);
     let name = ObjectRef::of(policy).name;
     let (holds, reason, message) = match state.in_force.get(&name) {
-        Some(generation) if *generation == self::read_generation(policy) => {
+        Some(generation) if *generation == self::read_metadata_generation_or_zero(policy) => {
             (true, "InForce", "it is in force".to_owned())
         }
         Some(generation) => (true, "OlderInForce", format!("generation {generation} of it stays in force")),
@@ -87,7 +87,7 @@ fn find_stored_condition<'a>(stored_object: &'a Value, condition_type: &str) -> 
     conditions.iter().find(|condition| condition.get("type").and_then(Value::as_str) == Some(condition_type))
 }
 
-fn format_condition_status(condition: &StatusCondition) -> &'static str {
+fn format_condition_as_true_or_false(condition: &StatusCondition) -> &'static str {
     if condition.is_true { "True" } else { "False" }
 }
 
@@ -99,10 +99,10 @@ pub(crate) fn is_status_up_to_date(stored_object: &Value, status: &PolicyObjectS
     }
     status.conditions.iter().all(|condition| {
         find_stored_condition(stored_object, condition.name).is_some_and(|stored| {
-            stored["status"] == format_condition_status(condition)
+            stored["status"] == format_condition_as_true_or_false(condition)
                 && stored["reason"] == condition.reason
                 && stored["message"] == condition.message
-                && stored["observedGeneration"] == read_generation(stored_object)
+                && stored["observedGeneration"] == read_metadata_generation_or_zero(stored_object)
         })
     })
 }
@@ -117,14 +117,14 @@ pub(crate) fn build_status_json(stored_object: &Value, status: &PolicyObjectStat
 /// Builds the JSON of a condition. `lastTransitionTime` is kept if the condition's status is unchanged.
 fn build_condition_json(stored_object: &Value, condition: &StatusCondition) -> Value {
     let since = find_stored_condition(stored_object, condition.name)
-        .filter(|stored| stored["status"] == format_condition_status(condition));
+        .filter(|stored| stored["status"] == format_condition_as_true_or_false(condition));
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or(Timestamp::UNIX_EPOCH).to_string();
     json!({
         "type": condition.name,
-        "status": format_condition_status(condition),
+        "status": format_condition_as_true_or_false(condition),
         "reason": condition.reason,
         "message": condition.message,
-        "observedGeneration": read_generation(stored_object),
+        "observedGeneration": read_metadata_generation_or_zero(stored_object),
         "lastTransitionTime": since.map_or_else(|| now.into(), |stored| stored["lastTransitionTime"].clone()),
     })
 }

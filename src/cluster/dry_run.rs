@@ -5,7 +5,7 @@ use kube::api::{Patch, PatchParams};
 use kube::core::response::{Status, StatusCause};
 use serde_json::Value;
 
-use super::lists::{ClusterReader, format_root_cause};
+use super::lists::{ClusterReader, format_innermost_error_source};
 use super::paths::{create_request_builder_if_names_are_valid, is_valid_object_name};
 use crate::kubernetes::{Kind, ObjectRef, parse_json_without_managed_fields};
 
@@ -42,25 +42,25 @@ impl ClusterReader {
         // kube depends on another version of the json-patch crate, so the operations are converted through JSON.
         let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
         let patch = Patch::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);
-        self.send_patch(object, &build_dry_run_params(), &patch).await.map(drop)
+        self.send_patch_and_return_response_body(object, &build_dry_run_params(), &patch).await.map(drop)
     }
 
     /// Tries a merge patch in a dry run, and returns the object as it would be stored.
     pub(crate) async fn dry_run_merge_patch(&self, object: &ObjectRef, patch: &Value) -> Result<Value, DryRunError> {
-        self.send_merge_patch(object, &build_dry_run_params(), patch).await
+        self.send_merge_patch_and_return_patched_object(object, &build_dry_run_params(), patch).await
     }
 
-    pub(super) async fn send_merge_patch(
+    pub(super) async fn send_merge_patch_and_return_patched_object(
         &self,
         object: &ObjectRef,
         params: &PatchParams,
         patch: &Value,
     ) -> Result<Value, DryRunError> {
-        let text = self.send_patch(object, params, &Patch::Merge(patch)).await?;
+        let text = self.send_patch_and_return_response_body(object, params, &Patch::Merge(patch)).await?;
         parse_json_without_managed_fields(&text).map_err(|error| DryRunError::Failed(error.to_string()))
     }
 
-    async fn send_patch(
+    async fn send_patch_and_return_response_body(
         &self,
         object: &ObjectRef,
         params: &PatchParams,
@@ -78,7 +78,7 @@ impl ClusterReader {
         };
         response.map_err(|error| match error {
             kube::Error::Api(status) => DryRunError::Refused(format_api_error_without_field_values(&status)),
-            error => DryRunError::Failed(format_root_cause(&error)),
+            error => DryRunError::Failed(format_innermost_error_source(&error)),
         })
     }
 }

@@ -38,7 +38,11 @@ impl FairSemaphore {
     }
 
     /// Waits for permits. Returns `None` at once if `permits` exceeds the limit of one namespace.
-    pub(crate) async fn acquire(&self, namespace: &str, permits: usize) -> Option<FairPermit> {
+    pub(crate) async fn acquire_unless_above_namespace_limit(
+        &self,
+        namespace: &str,
+        permits: usize,
+    ) -> Option<FairPermit> {
         if permits > self.permits_per_namespace {
             return None;
         }
@@ -89,9 +93,9 @@ mod tests {
     fn waiting_namespace_does_not_block_another() {
         let semaphore = FairSemaphore::new(4, 3);
         let first = semaphore.try_acquire("greedy", 3).unwrap();
-        let mut waiting = pin!(semaphore.acquire("greedy", 3));
+        let mut waiting = pin!(semaphore.acquire_unless_above_namespace_limit("greedy", 3));
         assert!(waiting.as_mut().now_or_never().is_none());
-        let _other = semaphore.acquire("shop", 1).now_or_never().flatten().unwrap();
+        let _other = semaphore.acquire_unless_above_namespace_limit("shop", 1).now_or_never().flatten().unwrap();
         assert!(semaphore.try_acquire("third", 1).is_none(), "all are taken");
         drop(first);
         assert!(waiting.now_or_never().flatten().is_some());
@@ -99,7 +103,10 @@ mod tests {
 
     #[test]
     fn request_above_the_namespace_limit_fails_at_once() {
-        assert!(matches!(FairSemaphore::new(4, 3).acquire("shop", 4).now_or_never(), Some(None)));
+        assert!(matches!(
+            FairSemaphore::new(4, 3).acquire_unless_above_namespace_limit("shop", 4).now_or_never(),
+            Some(None)
+        ));
     }
 
     #[test]

@@ -68,7 +68,7 @@ impl Lease {
     }
 
     /// Waits until this replica has acquired the Lease.
-    pub(crate) async fn acquire(&mut self) {
+    pub(crate) async fn wait_until_acquired(&mut self) {
         let mut is_logged = false;
         loop {
             match timeout(RENEW_DEADLINE, self.try_acquire_or_renew()).await {
@@ -104,7 +104,7 @@ impl Lease {
     pub(crate) async fn release(&mut self) {
         let released = async {
             let lease = self.api.get_opt(&self.name).await.ok().flatten()?;
-            if read_holder_identity(&lease) == self.identity {
+            if read_holder_identity_or_empty(&lease) == self.identity {
                 self.api
                     .replace(&self.name, &PostParams::default(), &self.set_holder_and_renew_time(lease, ""))
                     .await
@@ -125,7 +125,7 @@ impl Lease {
                 lease.metadata.owner_references = self.owner.clone().map(|owner| vec![owner]);
                 self.api.create(&params, &self.set_holder_and_renew_time(lease, &self.identity)).await
             }
-            Some(lease) if self.observe_and_check_if_free_own_or_expired(&lease) => {
+            Some(lease) if self.track_renewal_and_check_if_lease_can_be_taken(&lease) => {
                 self.api.replace(&self.name, &params, &self.set_holder_and_renew_time(lease, &self.identity)).await
             }
             Some(_) => return Ok(false),
@@ -137,8 +137,8 @@ impl Lease {
         }
     }
 
-    fn observe_and_check_if_free_own_or_expired(&mut self, lease: &LeaseObject) -> bool {
-        let holder = read_holder_identity(lease);
+    fn track_renewal_and_check_if_lease_can_be_taken(&mut self, lease: &LeaseObject) -> bool {
+        let holder = read_holder_identity_or_empty(lease);
         if holder.is_empty() || holder == self.identity {
             return true;
         }
@@ -170,12 +170,12 @@ impl Lease {
 }
 
 /// Returns a name that no other replica has: the host name, which in a Pod is the Pod's, and the process id.
-pub(crate) fn replica_identity() -> String {
+pub(crate) fn format_replica_id_from_hostname_and_pid() -> String {
     let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     format!("{}_{}", host.trim(), process::id())
 }
 
-fn read_holder_identity(lease: &LeaseObject) -> &str {
+fn read_holder_identity_or_empty(lease: &LeaseObject) -> &str {
     lease.spec.as_ref().and_then(|spec| spec.holder_identity.as_deref()).unwrap_or_default()
 }
 
@@ -220,14 +220,16 @@ mod tests {
         };
         for version in 1..10 {
             assert!(
-                !candidate
-                    .observe_and_check_if_free_own_or_expired(&build_lease(version, "2001-01-01T00:00:00.000000Z"))
+                !candidate.track_renewal_and_check_if_lease_can_be_taken(&build_lease(
+                    version,
+                    "2001-01-01T00:00:00.000000Z"
+                ))
             );
             tokio::time::advance(RENEW_DEADLINE).await;
         }
         let dead = build_lease(10, "2099-01-01T00:00:00.000000Z");
-        assert!(!candidate.observe_and_check_if_free_own_or_expired(&dead));
+        assert!(!candidate.track_renewal_and_check_if_lease_can_be_taken(&dead));
         tokio::time::advance(LEASE_DURATION).await;
-        assert!(candidate.observe_and_check_if_free_own_or_expired(&dead));
+        assert!(candidate.track_renewal_and_check_if_lease_can_be_taken(&dead));
     }
 }

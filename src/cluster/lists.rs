@@ -11,7 +11,9 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::paths::{BuiltRequest, build_page_params, create_request_builder_if_names_are_valid, is_valid_object_name};
+use super::paths::{
+    BuiltRequest, build_params_for_one_list_page, create_request_builder_if_names_are_valid, is_valid_object_name,
+};
 use crate::kubernetes::{
     Kind, Lookup, ObjectRef, Seen, array_at, has_redis_keyword, parse_json_without_managed_fields,
 };
@@ -134,7 +136,7 @@ impl ClusterReader {
         let mut restarts = 0;
         let (mut kept, mut token, mut limit) = (Vec::new(), String::new(), FIRST_PAGE_ITEMS);
         loop {
-            let mut params = build_page_params(&scope.selector, limit, &token);
+            let mut params = build_params_for_one_list_page(&scope.selector, limit, &token);
             params.field_selector = field_selector.map(str::to_owned);
             let text = match self.send_and_read_text(requests.list(&params)).await {
                 Ok(text) => text,
@@ -180,7 +182,7 @@ impl ClusterReader {
 
     /// Returns true if `kind` is a custom resource that API discovery shows to be not installed. Discovery needs no
     /// RBAC rule, whereas a list without such a rule is forbidden whether or not the kind exists.
-    pub(crate) async fn is_optional_kind_not_installed(&self, kind: &Kind) -> bool {
+    pub(crate) async fn is_custom_kind_missing_from_api_discovery(&self, kind: &Kind) -> bool {
         if !kind.is_defined_by_crd() {
             return false;
         }
@@ -208,14 +210,14 @@ impl ClusterReader {
                 401 => ReadError::Unauthorized,
                 code => ReadError::Refused { code, message: status.message.clone() },
             },
-            error => ReadError::Unreachable(format_root_cause(&error)),
+            error => ReadError::Unreachable(format_innermost_error_source(&error)),
         })
     }
 }
 
 /// Returns the message of the innermost source of `error`, because the outer errors only name a layer of the HTTP
 /// client.
-pub(super) fn format_root_cause(error: &dyn std::error::Error) -> String {
+pub(super) fn format_innermost_error_source(error: &dyn std::error::Error) -> String {
     let mut root = error;
     while let Some(source) = root.source() {
         root = source;

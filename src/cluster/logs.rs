@@ -5,7 +5,7 @@ use kube::api::LogParams;
 use kube::client::Body;
 use kube::core::Request;
 
-use super::lists::{ClusterReader, ReadError, format_root_cause};
+use super::lists::{ClusterReader, ReadError, format_innermost_error_source};
 use super::paths::is_valid_object_name;
 use crate::kubernetes::ObjectRef;
 
@@ -15,7 +15,7 @@ const MAX_BYTES: usize = 256 << 10;
 
 /// The container instance whose log is read: the latest, or the previous one as with `kubectl logs --previous`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ContainerRun {
+pub(crate) enum LatestOrPreviousContainer {
     Latest,
     Previous,
 }
@@ -29,20 +29,21 @@ impl ClusterReader {
         &self,
         pod: &ObjectRef,
         container: &str,
-        run: ContainerRun,
+        run: LatestOrPreviousContainer,
     ) -> Result<String, ReadError> {
         if !is_valid_object_name(&pod.namespace) || !is_valid_object_name(&pod.name) {
             return Err(ReadError::NotFound);
         }
         let params = LogParams {
             container: Some(container.to_owned()),
-            previous: run == ContainerRun::Previous,
+            previous: run == LatestOrPreviousContainer::Previous,
             tail_lines: Some(MAX_LINES),
             limit_bytes: i64::try_from(MAX_BYTES).ok(),
             ..LogParams::default()
         };
         let request = Request::new(format!("/api/v1/namespaces/{}/pods", pod.namespace)).logs(&pod.name, &params);
-        let response = self.send_log_request(request.map_err(|error| ReadError::Unreachable(error.to_string()))?);
+        let response = self
+            .send_request_and_read_capped_log_text(request.map_err(|error| ReadError::Unreachable(error.to_string()))?);
         match self.timeout {
             Some(timeout) => tokio::time::timeout(timeout, response).await.map_err(|_| ReadError::Late(timeout))?,
             None => response.await,
@@ -51,9 +52,12 @@ impl ClusterReader {
 
     /// Sends a log request. Decoding is lossy and the body is capped, because a log need not be UTF-8 and a node may
     /// exceed `limitBytes`.
-    async fn send_log_request(&self, request: hyper::Request<Vec<u8>>) -> Result<String, ReadError> {
+    async fn send_request_and_read_capped_log_text(
+        &self,
+        request: hyper::Request<Vec<u8>>,
+    ) -> Result<String, ReadError> {
         let response = self.client.send(request.map(Body::from)).await;
-        let response = response.map_err(|error| ReadError::Unreachable(format_root_cause(&error)))?;
+        let response = response.map_err(|error| ReadError::Unreachable(format_innermost_error_source(&error)))?;
         match response.status().as_u16() {
             200 => {}
             204 | 400 | 404 => return Err(ReadError::NotFound),

@@ -56,7 +56,7 @@ impl<T> KindWatchState<T> {
     }
 
     /// Returns true unless the API server responded with 404 for the kind.
-    pub(crate) fn may_kind_be_installed(&self) -> bool {
+    pub(crate) fn has_not_been_refused_with_404(&self) -> bool {
         self.refusal_status != Some(404)
     }
 }
@@ -64,7 +64,7 @@ impl<T> KindWatchState<T> {
 impl<T: Clone + PartialEq> KindWatchState<T> {
     /// Stores `value` for an object, or removes the object if `value` is `None`. Returns false if that changes nothing.
     /// The map is edited in place, because there may be thousands of objects and many events a second.
-    fn set_or_remove_object_and_report_change(
+    fn set_or_remove_object_returning_true_if_changed(
         &mut self,
         namespace_and_name: (String, String),
         value: Option<T>,
@@ -100,7 +100,7 @@ pub(crate) async fn watch_kind_forever<K, T>(
     let mut pause = RETRY_DELAYS.0;
     loop {
         // List again after each failure, because only a completed list shows that the watch has recovered.
-        if watch_until_failure_and_report_if_list_completed(&api, &config, &state_sender, &filter_map_object).await {
+        if watch_until_failure_returning_true_if_listed(&api, &config, &state_sender, &filter_map_object).await {
             pause = RETRY_DELAYS.0;
         }
         sleep(pause).await;
@@ -109,7 +109,7 @@ pub(crate) async fn watch_kind_forever<K, T>(
 }
 
 /// Lists a kind and then watches it until an error occurs. Returns true if the list completed.
-pub(super) async fn watch_until_failure_and_report_if_list_completed<K, T>(
+pub(super) async fn watch_until_failure_returning_true_if_listed<K, T>(
     api: &Api<K>,
     config: &watcher::Config,
     state_sender: &Sender<KindWatchState<T>>,
@@ -139,12 +139,12 @@ where
             Ok(Event::Apply(object)) => {
                 let kept = filter_map_object(&object);
                 state_sender.send_if_modified(|state| {
-                    state.set_or_remove_object_and_report_change(read_namespace_and_name(&object), kept)
+                    state.set_or_remove_object_returning_true_if_changed(read_namespace_and_name(&object), kept)
                 });
             }
             Ok(Event::Delete(object)) => {
                 state_sender.send_if_modified(|state| {
-                    state.set_or_remove_object_and_report_change(read_namespace_and_name(&object), None)
+                    state.set_or_remove_object_returning_true_if_changed(read_namespace_and_name(&object), None)
                 });
             }
         }

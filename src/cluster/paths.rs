@@ -51,7 +51,11 @@ pub(crate) fn format_label_selector_if_valid(labels: &[(String, String)]) -> Opt
 
 /// Returns the parameters for one page of a list, and omits an empty `label_selector` or `continue_token`. The
 /// request has no `resourceVersion`, so it is a quorum read.
-pub(crate) fn build_page_params(label_selector: &str, max_items: usize, continue_token: &str) -> ListParams {
+pub(crate) fn build_params_for_one_list_page(
+    label_selector: &str,
+    max_items: usize,
+    continue_token: &str,
+) -> ListParams {
     ListParams {
         label_selector: (!label_selector.is_empty()).then(|| label_selector.to_owned()),
         limit: u32::try_from(max_items).ok(),

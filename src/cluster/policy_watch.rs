@@ -102,7 +102,9 @@ impl PolicyWatch {
     pub fn policies(&mut self) -> Policies {
         let state = self.take_snapshot_of_watches();
         match &state.policies_and_exceptions {
-            Some([policies, exceptions]) => state.build_policy_set(&self.base_policies, policies, exceptions).0,
+            Some([policies, exceptions]) => {
+                state.build_policy_set_and_list_invalid_objects(&self.base_policies, policies, exceptions).0
+            }
             None => self.base_policies.clone().with_namespaces(state.namespaces),
         }
     }
@@ -130,7 +132,9 @@ impl PolicyWatch {
         let (statuses, states) = watch::channel(None);
         self.tasks.spawn(StatusWriter::new(self.client.clone()).write_statuses_until_closed(states));
         loop {
-            if let Some(state) = active.apply_snapshot_and_return_status_input(self.take_snapshot_of_watches()) {
+            if let Some(state) =
+                active.publish_last_valid_policies_and_return_status_data(self.take_snapshot_of_watches())
+            {
                 statuses.send_replace(Some(Arc::new(state)));
             }
             report(active.counts);

@@ -11,7 +11,7 @@ use kube::api::Portforwarder;
 use kube::client::UpgradeConnectionError;
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 
-use super::lists::{ClusterReader, ReadError, format_root_cause};
+use super::lists::{ClusterReader, ReadError, format_innermost_error_source};
 
 /// The time that a Kubernetes node gets to close a finished port-forward, before the forwarding task is aborted.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -48,7 +48,7 @@ impl ClusterReader {
                 404 => ReadError::NotFound,
                 code => ReadError::Refused { code, message: "no port-forward".to_owned() },
             },
-            _ => ReadError::Unreachable(format_root_cause(&error)),
+            _ => ReadError::Unreachable(format_innermost_error_source(&error)),
         })?;
         let (Some(stream), Some(error)) = (forwarder.take_stream(port), forwarder.take_error(port)) else {
             return Err(ReadError::Unreachable("no stream for the port".to_owned()));
@@ -58,7 +58,7 @@ impl ClusterReader {
 }
 
 impl ForwardedPort {
-    fn poll_node_error(&mut self, context: &mut Context<'_>) -> Option<io::Error> {
+    fn poll_forwarding_error_reported_by_node(&mut self, context: &mut Context<'_>) -> Option<io::Error> {
         let Poll::Ready(message) = self.error.as_mut()?.as_mut().poll(context) else { return None };
         self.error = None;
         Some(convert_node_message_to_short_io_error(&message?, self.port))
@@ -92,7 +92,7 @@ impl AsyncRead for ForwardedPort {
         if buffer.filled().len() > before {
             return read;
         }
-        self.poll_node_error(context).map_or(read, |error| Poll::Ready(Err(error)))
+        self.poll_forwarding_error_reported_by_node(context).map_or(read, |error| Poll::Ready(Err(error)))
     }
 }
 

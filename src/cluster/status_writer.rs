@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 use super::conditions::{
     PolicyObjectStatus, PolicyStatusInput, build_status_json, compute_exception_status, compute_policy_status,
-    is_status_up_to_date, read_generation,
+    is_status_up_to_date, read_metadata_generation_or_zero,
 };
 use super::resources::api_resource_for_policy_or_exception;
 use crate::kubernetes::ObjectRef;
@@ -52,7 +52,7 @@ impl StatusWriter {
             loop {
                 let latest = states.borrow_and_update().clone();
                 let Some(state) = latest else { break };
-                if self.try_write_changed_statuses(&state).await {
+                if self.write_changed_statuses_and_check_all_succeeded(&state).await {
                     break;
                 }
                 tokio::select! {
@@ -65,7 +65,7 @@ impl StatusWriter {
     }
 
     /// Writes the status of each policy and exception whose status is out of date. Returns false if a write failed.
-    async fn try_write_changed_statuses(&mut self, state: &PolicyStatusInput) -> bool {
+    async fn write_changed_statuses_and_check_all_succeeded(&mut self, state: &PolicyStatusInput) -> bool {
         let mut written = BTreeMap::new();
         let mut is_complete = true;
         let policies = state.policies.iter().map(|object| (object, compute_policy_status(object, state)));
@@ -115,7 +115,7 @@ impl StatusWriter {
 
 fn read_uid_and_generation(object: &Value) -> UidAndGeneration {
     let uid = object.pointer("/metadata/uid").and_then(Value::as_str).unwrap_or_default();
-    (uid.to_owned(), read_generation(object))
+    (uid.to_owned(), read_metadata_generation_or_zero(object))
 }
 
 #[cfg(test)]
@@ -171,12 +171,12 @@ mod tests {
         let (mut writer, writes) = writer();
         let mut object = policy(1, &json!({}));
         for _ in 0..2 {
-            writer.try_write_changed_statuses(&policy_state(&object, &[("p", 1)])).await;
+            writer.write_changed_statuses_and_check_all_succeeded(&policy_state(&object, &[("p", 1)])).await;
         }
         assert_eq!(writes.lock().unwrap().len(), 1, "what was written is not yet seen, and not written again");
         object["status"] = writes.lock().unwrap()[0].clone();
         let (mut others, others_writes) = self::writer();
-        others.try_write_changed_statuses(&policy_state(&object, &[("p", 1)])).await;
+        others.write_changed_statuses_and_check_all_succeeded(&policy_state(&object, &[("p", 1)])).await;
         assert_eq!(others_writes.lock().unwrap().len(), 0, "another replica sees that it is so");
     }
 
@@ -184,7 +184,7 @@ mod tests {
     async fn status_reports_the_error_and_the_generation_in_force() {
         let (mut writer, writes) = writer();
         let broken = policy(2, &json!({"mode": "strict"}));
-        writer.try_write_changed_statuses(&policy_state(&broken, &[("p", 1)])).await;
+        writer.write_changed_statuses_and_check_all_succeeded(&policy_state(&broken, &[("p", 1)])).await;
         let written = writes.lock().unwrap()[0]["conditions"].clone();
         let field = |index: usize, key: &str| written[index][key].as_str().unwrap().to_owned();
         assert_eq!(
@@ -205,7 +205,7 @@ mod tests {
         let enforcing = policy(1, &json!({"mode": "enforce"}));
         let mut state = policy_state(&enforcing, &[("p", 1)]);
         state.set = state.set.capped(Mode::Warn);
-        writer.try_write_changed_statuses(&state).await;
+        writer.write_changed_statuses_and_check_all_succeeded(&state).await;
         assert_eq!(writes.lock().unwrap()[0]["mode"], "warn");
     }
 

@@ -8,7 +8,7 @@ use kube::api::{ApiResource, DynamicObject, ObjectMeta};
 use kube::core::DynamicResourceScope;
 use serde::de::{Deserialize, Deserializer, Error as _};
 
-use crate::kubernetes::deserialize_object;
+use crate::kubernetes::deserialize_object_without_managed_fields;
 
 /// An object of any kind from a watch. With `Text = ()`, the first field is the whole object, decoded by
 /// [`deserialize_object`]. Otherwise the first field has only the metadata, and the second has the raw JSON.
@@ -17,7 +17,7 @@ pub(crate) struct WatchedObject<Text = ()>(pub(crate) DynamicObject, pub(crate) 
 
 impl<'de> Deserialize<'de> for WatchedObject {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        serde_json::from_value(deserialize_object(deserializer)?)
+        serde_json::from_value(deserialize_object_without_managed_fields(deserializer)?)
             .map(|object| Self(object, ()))
             .map_err(D::Error::custom)
     }

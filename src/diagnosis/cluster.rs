@@ -286,7 +286,7 @@ fn diagnose_unreachable_slots(set: &ServerSet, nodes: &[&RedisInstance]) -> Opti
 /// Returns the step that promotes the most up-to-date replica of each lost master; `None` if no replica has ever
 /// synced, or if the replicas of one master have different replication IDs.
 fn plan_replica_takeover(mut orphaned_replicas: Vec<&RedisInstance>) -> Option<RecoveryStep> {
-    orphaned_replicas.retain(|replica| !replica.answers.has_never_synced());
+    orphaned_replicas.retain(|replica| !replica.answers.is_replica_that_never_reached_its_master());
     orphaned_replicas.sort_by_key(|replica| {
         (replica.master_address().map(|address| address.to_string()), Reverse(replica.info_number("slave_repl_offset")))
     });

@@ -151,7 +151,7 @@ impl RedisInstance {
     /// Returns true if a replica of this master is waiting for its full sync, or receiving it.
     pub(super) fn has_replica_in_full_sync(&self) -> bool {
         usize::try_from(self.info_number("connected_slaves"))
-            .is_ok_and(|all| all > self.answers.list_replicas_in_state("online").len())
+            .is_ok_and(|all| all > self.answers.list_info_lines_of_replicas_in_state("online").len())
     }
 
     pub(super) fn master_address(&self) -> Option<HostPort> {

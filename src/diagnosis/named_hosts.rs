@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Inventory, array_at, find_hosts_in_line, strings_at, text_at};
+use crate::kubernetes::{Inventory, array_at, find_possible_service_hosts_in_config_line, strings_at, text_at};
 use crate::workload::Workload;
 
 /// Lists the possible host names in a workload's commands, environment variables and ConfigMaps.
@@ -49,7 +49,7 @@ fn list_hosts_in_line(line: &str, namespace: &str) -> Vec<String> {
             hosts.push(word.trim_start_matches('-').to_owned());
         }
     }
-    for host in find_hosts_in_line(line, namespace) {
+    for host in find_possible_service_hosts_in_config_line(line, namespace) {
         if host.pod.is_none() && host.namespace == namespace {
             hosts.push(host.service);
         }

@@ -159,8 +159,8 @@ fn plan_dead_master_replacement(
         && !replicas.is_empty()
         && !replicas.iter().any(|replica| replica.is_master_link_up());
     // Sentinel compares offsets even across replication histories, and would promote a replica that has never synced.
-    let is_comparable =
-        have_same_replication_id(&replicas) && !replicas.iter().any(|replica| replica.answers.has_never_synced());
+    let is_comparable = have_same_replication_id(&replicas)
+        && !replicas.iter().any(|replica| replica.answers.is_replica_that_never_reached_its_master());
     if is_gone
         && is_comparable
         && lacks_quorum(view)

@@ -89,7 +89,7 @@ fn attach_stale_sentinels_to_set_their_scripts_name<'a>(
     }
     match named.as_mut_slice() {
         [set] if watches_one => {
-            (set.sentinels, set.sentinel_views) = (stale_sentinels.sentinels, stale_sentinels.sentinel_views)
+            (set.sentinels, set.sentinel_views) = (stale_sentinels.sentinels, stale_sentinels.sentinel_views);
         }
         _ => sets.push(stale_sentinels),
     }

@@ -82,7 +82,7 @@ impl DeclaredSetup {
         let configs = workload.servers().filter_map(|server| server.config.as_ref());
         let mut hosts = Vec::new();
         for config in configs {
-            hosts.extend(config.master_host_per_start_command());
+            hosts.extend(config.replicaof_host_per_start_command());
         }
         let names_other =
             |host: Option<&str>| host.is_some_and(|host| !workload.is_hostname_of_own_stateful_set_pod(host));

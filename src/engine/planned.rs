@@ -122,7 +122,8 @@ pub(super) fn decide_mutation_and_store_plan(policies: &Policies, review: Review
     }
     // Under `enforce`, a plan that arrives with a new workload is not kept, because the plan's annotations may
     // contradict each other.
-    let is_enforced = review.policy(policies).is_some_and(|policy| policies.mode(policy) == Mode::Enforce);
+    let is_enforced =
+        review.policy(policies).is_some_and(|policy| policies.effective_mode_of_policy(policy) == Mode::Enforce);
     let may_stay_unchanged =
         review.needs_lookups_to_detect_redis() || (before.is_none() && !(is_enforced && has_plan(sent)));
     let mut verdict = review.decide(policies);

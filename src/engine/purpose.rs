@@ -10,7 +10,7 @@ use crate::workload::Workload;
 
 /// Returns the declared purpose, or else the inferred purpose; `None` for a workload that runs only Sentinels.
 pub(super) fn find_purpose(policies: &Policies, policy: &Policy, scene: &Scene) -> Option<KnownPurpose> {
-    if scene.workload().servers().next().is_none() && !scene.workload().runs_dragonfly_and_no_redis() {
+    if scene.workload().servers().next().is_none() && !scene.workload().is_dragonfly() {
         return None;
     }
     // `check` simulates admission, and must not use evidence from the repository that the webhook would lack.

@@ -54,7 +54,7 @@ impl Outcome {
     ) -> Vec<String> {
         let withheld = std::mem::take(&mut self.withheld);
         if withheld.is_empty()
-            || policies.mode(policy) != Mode::Enforce
+            || policies.effective_mode_of_policy(policy) != Mode::Enforce
             || reason_kind_is_never_patched(&ObjectRef::of(old)).is_some()
             || is_kruise_in_place_update(old, &self.stored)
         {

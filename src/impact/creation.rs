@@ -41,7 +41,7 @@ fn compute_added_memory_requests(
     findings: &[DetailedFinding],
 ) -> RequestedMemory {
     let is_excluded = WebhookNamespaceSelectors::default()
-        .explain_namespace_exclusion(policies, &workload.name().namespace)
+        .explain_why_webhook_skips_namespace(policies, &workload.name().namespace)
         .is_some();
     if is_excluded || !workload.is_plain_or_first_component() {
         return RequestedMemory::default();

@@ -197,7 +197,7 @@ impl NamespacePods<'_> {
 impl MemoryQuota {
     /// Reads a `ResourceQuota` and computes its remainder; `None` if it does not limit memory requests.
     fn from_resource_quota(quota: &Value, pods: &NamespacePods, manifests: &ManifestSet) -> Option<Self> {
-        let ResourceQuota { name, scopes, bounds } = ResourceQuota::from_object(quota)?;
+        let ResourceQuota { name, scopes, bounds } = ResourceQuota::from_object_if_it_limits_memory(quota)?;
         let bound = bounds.into_iter().find(|bound| bound.counted == RequestsOrLimits::Requests)?;
         if bound.used.is_none() && manifests.is_from_cluster() {
             // Not all of a cluster's Pods have been read, so the usage can't be computed without the quota's status.
@@ -234,7 +234,7 @@ impl QuotaRemainder {
 impl RequestedMemory {
     /// Returns the memory that these Pods request; zero if they are outside the quota scopes.
     fn of_pods_in_quota_scopes(pods: &WorkloadPods, scopes: &QuotaScopes) -> Self {
-        if !scopes.match_pods_ignoring_unknown_default_priority(pods) {
+        if !scopes.match_pods_assuming_no_default_priority_if_unknown(pods) {
             return Self::default();
         }
         let bytes = saturate_to_i64(

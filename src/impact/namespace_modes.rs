@@ -26,8 +26,9 @@ impl NamespaceMode {
     ) -> Vec<Self> {
         let mut namespaces = Vec::with_capacity(denied_by_namespace.len());
         for (namespace, denied) in denied_by_namespace {
-            let cap =
-                installed.and_then(|installed| installed.mode_for_namespace(policies.labels_of_namespace(&namespace)));
+            let cap = installed.and_then(|installed| {
+                installed.mode_for_namespace_unless_labels_needed(policies.labels_of_namespace(&namespace))
+            });
             let mode = cap.map(|cap| cap.min(policies.of(&Target::namespace(&namespace)).mode));
             namespaces.push(Self { namespace, mode, denied });
         }

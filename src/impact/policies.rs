@@ -37,7 +37,7 @@ impl NamedPolicies {
         let surroundings = workload.inventory_without_operator_objects();
         let namespace = &workload.name().namespace;
         match self.policies.as_ref().filter(|policies| {
-            WebhookNamespaceSelectors::default().explain_namespace_exclusion(policies, namespace).is_none()
+            WebhookNamespaceSelectors::default().explain_why_webhook_skips_namespace(policies, namespace).is_none()
         }) {
             Some(policies) if old_object.is_none() => {
                 simulate_admission(policies, object, None, &FirstCreateInventory::new(surroundings, object))

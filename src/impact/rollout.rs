@@ -56,7 +56,7 @@ fn simulate_recreation_if_webhook_is_called(
     cache: &WorkloadCache,
 ) -> Option<CreationOutcome> {
     if !workload.is_plain_or_first_component()
-        || namespace_selectors.explain_namespace_exclusion(policies, &workload.name().namespace).is_some()
+        || namespace_selectors.explain_why_webhook_skips_namespace(policies, &workload.name().namespace).is_some()
     {
         return None;
     }
@@ -83,7 +83,7 @@ fn simulate_next_rollout(
     }
     let stored = workload.written_object();
     let restarted = Arc::new(with_pod_restart_change(stored)?);
-    if namespace_selectors.explain_namespace_exclusion(policies, &workload.name().namespace).is_some() {
+    if namespace_selectors.explain_why_webhook_skips_namespace(policies, &workload.name().namespace).is_some() {
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
         return Some(SimulatedRollout {
             outcome,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::fields::{array_at, strings_at, text_at};
-use super::hosts::{ServiceHost, find_hosts_in_line};
+use super::hosts::{ServiceHost, find_possible_service_hosts_in_config_line};
 use super::inventory::Inventory;
 use super::json;
 use super::kinds::Kind;
@@ -151,7 +151,7 @@ impl NamedClient {
         let name = ObjectRef::of(object);
         let client = match object.get(SUMMARY_FIELD) {
             Some(summary) => ClientFacts::deserialize(summary).unwrap_or_default(),
-            None => ClientFacts::from_workload(&name, object),
+            None => ClientFacts::from_workload_unless_suspended_or_helm_test(&name, object),
         };
         Self { name, client }
     }
@@ -181,7 +181,7 @@ impl ClientFacts {
 
     /// Reads the client facts from the Helm values in a Flux or Argo CD object, keeping only the Redis hosts that are
     /// used as a queue or a store. The values are used because the chart may not be available.
-    pub(crate) fn from_helm_release(release: &Value) -> Self {
+    pub(crate) fn from_helm_release_keeping_queue_and_store_hosts(release: &Value) -> Self {
         let spec = json::at(release, "/spec/template/spec").unwrap_or(&release["spec"]);
         let namespaces = [
             text_at(spec, "/targetNamespace"),
@@ -242,7 +242,7 @@ impl ClientFacts {
         }
     }
 
-    pub(crate) fn from_workload(name: &ObjectRef, object: &Value) -> Self {
+    pub(crate) fn from_workload_unless_suspended_or_helm_test(name: &ObjectRef, object: &Value) -> Self {
         let mut client = Self::default();
         let template = match Kind::of(name) {
             Some(kind) if *kind == Kind::CRON_JOB => "/spec/jobTemplate/spec/template",
@@ -256,8 +256,9 @@ impl ClientFacts {
         client.is_idle = object["spec"]["replicas"] == 0;
         client.lacks_password =
             json::at(object, template).is_some_and(|template| !may_get_redis_credentials_from_secret(template));
-        let runs_redis =
-            array_at(pod, "/containers").iter().any(|container| is_redis_image(text_at(container, "/image")));
+        let runs_redis = array_at(pod, "/containers")
+            .iter()
+            .any(|container| is_redis_valkey_or_keydb_image(text_at(container, "/image")));
         if !runs_redis && let Some(template) = json::at(object, template) {
             client.proxy = Proxy::detect_in_workload(object, template).map(Box::new);
         }
@@ -266,7 +267,7 @@ impl ClientFacts {
                 let is_known_application = field == "containers"
                     && client.signs.try_add_evidence_from_container(
                         text_at(container, "/image"),
-                        &lowercase_command_line(container),
+                        &join_command_and_args_in_lowercase(container),
                     );
                 let role = match guess_client_role(container) {
                     ClientRole::Backup => ClientRole::Backup,
@@ -361,7 +362,7 @@ impl ClientFacts {
             return;
         }
         if let Some(proxy) = &mut self.proxy {
-            proxy.add_upstreams_from_line(text, origin.namespace);
+            proxy.add_upstream_hosts_from_config_line(text, origin.namespace);
         }
         let usage = self.signs.add_setting_evidence_and_return_name_hint(&lower);
         let (key, value) = lower.split_once(['=', ':']).unwrap_or_default();
@@ -373,7 +374,7 @@ impl ClientFacts {
             self.ports.push(port);
         }
         let is_for_reads = key.split(|letter: char| !letter.is_alphanumeric()).any(|word| READ_WORDS.contains(&word));
-        for host in find_hosts_in_line(text, origin.namespace) {
+        for host in find_possible_service_hosts_in_config_line(text, origin.namespace) {
             let (config_map, at) = (origin.config_map.map(str::to_owned), at.as_str().to_owned());
             self.mentions.push(HostMention {
                 host,
@@ -399,7 +400,7 @@ struct ClientConfigSource<'a> {
 /// Guesses from a container's image and command why it connects to Redis.
 pub(crate) fn guess_client_role(container: &Value) -> ClientRole {
     let image = text_at(container, "/image");
-    let command = lowercase_command_line(container);
+    let command = join_command_and_args_in_lowercase(container);
     let name = text_at(container, "/name");
     // The word `exporter` alone doesn't identify a Redis metrics exporter, since an application may be called
     // `invoice-exporter`. So the image must also name Redis, or an option of redis_exporter must be set.
@@ -413,7 +414,7 @@ pub(crate) fn guess_client_role(container: &Value) -> ClientRole {
         || BACKUP_WORDS.iter().any(|word| command.contains(word) || image.contains(word) || name.contains(word))
     {
         ClientRole::Backup
-    } else if is_redis_image(image) || TOOL_WORDS.iter().any(|word| image.contains(word)) {
+    } else if is_redis_valkey_or_keydb_image(image) || TOOL_WORDS.iter().any(|word| image.contains(word)) {
         ClientRole::Tool
     } else {
         ClientRole::Application
@@ -427,16 +428,16 @@ fn is_helm_test_hook(object: &Value) -> bool {
 }
 
 fn runs_bgsave_without_copying_rdb_file(container: &Value) -> bool {
-    let command = lowercase_command_line(container);
+    let command = join_command_and_args_in_lowercase(container);
     command.contains("bgsave") && !COPY_WORDS.iter().any(|word| command.contains(word))
 }
 
 /// Returns a container's command and arguments as one line, in lower case.
-pub(crate) fn lowercase_command_line(container: &Value) -> String {
+pub(crate) fn join_command_and_args_in_lowercase(container: &Value) -> String {
     [strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" ").to_ascii_lowercase()
 }
 
-fn is_redis_image(image: &str) -> bool {
+fn is_redis_valkey_or_keydb_image(image: &str) -> bool {
     let name = image.rsplit('/').next().unwrap_or_default().split([':', '@']).next().unwrap_or_default();
     ["redis", "valkey", "keydb"].contains(&name.trim_end_matches("-cluster").trim_end_matches("-sentinel"))
 }

@@ -24,7 +24,7 @@ pub(crate) fn find_deployment_of_argo_rollout(object: &Value) -> Option<ObjectRe
 
 /// Returns the Argo Rollout whose `workloadRef` names this Deployment; `None` if there is none, or if the Deployment is
 /// not scaled to zero.
-pub(crate) fn find_argo_rollout_of_scaled_down_deployment<'a>(
+pub(crate) fn find_argo_rollout_of_deployment_scaled_to_zero<'a>(
     workload: &Value,
     inventory: &'a dyn Inventory,
 ) -> Option<&'a Value> {

@@ -76,7 +76,7 @@ const STORAGE_METADATA_FIELDS: [&str; 6] =
 /// Returns an object without its defaults, empty fields, status and namespace, and with each quantity normalized. Lists
 /// keep their positions, so a pointer into the result is also valid for the original object.
 pub(crate) fn strip_defaults_and_normalize_for_comparison(object: &Value) -> Value {
-    let mut normalized = strip_defaults_from_field("", object);
+    let mut normalized = strip_defaults_and_empty_fields_recursively("", object);
     if object["kind"] == "Pod"
         && let Some(spec) = normalized.get_mut("spec").and_then(Value::as_object_mut)
     {
@@ -100,16 +100,18 @@ fn drop_pod_only_defaults(spec: &mut Map<String, Value>) {
 
 /// Returns a copy of `value`, the value of the field `field_name`, without the API server's defaults and without empty
 /// fields. Each item of a list, such as `ports`, gets the defaults listed for the list's name.
-fn strip_defaults_from_field(field_name: &str, value: &Value) -> Value {
+fn strip_defaults_and_empty_fields_recursively(field_name: &str, value: &Value) -> Value {
     match value {
-        Value::Array(items) => items.iter().map(|item| strip_defaults_from_field(field_name, item)).collect(),
+        Value::Array(items) => {
+            items.iter().map(|item| strip_defaults_and_empty_fields_recursively(field_name, item)).collect()
+        }
         Value::Object(fields) if !USER_KEYED_MAPS.contains(&field_name) => {
             let mut kept = Map::new();
             for (key, field) in fields {
                 let field = match field_name {
                     "limits" | "requests" => normalize_quantity(field),
-                    "updateStrategy" => strip_defaults_from_field(ROLLING_UPDATE_OF_SET, field),
-                    _ => strip_defaults_from_field(key, field),
+                    "updateStrategy" => strip_defaults_and_empty_fields_recursively(ROLLING_UPDATE_OF_SET, field),
+                    _ => strip_defaults_and_empty_fields_recursively(key, field),
                 };
                 if !is_null_or_empty_like_absent_field(key, &field)
                     && !is_field_default_or_ignored_in_comparison(field_name, key, value)

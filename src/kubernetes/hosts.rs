@@ -19,7 +19,7 @@ pub(crate) struct ServiceHost {
 
 /// Returns the Services and Pods that a line of a client's configuration may name as hosts. A host name without a
 /// namespace is resolved in `default_namespace`.
-pub(crate) fn find_hosts_in_line(line: &str, default_namespace: &str) -> Vec<ServiceHost> {
+pub(crate) fn find_possible_service_hosts_in_config_line(line: &str, default_namespace: &str) -> Vec<ServiceHost> {
     let line = line.to_ascii_lowercase();
     let names_hosts = HOST_WORDS.iter().any(|word| line.contains(word));
     let mut hosts = Vec::new();
@@ -49,7 +49,7 @@ pub(crate) fn find_hosts_in_line(line: &str, default_namespace: &str) -> Vec<Ser
 
 /// Returns the hosts in a line of a proxy's configuration. Proxies embed `HOST:PORT` in tokens such as `TCP:cache:6379`
 /// and `cache:6379:1`.
-pub(super) fn find_proxy_upstreams(line: &str, default_namespace: &str) -> Vec<ServiceHost> {
+pub(super) fn find_upstream_hosts_in_proxy_config_line(line: &str, default_namespace: &str) -> Vec<ServiceHost> {
     let mut hosts = Vec::new();
     for word in line.split_whitespace() {
         let without_password = word.rsplit('@').next().unwrap_or_default();
@@ -66,7 +66,11 @@ pub(super) fn find_proxy_upstreams(line: &str, default_namespace: &str) -> Vec<S
     }
     // Host names without a port are searched only if the line has no `HOST:PORT`. In a proxy's `server redis1
     // cache:6379`, for example, the bare name `redis1` is just an alias.
-    if hosts.is_empty() { find_hosts_in_line(&line.replace(['{', '}'], " "), default_namespace) } else { hosts }
+    if hosts.is_empty() {
+        find_possible_service_hosts_in_config_line(&line.replace(['{', '}'], " "), default_namespace)
+    } else {
+        hosts
+    }
 }
 
 /// Adds each interpretation of a DNS name: `a.b` is a Service in namespace `b`, or a Pod behind Service `b`.
@@ -108,7 +112,7 @@ mod tests {
     use super::*;
 
     fn list_hosts(line: &str) -> Vec<String> {
-        let hosts = find_hosts_in_line(line, "shop").into_iter();
+        let hosts = find_possible_service_hosts_in_config_line(line, "shop").into_iter();
         hosts.map(|host| format!("{}/{}/{}", host.namespace, host.service, host.pod.unwrap_or_default())).collect()
     }
 
@@ -133,7 +137,7 @@ mod tests {
             "--to=redis://me:1234@cache:6379",
         ] {
             let services: Vec<String> =
-                find_proxy_upstreams(line, "shop").into_iter().map(|host| host.service).collect();
+                find_upstream_hosts_in_proxy_config_line(line, "shop").into_iter().map(|host| host.service).collect();
             assert_eq!(services, ["cache"], "{line}");
         }
     }
@@ -146,7 +150,10 @@ mod tests {
             "-h cache -a hunter2",
             "url=redis://cache?password=hunter2",
         ] {
-            assert!(!format!("{:?}", find_hosts_in_line(line, "shop")).contains("hunter2"), "{line}");
+            assert!(
+                !format!("{:?}", find_possible_service_hosts_in_config_line(line, "shop")).contains("hunter2"),
+                "{line}"
+            );
         }
     }
 }

@@ -6,7 +6,10 @@ use serde_json::{Value, json};
 use super::defaults::strip_defaults_and_normalize_for_comparison;
 use super::differences::list_differing_fields;
 use super::fields::{array_at, scalar_to_string, text_at};
-use super::invalid::{FieldConflict, forbids_rolling_update, list_field_conflicts, update_strategy_pointer};
+use super::invalid::{
+    FieldConflict, is_recreate_or_on_delete_strategy, list_field_conflicts_that_api_server_rejects,
+    update_strategy_pointer,
+};
 use super::json;
 use super::object::Pointer;
 use super::quantity::Quantity;
@@ -55,10 +58,10 @@ pub(crate) fn list_changes_api_server_would_reject(old: &Value, new: &Value) -> 
     if old["kind"] == "Secret" {
         return Vec::from_iter(find_refused_secret_change(old, new));
     }
-    let mut refused = list_immutable_changes(old, new);
+    let mut refused = list_refused_changes_to_immutable_fields(old, new);
     refused.extend(find_conflict_with_default_rolling_update(old, new));
-    let old_contradictions = list_field_conflicts(old);
-    for contradiction in list_field_conflicts(new) {
+    let old_contradictions = list_field_conflicts_that_api_server_rejects(old);
+    for contradiction in list_field_conflicts_that_api_server_rejects(new) {
         if !old_contradictions.contains(&contradiction) {
             refused.push(RefusedChange::new(
                 contradiction.json_pointer_to_rejected_field(),
@@ -69,11 +72,11 @@ pub(crate) fn list_changes_api_server_would_reject(old: &Value, new: &Value) -> 
     refused
 }
 
-fn list_immutable_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
+fn list_refused_changes_to_immutable_fields(old: &Value, new: &Value) -> Vec<RefusedChange> {
     let mut refused = Vec::new();
-    let normal_old = normalize_for_comparison(old);
-    let normal_new = normalize_for_comparison(new);
-    for field in list_immutable_fields(old) {
+    let normal_old = normalize_as_api_server_does_before_comparing(old);
+    let normal_new = normalize_as_api_server_does_before_comparing(new);
+    for field in list_pointers_to_immutable_fields(old) {
         let old_value = normal_old.pointer(field).unwrap_or(&Value::Null);
         let new_value = normal_new.pointer(field).unwrap_or(&Value::Null);
         let differences = list_differing_fields(old_value, new_value);
@@ -93,7 +96,7 @@ fn list_immutable_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
 
 /// Normalizes an object as the API server does before it compares an immutable field. Defaults and empty fields are
 /// dropped, except a claim template's namespace and empty selector.
-fn normalize_for_comparison(object: &Value) -> Value {
+fn normalize_as_api_server_does_before_comparing(object: &Value) -> Value {
     let mut normal = strip_defaults_and_normalize_for_comparison(object);
     default_selector_to_pod_labels(&mut normal);
     let templates = normal.pointer_mut(CLAIM_TEMPLATES).and_then(Value::as_array_mut).into_iter().flatten();
@@ -137,7 +140,7 @@ fn find_conflict_with_default_rolling_update(old: &Value, new: &Value) -> Option
         _ => false,
     };
     let is_written = [old_strategy, new_strategy].iter().any(|strategy| strategy["rollingUpdate"].is_object());
-    if !has_default || is_written || !forbids_rolling_update(new_strategy) {
+    if !has_default || is_written || !is_recreate_or_on_delete_strategy(new_strategy) {
         return None;
     }
     // Only a server-side apply keeps the default `rollingUpdate` in these cases: a client-side apply replaces a
@@ -148,7 +151,7 @@ fn find_conflict_with_default_rolling_update(old: &Value, new: &Value) -> Option
     Some(RefusedChange::new(field, RefusalCause::StoredDefault))
 }
 
-fn list_immutable_fields(object: &Value) -> &'static [&'static str] {
+fn list_pointers_to_immutable_fields(object: &Value) -> &'static [&'static str] {
     match (text_at(object, "/apiVersion"), text_at(object, "/kind")) {
         ("apps/v1", "StatefulSet") => &[SELECTOR, "/spec/serviceName", "/spec/podManagementPolicy", CLAIM_TEMPLATES],
         ("apps/v1", "Deployment" | "DaemonSet" | "ReplicaSet") => &[SELECTOR],
@@ -176,7 +179,7 @@ fn list_immutable_fields(object: &Value) -> &'static [&'static str] {
 fn is_permitted_change_to_immutable_field(field_pointer: &str, changed_at: &Pointer, old: &Value, new: &Value) -> bool {
     let types = [old, new].map(|service| text_at(service, "/spec/type"));
     match field_pointer {
-        CLAIM_SIZE => claim_storage_request(new) >= claim_storage_request(old),
+        CLAIM_SIZE => read_claim_storage_request(new) >= read_claim_storage_request(old),
         "/spec/clusterIP" if types.contains(&"ExternalName") => true,
         // An update may omit `clusterIP`, since the API server keeps the stored value. But a headless Service then
         // stays headless, and so can't change to a type other than `ClusterIP`.
@@ -226,7 +229,7 @@ fn is_permitted_pod_spec_change(changed_at: &Pointer, old: &Value, new: &Value) 
     }
 }
 
-fn claim_storage_request(claim: &Value) -> Option<Quantity> {
+fn read_claim_storage_request(claim: &Value) -> Option<Quantity> {
     Quantity::parse(&scalar_to_string(json::at(claim, CLAIM_SIZE)?)).ok()
 }
 

@@ -30,7 +30,7 @@ impl FieldConflict {
     }
 }
 
-pub(super) fn list_field_conflicts(object: &Value) -> Vec<FieldConflict> {
+pub(super) fn list_field_conflicts_that_api_server_rejects(object: &Value) -> Vec<FieldConflict> {
     match (text_at(object, "/apiVersion"), text_at(object, "/kind")) {
         ("apps/v1", _) => list_workload_field_conflicts(object),
         ("v1", "Service") => list_service_field_conflicts(object),
@@ -47,7 +47,7 @@ pub(super) fn update_strategy_pointer(object: &Value) -> Option<&'static str> {
     }
 }
 
-pub(super) fn forbids_rolling_update(strategy: &Value) -> bool {
+pub(super) fn is_recreate_or_on_delete_strategy(strategy: &Value) -> bool {
     matches!(text_at(strategy, "/type"), "Recreate" | "OnDelete")
 }
 
@@ -61,7 +61,7 @@ fn list_workload_field_conflicts(workload: &Value) -> Vec<FieldConflict> {
     }
     if let Some(field) = update_strategy_pointer(workload)
         && let Some(strategy) = workload.pointer(field)
-        && forbids_rolling_update(strategy)
+        && is_recreate_or_on_delete_strategy(strategy)
         && strategy["rollingUpdate"].is_object()
     {
         contradictions.push(FieldConflict::RollingUpdateForbiddenByType(field));

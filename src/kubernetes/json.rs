@@ -19,7 +19,7 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
     while !rest.is_empty() {
         // `strip_prefix` is avoided here, because it calls `memcmp` in the build that `cargo install` makes.
         let ("/", tail) = rest.split_at_checked(1)? else { return None };
-        let (end, escaped) = measure_first_key_and_detect_escape(tail);
+        let (end, escaped) = first_key_length_and_whether_it_has_escape(tail);
         let (key, next) = tail.split_at_checked(end)?;
         current = match current {
             Value::Object(map) if escaped => get(map, &unescape_pointer_key(key))?,
@@ -33,7 +33,7 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
 }
 
 /// Returns the length of a JSON pointer's first key, and true if that key contains a `~` escape.
-fn measure_first_key_and_detect_escape(pointer: &str) -> (usize, bool) {
+fn first_key_length_and_whether_it_has_escape(pointer: &str) -> (usize, bool) {
     let mut escaped = false;
     let mut rest = pointer.as_bytes();
     while let [byte, tail @ ..] = rest

@@ -96,8 +96,13 @@ static KINDS: &[Kind] = &[
     Kind::new("valkey.io/v1alpha1", "ValkeyCluster", "valkeyclusters", KindRole::Workload),
     Kind::new("dragonflydb.io/v1alpha1", "Dragonfly", "dragonflies", KindRole::Workload),
     Kind::ROLLOUT,
-    Kind::new_custom_workload("apps.kruise.io/v1beta1", "StatefulSet", "statefulsets", "asts"),
-    Kind::new_custom_workload("apps.kruise.io/v1alpha1", "CloneSet", "clonesets", "clone"),
+    Kind::new_third_party_workload_kind_with_pod_template(
+        "apps.kruise.io/v1beta1",
+        "StatefulSet",
+        "statefulsets",
+        "asts",
+    ),
+    Kind::new_third_party_workload_kind_with_pod_template("apps.kruise.io/v1alpha1", "CloneSet", "clonesets", "clone"),
     Kind::DEPLOYMENT_CONFIG,
     Kind::new("apps/v1", "ControllerRevision", "controllerrevisions", KindRole::Revision),
     Kind { short: "cm", ..Kind::new("v1", "ConfigMap", "configmaps", KindRole::Configuration) },
@@ -131,11 +136,16 @@ impl std::hash::Hash for Kind {
 
 impl Kind {
     /// The kind `Rollout` of Argo Rollouts, which creates ReplicaSets as a Deployment does.
-    pub(crate) const ROLLOUT: Self = Self::new_custom_workload("argoproj.io/v1alpha1", "Rollout", "rollouts", "ro");
+    pub(crate) const ROLLOUT: Self =
+        Self::new_third_party_workload_kind_with_pod_template("argoproj.io/v1alpha1", "Rollout", "rollouts", "ro");
 
     /// OpenShift's `DeploymentConfig`, which makes `ReplicationControllers`.
-    pub(crate) const DEPLOYMENT_CONFIG: Self =
-        Self::new_custom_workload("apps.openshift.io/v1", "DeploymentConfig", "deploymentconfigs", "dc");
+    pub(crate) const DEPLOYMENT_CONFIG: Self = Self::new_third_party_workload_kind_with_pod_template(
+        "apps.openshift.io/v1",
+        "DeploymentConfig",
+        "deploymentconfigs",
+        "dc",
+    );
 
     /// `LimitRange`, which gives containers their default limits.
     pub const LIMIT_RANGE: Self =
@@ -272,7 +282,7 @@ impl Kind {
     }
 
     /// Creates a workload kind that has a Pod template and exists only in some clusters, such as Argo's `Rollout`.
-    const fn new_custom_workload(
+    const fn new_third_party_workload_kind_with_pod_template(
         api_version: &'static str,
         name: &'static str,
         plural: &'static str,
@@ -337,8 +347,9 @@ impl Kind {
     pub fn named(text: &str) -> Option<&'static Self> {
         let text = text.to_ascii_lowercase();
         let (name, group) = text.split_once('.').map_or((text.as_str(), None), |(name, group)| (name, Some(group)));
-        Self::kinds_that_can_have_findings()
-            .find(|kind| kind.has_name_or_alias(name) && group.is_none_or(|group| group == kind.group()))
+        Self::kinds_that_can_have_findings().find(|kind| {
+            kind.matches_name_plural_or_short_name(name) && group.is_none_or(|group| group == kind.group())
+        })
     }
 
     /// Finds the workload kind for a name that a user typed, and prefers a kind in the group of `api_version`.
@@ -355,7 +366,7 @@ impl Kind {
         KINDS.iter().find(|kind| kind.name == self.name).is_some_and(|first| first != self)
     }
 
-    fn has_name_or_alias(&self, name: &str) -> bool {
+    fn matches_name_plural_or_short_name(&self, name: &str) -> bool {
         !name.is_empty() && (name == self.short || name == self.plural || name.eq_ignore_ascii_case(self.name))
     }
 

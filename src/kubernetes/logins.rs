@@ -23,8 +23,8 @@ pub(super) fn may_contain_redis_credentials(lowercase_line: &str) -> bool {
     let has_user =
         lowercase_line.split("://").skip(1).any(|rest| rest.contains('@')) || lowercase_line.contains("password=");
     let names_login = LOGIN_WORDS.iter().any(|word| name.contains(word)) || name.contains(" -a ");
-    (has_user && !names_other_system_and_not_redis(lowercase_line))
-        || (names_login && !names_other_system_and_not_redis(name))
+    (has_user && !is_setting_for_system_other_than_redis(lowercase_line))
+        || (names_login && !is_setting_for_system_other_than_redis(name))
 }
 
 /// Returns true if a Pod uses a Secret, or has one injected, that may contain Redis credentials.
@@ -34,7 +34,7 @@ pub(super) fn may_get_redis_credentials_from_secret(pod_template: &Value) -> boo
     for container in containers {
         let mut secrets =
             array_at(container, "/env").iter().filter(|entry| entry["valueFrom"]["secretKeyRef"].is_object());
-        if secrets.any(|entry| !names_other_system_and_not_redis(&text_at(entry, "/name").to_ascii_lowercase()))
+        if secrets.any(|entry| !is_setting_for_system_other_than_redis(&text_at(entry, "/name").to_ascii_lowercase()))
             || array_at(container, "/envFrom").iter().any(|source| source["secretRef"].is_object())
         {
             return true;
@@ -46,7 +46,7 @@ pub(super) fn may_get_redis_credentials_from_secret(pod_template: &Value) -> boo
         || annotations.any(|(key, _)| key.contains("vault") || key.contains("secret"))
 }
 
-fn names_other_system_and_not_redis(setting: &str) -> bool {
+fn is_setting_for_system_other_than_redis(setting: &str) -> bool {
     OTHER_SYSTEMS.split(' ').any(|word| setting.contains(word))
         && !REDIS_WORDS.iter().any(|word| setting.contains(word))
 }

@@ -70,7 +70,7 @@ impl Lookup {
             }
             Self::All(kind, namespace) => is_of_kind(name, kind) && name.namespace == *namespace,
             Self::Pods(namespace, labels) => {
-                name.kind == "Pod" && name.namespace == *namespace && has_labels(object, labels)
+                name.kind == "Pod" && name.namespace == *namespace && has_all_labels(object, labels)
             }
         }
     }
@@ -90,7 +90,7 @@ fn is_of_kind(object_ref: &ObjectRef, kind: &Kind) -> bool {
     object_ref.kind == kind.name && object_ref.group() == kind.group()
 }
 
-fn has_labels(object: &Value, labels: &[(String, String)]) -> bool {
+fn has_all_labels(object: &Value, labels: &[(String, String)]) -> bool {
     let actual = json::at(object, "/metadata/labels");
     labels.iter().all(|(key, value)| actual.and_then(|actual| actual.get(key)?.as_str()) == Some(value))
 }

@@ -39,10 +39,10 @@ mod tree_size;
 
 pub(crate) use self::clients::{
     ClientFacts, ClientIndex, ClientRole, HostMention, NamedClient, format_namespace_slash_service_key,
-    guess_client_role, index_clients_by_service, lowercase_command_line,
+    guess_client_role, index_clients_by_service, join_command_and_args_in_lowercase,
 };
 pub(crate) use self::custom_workloads::{
-    find_argo_rollout_of_scaled_down_deployment, find_deployment_of_argo_rollout, is_kruise_in_place_update,
+    find_argo_rollout_of_deployment_scaled_to_zero, find_deployment_of_argo_rollout, is_kruise_in_place_update,
 };
 pub(crate) use self::defaults::strip_defaults_and_normalize_for_comparison;
 pub(crate) use self::differences::list_differing_fields;
@@ -50,7 +50,7 @@ pub(crate) use self::fields::{
     array_at, is_being_deleted, is_exposed_outside_cluster, iter_strings_at, json_member, scalar_to_string,
     string_in_map, strings_at, text_at,
 };
-pub(crate) use self::hosts::find_hosts_in_line;
+pub(crate) use self::hosts::find_possible_service_hosts_in_config_line;
 pub(crate) use self::immutable::{CLAIM_SIZE, RefusalCause, RefusedChange, list_changes_api_server_would_reject};
 pub(crate) use self::invalid::FieldConflict;
 pub use self::inventory::{Inventory, Seen};
@@ -69,8 +69,10 @@ pub(crate) use self::owner::{
     find_controller_owner, has_name_generated_by_workload, is_api_version_of_custom_resource,
     is_controlled_by_deployment_or_custom_resource, list_possible_owning_workloads,
 };
-pub(crate) use self::parse::{deserialize_object, parse_json_without_managed_fields};
-pub(crate) use self::printable::{is_unprintable, quote_for_shell, to_printable_line, to_printable_lines};
+pub(crate) use self::parse::{deserialize_object_without_managed_fields, parse_json_without_managed_fields};
+pub(crate) use self::printable::{
+    is_control_or_line_break_or_bidi_char, quote_for_shell, to_printable_line, to_printable_text_keeping_line_feeds,
+};
 pub(crate) use self::proxied_clients::{ProxiedClient, find_queue_and_store_clients_behind_proxies};
 pub use self::quantity::Quantity;
 pub(crate) use self::recorder::{LookupRecorder, RecordedLookups};

@@ -16,14 +16,16 @@ const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
 /// Fails if the text is not JSON, or is nested deeper than 128 levels.
 pub(crate) fn parse_json_without_managed_fields(text: &str) -> serde_json::Result<Value> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
-    let tree = deserialize_object(&mut deserializer)?;
+    let tree = deserialize_object_without_managed_fields(&mut deserializer)?;
     deserializer.end()?;
     Ok(tree)
 }
 
 /// Deserializes a Kubernetes object inside a larger document, and drops its `metadata.managedFields`. Use it in place
 /// of `Value::deserialize` for input from tenants.
-pub(crate) fn deserialize_object<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Value, D::Error> {
+pub(crate) fn deserialize_object_without_managed_fields<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Value, D::Error> {
     let mut pending = OpenCollections { members: Vec::with_capacity(64), items: Vec::with_capacity(16) };
     TreeSeed { pending: &mut pending, depth: ObjectPosition::Root }.deserialize(deserializer)
 }

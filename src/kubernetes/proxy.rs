@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::fields::{array_at, iter_strings_at, text_at};
-use super::hosts::{ServiceHost, find_proxy_upstreams};
+use super::hosts::{ServiceHost, find_upstream_hosts_in_proxy_config_line};
 use super::json;
 
 /// Substrings of an image, command or workload name that indicate a proxy.
@@ -42,8 +42,8 @@ impl Proxy {
         Some(Self { pod_labels, ..Self::default() })
     }
 
-    pub(super) fn add_upstreams_from_line(&mut self, line: &str, default_namespace: &str) {
-        self.upstreams.extend(find_proxy_upstreams(line, default_namespace));
+    pub(super) fn add_upstream_hosts_from_config_line(&mut self, line: &str, default_namespace: &str) {
+        self.upstreams.extend(find_upstream_hosts_in_proxy_config_line(line, default_namespace));
     }
 }
 

@@ -105,12 +105,12 @@ fn parse_unit_suffix(suffix: &str) -> Result<UnitScale, BadQuantity> {
         "T" => UnitScale::Decimal(12),
         "P" => UnitScale::Decimal(15),
         "E" => UnitScale::Decimal(18),
-        _ => UnitScale::Decimal(parse_exponent(suffix)?),
+        _ => UnitScale::Decimal(parse_exponent_of_e_notation_suffix(suffix)?),
     })
 }
 
 /// Parses the exponent from a suffix such as `e3` or `E-9`.
-fn parse_exponent(suffix: &str) -> Result<i32, BadQuantity> {
+fn parse_exponent_of_e_notation_suffix(suffix: &str) -> Result<i32, BadQuantity> {
     let number = suffix.strip_prefix(['e', 'E']).ok_or(BadQuantity)?;
     let digits = number.strip_prefix(['+', '-']).unwrap_or(number);
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -140,7 +140,7 @@ impl UnitScale {
                 let denominator = 10i128.pow(u32::try_from(kept.len()).unwrap_or(0));
                 units.saturating_add(multiply_fraction_into_billionths_rounding_up(numerator, factor, denominator))
             }
-            Self::Decimal(power) => multiply_by_power_of_ten(
+            Self::Decimal(power) => multiply_digits_by_power_of_ten_rounding_up(
                 &format!("{whole_digits}{fraction_digits}"),
                 i64::from(power) + 9 - count_fraction_digits(fraction_digits),
             ),
@@ -179,7 +179,7 @@ fn multiply_fraction_into_billionths_rounding_up(numerator: i128, factor: i128, 
 }
 
 /// Returns `digits * 10^power`, rounded up and saturating on overflow.
-fn multiply_by_power_of_ten(digits: &str, power: i64) -> i128 {
+fn multiply_digits_by_power_of_ten_rounding_up(digits: &str, power: i64) -> i128 {
     let digits = digits.trim_start_matches('0');
     if digits.is_empty() {
         return 0;
@@ -260,7 +260,7 @@ mod tests {
             }
             let exact = fields.next().unwrap().strip_prefix("dec=").unwrap();
             let quantity = parsed.unwrap_or_else(|_| panic!("{line}"));
-            let expected = multiply_by_power_of_ten(
+            let expected = multiply_digits_by_power_of_ten_rounding_up(
                 exact.replace(['.', '-'], "").as_str(),
                 9 - exact.split_once('.').map_or(0, |(_, part)| count_fraction_digits(part)),
             );

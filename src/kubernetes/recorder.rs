@@ -86,7 +86,7 @@ impl RecordedLookups {
     }
 
     /// Subtracts the estimated size of this recording from `budget_bytes`; `None` if the recording is larger than that.
-    pub(crate) fn subtract_size_from_budget(&self, mut budget_bytes: usize) -> Option<usize> {
+    pub(crate) fn budget_bytes_remaining_if_recording_fits(&self, mut budget_bytes: usize) -> Option<usize> {
         for (lookup, recorded) in &self.0 {
             budget_bytes = budget_bytes.checked_sub(lookup.estimate_memory_bytes())?;
             if let Seen::Found(objects) = &recorded.seen {

@@ -22,7 +22,11 @@ pub(crate) enum SelectorOperator {
 
 impl SelectorOperator {
     /// Returns true if a label meets the requirement; `label_value` is `None` for a label that is not set.
-    pub(crate) fn matches_label(self, label_value: Option<&str>, selector_values: &[impl PartialEq<str>]) -> bool {
+    pub(crate) fn is_satisfied_by_label_value(
+        self,
+        label_value: Option<&str>,
+        selector_values: &[impl PartialEq<str>],
+    ) -> bool {
         let is_listed =
             label_value.is_some_and(|label_value| selector_values.iter().any(|listed| listed == label_value));
         match self {
@@ -46,7 +50,7 @@ pub(crate) fn selector_matches_labels(selector: Option<&Value>, labels: Option<&
     array_at(selector, "/matchExpressions").iter().all(|expression| {
         let value = value_of(text_at(expression, "/key"));
         SelectorOperator::deserialize(&expression["operator"])
-            .is_ok_and(|operator| operator.matches_label(value, array_at(expression, "/values")))
+            .is_ok_and(|operator| operator.is_satisfied_by_label_value(value, array_at(expression, "/values")))
     })
 }
 

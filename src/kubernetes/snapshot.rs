@@ -97,7 +97,7 @@ impl Snapshot {
     }
 
     /// Removes the result of one look-up.
-    pub(crate) fn remove_result(&mut self, lookup: &Lookup) {
+    pub(crate) fn remove_lookup_result(&mut self, lookup: &Lookup) {
         self.seen.remove(lookup);
     }
 

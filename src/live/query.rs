@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::secrets::ContainerLogin;
 use crate::diagnosis::{ContainerCli, DeclaredSetup, ServerEndpoint};
-use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_scaled_down_deployment, text_at};
+use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment_scaled_to_zero, text_at};
 use crate::redis::{has_one_plain_value, has_placeholder};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene};
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
@@ -73,7 +73,7 @@ impl WorkloadQuery {
             declared_setup: Arc::new(DeclaredSetup::from_scene(&scene, inventory)),
             uid: String::new(),
             is_first_component: true,
-            rollout: find_argo_rollout_of_scaled_down_deployment(object, inventory).map(ObjectRef::of),
+            rollout: find_argo_rollout_of_deployment_scaled_to_zero(object, inventory).map(ObjectRef::of),
             expects_pods: workload.replicas.value() != Some(&0),
             containers: workload.redis_containers().map(|container| ContainerQuery::new(&scene, container)).collect(),
             addresses: Vec::new(),
@@ -213,7 +213,7 @@ impl WorkloadAnswers {
     pub(crate) fn add_to_model_unless_dragonfly(self, workload: &mut Workload) {
         // Dragonfly's `INFO` uses the field names of Redis, but its allocator, snapshots and flags differ.
         let is_dragonfly = self.servers.iter().any(|server| server.answers.info.text("dragonfly_version").is_some());
-        if is_dragonfly || workload.runs_dragonfly_and_no_redis() {
+        if is_dragonfly || workload.is_dragonfly() {
             let needs = Needs::thing("a Redis server: the rules on running servers do not hold for Dragonfly");
             return workload.add_unasked(
                 needs.with_custom_reason_for_unknown_fact("the rules on running servers do not hold for Dragonfly"),

@@ -30,7 +30,10 @@ pub(super) async fn poll_info_until_replication_is_healthy_or_timeout(
 ) -> Result<(), QueryError> {
     let began = Instant::now();
     poll_info_briefly_while_sync_has_no_data(session, answers).await?;
-    while answers.has_never_synced() && !answers.has_uptime_under_ten_seconds() && began.elapsed() < MAX_WAIT {
+    while answers.is_replica_that_never_reached_its_master()
+        && !answers.has_uptime_under_ten_seconds()
+        && began.elapsed() < MAX_WAIT
+    {
         sleep(POLL_INTERVAL).await;
         answers.info = parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?);
         poll_info_briefly_while_sync_has_no_data(session, answers).await?;

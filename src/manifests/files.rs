@@ -99,7 +99,7 @@ impl FolderWalk<'_> {
                 self.listing.charts.push(parent_folder(path));
             }
             Ok(_) if self.should_list_separately_as_kustomization(path) => {
-                self.listing.kustomizations.push(path.to_owned())
+                self.listing.kustomizations.push(path.to_owned());
             }
             Ok(_) => self.listing.files.push(path.to_owned()),
             Err(error) => self.listing.errors.push(make_io_error_diagnostic(path, &error)),
@@ -198,7 +198,7 @@ impl FolderWalk<'_> {
                 self.visit_folder(&path, &target.unwrap_or_else(|| canonical_parent.join(entry.file_name())));
             }
             Ok(kind) if kind.is_file() && self.should_list_separately_as_kustomization(&path) => {
-                self.listing.kustomizations.push(path)
+                self.listing.kustomizations.push(path);
             }
             Ok(kind) if kind.is_file() => self.listing.files.push(path),
             Err(error) if is_manifest => self.listing.errors.push(make_io_error_diagnostic(&path, &error)),

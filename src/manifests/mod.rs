@@ -29,6 +29,7 @@ mod parse;
 mod purposes;
 mod read;
 mod read_bounded;
+mod read_result;
 mod render;
 mod repository;
 mod resource;
@@ -57,10 +58,11 @@ pub(crate) use self::locate::locate_places;
 pub(crate) use self::misplaced::report_misplaced_cpu_and_memory_fields;
 pub(crate) use self::parallel::{map_in_parallel, map_in_parallel_batches, read_finished_and_queued_progress_counters};
 pub(crate) use self::purposes::declaration_matches_any_workload;
-pub(crate) use self::read::{Manifests, STDIN};
+pub(crate) use self::read::STDIN;
 pub(crate) use self::read_bounded::{
     read_file_unless_too_large, read_start_of_file, read_stdin_unless_too_large, set_max_file_size,
 };
+pub(crate) use self::read_result::Manifests;
 pub(crate) use self::render::{
     AffectedWorkloads, ChangedFiles, SuggestedSetting, UncheckedRedisInput, UnpairedValues, describe_skipped_folders,
     find_sources_skipping_undeployed_folders, read_new_and_old_project,

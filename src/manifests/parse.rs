@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::document::{DocumentSource, ListItem, ManifestDocument, hash_each_label, upgrade_removed_api_version};
 use super::large_lists::find_list_item_ranges_if_document_is_large;
 use super::parallel::map_in_parallel_batches;
-use super::read::{FILES_AT_ONCE, Manifests, ObjectRetention, RetentionChooser};
+use super::read_result::{FILES_AT_ONCE, Manifests, ObjectRetention, RetentionChooser};
 use super::signs;
 use super::slips::{LocatedTypo, UnlocatedTypos, report_objects_without_separator};
 use super::typos::{self, TypoEffect};
@@ -278,7 +278,7 @@ impl<'a> ManifestFileParser<'a> {
             && facts.has_single_object
             && Kind::of(&name).is_some_and(Kind::has_pod_template_or_is_cron_job)
         {
-            client = Some(Box::new(ClientFacts::from_workload(&name, &object)));
+            client = Some(Box::new(ClientFacts::from_workload_unless_suspended_or_helm_test(&name, &object)));
         }
         let (value, selector) = match keep {
             ObjectRetention::Nothing => return,

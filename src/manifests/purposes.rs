@@ -33,7 +33,9 @@ pub(crate) fn index_redis_clients(repository: &mut RepositoryPurposes, set: &Man
         let client = if RELEASE_KINDS.contains(&document.name.kind.as_str()) {
             NamedClient {
                 name: document.name.clone(),
-                client: ClientFacts::from_helm_release(&document.load_object_without_caching()),
+                client: ClientFacts::from_helm_release_keeping_queue_and_store_hosts(
+                    &document.load_object_without_caching(),
+                ),
             }
         } else {
             read_as_redis_client_with_services_if_proxy(document, set.documents_of_kind("Service"))

@@ -5,18 +5,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use serde_json::Value;
-
-use super::document::{DocumentSource, ManifestDocument};
+use super::document::DocumentSource;
 use super::files;
 use super::large_lists::find_list_item_ranges_if_file_is_large;
 use super::namespaces::infer_missing_namespaces_and_return_notes;
 use super::parallel::{map_in_parallel, run_on_large_stack};
 use super::parse::{parse_lists_item_by_item, parse_manifest_text};
 use super::read_bounded;
+use super::read_result::{FILES_AT_ONCE, Manifests, RetentionChooser};
 use super::signs;
-use super::unjudged::UnjudgedObject;
-use crate::kubernetes::ObjectRef;
 use crate::yaml::{DecodeError, Diagnostic, decode_file, warn_about_invalid_utf8_outside_comments};
 
 /// The file name that stands for standard input in diagnostics and source locations.
@@ -25,47 +22,6 @@ pub(crate) const STDIN: &str = "<stdin>";
 /// The size in bytes up to which a file is read again on demand. The text of a larger file stays in memory, because
 /// rereading the whole file for each object would take too long.
 const MAX_REREAD_SIZE: usize = 64 << 10;
-
-/// The number of files, or items of a List, that are parsed before their results are merged. This bounds memory use.
-pub(super) const FILES_AT_ONCE: usize = 2048;
-
-/// The amount of an object that is kept in memory after its file is read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ObjectRetention {
-    /// The whole parsed object is kept.
-    WholeObject,
-    /// Only the name is kept, and the object is read again on demand.
-    NameOnly,
-    /// The object is only counted.
-    Nothing,
-}
-
-/// A function that decides how much of an object is kept in memory. It gets the object's name, the object, and a flag
-/// that is true if the document mentions Redis.
-pub(crate) type RetentionChooser = fn(&ObjectRef, &Value, bool) -> ObjectRetention;
-
-/// The objects and diagnostics that result from reading manifest files.
-#[derive(Debug, Default)]
-pub(crate) struct Manifests {
-    /// The objects that were kept, in the order of the files.
-    pub(crate) documents: Vec<ManifestDocument>,
-    /// The manifests that could not be read, or that the API server would refuse.
-    pub(crate) diagnostics: Vec<Diagnostic>,
-    /// The number of read errors whose document may define a Redis. These errors come first in the list of diagnostics.
-    pub(crate) unread_redis_count: usize,
-    /// Warnings that never fail a run, such as a duplicate key.
-    pub(crate) notes: Vec<Diagnostic>,
-    /// The parse errors of files that do not look like Kubernetes manifests, and were therefore skipped.
-    pub(crate) skipped: Vec<Diagnostic>,
-    /// The objects that were read but can't be evaluated as they are written.
-    pub(crate) unjudged: Vec<UnjudgedObject>,
-    /// The files without a Kubernetes object.
-    pub(crate) other_files: Vec<PathBuf>,
-    /// The number of Kubernetes objects that were read, including those that were not kept.
-    pub(crate) object_count: usize,
-    /// True if a path that the user named does not exist or can't be read.
-    pub(crate) has_missing_path: bool,
-}
 
 impl Manifests {
     /// Reads manifests from files, folders and standard input (`-`), and keeps every parsed object in memory.
@@ -141,30 +97,6 @@ impl Manifests {
             self.notes.append(&mut self.skipped);
         }
         std::mem::take(&mut self.notes)
-    }
-
-    pub(super) fn append(&mut self, other: Self) {
-        if self.documents.is_empty() && self.documents.capacity() < other.documents.len() {
-            self.documents = other.documents; // A copy would double the memory of a large List.
-        } else {
-            self.documents.extend(other.documents);
-        }
-        for (index, diagnostic) in other.diagnostics.into_iter().enumerate() {
-            self.add_read_error(diagnostic, index < other.unread_redis_count);
-        }
-        self.notes.extend(other.notes);
-        self.skipped.extend(other.skipped);
-        self.unjudged.extend(other.unjudged);
-        self.object_count += other.object_count;
-    }
-
-    pub(super) fn add_read_error(&mut self, diagnostic: Diagnostic, may_hold_redis: bool) {
-        let last = self.diagnostics.len();
-        self.diagnostics.push(diagnostic);
-        if may_hold_redis {
-            self.diagnostics.swap(self.unread_redis_count, last);
-            self.unread_redis_count += 1;
-        }
     }
 
     /// Creates the result for a file that can't be read. Its content is unknown, so it counts as possibly defining a
@@ -261,6 +193,7 @@ fn parse_in_memory_text(file_name: &str, text: String, choose_retention: Option<
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::manifests::read_result::ObjectRetention;
     use crate::yaml;
 
     /// Returns the number of passes that the parser makes over `text`, and the number of objects found.

@@ -23,8 +23,8 @@ pub(crate) fn add_namespaces_purposes_and_clients_to_policies<'a>(
         RepositoryPurposes { declarations: declared_purposes.to_vec(), ..RepositoryPurposes::default() };
     let mut namespaces = BTreeMap::new();
     let mut mistakes = Vec::new();
-    let infers_purposes =
-        policies.any_policy(|policy| ruleset::should_infer_and_respect_server_purpose(policy.ruleset));
+    let infers_purposes = policies
+        .any_policy_or_fallback_satisfies(|policy| ruleset::should_infer_and_respect_server_purpose(policy.ruleset));
     for set in sets {
         namespaces.extend(set.labels_by_namespace());
         mistakes.extend(add_folder_purpose_annotations_and_return_errors(&mut repository.declarations, set, boundary));

@@ -106,7 +106,7 @@ fn is_placeholder_image_for_redis(container: &Value) -> bool {
 /// Returns true if the Pod template of an object of any kind runs Redis, or may run Redis.
 fn pod_template_may_run_redis(object: &Value) -> bool {
     match read_pod_template_as_deployment(object) {
-        Some(Reading::Workload(workload)) => !workload.runs_dragonfly_and_no_redis(),
+        Some(Reading::Workload(workload)) => !workload.is_dragonfly(),
         Some(Reading::Undecided(_)) => true,
         Some(Reading::NotRedis) | None => false,
     }

@@ -3,7 +3,9 @@
 use serde_json::{Map, Value, json};
 
 use crate::kubernetes::{Pointer, scalar_to_string, text_at};
-use crate::redis::{directive_to_arguments, is_buffer_limit_with_client_class, split_directive_name_and_value};
+use crate::redis::{
+    format_directive_as_command_line_arguments, is_buffer_limit_with_client_class, split_directive_name_and_value,
+};
 
 /// The paths of the memory request and the memory limit within a container.
 const MEMORY_PATHS: [&str; 2] = ["resources.requests.memory", "resources.limits.memory"];
@@ -185,7 +187,9 @@ impl ResourceField {
         let Some(list) = place.as_array_mut() else { return false };
         let (name, value) = (&self.name, scalar_to_string(value));
         let items = match self.form {
-            FieldForm::Options => directive_to_arguments(name, &value).into_iter().map(Value::from).collect(),
+            FieldForm::Options => {
+                format_directive_as_command_line_arguments(name, &value).into_iter().map(Value::from).collect()
+            }
             _ => vec![json!(format!("{name} {value}"))],
         };
         let end = list.len();

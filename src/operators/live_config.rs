@@ -7,8 +7,8 @@ use super::component::CONTAINER;
 use super::draft::ComponentDraft;
 use crate::kubernetes::{Pointer, scalar_to_string};
 use crate::redis::{
-    ConfigSetReply, HIDDEN, Server, directive_name, is_secret_directive, list_replica_and_pubsub_buffer_limits,
-    predict_config_set,
+    ConfigSetReply, HIDDEN, Server, directive_name, is_secret_directive,
+    list_replica_and_pubsub_limit_names_and_values, predict_config_set,
 };
 
 /// The maximum number of lines that are read from one list of directives. No real resource has that many.
@@ -48,7 +48,7 @@ pub(super) fn apply_config_set_lines_and_return_first_refused(
         if !takes_options {
             let name = directive_name(&name).to_owned();
             let value = if is_secret_directive(&name) { HIDDEN.to_owned() } else { words.join(" ") };
-            for (name, value) in list_replica_and_pubsub_buffer_limits(&name, &words) {
+            for (name, value) in list_replica_and_pubsub_limit_names_and_values(&name, &words) {
                 draft.facts.directives_set_at_runtime.push((name.to_owned(), value, Pointer::new(&line.field)));
             }
             draft.facts.directives_set_at_runtime.push((name, value, Pointer::new(&line.field)));

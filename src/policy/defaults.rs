@@ -65,13 +65,13 @@ impl InstallationDefaults {
             options.push("--write-to pods".to_owned());
         }
         options.extend(self.default_memory.map(|size| format!("--default-memory {size}")));
-        options.extend(self.images.iter().map(ImageAlias::format_as_cli_option));
+        options.extend(self.images.iter().map(ImageAlias::format_as_image_like_cli_option));
         options.extend(self.exceptions_namespace.iter().map(|namespace| format!("--exceptions-in {namespace}")));
         options.join(" ")
     }
 
     /// Returns the `RedisPolicy` with unset `extends`, `ruleset` and `writeTo` inherited from these defaults.
-    pub(super) fn fill_inherited_fields<'a>(&self, policy: &'a Value) -> Cow<'a, Value> {
+    pub(super) fn fill_unset_policy_fields_from_defaults<'a>(&self, policy: &'a Value) -> Cow<'a, Value> {
         // A policy's `spec` that is not a mapping is left unchanged, so that parsing the policy reports the error.
         if !should_policies_inherit_install_defaults(self.ruleset) || !policy["spec"].is_object() {
             return Cow::Borrowed(policy);
@@ -92,16 +92,16 @@ impl InstallationDefaults {
 
     /// Returns a warning for each field in which a `RedisPolicy` is less strict than these defaults. A value that a
     /// policy with a `match` sets explicitly is taken as intended, and gets no warning.
-    pub(crate) fn warn_if_policy_is_less_strict(&self, policy: &Value) -> Vec<Diagnostic> {
+    pub(crate) fn list_warnings_if_policy_is_less_strict(&self, policy: &Value) -> Vec<Diagnostic> {
         let declared_spec = &policy["spec"];
         let mut warnings = Vec::new();
         for LessStrictField { field, installation_value: installed, policy_value: instead } in
-            self.list_less_strict_fields(&self.fill_inherited_fields(policy)["spec"])
+            self.list_less_strict_fields(&self.fill_unset_policy_fields_from_defaults(policy)["spec"])
         {
             let effect = format!("{instead} instead of the installation's {installed}");
             let message = if is_unset(declared_spec, field) {
                 format!("is left out, so its workloads get {effect}; to keep that, write `{field}: {installed}`")
-            } else if is_deeply_empty(&declared_spec["match"]) {
+            } else if has_only_nulls_and_empty_collections(&declared_spec["match"]) {
                 format!("gives every workload {effect}, since the policy has no `match`")
             } else {
                 continue;
@@ -121,7 +121,7 @@ impl InstallationDefaults {
     fn list_less_strict_fields(&self, spec: &Value) -> Vec<LessStrictField> {
         let mut lowered = Vec::new();
         let profile = spec["extends"].as_str().unwrap_or(BASELINE);
-        if rank_profile_by_strictness(profile) < rank_profile_by_strictness(&self.profile) {
+        if rank_profile_from_least_to_most_strict(profile) < rank_profile_from_least_to_most_strict(&self.profile) {
             let instead = format!("the profile {profile}");
             lowered.push(LessStrictField {
                 field: "extends",
@@ -155,10 +155,10 @@ impl InstallationDefaults {
 
 /// Returns a warning if a `RedisPolicy` matches every workload and omits `extends` or `ruleset`. Such a policy may be
 /// less strict than an installation whose defaults are unknown.
-pub(super) fn warn_if_match_all_policy_omits_extends_or_ruleset(policy: &Value) -> Option<Diagnostic> {
+pub(super) fn warning_if_match_all_policy_omits_extends_or_ruleset(policy: &Value) -> Option<Diagnostic> {
     let spec = &policy["spec"];
     let unset: Vec<&str> = ["extends", "ruleset"].into_iter().filter(|field| is_unset(spec, field)).collect();
-    if unset.is_empty() || !is_deeply_empty(&spec["match"]) {
+    if unset.is_empty() || !has_only_nulls_and_empty_collections(&spec["match"]) {
         return None;
     }
     let message = format!(
@@ -170,13 +170,13 @@ pub(super) fn warn_if_match_all_policy_omits_extends_or_ruleset(policy: &Value) 
 }
 
 /// Returns a warning if a `RedisPolicy` names a ruleset that this version of Plimsoll does not have.
-pub(super) fn warn_of_unknown_ruleset(policy: &Value) -> Option<Diagnostic> {
+pub(super) fn warning_if_policy_names_unknown_ruleset(policy: &Value) -> Option<Diagnostic> {
     let ruleset: Ruleset = policy["spec"]["ruleset"].as_str()?.parse().ok()?;
     Some(Diagnostic::new(Path::root("spec").key("ruleset"), ruleset.format_warning_if_unknown()?))
 }
 
 /// Returns the rank of a shipped profile, from 0 for the least strict; `None` for an unknown name.
-fn rank_profile_by_strictness(profile: &str) -> Option<usize> {
+fn rank_profile_from_least_to_most_strict(profile: &str) -> Option<usize> {
     [BASELINE, CACHE, "bounded", "production", "resilient"].iter().position(|name| *name == profile)
 }
 
@@ -189,9 +189,9 @@ fn uses_config_map_delivery(spec: &Value) -> bool {
 }
 
 /// Returns true if a policy's `match` is null, or contains only empty lists and selectors.
-fn is_deeply_empty(value: &Value) -> bool {
+fn has_only_nulls_and_empty_collections(value: &Value) -> bool {
     match value {
-        Value::Object(fields) => fields.values().all(is_deeply_empty),
+        Value::Object(fields) => fields.values().all(has_only_nulls_and_empty_collections),
         Value::Array(items) => items.is_empty(),
         _ => value.is_null(),
     }

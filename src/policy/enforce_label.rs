@@ -33,7 +33,7 @@ impl EnforceLabel {
 }
 
 /// Returns a message if a namespace's [`MODE_LABEL`] has no effect; `None` if the label works or is not set.
-pub(crate) fn explain_ineffective_mode_label(
+pub(crate) fn message_if_mode_label_has_no_effect(
     namespace_labels: &Labels,
     enforce_label: Option<&EnforceLabel>,
 ) -> Option<String> {

@@ -64,7 +64,7 @@ impl Exception {
     }
 
     /// Formats `effective_expiry` as a date, with the time of day unless the exception's `expires` is at midnight UTC.
-    pub(crate) fn format_expiry(&self, effective_expiry: Timestamp) -> String {
+    pub(crate) fn format_expiry_as_utc_date_or_time(&self, effective_expiry: Timestamp) -> String {
         if self.expires.as_second() % DAY == 0 {
             return to_utc_date(effective_expiry).to_string();
         }
@@ -83,7 +83,7 @@ fn parse_date_as_utc_midnight(text: &str) -> Option<Timestamp> {
 
 /// Parses an exception's `expires`: a date, or a time in UTC such as `2027-03-01T14:00:00Z`; `None` if `text` is
 /// neither.
-pub(crate) fn parse_expiry(text: &str) -> Option<Timestamp> {
+pub(crate) fn parse_expiry_as_date_or_utc_time(text: &str) -> Option<Timestamp> {
     // The CRD allows a time only as `2027-03-01T14:00:00Z`, and a file must not pass if the API server would reject it.
     parse_date_as_utc_midnight(text)
         .or_else(|| text.parse().ok().filter(|time: &Timestamp| format!("{time:.0}") == text))
@@ -129,13 +129,16 @@ mod tests {
 
     #[test]
     fn an_end_is_a_day_or_a_time_in_utc() {
-        assert_eq!(parse_expiry("2027-03-01"), Some(parse_time("2027-03-01T00:00:00Z")));
-        let expires = parse_expiry("2027-03-01T14:30:00Z").unwrap();
-        assert_eq!(Exception { expires, ..exception(None) }.format_expiry(expires), "2027-03-01 at 14:30 UTC");
+        assert_eq!(parse_expiry_as_date_or_utc_time("2027-03-01"), Some(parse_time("2027-03-01T00:00:00Z")));
+        let expires = parse_expiry_as_date_or_utc_time("2027-03-01T14:30:00Z").unwrap();
+        assert_eq!(
+            Exception { expires, ..exception(None) }.format_expiry_as_utc_date_or_time(expires),
+            "2027-03-01 at 14:30 UTC"
+        );
         for wrong in
             ["2027-03-01T14:30:00", "2027-03-01T14:30:00+01:00", "2027-03-01T25:00:00Z", "2027-03-01T14:30:00.5Z"]
         {
-            assert_eq!(parse_expiry(wrong), None, "{wrong}");
+            assert_eq!(parse_expiry_as_date_or_utc_time(wrong), None, "{wrong}");
         }
     }
 

@@ -58,7 +58,7 @@ fn report_if_expired_expiring_or_unused(
     if ends <= now {
         let message = format!(
             "{title} ended on {}{cap_note}: its findings count again; delete it",
-            exception.format_expiry(ends)
+            exception.format_expiry_as_utc_date_or_time(ends)
         );
         return Some(build_exception_finding(exception, EXCEPTION_EXPIRED, Severity::Low, "/spec/expires", message));
     }
@@ -71,8 +71,10 @@ fn report_if_expired_expiring_or_unused(
         return Some(build_exception_finding(exception, EXCEPTION_UNUSED, Severity::Low, "/spec/rules", message));
     }
     if ends.duration_since(now) <= EXPIRY_NOTICE_PERIOD {
-        let message =
-            format!("{title} ends on {}{cap_note}: then its findings count again", exception.format_expiry(ends));
+        let message = format!(
+            "{title} ends on {}{cap_note}: then its findings count again",
+            exception.format_expiry_as_utc_date_or_time(ends)
+        );
         return Some(build_exception_finding(exception, EXCEPTION_EXPIRING, Severity::Info, "/spec/expires", message));
     }
     None

@@ -2,9 +2,9 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::api::files::load_policy_files;
+use super::api::files::parse_policies_and_exceptions_from_file_texts;
 use super::defaults::{
-    InstallationDefaults, warn_if_match_all_policy_omits_extends_or_ruleset, warn_of_unknown_ruleset,
+    InstallationDefaults, warning_if_match_all_policy_omits_extends_or_ruleset, warning_if_policy_names_unknown_ruleset,
 };
 use super::exception::{Exception, to_utc_date};
 use super::set::Policies;
@@ -30,13 +30,13 @@ impl Policies {
         now: Timestamp,
     ) -> Result<Vec<Warning>, Diagnostics> {
         let defaults = installed_defaults.cloned().unwrap_or_default();
-        let mut loaded = load_policy_files(&defaults, file_names_and_texts)?;
+        let mut loaded = parse_policies_and_exceptions_from_file_texts(&defaults, file_names_and_texts)?;
         for (policy, document) in loaded.policies.iter().zip(&loaded.policy_documents) {
             let mut warnings = match installed_defaults {
-                Some(defaults) => defaults.warn_if_policy_is_less_strict(&document.value),
-                None => Vec::from_iter(warn_if_match_all_policy_omits_extends_or_ruleset(&document.value)),
+                Some(defaults) => defaults.list_warnings_if_policy_is_less_strict(&document.value),
+                None => Vec::from_iter(warning_if_match_all_policy_omits_extends_or_ruleset(&document.value)),
             };
-            warnings.extend(warn_of_unknown_ruleset(&document.value));
+            warnings.extend(warning_if_policy_names_unknown_ruleset(&document.value));
             warnings.extend(
                 loaded.policies.iter().filter_map(|other| build_warning_if_custom_rules_are_shadowed(policy, other)),
             );
@@ -48,7 +48,7 @@ impl Policies {
         let warnings = policies.exceptions.iter().zip(&loaded.exception_documents).flat_map(|(exception, document)| {
             let mut warnings = policies.warn_of_expired_exception_or_unchecked_kind(exception);
             if has_policies {
-                warnings.extend(policies.warn_if_policies_ignore_or_shorten_exception(exception));
+                warnings.extend(policies.warn_if_exception_ignored_shortened_or_rule_unknown(exception));
             }
             document.add_spans_and_sort_diagnostics(warnings)
         });
@@ -59,7 +59,7 @@ impl Policies {
     pub(crate) fn list_why_exception_is_ineffective_or_ends_early(&self, exception: &Exception) -> Vec<Diagnostic> {
         self.warn_of_expired_exception_or_unchecked_kind(exception)
             .into_iter()
-            .chain(self.warn_if_policies_ignore_or_shorten_exception(exception))
+            .chain(self.warn_if_exception_ignored_shortened_or_rule_unknown(exception))
             .collect()
     }
 
@@ -80,7 +80,7 @@ impl Policies {
         warnings
     }
 
-    fn warn_if_policies_ignore_or_shorten_exception(&self, exception: &Exception) -> Vec<Diagnostic> {
+    fn warn_if_exception_ignored_shortened_or_rule_unknown(&self, exception: &Exception) -> Vec<Diagnostic> {
         let namespace = &exception.namespace;
         let spec = Path::root("spec");
         let mut warnings = Vec::new();
@@ -94,7 +94,7 @@ impl Policies {
             Some(days) => {
                 let path = spec.key("expires");
                 warnings.extend(
-                    self.warn_if_max_days_shortens_exception(exception, days)
+                    self.format_warning_if_max_days_shortens_exception(exception, days)
                         .map(|message| Diagnostic::new(path, message)),
                 );
             }
@@ -111,7 +111,7 @@ impl Policies {
     }
 
     /// Returns a warning if `max_days` ends the exception more than a day before its `expires`.
-    fn warn_if_max_days_shortens_exception(&self, exception: &Exception, max_days: u16) -> Option<String> {
+    fn format_warning_if_max_days_shortens_exception(&self, exception: &Exception, max_days: u16) -> Option<String> {
         let now = self.now.filter(|now| exception.expires > *now)?;
         let ends = exception.effective_expiry(max_days, now);
         // An exception that `maxDays` shortens by up to 24 hours gets no warning, because a day that has begun counts

@@ -55,7 +55,9 @@ impl InstalledWebhookSettings {
         if let Some(size) = read_first_flag_value_or_env_value(container, "default-memory") {
             installed.defaults.default_memory = Some(size.parse().ok()?);
         }
-        for alias in read_flag_or_env_values(container, "image-like").into_iter().flat_map(|aliases| aliases.split(','))
+        for alias in read_flag_values_or_else_env_value(container, "image-like")
+            .into_iter()
+            .flat_map(|aliases| aliases.split(','))
         {
             installed.defaults.images.push(alias.parse().ok()?);
         }
@@ -73,7 +75,7 @@ impl InstalledWebhookSettings {
 
     /// Returns the webhook's mode (`observe`, `warn` or `enforce`) in a namespace; `None` if the mode depends on the
     /// namespace's labels and they are unknown.
-    pub(crate) fn mode_for_namespace(&self, namespace_labels: Option<&Labels>) -> Option<Mode> {
+    pub(crate) fn mode_for_namespace_unless_labels_needed(&self, namespace_labels: Option<&Labels>) -> Option<Mode> {
         match &self.enforce_label {
             Some(label) if label.is_set_in(namespace_labels?) => Some(Mode::Enforce),
             _ => Some(self.mode),
@@ -86,12 +88,12 @@ fn list_command_and_args(container: &Value) -> impl Iterator<Item = &str> {
 }
 
 fn read_first_flag_value_or_env_value<'a>(container: &'a Value, flag_name: &str) -> Option<&'a str> {
-    read_flag_or_env_values(container, flag_name).first().copied()
+    read_flag_values_or_else_env_value(container, flag_name).first().copied()
 }
 
 /// Lists the values of a flag of the container, or else the value of the flag's `PLIMSOLL_*` environment variable. A
 /// variable with `valueFrom` gives an empty string.
-fn read_flag_or_env_values<'a>(container: &'a Value, flag_name: &str) -> Vec<&'a str> {
+fn read_flag_values_or_else_env_value<'a>(container: &'a Value, flag_name: &str) -> Vec<&'a str> {
     let flag = format!("--{flag_name}");
     let (mut words, mut values) = (list_command_and_args(container), Vec::new());
     while let Some(word) = words.next() {

@@ -32,7 +32,7 @@ pub use self::api::typed::Typed;
 pub use self::custom_rules::Condition;
 pub(crate) use self::custom_rules::CustomRuleInput;
 pub(crate) use self::defaults::InstallationDefaults;
-pub(crate) use self::enforce_label::{EnforceLabel, MODE_LABEL, explain_ineffective_mode_label};
+pub(crate) use self::enforce_label::{EnforceLabel, MODE_LABEL, message_if_mode_label_has_no_effect};
 pub use self::exception::Exception;
 pub(crate) use self::exception_state::report_expired_expiring_and_unused_exceptions;
 pub(crate) use self::ignored::IgnoredRule;

@@ -85,7 +85,7 @@ impl RuleSetting {
     }
 
     /// Returns true if the rule denies findings of some severity, at least when they can't be fixed.
-    pub(crate) fn may_deny(&self) -> bool {
+    pub(crate) fn denies_findings_of_some_severity(&self) -> bool {
         self.actions_match_for_any_severity(|response| response.otherwise == Action::Deny)
     }
 
@@ -104,7 +104,7 @@ impl RuleSetting {
 
     /// Returns true if the rule's fix limits a client output buffer. `derive: resilient` enables such fixes under any
     /// ruleset.
-    pub(super) fn fix_limits_output_buffer(&self) -> bool {
+    pub(super) fn has_fix_that_limits_client_output_buffer(&self) -> bool {
         self.info.adds_directive.and_then(OutputBufferClass::from_directive_name).is_some()
     }
 
@@ -143,7 +143,7 @@ impl Policy {
     }
 
     /// Returns true if this policy denies a request with this violation, at least when the violation can't be fixed.
-    pub(crate) fn may_deny(&self, violation: &Violation) -> bool {
+    pub(crate) fn denies_violation_if_unfixed(&self, violation: &Violation) -> bool {
         self.action_and_fallback_for(violation).1 == Action::Deny
     }
 
@@ -175,7 +175,7 @@ impl Policy {
     }
 
     /// Lists the enabled rules that compare two versions of a workload, which `check --before` runs.
-    pub(crate) fn list_enabled_rules_for_check_before(&self) -> impl Iterator<Item = &RuleSetting> {
+    pub(crate) fn list_enabled_rules_comparing_old_and_new_workload(&self) -> impl Iterator<Item = &RuleSetting> {
         let comparing = rules::entries().filter(|entry| entry.traits.change_harm.is_some());
         comparing
             .filter_map(|entry| self.rules.get(entry.info.id))
@@ -193,16 +193,20 @@ impl Policy {
 
     /// Caps the actions of rules newer than `ruleset`, so that an upgrade of Plimsoll never starts to deny or patch.
     /// Also applies the defaults of `ruleset` to the rules that the policy does not configure explicitly.
-    pub(super) fn cap_actions_of_rules_newer_than(
+    pub(super) fn apply_ruleset_defaults_and_cap_newer_rules(
         &mut self,
         ruleset: Option<Ruleset>,
         rule_ids_set_explicitly_by_policy: &[String],
     ) {
         self.ruleset = ruleset;
         self.disable_pubsub_buffer_rule_unless_configured(rule_ids_set_explicitly_by_policy);
-        self.enable_fix_that_disables_rdb_on_caches(rule_ids_set_explicitly_by_policy);
+        self.enable_cache_rdb_off_fix_if_ruleset_allows(rule_ids_set_explicitly_by_policy);
         let is_resilient = self.derivation.is_resilient();
-        for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.fix_limits_output_buffer())) {
+        for setting in self
+            .rules
+            .values_mut()
+            .filter(|setting| !(is_resilient && setting.has_fix_that_limits_client_output_buffer()))
+        {
             let is_named = rule_ids_set_explicitly_by_policy.iter().any(|id| id == setting.info.id);
             let cap = match ruleset {
                 Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
@@ -239,7 +243,7 @@ impl Policy {
 
     /// Enables the fix that writes `save ""` for caches, if the ruleset allows that and the policy does not configure
     /// the rule. A cache then passes a profile that requires a volume.
-    fn enable_fix_that_disables_rdb_on_caches(&mut self, rule_ids_set_explicitly_by_policy: &[String]) {
+    fn enable_cache_rdb_off_fix_if_ruleset_allows(&mut self, rule_ids_set_explicitly_by_policy: &[String]) {
         if !rules::ruleset::should_exempt_caches_from_data_loss_denials(self.ruleset) {
             return;
         }

@@ -33,7 +33,11 @@ impl WebhookNamespaceSelectors {
     }
 
     /// Returns the reason why the webhook is never called for a namespace; `None` if it is called.
-    pub(crate) fn explain_namespace_exclusion(&self, policies: &Policies, namespace: &str) -> Option<&'static str> {
+    pub(crate) fn explain_why_webhook_skips_namespace(
+        &self,
+        policies: &Policies,
+        namespace: &str,
+    ) -> Option<&'static str> {
         let labels = policies.labels_of_namespace(namespace);
         let is_off = labels.is_some_and(|labels| labels.get(MODE_LABEL).is_some_and(|mode| mode == OFF));
         let is_reached = match labels {

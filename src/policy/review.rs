@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::api::exception as exception_api;
 use super::api::load;
 use super::api::schema::{EXCEPTION, POLICY};
-use super::defaults::warn_of_unknown_ruleset;
+use super::defaults::warning_if_policy_names_unknown_ruleset;
 use super::set::Policies;
 use super::shadowing::build_warning_if_custom_rules_are_shadowed;
 use crate::kubernetes::ObjectRef;
@@ -42,26 +42,30 @@ impl Policies {
             POLICY => {
                 let defaults = self.installation_defaults();
                 let mut shadowing_warnings = Vec::new();
-                let diagnostics: Vec<Diagnostic> = match load::parse_policy(&defaults.fill_inherited_fields(object)) {
-                    Ok(policy) => {
-                        let others = self.ranked.iter().filter(|other| other.name != policy.name);
-                        for other in others.clone() {
-                            shadowing_warnings.extend(
-                                build_warning_if_custom_rules_are_shadowed(&policy, other)
-                                    .or(build_warning_if_custom_rules_are_shadowed(other, &policy)),
-                            );
+                let diagnostics: Vec<Diagnostic> =
+                    match load::validate_and_parse_policy(&defaults.fill_unset_policy_fields_from_defaults(object)) {
+                        Ok(policy) => {
+                            let others = self.ranked.iter().filter(|other| other.name != policy.name);
+                            for other in others.clone() {
+                                shadowing_warnings.extend(
+                                    build_warning_if_custom_rules_are_shadowed(&policy, other)
+                                        .or(build_warning_if_custom_rules_are_shadowed(other, &policy)),
+                                );
+                            }
+                            load::find_name_or_priority_conflict(others, &policy).into_iter().collect()
                         }
-                        load::find_name_or_priority_conflict(others, &policy).into_iter().collect()
-                    }
-                    Err(diagnostics) => diagnostics,
+                        Err(diagnostics) => diagnostics,
+                    };
+                let mut warnings = if diagnostics.is_empty() {
+                    defaults.list_warnings_if_policy_is_less_strict(object)
+                } else {
+                    Vec::new()
                 };
-                let mut warnings =
-                    if diagnostics.is_empty() { defaults.warn_if_policy_is_less_strict(object) } else { Vec::new() };
-                warnings.extend(warn_of_unknown_ruleset(object));
+                warnings.extend(warning_if_policy_names_unknown_ruleset(object));
                 warnings.extend(shadowing_warnings);
                 Reviewed { diagnostics, warnings: warnings.iter().map(ToString::to_string).collect() }
             }
-            EXCEPTION => match exception_api::parse_exception(object) {
+            EXCEPTION => match exception_api::validate_and_parse_exception(object) {
                 Ok(exception) => {
                     let warnings = self.list_why_exception_is_ineffective_or_ends_early(&exception).into_iter();
                     Reviewed { diagnostics: Vec::new(), warnings: warnings.map(|warning| warning.message).collect() }
@@ -78,7 +82,7 @@ impl Policies {
     /// # Errors
     /// Returns the reason why the exception is inactive, for its status.
     pub fn is_active(&self, exception_object: &Value) -> Result<(), InactiveError> {
-        let Ok(exception) = exception_api::parse_exception(exception_object) else {
+        let Ok(exception) = exception_api::validate_and_parse_exception(exception_object) else {
             return Err(InactiveError::Invalid);
         };
         let namespace = &exception.namespace;

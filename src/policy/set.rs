@@ -87,7 +87,7 @@ impl Policies {
 
     /// Adds the `[[ignore]]` entries of plimsoll.toml. The newest ruleset in use decides whether their paths also match
     /// the file that a finding points at, besides the file of its workload.
-    pub(crate) fn with_ignored_rules_from_config(self, entries: &[IgnoredRule]) -> Self {
+    pub(crate) fn with_ignored_rules_from_plimsoll_toml(self, entries: &[IgnoredRule]) -> Self {
         let mut entries = entries.to_vec();
         for entry in &mut entries {
             entry.matches_finding_files = rules::ruleset::should_match_ignore_paths_against_finding_file(
@@ -104,7 +104,7 @@ impl Policies {
     }
 
     /// Returns a copy of these policies with the repository's purpose declarations replaced by `declarations`.
-    pub(crate) fn with_purpose_declarations(&self, declarations: Vec<PurposeDeclaration>) -> Self {
+    pub(crate) fn with_purpose_declarations_replaced(&self, declarations: Vec<PurposeDeclaration>) -> Self {
         let repository = self.repository.as_deref().cloned().unwrap_or_default();
         self.clone().with_repository_purposes(RepositoryPurposes { declarations, ..repository })
     }
@@ -166,7 +166,8 @@ impl Policies {
     pub(crate) fn with_installation_defaults(mut self, defaults: &InstallationDefaults) -> Self {
         let fallback = Arc::make_mut(&mut self.fallback);
         if (fallback.name != defaults.profile || fallback.ruleset != defaults.ruleset)
-            && let Ok(profile) = load::load_profile(&defaults.profile, defaults.ruleset)
+            && let Ok(profile) =
+                load::load_profile_capping_rules_newer_than_ruleset(&defaults.profile, defaults.ruleset)
         {
             *fallback = profile;
         }
@@ -234,7 +235,7 @@ impl Policies {
     }
 
     /// Returns the labels of all known namespaces, keyed by the namespace's name.
-    pub(crate) fn namespaces(&self) -> &BTreeMap<String, Labels> {
+    pub(crate) fn labels_by_namespace_name(&self) -> &BTreeMap<String, Labels> {
         &self.namespaces
     }
 
@@ -246,13 +247,14 @@ impl Policies {
     /// Returns true if choosing the policy or the mode requires the labels of namespaces.
     #[must_use]
     pub fn needs_namespaces(&self) -> bool {
-        self.enforce_label.is_some() || self.ranked.iter().any(|policy| policy.matches.depends_on_namespace_labels())
+        self.enforce_label.is_some()
+            || self.ranked.iter().any(|policy| policy.matches.depends_on_namespace_labels_other_than_name())
     }
 
     /// Returns the highest-priority policy that matches `target`, a workload or a namespace; else the fallback profile.
     #[must_use]
     pub fn of(&self, target: &Target) -> &Policy {
-        let namespace = target.namespace_labels(&self.namespaces);
+        let namespace = target.namespace_labels_or_only_name_label(&self.namespaces);
         let matching = self.ranked.iter().find(|policy| policy.matches.matches_target(target, &namespace));
         matching.unwrap_or(&self.fallback)
     }
@@ -266,7 +268,11 @@ impl Policies {
 
     /// Parses `object` into a model, treating private images as the public images that these policies map them to;
     /// `None` if `object` is not a Redis workload that can be modelled.
-    pub(crate) fn read_workload(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Option<Workload> {
+    pub(crate) fn parse_redis_workload_using_image_aliases(
+        &self,
+        object: &Arc<Value>,
+        inventory: &dyn Inventory,
+    ) -> Option<Workload> {
         let surroundings = Surroundings::from(inventory).with_image_aliases(self.image_aliases());
         surroundings.read_workload(object).map(Arc::unwrap_or_clone)
     }
@@ -280,12 +286,12 @@ impl Policies {
         }
         let applied = self.of(target);
         let higher = self.ranked.iter().take_while(|policy| policy.name != applied.name);
-        let mut candidates = higher.filter(|policy| policy.matches.depends_on_namespace_labels());
+        let mut candidates = higher.filter(|policy| policy.matches.depends_on_namespace_labels_other_than_name());
         candidates.find(|policy| policy.matches.matches_ignoring_namespace_selector(target))
     }
 
     /// Returns true if any policy, or the fallback profile, satisfies `predicate`.
-    pub(crate) fn any_policy(&self, predicate: impl Fn(&Policy) -> bool) -> bool {
+    pub(crate) fn any_policy_or_fallback_satisfies(&self, predicate: impl Fn(&Policy) -> bool) -> bool {
         self.ranked.iter().chain(std::iter::once(&*self.fallback)).any(predicate)
     }
 
@@ -326,27 +332,28 @@ impl Policies {
     #[must_use]
     pub fn on_budget(&self, namespace: &str) -> OnBudget {
         let policy = self.of(&Target::namespace(namespace));
-        if self.mode(policy) == Mode::Enforce { policy.on_budget } else { OnBudget::Warn }
+        if self.effective_mode_of_policy(policy) == Mode::Enforce { policy.on_budget } else { OnBudget::Warn }
     }
 
     /// Returns the lower of the mode of `policy` and the global `--mode`, in the order `observe`, `warn`, `enforce`. A
     /// preview always runs in `enforce`.
-    pub(crate) fn mode(&self, policy: &Policy) -> Mode {
+    pub(crate) fn effective_mode_of_policy(&self, policy: &Policy) -> Mode {
         if self.is_preview { Mode::Enforce } else { self.mode.min(policy.mode) }
     }
 
     /// Returns these policies with every mode raised to `enforce`; `None` if that changes nothing in this namespace.
     pub(crate) fn to_enforce_preview_unless_already_enforced(&self, namespace: &str) -> Option<Self> {
         let target = Target::namespace(namespace);
-        let labels = target.namespace_labels(&self.namespaces);
-        let is_lower = self.any_policy(|policy| {
-            self.mode(policy) < Mode::Enforce && policy.matches.matches_namespace_name_and_labels(&target, &labels)
+        let labels = target.namespace_labels_or_only_name_label(&self.namespaces);
+        let is_lower = self.any_policy_or_fallback_satisfies(|policy| {
+            self.effective_mode_of_policy(policy) < Mode::Enforce
+                && policy.matches.matches_namespace_name_and_labels(&target, &labels)
         });
         is_lower.then(|| Self { is_preview: true, ..self.clone() })
     }
 
     /// Returns true if every policy is forced to `enforce`, to preview the result that a request would have there.
-    pub(crate) fn is_preview(&self) -> bool {
+    pub(crate) fn is_enforce_mode_preview(&self) -> bool {
         self.is_preview
     }
 
@@ -358,12 +365,16 @@ impl Policies {
             self.namespace_has_enforce_label(namespace)
                 && policy.matches.matches_namespace_name_and_labels(&Target::namespace(namespace), labels)
         });
-        Some(if is_uncapped { policy.mode } else { self.mode(policy) })
+        Some(if is_uncapped { policy.mode } else { self.effective_mode_of_policy(policy) })
     }
 
     /// Returns the unexpired exception that waives `finding`, from a namespace whose exceptions `policy` accepts;
     /// `None` if there is no such exception.
-    pub(crate) fn find_active_exception(&self, policy: &Policy, finding: &Finding) -> Option<&Exception> {
+    pub(crate) fn find_unexpired_exception_waiving_finding(
+        &self,
+        policy: &Policy,
+        finding: &Finding,
+    ) -> Option<&Exception> {
         let now = self.now?;
         let honoured = &policy.exceptions;
         let mut exceptions =
@@ -401,7 +412,7 @@ impl ImageAliases for Policies {
     /// may not match in the end, and the next policy is tried too.
     fn find_public_alias_for_image(&self, object: &Value, image: &str) -> Option<String> {
         let target = Target::namespace(text_at(object, "/metadata/namespace"));
-        let (namespace, labels) = (target.namespace_labels(&self.namespaces), labels_of(object));
+        let (namespace, labels) = (target.namespace_labels_or_only_name_label(&self.namespaces), labels_of(object));
         for policy in &*self.ranked {
             if !policy.matches.matches_ignoring_flavour_and_topology(&target, &namespace, &labels) {
                 continue;

@@ -34,7 +34,7 @@ impl Policies {
 
     /// Loads a shipped profile, pinned to a ruleset if one is given.
     pub(crate) fn load_profile_with_ruleset(name: &str, ruleset: Option<Ruleset>) -> Result<Self, Diagnostics> {
-        Ok(Self::from_fallback_profile(load::load_profile(name, ruleset)?))
+        Ok(Self::from_fallback_profile(load::load_profile_capping_rules_newer_than_ruleset(name, ruleset)?))
     }
 
     /// Parses policies and exceptions from `files`, which are pairs of a file name and YAML text with any number of
@@ -52,7 +52,7 @@ impl Policies {
         defaults: &InstallationDefaults,
         file_names_and_texts: &[(String, String)],
     ) -> Result<Self, Diagnostics> {
-        let loaded = super::api::files::load_policy_files(defaults, file_names_and_texts)?;
+        let loaded = super::api::files::parse_policies_and_exceptions_from_file_texts(defaults, file_names_and_texts)?;
         Self::from_policies_and_exceptions_in_files(defaults, loaded.policies, loaded.exceptions)
     }
 
@@ -84,14 +84,13 @@ impl Policies {
         for object in objects {
             let name = ObjectRef::of(object);
             let diagnostics = if name.kind == EXCEPTION {
-                exception_api::parse_exception(object).map(|exception| exceptions.push(exception)).err()
+                exception_api::validate_and_parse_exception(object).map(|exception| exceptions.push(exception)).err()
             } else {
-                let usable = load::parse_policy(&defaults.fill_inherited_fields(object)).and_then(|policy| {
-                    match load::find_name_or_priority_conflict(policies.iter(), &policy) {
+                let usable = load::validate_and_parse_policy(&defaults.fill_unset_policy_fields_from_defaults(object))
+                    .and_then(|policy| match load::find_name_or_priority_conflict(policies.iter(), &policy) {
                         Some(diagnostic) => Err(vec![diagnostic]),
                         None => Ok(policy),
-                    }
-                });
+                    });
                 usable.map(|policy| policies.push(policy)).err()
             };
             refused.extend(diagnostics.map(|diagnostics| Refused { object: name, diagnostics }));

@@ -8,7 +8,9 @@ use super::malformed::{is_invalid_even_in_future_releases, looks_like_directive_
 use super::refused::DirectiveError;
 use super::server::{ModuleDirectiveLikelihood, Server, VersionKnowledge};
 use super::value;
-use super::versions::{DirectiveSpec, ModuleDirectiveNames, ReleaseSet, directive_name, find_directive_specs};
+use super::versions::{
+    DirectiveSpec, ModuleDirectiveNames, ReleaseSet, directive_name, find_version_table_rows_of_directive,
+};
 
 /// The Redis server or Sentinel against whose possible releases the directives of a configuration are checked.
 pub(crate) struct TargetServer<'a> {
@@ -55,7 +57,7 @@ impl DirectiveCheckResult {
 
     /// Marks the directive as accepted if the image tag certainly has `addition`, a directive or value from a release
     /// that `versions.txt` lacks. Otherwise rewrites the error to name the releases that have it.
-    fn accept_or_name_releases_that_add_directive(
+    fn accept_if_tag_supports_else_name_releases_in_error(
         &mut self,
         server: &Server,
         addition: &DirectiveOfUnlistedRelease,
@@ -83,7 +85,7 @@ impl TargetServer<'_> {
         let mut may_be_newer = false;
         let non_splitting = ReleaseSet::matching(|release| !release.splits_single_argument);
         let with_open_quotes = ReleaseSet::matching(|release| release.quotes == QuoteSyntax::Open);
-        for directive in find_directive_specs(name) {
+        for directive in find_version_table_rows_of_directive(name) {
             let releases = directive.releases.intersection(self.releases);
             known = known.union(releases);
             let with_closed_quotes = releases.difference(non_splitting).difference(with_open_quotes);
@@ -123,7 +125,7 @@ impl TargetServer<'_> {
             answer.mark_error_as_maybe_valid_in_newer_release();
         }
         if let Some((addition, value_words)) = added {
-            answer.accept_or_name_releases_that_add_directive(self.server, addition, value_words);
+            answer.accept_if_tag_supports_else_name_releases_in_error(self.server, addition, value_words);
         }
         answer
     }
@@ -201,7 +203,7 @@ fn split_and_validate_directive_value(
             .map_err(|_| DirectiveError::wrong_argument_count("unbalanced quotes in its value"))?;
     }
     value::validate_directive_value(&directive.kind, &value_words)
-        .map_err(|error| DirectiveError::invalid_value(error.to_string()))?;
+        .map_err(|error| DirectiveError::certain_invalid_value(error.to_string()))?;
     Ok(value_words)
 }
 
@@ -236,11 +238,11 @@ impl PerReleaseCheckResults {
         match answer {
             Ok(accepted) => {
                 self.all_accepting = self.all_accepting.union(releases);
-                replace_value_if_releases_are_newer(&mut self.newest_accepting, releases, accepted);
+                keep_value_of_newest_releases(&mut self.newest_accepting, releases, accepted);
             }
             Err(refused) => {
                 self.is_uncertain |= !refused.certain;
-                replace_value_if_releases_are_newer(&mut self.newest_refusing, releases, refused);
+                keep_value_of_newest_releases(&mut self.newest_refusing, releases, refused);
             }
         }
     }
@@ -277,12 +279,8 @@ impl PerReleaseCheckResults {
     }
 }
 
-fn replace_value_if_releases_are_newer<T>(
-    newest_so_far: &mut Option<(ReleaseSet, T)>,
-    new_releases: ReleaseSet,
-    value: T,
-) {
-    if newest_so_far.as_ref().is_none_or(|(releases, _)| new_releases.has_newest_unshared_release(*releases)) {
+fn keep_value_of_newest_releases<T>(newest_so_far: &mut Option<(ReleaseSet, T)>, new_releases: ReleaseSet, value: T) {
+    if newest_so_far.as_ref().is_none_or(|(releases, _)| new_releases.is_newer_ignoring_shared_releases(*releases)) {
         *newest_so_far = Some((new_releases, value));
     }
 }

@@ -36,7 +36,7 @@ impl AclUsers {
         let mut all_channels = false;
         for rule in join_parenthesized_selectors_into_rules(rules)? {
             if !(self.has_database_rules && is_valkey_database_access_rule(&rule)) {
-                validate_acl_rule_and_track_wildcards(&rule, &mut all_keys, &mut all_channels)?;
+                validate_acl_rule_and_update_wildcard_flags(&rule, &mut all_keys, &mut all_channels)?;
             }
         }
         Ok(())
@@ -132,7 +132,7 @@ fn join_parenthesized_selectors_into_rules(rules: &[Vec<u8>]) -> Result<Vec<Vec<
     }
 }
 
-fn validate_acl_rule_and_track_wildcards(
+fn validate_acl_rule_and_update_wildcard_flags(
     rule: &[u8],
     has_all_keys: &mut bool,
     has_all_channels: &mut bool,

@@ -1,6 +1,6 @@
 //! Parses the command line of a server: a configuration file, `--name value…` options, and `-` for standard input.
 
-use super::line::{quote_word, split_line};
+use super::line::{double_quote_and_escape_word, split_line};
 use super::versions::{OptionSyntax, ReleaseSet};
 
 /// The command line of a server, split into the configuration file and the options.
@@ -49,7 +49,7 @@ pub(crate) fn parse_command_line_per_release(args: &[Vec<u8>], releases: Release
 
 /// Returns true if all of `releases` parse an option appended to `args` as a new directive. Returns false if a release
 /// would take it as the value of the preceding option, which lacks its own value.
-pub(crate) fn all_releases_parse_appended_option_as_new(args: &[Vec<u8>], releases: ReleaseSet) -> bool {
+pub(crate) fn all_releases_read_appended_option_as_own_directive(args: &[Vec<u8>], releases: ReleaseSet) -> bool {
     let option = [b"--maxmemory".to_vec(), b"1".to_vec()];
     let longer = [args, &option].concat();
     let line = parse_command_line(&option, OptionSyntax::AlwaysStartsOption).options;
@@ -96,12 +96,12 @@ fn parse_command_line(args: &[Vec<u8>], syntax: OptionSyntax) -> ParsedCommandLi
         } else if is_option_complete && argument.starts_with(b"--") {
             parsed.start_config_line_for_option(index, argument);
             is_option_complete =
-                parsed.fill_bare_save_and_check_if_option_is_complete(argument, args.get(index + 1), syntax);
+                parsed.fill_bare_save_and_check_if_new_option_may_follow(argument, args.get(index + 1), syntax);
         } else {
             if parsed.line_start_indexes.is_empty() {
                 parsed.line_start_indexes.push(index);
             }
-            parsed.options.extend(quote_word(argument));
+            parsed.options.extend(double_quote_and_escape_word(argument));
             parsed.options.push(b' ');
             is_option_complete = true;
         }
@@ -123,7 +123,7 @@ impl ParsedCommandLine {
 
     /// Returns true if the option `argument` is complete, so that a following `--…` starts a new line and is not its
     /// value. Appends `""` to a `--save` that has no value.
-    fn fill_bare_save_and_check_if_option_is_complete(
+    fn fill_bare_save_and_check_if_new_option_may_follow(
         &mut self,
         argument: &[u8],
         next_argument: Option<&Vec<u8>>,
@@ -168,7 +168,7 @@ mod tests {
         ] {
             let args: Vec<Vec<u8>> = args.iter().map(|word| word.as_bytes().to_vec()).collect();
             assert_eq!(
-                all_releases_parse_appended_option_as_new(&args, Server::of_image(image).releases),
+                all_releases_read_appended_option_as_own_directive(&args, Server::of_image(image).releases),
                 expected,
                 "{image} {args:?}"
             );

@@ -56,7 +56,7 @@ impl ConfigReadBudget {
 
 /// Appends `problem` unless the list has `MAX_PROBLEMS` entries. The first certain problem, which every possible
 /// version of the server has, is appended even to a full list.
-pub(super) fn push_problem_unless_full(problems: &mut Vec<Problem>, problem: Problem) {
+pub(super) fn push_problem_if_below_limit_or_first_certain(problems: &mut Vec<Problem>, problem: Problem) {
     let is_first_certain = problem.certain && !problems.iter().any(|problem| problem.certain);
     if problems.len() < MAX_PROBLEMS || is_first_certain {
         problems.push(problem);

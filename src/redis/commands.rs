@@ -20,11 +20,11 @@ pub(crate) struct CommandNames {
 impl CommandNames {
     /// Renames `command`, or disables it if `new_name` is empty. A conflict with an earlier rename is a certain error.
     /// Other errors are uncertain, because the set of commands depends on the version.
-    pub(crate) fn rename_command(&mut self, command: &[u8], new_name: &[u8]) -> Result<(), DirectiveError> {
+    pub(crate) fn rename_or_disable_command(&mut self, command: &[u8], new_name: &[u8]) -> Result<(), DirectiveError> {
         let (command, new_name) = (command.to_ascii_lowercase(), new_name.to_ascii_lowercase());
         if !self.has_command_after_renames(&command) {
             if self.removed_names.contains(&command) {
-                return Err(DirectiveError::invalid_value("the command was renamed before".to_owned()));
+                return Err(DirectiveError::certain_invalid_value("the command was renamed before".to_owned()));
             }
             return Err(DirectiveError::uncertain_invalid_value("there is no such command".to_owned()));
         }
@@ -32,7 +32,7 @@ impl CommandNames {
             let message = "a command of the new name exists".to_owned();
             let was_given = self.added_names.contains(&new_name);
             return Err(if was_given {
-                DirectiveError::invalid_value(message)
+                DirectiveError::certain_invalid_value(message)
             } else {
                 DirectiveError::uncertain_invalid_value(message)
             });
@@ -65,10 +65,13 @@ mod tests {
     #[test]
     fn a_command_is_renamed_once() {
         let mut commands = CommandNames::default();
-        assert!(commands.rename_command(b"CONFIG", b"").is_ok());
-        assert!(commands.rename_command(b"config", b"x").is_err_and(|refused| refused.certain));
-        assert!(commands.rename_command(b"flushall", b"y").is_ok() && commands.rename_command(b"y", b"z").is_ok());
-        assert!(commands.rename_command(b"flushdb", b"Z").is_err_and(|refused| refused.certain));
-        assert!(commands.rename_command(b"of-tomorrow", b"").is_err_and(|refused| !refused.certain));
+        assert!(commands.rename_or_disable_command(b"CONFIG", b"").is_ok());
+        assert!(commands.rename_or_disable_command(b"config", b"x").is_err_and(|refused| refused.certain));
+        assert!(
+            commands.rename_or_disable_command(b"flushall", b"y").is_ok()
+                && commands.rename_or_disable_command(b"y", b"z").is_ok()
+        );
+        assert!(commands.rename_or_disable_command(b"flushdb", b"Z").is_err_and(|refused| refused.certain));
+        assert!(commands.rename_or_disable_command(b"of-tomorrow", b"").is_err_and(|refused| !refused.certain));
     }
 }

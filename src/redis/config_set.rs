@@ -78,7 +78,7 @@ pub(crate) fn is_settable_only_at_start(directive: &str) -> bool {
 pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> ConfigSetReply {
     let name = name.to_ascii_lowercase();
     let usual_name = directive_name(&name);
-    if may_accept_config_set_despite_general_checks(server, usual_name, value) {
+    if is_config_set_special_case_some_release_accepts(server, usual_name, value) {
         return ConfigSetReply::Unsure;
     }
     if is_settable_only_at_start(usual_name) || NOT_SETTINGS.contains(&usual_name) {
@@ -114,7 +114,7 @@ pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> Co
 
 /// Returns true for the special cases in which a possible release accepts `CONFIG SET name value`, although the checks
 /// for redis.conf or the list `IMMUTABLE` would refuse it. An example is `io-threads` on Valkey.
-fn may_accept_config_set_despite_general_checks(server: &Server, name: &str, value: &str) -> bool {
+fn is_config_set_special_case_some_release_accepts(server: &Server, name: &str, value: &str) -> bool {
     match name {
         "io-threads" => server.releases.any(|release| release.product == Product::Valkey),
         "disable-thp" | "watchdog-period" => server.releases.any(is_before_version_7),

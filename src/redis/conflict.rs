@@ -46,7 +46,7 @@ fn build_conflict_at_last_line_of_directive<'a>(
 
 /// Returns the first argument of the last line that sets `directive`; empty if no line sets it.
 pub(super) fn effective_first_argument_or_empty<'a>(loaded: &'a Loaded, directive: &str) -> &'a [u8] {
-    loaded.last(directive).and_then(|applied| applied.words.first()).map_or(&[], Word::bytes)
+    loaded.last(directive).and_then(|applied| applied.words.first()).map_or(&[], Word::unredacted_bytes)
 }
 
 fn is_directive_set_to_yes(loaded: &Loaded, directive: &str) -> bool {
@@ -54,7 +54,7 @@ fn is_directive_set_to_yes(loaded: &Loaded, directive: &str) -> bool {
 }
 
 /// Returns the port that `directive` sets, or its default; `None` if the value is not a number, such as a placeholder.
-fn read_port_directive_or_default(loaded: &Loaded, directive: &str) -> Option<u16> {
+fn read_port_or_default_unless_unparsable(loaded: &Loaded, directive: &str) -> Option<u16> {
     match effective_first_argument_or_empty(loaded, directive) {
         b"" if directive != "port" => Some(0),
         b"" => Some(if loaded.mode == Mode::Sentinel { 26379 } else { 6379 }),
@@ -63,8 +63,10 @@ fn read_port_directive_or_default(loaded: &Loaded, directive: &str) -> Option<u1
 }
 
 fn find_duplicate_port_or_missing_listener(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
-    let (plain, tls) =
-        (read_port_directive_or_default(loaded, "port")?, read_port_directive_or_default(loaded, "tls-port")?);
+    let (plain, tls) = (
+        read_port_or_default_unless_unparsable(loaded, "port")?,
+        read_port_or_default_unless_unparsable(loaded, "tls-port")?,
+    );
     if plain != tls {
         return None;
     }
@@ -77,7 +79,7 @@ fn find_duplicate_port_or_missing_listener(loaded: &Loaded) -> Option<DirectiveC
         );
     }
     if !effective_first_argument_or_empty(loaded, "unixsocket").is_empty()
-        || read_port_directive_or_default(loaded, "rdma-port") != Some(0)
+        || read_port_or_default_unless_unparsable(loaded, "rdma-port") != Some(0)
     {
         return None;
     }
@@ -91,7 +93,7 @@ fn find_duplicate_port_or_missing_listener(loaded: &Loaded) -> Option<DirectiveC
 
 fn find_missing_tls_certificate_key_or_ca(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
     let for_peers = ["tls-replication", "tls-cluster"].into_iter().find(|name| is_directive_set_to_yes(loaded, name));
-    let has_port = read_port_directive_or_default(loaded, "tls-port").is_some_and(|port| port != 0);
+    let has_port = read_port_or_default_unless_unparsable(loaded, "tls-port").is_some_and(|port| port != 0);
     let enabling_directive = for_peers.or(has_port.then_some("tls-port"))?;
     if effective_first_argument_or_empty(loaded, "tls-cert-file").is_empty()
         || effective_first_argument_or_empty(loaded, "tls-key-file").is_empty()
@@ -133,7 +135,7 @@ fn find_missing_tls_certificate_key_or_ca(loaded: &Loaded) -> Option<DirectiveCo
 fn find_aclfile_combined_with_user_lines(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
     let file = effective_first_argument_or_empty(loaded, "aclfile");
     let mut names = loaded.all("user").filter_map(|user| user.words.first());
-    if file.is_empty() || has_placeholder(file) || names.all(|name| has_placeholder(name.bytes())) {
+    if file.is_empty() || has_placeholder(file) || names.all(|name| has_placeholder(name.unredacted_bytes())) {
         return None;
     }
     build_conflict_at_last_line_of_directive(
@@ -160,7 +162,10 @@ fn find_replicaof_or_bus_port_conflict_in_cluster(loaded: &Loaded) -> Option<Dir
         .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release);
     }
     let name = if is_directive_set_to_yes(loaded, "tls-cluster") { "tls-port" } else { "port" };
-    match (read_port_directive_or_default(loaded, name)?, read_port_directive_or_default(loaded, "cluster-port")?) {
+    match (
+        read_port_or_default_unless_unparsable(loaded, name)?,
+        read_port_or_default_unless_unparsable(loaded, "cluster-port")?,
+    ) {
         (client_port, 0) if client_port > LAST_CLUSTER_PORT => build_conflict_at_last_line_of_directive(
             loaded,
             name,

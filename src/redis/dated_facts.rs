@@ -110,7 +110,11 @@ impl RedisVulnerability {
 impl DatedFacts {
     /// Returns the release to recommend as an upgrade: `first_fixed_release`, which fixes a vulnerability, or a later
     /// patch of the same minor version that `dated_facts.toml` lists under `advised`.
-    pub(crate) fn recommended_patch_release(&self, product: Product, first_fixed_release: Version) -> Version {
+    pub(crate) fn newest_advised_patch_or_first_fixed(
+        &self,
+        product: Product,
+        first_fixed_release: Version,
+    ) -> Version {
         let [major, minor, _] = first_fixed_release;
         let advised = self.advised.iter().flat_map(|releases| releases.versions_for(product)).copied();
         advised.filter(|release| release.starts_with(&[major, minor])).fold(first_fixed_release, Version::max)
@@ -127,7 +131,7 @@ impl DatedFacts {
     }
 
     /// Returns true if `image` gets no more updates: it is archived, or its minor version gets no security fixes.
-    pub(crate) fn is_image_unmaintained(&self, image: &str) -> bool {
+    pub(crate) fn is_image_archived_or_without_security_fixes(&self, image: &str) -> bool {
         let Some((product, numbers)) = parse_official_image_version(image) else {
             return self.find_archived_namespace_of_image(image).is_some();
         };

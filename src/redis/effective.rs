@@ -12,7 +12,7 @@ impl Loaded {
     #[must_use]
     pub fn persistence(&self) -> Persistence {
         let aof = self.last("appendonly").and_then(|applied| applied.words.first());
-        let aof = aof.is_some_and(|word| word.bytes().eq_ignore_ascii_case(b"yes"));
+        let aof = aof.is_some_and(|word| word.unredacted_bytes().eq_ignore_ascii_case(b"yes"));
         Persistence { aof, rdb: !settings::format_effective_save_points(self).is_empty() }
     }
 
@@ -31,6 +31,6 @@ impl Loaded {
     /// Returns the hosts in the `sentinel known-sentinel` lines, by the name of the monitored master.
     #[must_use]
     pub fn known_sentinels(&self) -> BTreeMap<String, BTreeSet<String>> {
-        sentinel::list_known_sentinels_by_master(self)
+        sentinel::list_known_sentinel_hosts_by_master_name(self)
     }
 }

@@ -11,7 +11,9 @@ pub(crate) fn matches_glob(pattern: &[u8], name: &[u8]) -> bool {
             pattern = pattern_rest;
         } else if let ([], []) = (pattern, name) {
             return true;
-        } else if let Some((pattern_rest, name_rest)) = match_first_byte_and_return_remainders(pattern, name) {
+        } else if let Some((pattern_rest, name_rest)) =
+            match_one_byte_and_return_rest_of_pattern_and_name(pattern, name)
+        {
             (pattern, name) = (pattern_rest, name_rest);
         } else {
             let Some((pattern_rest, [_, name_rest @ ..])) = star else { return false };
@@ -23,13 +25,16 @@ pub(crate) fn matches_glob(pattern: &[u8], name: &[u8]) -> bool {
 
 /// Returns true if the file `name` matches one path segment of a pattern. A hidden file matches only if the segment
 /// starts with a dot.
-pub(super) fn matches_glob_unless_hidden_file(segment: &str, name: &str) -> bool {
+pub(super) fn matches_glob_requiring_explicit_leading_dot(segment: &str, name: &str) -> bool {
     matches_glob(segment.as_bytes(), name.as_bytes()) && (!name.starts_with('.') || segment.starts_with('.'))
 }
 
 /// Matches the first byte of the file name `name` against the start of the glob `pattern`. Returns the rest of
 /// `pattern` and of `name`; `None` if the byte does not match.
-fn match_first_byte_and_return_remainders<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
+fn match_one_byte_and_return_rest_of_pattern_and_name<'a>(
+    pattern: &'a [u8],
+    name: &'a [u8],
+) -> Option<(&'a [u8], &'a [u8])> {
     let (byte, name_rest) = name.split_first()?;
     let pattern_rest = match pattern {
         [b'?', pattern_rest @ ..] => pattern_rest,

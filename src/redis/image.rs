@@ -55,11 +55,11 @@ impl Server {
     /// and tag show them.
     #[must_use]
     pub fn of_image(image: &str) -> Self {
-        Self::from_image_with_known_releases(image, ReleaseSet::all())
+        Self::from_image_as_if_table_listed_only(image, ReleaseSet::all())
     }
 
     /// Infers the server from an image's name and tag, as if `versions.txt` listed only the releases `listed_releases`.
-    pub(super) fn from_image_with_known_releases(image: &str, listed_releases: ReleaseSet) -> Self {
+    pub(super) fn from_image_as_if_table_listed_only(image: &str, listed_releases: ReleaseSet) -> Self {
         let image = parse_image_reference(image);
         let Some((product, maker)) =
             identify_product_and_publisher(&image).filter(|(_, maker)| *maker != ImagePublisher::Private)
@@ -75,7 +75,8 @@ impl Server {
                 Self::from_tag_version(product_releases, product, TagVersion { patch: None, ..tag_version })
             }
             (ImagePublisher::Official, Some(tag_version)) if product == Product::Redis => {
-                Self::from_tag_version(product_releases, product, tag_version).with_bundled_modules()
+                Self::from_tag_version(product_releases, product, tag_version)
+                    .with_bundled_modules_loaded_by_entrypoint()
             }
             (_, Some(tag_version)) => Self::from_tag_version(product_releases, product, tag_version),
         }

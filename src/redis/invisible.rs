@@ -4,25 +4,25 @@
 /// Returns the start of a refused directive's name, which is safe to show in a message. The rest is cut off, because a
 /// password may follow a `=` or a character that only looks like a space.
 pub(super) fn truncate_directive_name_before_possible_password(name: &str) -> String {
-    let letters = name.trim_start_matches(is_confusable_character).chars();
+    let letters = name.trim_start_matches(is_invisible_or_lookalike_character).chars();
     let shown: String =
-        letters.take_while(|letter| !is_confusable_character(*letter) && *letter != '=').take(64).collect();
+        letters.take_while(|letter| !is_invisible_or_lookalike_character(*letter) && *letter != '=').take(64).collect();
     if shown.is_empty() { "a line".to_owned() } else { shown }
 }
 
 /// Describes the first character of `line` that is invisible or only looks like a space, dash or quote; `None` if there
 /// is none.
-pub(super) fn describe_first_confusable_character(line: &[u8]) -> Option<String> {
+pub(super) fn describe_first_invisible_or_lookalike_character(line: &[u8]) -> Option<String> {
     String::from_utf8_lossy(line).chars().find_map(|letter| {
-        describe_confusable_character(letter).map(|name| format!("{name} (U+{:04X})", u32::from(letter)))
+        describe_invisible_or_lookalike_character(letter).map(|name| format!("{name} (U+{:04X})", u32::from(letter)))
     })
 }
 
-pub(super) fn is_confusable_character(letter: char) -> bool {
-    describe_confusable_character(letter).is_some()
+pub(super) fn is_invisible_or_lookalike_character(letter: char) -> bool {
+    describe_invisible_or_lookalike_character(letter).is_some()
 }
 
-fn describe_confusable_character(letter: char) -> Option<&'static str> {
+fn describe_invisible_or_lookalike_character(letter: char) -> Option<&'static str> {
     Some(match letter {
         '\u{A0}' => "a no-break space",
         '\u{202F}' => "a narrow no-break space",

@@ -156,7 +156,7 @@ fn hex_digit_value(digit: u8) -> u8 {
 }
 
 /// Quotes `value` as redis-server quotes its own arguments, so that [`split_line`] reads it back as one word.
-pub(crate) fn quote_word(value: &[u8]) -> Vec<u8> {
+pub(crate) fn double_quote_and_escape_word(value: &[u8]) -> Vec<u8> {
     let mut text = vec![b'"'];
     for byte in value {
         match byte {
@@ -211,7 +211,7 @@ mod tests {
 
         #[test]
         fn a_quoted_value_parses_back_to_itself(value: Vec<u8>) {
-            prop_assert_eq!(split_line(&quote_word(&value)), Ok(vec![value]));
+            prop_assert_eq!(split_line(&double_quote_and_escape_word(&value)), Ok(vec![value]));
         }
     }
 }

@@ -7,14 +7,17 @@ use std::borrow::Cow;
 use super::accept::{AcceptedDirective, TargetServer};
 use super::acl::AclUsers;
 use super::args::{
-    CommandLineForReleases, ParsedCommandLine, all_releases_parse_appended_option_as_new,
+    CommandLineForReleases, ParsedCommandLine, all_releases_read_appended_option_as_own_directive,
     parse_command_line_per_release,
 };
-use super::budget::{BudgetExceeded, ConfigReadBudget, MAX_INCLUDE_DEPTH, push_problem_unless_full};
+use super::budget::{
+    BudgetExceeded, ConfigReadBudget, MAX_INCLUDE_DEPTH, push_problem_if_below_limit_or_first_certain,
+};
 use super::commands::CommandNames;
-use super::glob::matches_glob_unless_hidden_file;
+use super::glob::matches_glob_requiring_explicit_leading_dot;
 use super::invisible::{
-    describe_first_confusable_character, is_confusable_character, truncate_directive_name_before_possible_password,
+    describe_first_invisible_or_lookalike_character, is_invisible_or_lookalike_character,
+    truncate_directive_name_before_possible_password,
 };
 use super::kind::ValueKind;
 use super::line::{QuoteSyntax, split_line, split_line_with_quote_syntax};
@@ -60,10 +63,10 @@ pub(crate) fn load_config_for_all_possible_releases(start: &Start) -> LoadOutcom
     let mut newest = outcomes.next().unwrap_or_default();
     let mut older = Vec::new();
     for outcome in outcomes {
-        newest.needs_newer_release &= outcome.needs_newer_release || has_certain_problem(&outcome.loaded);
+        newest.needs_newer_release &= outcome.needs_newer_release || certainly_fails_to_start(&outcome.loaded);
         older.push(outcome.loaded);
     }
-    let takes_options = all_releases_parse_appended_option_as_new(start.args, start.server.releases);
+    let takes_options = all_releases_read_appended_option_as_own_directive(start.args, start.server.releases);
     LoadOutcome {
         loaded: Loaded {
             takes_options,
@@ -73,7 +76,7 @@ pub(crate) fn load_config_for_all_possible_releases(start: &Start) -> LoadOutcom
     }
 }
 
-fn has_certain_problem(loaded: &Loaded) -> bool {
+fn certainly_fails_to_start(loaded: &Loaded) -> bool {
     loaded.problems.iter().any(|problem| problem.certain)
 }
 
@@ -85,7 +88,8 @@ fn mark_problems_uncertain_unless_all_releases_fail(
     loaded_by_older_releases: &[Loaded],
     knowledge: VersionKnowledge,
 ) -> Loaded {
-    let all_refuse = has_certain_problem(&loaded_by_newest) && loaded_by_older_releases.iter().all(has_certain_problem);
+    let all_refuse =
+        certainly_fails_to_start(&loaded_by_newest) && loaded_by_older_releases.iter().all(certainly_fails_to_start);
     for problem in &mut loaded_by_newest.problems {
         problem.certain &= all_refuse && knowledge != VersionKnowledge::OutOfRange;
     }
@@ -159,11 +163,11 @@ impl ConfigLoader<'_> {
         }
         if command_line.reads_stdin {
             match stdin {
-                Some(stdin) => text.append_source(ConfigTextSource::Stdin, stdin),
+                Some(stdin) => text.append_file_or_stdin_content(ConfigTextSource::Stdin, stdin),
                 None => self.record_unreadable_config_part("-", UnseenPart::Input, None),
             }
         }
-        text.append_options(&command_line.options, command_line.line_start_indexes.clone());
+        text.append_command_line_options_as_lines(&command_line.options, command_line.line_start_indexes.clone());
         self.load_lines_and_check_cluster_replica_conflict(&text);
         if self.loaded.mode == Mode::Sentinel && command_line.file.is_none() {
             self.record_problem(
@@ -173,9 +177,9 @@ impl ConfigLoader<'_> {
                 "a Sentinel needs a configuration file that it can write",
             );
         }
-        self.report_master_host_names_unless_resolving_is_on();
+        self.record_host_name_problems_unless_resolve_hostnames();
         self.mark_unknown_names_uncertain_if_module_loaded();
-        super::start::add_startup_problems(&mut self.loaded, self.files);
+        super::start::add_post_parse_startup_problems_unless_sentinel(&mut self.loaded, self.files);
     }
 
     /// Appends the content of the file `path_or_glob` to `text`. If `path_or_glob` is a glob pattern, appends all
@@ -192,15 +196,20 @@ impl ConfigLoader<'_> {
         } else if path_or_glob.contains(['*', '?', '['])
             && self.target.releases.any(|release| release.supports_include_globs)
         {
-            for path in self.expand_glob(&path, include_origin) {
-                self.append_file_content(text, &path, include_origin);
+            for path in self.list_sorted_paths_matching_glob(&path, include_origin) {
+                self.append_file_content_or_record_read_failure(text, &path, include_origin);
             }
         } else {
-            self.append_file_content(text, &path, include_origin);
+            self.append_file_content_or_record_read_failure(text, &path, include_origin);
         }
     }
 
-    fn append_file_content(&mut self, text: &mut JoinedConfigText, path: &str, include_origin: Option<&Origin>) {
+    fn append_file_content_or_record_read_failure(
+        &mut self,
+        text: &mut JoinedConfigText,
+        path: &str,
+        include_origin: Option<&Origin>,
+    ) {
         let seen = self.files.read(path);
         let bytes = if let FileSeen::Text(content) = &seen { content.len() } else { 0 };
         match self.budget.charge_file(bytes) {
@@ -211,8 +220,8 @@ impl ConfigLoader<'_> {
             Err(BudgetExceeded::Again) => return,
         }
         match seen {
-            FileSeen::Text(content) => text.append_source(ConfigTextSource::File(path.into()), &content),
-            FileSeen::Folder => text.append_source(ConfigTextSource::File(path.into()), b""),
+            FileSeen::Text(content) => text.append_file_or_stdin_content(ConfigTextSource::File(path.into()), &content),
+            FileSeen::Folder => text.append_file_or_stdin_content(ConfigTextSource::File(path.into()), b""),
             FileSeen::Missing => {
                 let message = format!("can't open {path}: there is no such file");
                 self.record_problem(Stage::Open, ProblemKind::File, include_origin.cloned(), &message);
@@ -228,7 +237,7 @@ impl ConfigLoader<'_> {
     }
 
     /// Returns the paths of the files that match the glob `pattern`, sorted bytewise.
-    fn expand_glob(&mut self, pattern: &str, include_origin: Option<&Origin>) -> Vec<String> {
+    fn list_sorted_paths_matching_glob(&mut self, pattern: &str, include_origin: Option<&Origin>) -> Vec<String> {
         let mut paths = vec![String::new()];
         for segment in pattern.split('/').filter(|segment| !segment.is_empty()) {
             if !segment.contains(['*', '?', '[']) {
@@ -246,7 +255,8 @@ impl ConfigLoader<'_> {
                     names.iter().flatten().map(|name| folder.len() + pattern.len() + name.len() * segment.len());
                 match names.as_ref().filter(|_| self.files.take_room(costs.sum())) {
                     Some(names) => {
-                        let matching_names = names.iter().filter(|name| matches_glob_unless_hidden_file(segment, name));
+                        let matching_names =
+                            names.iter().filter(|name| matches_glob_requiring_explicit_leading_dot(segment, name));
                         next_paths.extend(matching_names.map(|name| format!("{folder}/{name}")));
                     }
                     None => self.record_unreadable_config_part(&folder, UnseenPart::Names, include_origin),
@@ -273,7 +283,7 @@ impl ConfigLoader<'_> {
             if !self.files.take_room(BYTES_PER_DIRECTIVE + 2 * line.len() + self.loaded.applied.len()) {
                 return self.record_unreadable_config_part("", UnseenPart::MoreLines, Some(&origin));
             }
-            self.load_line(&RedisConfLine::new(number, line, &origin));
+            self.apply_line_or_record_problem(&RedisConfLine::new(number, line, &origin));
         }
         let is_replica = self.effective_first_argument_in_lowercase("replicaof").is_some_and(|host| host != b"no");
         if self.effective_first_argument_in_lowercase("cluster-enabled").is_some_and(|value| value == b"yes")
@@ -287,10 +297,10 @@ impl ConfigLoader<'_> {
     /// Returns the first argument of the last line that sets the directive `directive`, in lower case; `None` if no
     /// line does.
     fn effective_first_argument_in_lowercase(&self, directive: &str) -> Option<Vec<u8>> {
-        Some(self.loaded.last(directive)?.words.first()?.bytes().to_ascii_lowercase())
+        Some(self.loaded.last(directive)?.words.first()?.unredacted_bytes().to_ascii_lowercase())
     }
 
-    fn load_line(&mut self, line: &RedisConfLine) {
+    fn apply_line_or_record_problem(&mut self, line: &RedisConfLine) {
         let Some(mut words) = self.split_line_or_record_problem(line) else { return };
         if words.is_empty() {
             return;
@@ -299,18 +309,18 @@ impl ConfigLoader<'_> {
         if line.starts_with_placeholder() {
             self.record_unreadable_config_part("", UnseenPart::Include, Some(line.origin));
         }
-        if let Err(refused) = self.load_directive(line, &name, words) {
+        if let Err(refused) = self.validate_and_apply_directive(line, &name, words) {
             let shown = truncate_directive_name_before_possible_password(&name);
-            let message = match describe_first_confusable_character(line.text) {
-                Some(character) if name.contains(is_confusable_character) => {
+            let message = match describe_first_invisible_or_lookalike_character(line.text) {
+                Some(character) if name.contains(is_invisible_or_lookalike_character) => {
                     format!("{shown}: the line has {character}; type it again")
                 }
                 Some(character) => format!("{shown}: {}; the line has {character}", refused.message),
                 None => format!("{shown}: {}", refused.message),
             };
-            push_problem_unless_full(
+            push_problem_if_below_limit_or_first_certain(
                 &mut self.loaded.problems,
-                line.to_problem(Some(&shown), DirectiveError { message, ..refused }),
+                line.convert_error_to_problem_at_this_line(Some(&shown), DirectiveError { message, ..refused }),
             );
         }
     }
@@ -338,23 +348,31 @@ impl ConfigLoader<'_> {
             // do so too, so the error is uncertain.
             self.has_newer_value |=
                 self.target.server.knowledge != VersionKnowledge::OutOfRange && !line.has_placeholder;
-            push_problem_unless_full(
+            push_problem_if_below_limit_or_first_certain(
                 &mut self.loaded.problems,
-                line.to_problem(None, DirectiveError { certain: false, ..refused }),
+                line.convert_error_to_problem_at_this_line(None, DirectiveError { certain: false, ..refused }),
             );
             return None;
         }
         let some_refuse = self.target.releases.any(|release| !is_open(release));
         if words.is_none() || (some_refuse && self.target.server.knowledge == VersionKnowledge::Known) {
-            push_problem_unless_full(
+            push_problem_if_below_limit_or_first_certain(
                 &mut self.loaded.problems,
-                line.to_problem(None, DirectiveError { certain: words.is_none(), ..refused }),
+                line.convert_error_to_problem_at_this_line(
+                    None,
+                    DirectiveError { certain: words.is_none(), ..refused },
+                ),
             );
         }
         words
     }
 
-    fn load_directive(&mut self, line: &RedisConfLine, name: &str, words: Vec<Vec<u8>>) -> Result<(), DirectiveError> {
+    fn validate_and_apply_directive(
+        &mut self,
+        line: &RedisConfLine,
+        name: &str,
+        words: Vec<Vec<u8>>,
+    ) -> Result<(), DirectiveError> {
         let origin = line.origin;
         match (name, words.as_slice()) {
             ("sentinel", []) => Ok(()),
@@ -414,7 +432,7 @@ impl ConfigLoader<'_> {
         }
         match answer.accepted {
             Some(AcceptedDirective::BuiltIn(directive, words)) => {
-                self.apply_builtin_directive(directive, words, origin)?;
+                self.record_builtin_directive_and_follow_dir_change(directive, words, origin)?;
             }
             Some(AcceptedDirective::OfModule(words)) => {
                 self.record_applied_directive(Cow::Owned(name.to_owned()), words, origin);
@@ -427,7 +445,7 @@ impl ConfigLoader<'_> {
         answer.refused.map_or(Ok(()), Err)
     }
 
-    fn apply_builtin_directive(
+    fn record_builtin_directive_and_follow_dir_change(
         &mut self,
         directive: &'static DirectiveSpec,
         words: Vec<Vec<u8>>,
@@ -505,13 +523,13 @@ impl ConfigLoader<'_> {
             );
             return Ok(());
         }
-        self.commands.rename_command(command, new_name)?;
+        self.commands.rename_or_disable_command(command, new_name)?;
         self.record_applied_directive(Cow::Borrowed("rename-command"), words, origin);
         Ok(())
     }
 
     /// Reports each `sentinel monitor` with a host name, unless `sentinel resolve-hostnames yes` is set.
-    fn report_master_host_names_unless_resolving_is_on(&mut self) {
+    fn record_host_name_problems_unless_resolve_hostnames(&mut self) {
         let pending = std::mem::take(&mut self.unresolved_host_problems);
         if sentinel::is_resolve_hostnames_enabled(&self.loaded) {
             return;
@@ -527,7 +545,7 @@ impl ConfigLoader<'_> {
     fn apply_sentinel_directive(&mut self, words: Vec<Vec<u8>>, line: &RedisConfLine) -> Result<(), DirectiveError> {
         if self.loaded.mode == Mode::Server {
             let message = "a sentinel directive, but the server is not a Sentinel".to_owned();
-            return Err(DirectiveError { certain: true, ..DirectiveError::invalid_value(message) });
+            return Err(DirectiveError { certain: true, ..DirectiveError::certain_invalid_value(message) });
         }
         sentinel::validate_sentinel_directive(&words, &self.loaded)?;
         // Redis before 6.2 always resolves host names, and refuses `resolve-hostnames`.
@@ -535,8 +553,9 @@ impl ConfigLoader<'_> {
         if sentinel::monitors_master_by_host_name(&words) && !server.is_certainly_redis_older_than([6, 2, 0]) {
             let is_known = server.knowledge == VersionKnowledge::Known && !server.may_be_newer_than_known_releases();
             let message = "sentinel monitor: a host name needs the line `sentinel resolve-hostnames yes`".to_owned();
-            let refused = DirectiveError { certain: is_known, ..DirectiveError::invalid_value(message) };
-            self.unresolved_host_problems.push(line.to_problem(Some("sentinel monitor"), refused));
+            let refused = DirectiveError { certain: is_known, ..DirectiveError::certain_invalid_value(message) };
+            self.unresolved_host_problems
+                .push(line.convert_error_to_problem_at_this_line(Some("sentinel monitor"), refused));
         }
         self.record_applied_directive(Cow::Borrowed("sentinel"), words, line.origin);
         Ok(())
@@ -551,7 +570,10 @@ impl ConfigLoader<'_> {
     }
 
     fn record_problem(&mut self, stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) {
-        push_problem_unless_full(&mut self.loaded.problems, new_problem(stage, kind, origin, message));
+        push_problem_if_below_limit_or_first_certain(
+            &mut self.loaded.problems,
+            new_problem_certain_unless_at_start_stage(stage, kind, origin, message),
+        );
     }
 
     /// Records a problem, as uncertain if the server may be newer than all releases in `versions.txt`.
@@ -562,17 +584,22 @@ impl ConfigLoader<'_> {
         origin: Option<Origin>,
         message: &str,
     ) {
-        let mut problem = new_problem(stage, kind, origin, message);
+        let mut problem = new_problem_certain_unless_at_start_stage(stage, kind, origin, message);
         if self.target.server.may_be_newer_than_known_releases() {
             problem.certain = false;
             problem.message.push_str(", unless a newer release allows it");
             self.has_newer_value |= self.target.server.knowledge != VersionKnowledge::OutOfRange;
         }
-        push_problem_unless_full(&mut self.loaded.problems, problem);
+        push_problem_if_below_limit_or_first_certain(&mut self.loaded.problems, problem);
     }
 }
 
-fn new_problem(stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) -> Problem {
+fn new_problem_certain_unless_at_start_stage(
+    stage: Stage,
+    kind: ProblemKind,
+    origin: Option<Origin>,
+    message: &str,
+) -> Problem {
     Problem {
         stage,
         kind,

@@ -250,7 +250,7 @@ impl Loaded {
     #[must_use]
     pub fn maxmemory(&self) -> Option<(Bytes, &Origin)> {
         let applied = self.last("maxmemory")?;
-        Some((Bytes::parse(applied.words.first()?.bytes()).ok()?, &applied.origin))
+        Some((Bytes::parse(applied.words.first()?.unredacted_bytes()).ok()?, &applied.origin))
     }
 
     /// Returns the effective `maxmemory-policy` in lower case, and its origin; `None` if no directive sets it.

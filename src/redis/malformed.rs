@@ -29,7 +29,7 @@ pub(super) fn is_invalid_even_in_future_releases(kind: &ValueKind, words: &[Vec<
         return true;
     }
     for (index, word) in words.iter().enumerate() {
-        if is_comment_option_or_shell_syntax(word)
+        if is_comment_or_dashed_option_or_shell_punctuation(word)
             || (index > 0 && is_stray_size_unit_or_conf_path_or_directive(kind, word))
         {
             return true;
@@ -74,7 +74,7 @@ fn has_too_few_arguments(kind: &ValueKind, words: &[&[u8]]) -> bool {
 
 /// Returns true if `word` starts a comment (`#`) or an option (`--`), or is punctuation of a shell or another file
 /// format, such as `&&` or `=`.
-fn is_comment_option_or_shell_syntax(word: &[u8]) -> bool {
+fn is_comment_or_dashed_option_or_shell_punctuation(word: &[u8]) -> bool {
     word.starts_with(b"#")
         || word.starts_with(b"--")
         || equals_any_ignoring_case(word, &["=", ":", ";", "\\", "&", "&&", "|", "||"])
@@ -141,14 +141,15 @@ pub(super) fn looks_like_directive_name_or_enum_value(word: &[u8]) -> bool {
 mod tests {
     use super::*;
     use crate::redis::split_line;
-    use crate::redis::versions::find_directive_specs;
+    use crate::redis::versions::find_version_table_rows_of_directive;
 
     /// Returns true if `line` is malformed according to the directive's last row in `versions.txt` since Redis 7.
     fn is_mistake(line: &str) -> bool {
         let mut words = split_line(line.as_bytes()).unwrap();
         let name = String::from_utf8(words.remove(0)).unwrap();
-        let mut rows =
-            find_directive_specs(&name).iter().filter(|row| row.releases.any(|release| release.splits_single_argument));
+        let mut rows = find_version_table_rows_of_directive(&name)
+            .iter()
+            .filter(|row| row.releases.any(|release| release.splits_single_argument));
         is_invalid_even_in_future_releases(&rows.next_back().unwrap().kind, &words)
     }
 

@@ -56,7 +56,7 @@ pub use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
 pub use self::memory::{BadSize, Bytes};
-pub(crate) use self::near_miss::correct_misspelled_directive;
+pub(crate) use self::near_miss::find_intended_directive_for_typo;
 pub(crate) use self::passwords::{
     AnonymousAccess, PasswordForm, evaluate_anonymous_access, is_password_placeholder, parse_user_lines_of_acl_file,
 };
@@ -66,7 +66,7 @@ pub(crate) use self::redacted::{
 };
 pub use self::redacted::{Redacted, may_hold_secret};
 pub use self::refused::has_placeholder;
-pub(crate) use self::rights::{AclDenial, RedisClientTask, find_acl_denial};
+pub(crate) use self::rights::{AclDenial, RedisClientTask, find_reason_acl_denies_task_to_user};
 pub use self::sentinel::Monitor;
 pub use self::server::Server;
 pub(crate) use self::server::TagVersion;
@@ -75,7 +75,8 @@ pub(crate) use self::versions::Product;
 pub use self::versions::{directive_name, is_directive};
 pub use self::word::Word;
 pub(crate) use self::written::{
-    EMPTY_WORD, REPLICA_BUFFER, SUBSCRIBER_BUFFER, arguments_may_set_directive, directive_to_arguments,
-    is_buffer_limit_with_client_class, list_replica_and_pubsub_buffer_limits, split_directive_name_and_value,
+    EMPTY_WORD, REPLICA_BUFFER, SUBSCRIBER_BUFFER, arguments_may_set_directive,
+    format_directive_as_command_line_arguments, is_buffer_limit_with_client_class,
+    list_replica_and_pubsub_limit_names_and_values, split_directive_name_and_value,
     strip_client_class_from_buffer_limit_name,
 };

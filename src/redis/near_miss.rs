@@ -11,15 +11,15 @@ const SHORT_WORD: usize = 4;
 
 /// Returns the directive of which the lower-case `name` is a misspelling; `None` if `name` is valid or has no close
 /// match.
-pub(crate) fn correct_misspelled_directive(name: &str) -> Option<&'static str> {
+pub(crate) fn find_intended_directive_for_typo(name: &str) -> Option<&'static str> {
     if is_directive(name) {
         return None;
     }
     let known: Vec<&str> = all_directive_specs().iter().map(|directive| directive.spelling).collect();
-    correct_misspelling(name, &known)
+    find_known_name_if_likely_typo(name, &known)
 }
 
-fn correct_misspelling<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a str> {
+fn find_known_name_if_likely_typo<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a str> {
     let mut nearest: Option<(usize, &str)> = None;
     // Known names with an underscore are never suggested, because newer releases also have each of them with hyphens.
     for &directive in known_names.iter().filter(|directive| !directive.contains('_')) {
@@ -77,14 +77,14 @@ mod tests {
             ("tcp_keepalive", "tcp-keepalive"),
             ("prot", "port"),
         ] {
-            assert_eq!(correct_misspelled_directive(name), Some(meant), "{name}");
+            assert_eq!(find_intended_directive_for_typo(name), Some(meant), "{name}");
         }
     }
 
     #[test]
     fn does_not_correct_valid_or_distant_names() {
         for name in ["maxmemory", "a-directive-of-tomorrow", "list-max-listpack-value", "search-workers", ""] {
-            assert_eq!(correct_misspelled_directive(name), None, "{name}");
+            assert_eq!(find_intended_directive_for_typo(name), None, "{name}");
         }
     }
 
@@ -95,7 +95,7 @@ mod tests {
             let others = all.iter().filter(|other| other.spelling != new.spelling && other.releases != new.releases);
             let known: Vec<&str> = others.map(|other| other.spelling).collect();
             if !new.spelling.contains('_') {
-                assert_eq!(correct_misspelling(new.spelling, &known), None, "{}", new.spelling);
+                assert_eq!(find_known_name_if_likely_typo(new.spelling, &known), None, "{}", new.spelling);
             }
         }
     }

@@ -36,7 +36,7 @@ pub(crate) enum AnonymousAccess {
 impl Applied {
     /// Returns the form of the password in this directive; `None` if the directive has no password, or only a hash.
     pub(crate) fn classify_password(&self) -> Option<PasswordForm> {
-        Some(match self.password_bytes()? {
+        Some(match self.find_plaintext_password_argument()? {
             b"" => PasswordForm::Empty,
             bytes if bytes.starts_with(b"${") && bytes.ends_with(b"}") => PasswordForm::Variable,
             bytes if is_password_placeholder(bytes) => PasswordForm::Template,
@@ -46,12 +46,16 @@ impl Applied {
 
     /// Returns true if the password in this directive equals `password`.
     pub(crate) fn password_equals(&self, password: &str) -> bool {
-        self.password_bytes() == Some(password.as_bytes())
+        self.find_plaintext_password_argument() == Some(password.as_bytes())
     }
 
     /// Returns true if both directives have a literal password, and the passwords differ.
     pub(crate) fn has_different_literal_password_than(&self, other: &Self) -> bool {
-        let (Some(own), Some(other)) = (self.password_bytes(), other.password_bytes()) else { return false };
+        let (Some(own), Some(other)) =
+            (self.find_plaintext_password_argument(), other.find_plaintext_password_argument())
+        else {
+            return false;
+        };
         own != other && [own, other].iter().all(|password| !password.is_empty() && !has_placeholder(password))
     }
 
@@ -60,12 +64,12 @@ impl Applied {
         self.name == "sentinel" && self.words.first().is_some_and(|word| equals_ignoring_case(word, subcommand))
     }
 
-    fn password_bytes(&self) -> Option<&[u8]> {
+    fn find_plaintext_password_argument(&self) -> Option<&[u8]> {
         match &*self.name {
-            "requirepass" | "masterauth" => self.words.first().map(Word::bytes),
-            "user" => self.words.iter().skip(1).find_map(|rule| rule.bytes().strip_prefix(b">")),
+            "requirepass" | "masterauth" => self.words.first().map(Word::unredacted_bytes),
+            "user" => self.words.iter().skip(1).find_map(|rule| rule.unredacted_bytes().strip_prefix(b">")),
             _ if self.is_sentinel_directive("auth-pass") || self.is_sentinel_directive("sentinel-pass") => {
-                self.words.last().map(Word::bytes)
+                self.words.last().map(Word::unredacted_bytes)
             }
             _ => None,
         }
@@ -103,20 +107,20 @@ pub(crate) fn evaluate_anonymous_access<'a>(
     let mut rights = None;
     for user in acl_user_lines {
         let Some((name, rules)) = user.words.split_first() else { continue };
-        if has_placeholder(name.bytes()) {
+        if has_placeholder(name.unredacted_bytes()) {
             return Some(AnonymousAccess::Unclear);
         }
-        if name.bytes() == b"default" {
-            rights = Some(evaluate_default_user_rules(rules));
+        if name.unredacted_bytes() == b"default" {
+            rights = Some(anonymous_access_from_default_user_rules(rules));
         }
     }
     rights
 }
 
-fn evaluate_default_user_rules(rules: &[Word]) -> AnonymousAccess {
+fn anonymous_access_from_default_user_rules(rules: &[Word]) -> AnonymousAccess {
     let [mut is_on, mut has_no_password, mut has_keys, mut has_commands] = [false; 4];
     for rule in rules {
-        match rule.bytes().to_ascii_lowercase().as_slice() {
+        match rule.unredacted_bytes().to_ascii_lowercase().as_slice() {
             b"on" => is_on = true,
             b"off" => is_on = false,
             b"nopass" => has_no_password = true,
@@ -126,7 +130,7 @@ fn evaluate_default_user_rules(rules: &[Word]) -> AnonymousAccess {
             b"allcommands" | b"+@all" | b"+@read" | b"+@write" => has_commands = true,
             b"nocommands" | b"-@all" => has_commands = false,
             b"reset" => [is_on, has_no_password, has_keys, has_commands] = [false; 4],
-            _ if has_placeholder(rule.bytes()) => return AnonymousAccess::Unclear,
+            _ if has_placeholder(rule.unredacted_bytes()) => return AnonymousAccess::Unclear,
             _ => {}
         }
     }
@@ -138,5 +142,5 @@ fn evaluate_default_user_rules(rules: &[Word]) -> AnonymousAccess {
 }
 
 fn equals_ignoring_case(word: &Word, text: &str) -> bool {
-    word.bytes().eq_ignore_ascii_case(text.as_bytes())
+    word.unredacted_bytes().eq_ignore_ascii_case(text.as_bytes())
 }

@@ -26,7 +26,11 @@ impl<'a> RedisConfLine<'a> {
 
     /// Converts `error` to a `Problem` at this line. If the line has a placeholder such as `${X}`, the problem is
     /// marked as uncertain, because the filled-in line may be valid.
-    pub(crate) fn to_problem(&self, directive: Option<&str>, error: DirectiveError) -> Problem {
+    pub(crate) fn convert_error_to_problem_at_this_line(
+        &self,
+        directive: Option<&str>,
+        error: DirectiveError,
+    ) -> Problem {
         Problem {
             stage: Stage::Config,
             kind: error.kind,
@@ -52,11 +56,11 @@ impl DirectiveError {
     /// Returns an error for an invalid value, marked as uncertain because another version of the server might accept
     /// the value.
     pub(crate) fn uncertain_invalid_value(message: String) -> Self {
-        Self { certain: false, ..Self::invalid_value(message) }
+        Self { certain: false, ..Self::certain_invalid_value(message) }
     }
 
     /// Returns the error for a value that the server certainly refuses.
-    pub(crate) fn invalid_value(message: String) -> Self {
+    pub(crate) fn certain_invalid_value(message: String) -> Self {
         Self { kind: ProblemKind::Value, message, certain: true }
     }
 

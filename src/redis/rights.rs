@@ -58,7 +58,7 @@ impl RedisClientTask {
 /// true if a new user may use all channels.
 ///
 /// Returns `None` if the user may perform the task, or if a placeholder or an ACL selector makes the result unknown.
-pub(crate) fn find_acl_denial(
+pub(crate) fn find_reason_acl_denies_task_to_user(
     acl_user_lines: &[Applied],
     user_name: &[u8],
     task: RedisClientTask,
@@ -67,11 +67,11 @@ pub(crate) fn find_acl_denial(
     let mut declared = None;
     for user in acl_user_lines {
         let (declared_name, rules) = user.words.split_first()?;
-        if has_placeholder(declared_name.bytes()) {
+        if has_placeholder(declared_name.unredacted_bytes()) {
             return None;
         }
-        if declared_name.bytes() == user_name {
-            declared = Some(parse_acl_rules_unless_selector_or_placeholder(rules)?);
+        if declared_name.unredacted_bytes() == user_name {
+            declared = Some(list_non_password_rules_unless_selector_or_placeholder(rules)?);
         }
     }
     let Some(rules) = declared else {
@@ -93,9 +93,9 @@ pub(crate) fn find_acl_denial(
 
 /// Returns the ACL rules in lower case, omitting the password rules; `None` if a rule is a selector or has a
 /// placeholder.
-fn parse_acl_rules_unless_selector_or_placeholder(words: &[Word]) -> Option<Vec<String>> {
+fn list_non_password_rules_unless_selector_or_placeholder(words: &[Word]) -> Option<Vec<String>> {
     let mut rules = Vec::new();
-    for word in words.iter().map(Word::bytes) {
+    for word in words.iter().map(Word::unredacted_bytes) {
         match word.first() {
             Some(b'>' | b'#' | b'!') => {}
             Some(b'(') => return None,

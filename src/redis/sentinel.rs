@@ -28,7 +28,7 @@ pub(crate) fn list_monitored_masters(loaded: &Loaded) -> Vec<Monitor> {
 
 fn parse_monitor_directive(applied: &Applied) -> Option<Monitor> {
     let words: Vec<String> =
-        applied.words.iter().map(|word| String::from_utf8_lossy(word.bytes()).into_owned()).collect();
+        applied.words.iter().map(|word| String::from_utf8_lossy(word.unredacted_bytes()).into_owned()).collect();
     match words.as_slice() {
         [directive, name, host, port, quorum] if directive.eq_ignore_ascii_case("monitor") => Some(Monitor {
             name: name.clone(),
@@ -42,12 +42,13 @@ fn parse_monitor_directive(applied: &Applied) -> Option<Monitor> {
 }
 
 /// Returns the hosts in the `sentinel known-sentinel` lines, by the name of the monitored master.
-pub(crate) fn list_known_sentinels_by_master(loaded: &Loaded) -> BTreeMap<String, BTreeSet<String>> {
+pub(crate) fn list_known_sentinel_hosts_by_master_name(loaded: &Loaded) -> BTreeMap<String, BTreeSet<String>> {
     let mut known: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for applied in loaded.all("sentinel") {
         let [directive, master, host, ..] = applied.words.as_slice() else { continue };
-        if directive.bytes().eq_ignore_ascii_case(b"known-sentinel") {
-            let [master, host] = [master, host].map(|word| String::from_utf8_lossy(word.bytes()).into_owned());
+        if directive.unredacted_bytes().eq_ignore_ascii_case(b"known-sentinel") {
+            let [master, host] =
+                [master, host].map(|word| String::from_utf8_lossy(word.unredacted_bytes()).into_owned());
             known.entry(master).or_default().insert(host);
         }
     }
@@ -57,7 +58,7 @@ pub(crate) fn list_known_sentinels_by_master(loaded: &Loaded) -> BTreeMap<String
 /// Returns true if the configuration has the line `sentinel resolve-hostnames yes`.
 pub(crate) fn is_resolve_hostnames_enabled(loaded: &Loaded) -> bool {
     loaded.all("sentinel").any(|applied| {
-        let mut words = applied.words.iter().map(super::word::Word::bytes);
+        let mut words = applied.words.iter().map(super::word::Word::unredacted_bytes);
         words.next().is_some_and(|word| word.eq_ignore_ascii_case(b"resolve-hostnames"))
             && words.next().is_some_and(|word| word.eq_ignore_ascii_case(b"yes"))
     })
@@ -91,13 +92,13 @@ fn validate_monitor_directive(
     loaded: &Loaded,
 ) -> Result<(), DirectiveError> {
     if parse_integer_like_c_atoi(quorum) <= 0 {
-        return Err(DirectiveError::invalid_value("sentinel monitor: the quorum is 1 or more".to_owned()));
+        return Err(DirectiveError::certain_invalid_value("sentinel monitor: the quorum is 1 or more".to_owned()));
     }
     if !(0..=65535).contains(&parse_integer_like_c_atoi(port)) {
-        return Err(DirectiveError::invalid_value("sentinel monitor: the port is from 0 to 65535".to_owned()));
+        return Err(DirectiveError::certain_invalid_value("sentinel monitor: the port is from 0 to 65535".to_owned()));
     }
     if list_monitored_masters(loaded).iter().any(|monitor| monitor.name == master_name) {
-        return Err(DirectiveError::invalid_value(
+        return Err(DirectiveError::certain_invalid_value(
             "sentinel monitor: a master of this name is watched already".to_owned(),
         ));
     }

@@ -1,7 +1,7 @@
 //! Describes the product and version of a server, as the set of releases that its image may contain.
 
 use super::additions::DirectiveOfUnlistedRelease;
-use super::args::all_releases_parse_appended_option_as_new;
+use super::args::all_releases_read_appended_option_as_own_directive;
 use super::versions::{KnownRelease, ModuleDirectiveNames, OptionSyntax, Product, ReleaseSet, Version};
 
 /// The product and version of a server, as far as they can be inferred from its image.
@@ -88,7 +88,7 @@ impl Server {
 
     /// Returns the server for an image of `product` whose tag has the version `tag_version`.
     pub(super) fn from_tag_version(product_releases: ReleaseSet, product: Product, tag_version: TagVersion) -> Self {
-        let possible_releases = find_possible_releases(product_releases, product, tag_version);
+        let possible_releases = find_releases_for_tag_unless_out_of_known_range(product_releases, product, tag_version);
         let (knowledge, releases) = match possible_releases {
             Some(releases) => (VersionKnowledge::Known, releases),
             None => (VersionKnowledge::OutOfRange, product_releases),
@@ -97,7 +97,7 @@ impl Server {
             ReleaseSet::matching(|release| is_same_minor_version(release, product, tag_version)).intersection(releases);
         let name = Some(format!("{} {tag_version}", product.display_name()));
         let last_patches = ReleaseSet::matching(|release| {
-            is_last_known_patch_under_major_tag(product_releases, release, product, tag_version)
+            is_newest_patch_of_its_minor_under_major_only_tag(product_releases, release, product, tag_version)
         })
         .intersection(product_releases);
         Self {
@@ -113,7 +113,7 @@ impl Server {
     }
 
     /// Marks the server as having an entrypoint that loads the modules bundled with the image.
-    pub(crate) fn with_bundled_modules(self) -> Self {
+    pub(crate) fn with_bundled_modules_loaded_by_entrypoint(self) -> Self {
         Self { modules: PreloadedModules::Bundled, ..self }
     }
 
@@ -138,11 +138,11 @@ impl Server {
 
     /// Returns true if the server may be a release with the newest command-line parser, and that parser reads an option
     /// appended to `args` as a new directive, not as the preceding option's value.
-    pub(crate) fn newest_releases_parse_appended_option_as_new(&self, args: &[Vec<u8>]) -> bool {
+    pub(crate) fn newest_parser_reads_appended_option_as_own_directive(&self, args: &[Vec<u8>]) -> bool {
         let newest = self
             .releases
             .intersection(ReleaseSet::matching(|release| release.option_syntax == OptionSyntax::BareSaveAndSentinel));
-        !newest.is_empty() && all_releases_parse_appended_option_as_new(args, newest)
+        !newest.is_empty() && all_releases_read_appended_option_as_own_directive(args, newest)
     }
 
     /// Returns true if the server may be newer than the newest release in `versions.txt`.
@@ -234,7 +234,7 @@ fn is_same_minor_version(release: &KnownRelease, product: Product, tag_version: 
     release.product == product && major == tag_version.major && tag_version.minor == Some(minor)
 }
 
-fn is_last_known_patch_under_major_tag(
+fn is_newest_patch_of_its_minor_under_major_only_tag(
     product_releases: ReleaseSet,
     release: &KnownRelease,
     product: Product,
@@ -267,7 +267,7 @@ fn is_tag_covered_by_version_table(product_releases: ReleaseSet, product: Produc
 /// A version listed in `versions.txt` is exactly one release. Any other version is treated as the preceding release or
 /// any later release, because later releases include the additions of a patch. A directive is then refused only if all
 /// of those releases refuse it.
-fn find_possible_releases(
+fn find_releases_for_tag_unless_out_of_known_range(
     product_releases: ReleaseSet,
     product: Product,
     tag_version: TagVersion,
@@ -302,8 +302,11 @@ mod tests {
 
     /// Returns the first version of each release that the tag `text` may refer to.
     fn list_possible_versions(product: Product, text: &str) -> Option<Vec<String>> {
-        let releases =
-            find_possible_releases(ReleaseSet::matching(|release| release.product == product), product, numbers(text))?;
+        let releases = find_releases_for_tag_unless_out_of_known_range(
+            ReleaseSet::matching(|release| release.product == product),
+            product,
+            numbers(text),
+        )?;
         Some(releases.iter().map(|release| release.first.map(|number| number.to_string()).join(".")).collect())
     }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::kind::ValueKind;
 use super::loaded::{Applied, Loaded, Origin};
 use super::memory::Bytes;
-use super::value::parse_client_class_index;
+use super::value::parse_client_class_as_normal_replica_pubsub_index;
 use super::versions::{directive_name, find_value_kind_of_directive};
 use super::written::is_buffer_limit_with_client_class;
 
@@ -20,7 +20,7 @@ pub(crate) fn format_effective_save_points(loaded: &Loaded) -> String {
     let mut is_first_line = true;
     for applied in loaded.all("save") {
         let words: Vec<String> =
-            applied.words.iter().map(|word| String::from_utf8_lossy(word.bytes()).into_owned()).collect();
+            applied.words.iter().map(|word| String::from_utf8_lossy(word.unredacted_bytes()).into_owned()).collect();
         // The first `save` line clears the defaults, and `save ""` clears all earlier save points.
         if is_first_line || matches!(words.as_slice(), [word] if word.is_empty()) {
             points.clear();
@@ -65,7 +65,7 @@ impl Loaded {
     pub fn settings(&self) -> BTreeMap<String, String> {
         let mut settings = BTreeMap::new();
         for applied in &self.applied {
-            if let Some(value) = format_value_as_config_get_unless_hidden(applied) {
+            if let Some(value) = format_as_config_get_unless_secret_or_unlisted(applied) {
                 settings.insert(applied.name.to_string(), value);
             }
         }
@@ -76,7 +76,10 @@ impl Loaded {
             settings.insert("dir".to_owned(), directory.clone());
         }
         if settings.contains_key("client-output-buffer-limit") {
-            settings.insert("client-output-buffer-limit".to_owned(), format_output_buffer_limits(self));
+            settings.insert(
+                "client-output-buffer-limit".to_owned(),
+                format_output_buffer_limits_of_all_client_classes(self),
+            );
         }
         settings
     }
@@ -88,34 +91,36 @@ impl Loaded {
     #[must_use]
     pub fn setting(&self, name: &str) -> Option<(String, &Origin)> {
         if is_buffer_limit_with_client_class(name) {
-            return self.find_buffer_limit_of_client_class(name);
+            return self.find_buffer_limit_value_and_origin_for_client_class(name);
         }
         let applied = self.last(directive_name(name))?;
         let kind = find_value_kind_of_directive(&applied.name);
         let value = match (&*applied.name, kind) {
             ("save", _) => format_effective_save_points(self),
-            ("client-output-buffer-limit", _) => format_output_buffer_limits(self),
+            ("client-output-buffer-limit", _) => format_output_buffer_limits_of_all_client_classes(self),
             ("dir", _) => self.directory.clone()?,
-            (_, Some(ValueKind::Bool | ValueKind::OneOf(_))) => format_redacted_arguments(applied).to_ascii_lowercase(),
-            (_, Some(ValueKind::Memory(..) | ValueKind::LaxMemory(..))) => {
-                Bytes::parse(applied.words.first()?.bytes()).ok()?.to_string()
+            (_, Some(ValueKind::Bool | ValueKind::OneOf(_))) => {
+                join_arguments_with_secrets_redacted(applied).to_ascii_lowercase()
             }
-            _ => format_redacted_arguments(applied),
+            (_, Some(ValueKind::Memory(..) | ValueKind::LaxMemory(..))) => {
+                Bytes::parse(applied.words.first()?.unredacted_bytes()).ok()?.to_string()
+            }
+            _ => join_arguments_with_secrets_redacted(applied),
         };
         Some((value, &applied.origin))
     }
 }
 
-fn format_redacted_arguments(applied: &Applied) -> String {
+fn join_arguments_with_secrets_redacted(applied: &Applied) -> String {
     let words: Vec<String> = applied.words.iter().map(ToString::to_string).collect();
     words.join(" ")
 }
 
-fn format_value_as_config_get_unless_hidden(applied: &Applied) -> Option<String> {
+fn format_as_config_get_unless_secret_or_unlisted(applied: &Applied) -> Option<String> {
     let kind = find_value_kind_of_directive(&applied.name)?;
     let words: Vec<String> =
-        applied.words.iter().map(|word| String::from_utf8_lossy(word.bytes()).into_owned()).collect();
-    let first = applied.words.first().map_or(&[] as &[u8], |word| word.bytes());
+        applied.words.iter().map(|word| String::from_utf8_lossy(word.unredacted_bytes()).into_owned()).collect();
+    let first = applied.words.first().map_or(&[] as &[u8], |word| word.unredacted_bytes());
     // `CONFIG GET *` does not list these hidden directives.
     let hidden =
         matches!(&*applied.name, "key-load-delay" | "rdb-key-save-delay" | "use-exit-on-panic" | "watchdog-period");
@@ -140,29 +145,31 @@ fn format_value_as_config_get_unless_hidden(applied: &Applied) -> Option<String>
 }
 
 pub(crate) fn replica_output_buffer_hard_limit(loaded: &Loaded) -> Bytes {
-    let [_, [hard, ..], _] = hard_soft_and_seconds_per_client_class(loaded);
+    let [_, [hard, ..], _] = buffer_hard_soft_seconds_for_normal_replica_pubsub(loaded);
     Bytes(hard)
 }
 
-fn format_output_buffer_limits(loaded: &Loaded) -> String {
+fn format_output_buffer_limits_of_all_client_classes(loaded: &Loaded) -> String {
     let written = CLIENT_CLASSES
         .iter()
-        .zip(hard_soft_and_seconds_per_client_class(loaded))
+        .zip(buffer_hard_soft_seconds_for_normal_replica_pubsub(loaded))
         .map(|(class, [hard, soft, seconds])| format!("{class} {hard} {soft} {seconds}"));
     written.collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the hard limit, soft limit and seconds of `client-output-buffer-limit` for the client classes normal,
 /// replica and pubsub.
-fn hard_soft_and_seconds_per_client_class(loaded: &Loaded) -> [[u64; 3]; 3] {
+fn buffer_hard_soft_seconds_for_normal_replica_pubsub(loaded: &Loaded) -> [[u64; 3]; 3] {
     let mut limits = DEFAULT_BUFFERS;
     for applied in loaded.all("client-output-buffer-limit") {
         for limit in applied.words.chunks(4) {
             let [class, hard, soft, seconds] = limit else { continue };
-            let Some(class) = parse_client_class_index(class.bytes()).and_then(|class| limits.get_mut(class)) else {
+            let Some(class) = parse_client_class_as_normal_replica_pubsub_index(class.unredacted_bytes())
+                .and_then(|class| limits.get_mut(class))
+            else {
                 continue;
             };
-            let size = |word: &super::word::Word| Bytes::parse(word.bytes()).map_or(0, |bytes| bytes.0);
+            let size = |word: &super::word::Word| Bytes::parse(word.unredacted_bytes()).map_or(0, |bytes| bytes.0);
             *class = [size(hard), size(soft), seconds.text().and_then(|text| text.parse().ok()).unwrap_or(0)];
         }
     }

@@ -5,12 +5,12 @@ use super::conflict::{DirectiveConflict, effective_first_argument_or_empty, find
 use super::loaded::{Applied, FileSeen, Files, Loaded, Mode, Problem, ProblemKind, Stage};
 
 /// Adds to `loaded.problems` the errors on which the server exits after parsing. A Sentinel is not checked.
-pub(crate) fn add_startup_problems(loaded: &mut Loaded, files: &dyn Files) {
+pub(crate) fn add_post_parse_startup_problems_unless_sentinel(loaded: &mut Loaded, files: &dyn Files) {
     let problems: Vec<Problem> = if loaded.mode == Mode::Server {
         [
             find_problem_of_conflicting_directives(loaded),
             find_comment_or_option_in_bind_addresses(loaded),
-            find_missing_module_problem(loaded, files),
+            find_missing_module_file_or_loadmodule_line(loaded, files),
             find_invalid_user_line_or_acl_file(loaded, files),
         ]
         .into_iter()
@@ -45,15 +45,17 @@ fn find_problem_of_conflicting_directives(loaded: &Loaded) -> Option<Problem> {
 /// local`, the server reads the `#` as an address.
 fn find_comment_or_option_in_bind_addresses(loaded: &Loaded) -> Option<Problem> {
     let bind = loaded.last("bind")?;
-    let bad_address =
-        bind.words.iter().find(|word| word.bytes().first() == Some(&b'#') || word.bytes().starts_with(b"--"))?;
+    let bad_address = bind
+        .words
+        .iter()
+        .find(|word| word.unredacted_bytes().first() == Some(&b'#') || word.unredacted_bytes().starts_with(b"--"))?;
     Some(new_uncertain_startup_problem(
         Some(bind),
         format!("bind: `{bad_address}` is not an address; a comment needs a line of its own"),
     ))
 }
 
-fn find_missing_module_problem(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {
+fn find_missing_module_file_or_loadmodule_line(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {
     if let Some(dotted) = loaded.applied.iter().find(|applied| applied.name.contains('.'))
         && loaded.last("loadmodule").is_none()
     {
@@ -63,18 +65,18 @@ fn find_missing_module_problem(loaded: &Loaded, files: &dyn Files) -> Option<Pro
         ));
     }
     let mut loading = loaded.applied.iter().filter(|applied| applied.name == "loadmodule");
-    let applied = loading.find(|applied| first_argument_is_missing_absolute_path(applied, files))?;
+    let applied = loading.find(|applied| first_argument_is_nonexistent_absolute_path(applied, files))?;
     Some(new_uncertain_startup_problem(Some(applied), "loadmodule: there is no such file".to_owned()))
 }
 
-fn first_argument_is_missing_absolute_path(applied: &Applied, files: &dyn Files) -> bool {
+fn first_argument_is_nonexistent_absolute_path(applied: &Applied, files: &dyn Files) -> bool {
     let path = applied.words.first().and_then(|word| word.text()).unwrap_or_default();
     path.starts_with('/') && files.read(path) == FileSeen::Missing
 }
 
 fn find_invalid_user_line_or_acl_file(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {
     for applied in loaded.all("user") {
-        let words: Vec<&[u8]> = applied.words.iter().map(super::word::Word::bytes).collect();
+        let words: Vec<&[u8]> = applied.words.iter().map(super::word::Word::unredacted_bytes).collect();
         if words.first().is_some_and(|name| name.iter().any(u8::is_ascii_whitespace)) {
             return Some(new_uncertain_startup_problem(Some(applied), "user: a name has no blanks".to_owned()));
         }

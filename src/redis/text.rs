@@ -28,7 +28,7 @@ const READ_CHUNK_BYTES: usize = 1024;
 impl JoinedConfigText {
     /// Appends the content of a file or of standard input. redis-server reads each line in chunks of 1024 bytes and
     /// drops the rest of a chunk after a NUL byte, including the newline. This method does the same.
-    pub(crate) fn append_source(&mut self, source: ConfigTextSource, content: &[u8]) {
+    pub(crate) fn append_file_or_stdin_content(&mut self, source: ConfigTextSource, content: &[u8]) {
         self.parts.push((self.bytes.len(), source));
         if !content.contains(&0) {
             self.bytes.extend_from_slice(content);
@@ -43,7 +43,7 @@ impl JoinedConfigText {
     }
 
     /// Appends the options of the command line, on lines of their own.
-    pub(crate) fn append_options(&mut self, options: &[u8], argument_index_per_line: Vec<usize>) {
+    pub(crate) fn append_command_line_options_as_lines(&mut self, options: &[u8], argument_index_per_line: Vec<usize>) {
         self.bytes.push(b'\n');
         self.parts.push((self.bytes.len(), ConfigTextSource::Options(argument_index_per_line)));
         self.bytes.extend(options);

@@ -28,7 +28,7 @@ pub(crate) fn validate_directive_value(kind: &ValueKind, words: &[Vec<u8>]) -> R
         ValueKind::LaxSave => validate_save_before_redis_7(words),
         ValueKind::OutputBuffer => validate_output_buffer_limits(words),
         ValueKind::LaxOutputBuffer => validate_output_buffer_limit_before_redis_7(words),
-        ValueKind::OomScores => validate_oom_scores(words),
+        ValueKind::OomScores => validate_three_oom_score_adj_values(words),
         ValueKind::Events(letters) => validate_keyspace_events(first, letters),
         ValueKind::Replicaof => validate_replicaof(words),
         ValueKind::Percentiles => validate_percentiles(words),
@@ -167,7 +167,7 @@ fn validate_save_before_redis_7(words: &[Vec<u8>]) -> Result<(), ValueError> {
 }
 
 /// Returns the index of a client class of `client-output-buffer-limit`: 0 for normal, 1 for replica and 2 for pubsub.
-pub(crate) fn parse_client_class_index(word: &[u8]) -> Option<usize> {
+pub(crate) fn parse_client_class_as_normal_replica_pubsub_index(word: &[u8]) -> Option<usize> {
     let class = word.to_ascii_lowercase();
     match class.as_slice() {
         b"normal" => Some(0),
@@ -183,7 +183,7 @@ fn validate_output_buffer_limits(words: &[Vec<u8>]) -> Result<(), ValueError> {
     }
     for limit in words.chunks(4) {
         let [class, hard, soft, seconds] = limit else { continue };
-        if parse_client_class_index(class).is_none() {
+        if parse_client_class_as_normal_replica_pubsub_index(class).is_none() {
             return Err(ValueError::new("its classes are normal, replica and pubsub"));
         }
         let LeadingInteger { value: seconds, is_whole_word } = parse_leading_integer(seconds);
@@ -199,13 +199,13 @@ fn validate_output_buffer_limit_before_redis_7(words: &[Vec<u8>]) -> Result<(), 
     let [class, _, _, seconds] = words else {
         return Err(ValueError::new("it takes a class, a hard limit, a soft limit and seconds"));
     };
-    if parse_client_class_index(class).is_none() {
+    if parse_client_class_as_normal_replica_pubsub_index(class).is_none() {
         return Err(ValueError::new("its classes are normal, replica and pubsub"));
     }
     if parse_leading_integer(seconds).value < 0 { Err(ValueError::new("its seconds start at 0")) } else { Ok(()) }
 }
 
-fn validate_oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
+fn validate_three_oom_score_adj_values(words: &[Vec<u8>]) -> Result<(), ValueError> {
     // The order of the three values of `oom-score-adj-values` is not checked, because the server only warns about a
     // wrong order.
     if words.len() == 3

@@ -78,7 +78,7 @@ pub(crate) struct ReleaseSet(u64);
 impl ReleaseSet {
     pub(crate) const NONE: Self = Self(0);
 
-    pub(crate) fn from_table_index(index: usize) -> Self {
+    pub(crate) fn only_release_at_version_table_index(index: usize) -> Self {
         Self(u32::try_from(index).ok().and_then(|index| 1u64.checked_shl(index)).unwrap_or(0))
     }
 
@@ -91,7 +91,7 @@ impl ReleaseSet {
         let mut matching = Self::NONE;
         for (index, release) in TABLE.releases.iter().enumerate() {
             if condition(release) {
-                matching = matching.union(Self::from_table_index(index));
+                matching = matching.union(Self::only_release_at_version_table_index(index));
             }
         }
         matching
@@ -115,14 +115,14 @@ impl ReleaseSet {
 
     /// Returns true if `self` has the newer release, ignoring the releases that are in both sets. "Newer" means later
     /// in `versions.txt`, which is ordered by product and then version.
-    pub(crate) fn has_newest_unshared_release(self, other: Self) -> bool {
+    pub(crate) fn is_newer_ignoring_shared_releases(self, other: Self) -> bool {
         self.0 > other.0
     }
 
     /// Returns the releases of the set, ordered by product and version.
     pub(crate) fn iter(self) -> impl Iterator<Item = &'static KnownRelease> {
         let all = all_known_releases().iter().enumerate();
-        all.filter(move |(index, _)| !self.intersection(Self::from_table_index(*index)).is_empty())
+        all.filter(move |(index, _)| !self.intersection(Self::only_release_at_version_table_index(*index)).is_empty())
             .map(|(_, release)| release)
     }
 
@@ -162,12 +162,12 @@ pub(crate) fn all_known_releases() -> &'static [KnownRelease] {
 /// Returns true if any known release has a directive called `name`.
 #[must_use]
 pub fn is_directive(name: &str) -> bool {
-    !find_directive_specs(&name.to_ascii_lowercase()).is_empty()
+    !find_version_table_rows_of_directive(&name.to_ascii_lowercase()).is_empty()
 }
 
 /// Returns the rows of `versions.txt` for the lower-case name `spelling`. There are several rows if releases differ in
 /// the values that they accept.
-pub(crate) fn find_directive_specs(spelling: &str) -> &'static [DirectiveSpec] {
+pub(crate) fn find_version_table_rows_of_directive(spelling: &str) -> &'static [DirectiveSpec] {
     let all = TABLE.directives.as_slice();
     let start = all.partition_point(|directive| directive.spelling < spelling);
     let count = all.iter().skip(start).take_while(|directive| directive.spelling == spelling).count();
@@ -182,7 +182,7 @@ pub(crate) fn all_directive_specs() -> &'static [DirectiveSpec] {
 /// Returns the type of the directive's value: the first type in `versions.txt` that Plimsoll validates, or else the
 /// first type listed. Returns `None` for an unknown directive.
 pub(crate) fn find_value_kind_of_directive(name_or_alias: &str) -> Option<&'static ValueKind> {
-    let kinds = || find_directive_specs(name_or_alias).iter().map(|directive| &directive.kind);
+    let kinds = || find_version_table_rows_of_directive(name_or_alias).iter().map(|directive| &directive.kind);
     let checked = kinds().find(|kind| !matches!(kind, ValueKind::Lax | ValueKind::Ignored | ValueKind::Unsure));
     checked.or_else(|| kinds().next())
 }
@@ -191,7 +191,7 @@ pub(crate) fn find_value_kind_of_directive(name_or_alias: &str) -> Option<&'stat
 /// unchanged.
 #[must_use]
 pub fn directive_name(name: &str) -> &str {
-    find_directive_specs(name).first().map_or(name, |directive| directive.name)
+    find_version_table_rows_of_directive(name).first().map_or(name, |directive| directive.name)
 }
 
 fn parse_version_table(text: &'static str) -> VersionTable {
@@ -250,7 +250,7 @@ fn parse_directive_row_of_version_table(line: &'static str) -> Option<DirectiveS
     for run in releases.split(',') {
         let (first, last) = run.split_once('-').unwrap_or((run, run));
         for index in first.parse().ok()?..=last.parse::<usize>().ok()? {
-            known = known.union(ReleaseSet::from_table_index(index));
+            known = known.union(ReleaseSet::only_release_at_version_table_index(index));
         }
     }
     Some(DirectiveSpec {
@@ -278,7 +278,7 @@ mod tests {
     #[test]
     fn each_release_has_at_most_one_row_per_directive() {
         for directive in &TABLE.directives {
-            let same = find_directive_specs(directive.spelling)
+            let same = find_version_table_rows_of_directive(directive.spelling)
                 .iter()
                 .filter(|other| !other.releases.intersection(directive.releases).is_empty());
             assert_eq!(same.count(), 1, "{}", directive.spelling);

@@ -26,7 +26,7 @@ impl Word {
     }
 
     /// Returns the bytes of the word, even if it is a secret. Use them only for comparisons inside the `redis` module.
-    pub(crate) fn bytes(&self) -> &[u8] {
+    pub(crate) fn unredacted_bytes(&self) -> &[u8] {
         &self.bytes
     }
 }

@@ -8,7 +8,7 @@ use super::loaded::{Loaded, Origin};
 use super::memory::Bytes;
 use super::refused::has_placeholder;
 use super::server::Server;
-use super::value::parse_client_class_index;
+use super::value::parse_client_class_as_normal_replica_pubsub_index;
 
 const BUFFER_LIMIT: &str = "client-output-buffer-limit";
 /// The directive name, including the client class, of the limit on a replica's output buffer.
@@ -21,7 +21,7 @@ pub(crate) const EMPTY_WORD: &str = "\"\"";
 /// Returns the index of the client class in a name such as `client-output-buffer-limit replica`; `None` for any other
 /// directive.
 fn parse_client_class_index_in_buffer_limit_name(name: &str) -> Option<usize> {
-    parse_client_class_index(name.strip_prefix(BUFFER_LIMIT)?.strip_prefix(' ')?.as_bytes())
+    parse_client_class_as_normal_replica_pubsub_index(name.strip_prefix(BUFFER_LIMIT)?.strip_prefix(' ')?.as_bytes())
 }
 
 /// Returns true if `directive_name` is `client-output-buffer-limit` followed by a client class.
@@ -46,13 +46,16 @@ pub(crate) fn split_directive_name_and_value(line: &str) -> Option<(&str, &str)>
 
 /// Returns the name and value of each limit for replicas or subscribers in a `client-output-buffer-limit` line. The
 /// result is empty if `name` is another directive.
-pub(crate) fn list_replica_and_pubsub_buffer_limits(name: &str, value_words: &[String]) -> Vec<(&'static str, String)> {
+pub(crate) fn list_replica_and_pubsub_limit_names_and_values(
+    name: &str,
+    value_words: &[String],
+) -> Vec<(&'static str, String)> {
     if name != BUFFER_LIMIT {
         return Vec::new();
     }
     let mut limits = Vec::new();
     for (class, values) in value_words.chunks(4).filter_map(<[String]>::split_first) {
-        let class = parse_client_class_index(class.as_bytes());
+        let class = parse_client_class_as_normal_replica_pubsub_index(class.as_bytes());
         let name = [REPLICA_BUFFER, SUBSCRIBER_BUFFER]
             .into_iter()
             .find(|name| parse_client_class_index_in_buffer_limit_name(name) == class);
@@ -62,7 +65,7 @@ pub(crate) fn list_replica_and_pubsub_buffer_limits(name: &str, value_words: &[S
 }
 
 /// Returns the command-line arguments that set the directive `name` to `value`.
-pub(crate) fn directive_to_arguments(name: &str, value: &str) -> Vec<String> {
+pub(crate) fn format_directive_as_command_line_arguments(name: &str, value: &str) -> Vec<String> {
     let line = format!("--{name} {value}");
     line.split(' ').map(|word| if word == EMPTY_WORD { String::new() } else { word.to_owned() }).collect()
 }
@@ -77,7 +80,11 @@ pub(crate) fn arguments_may_set_directive<'w>(arguments: impl Iterator<Item = &'
         }
         // An argument with `$` counts as setting the directive, because a variable may expand to any client class of
         // `client-output-buffer-limit`.
-        if is_within && (class.is_none() || word.contains('$') || parse_client_class_index(word.as_bytes()) == class) {
+        if is_within
+            && (class.is_none()
+                || word.contains('$')
+                || parse_client_class_as_normal_replica_pubsub_index(word.as_bytes()) == class)
+        {
             return true;
         }
     }
@@ -87,7 +94,7 @@ pub(crate) fn arguments_may_set_directive<'w>(arguments: impl Iterator<Item = &'
 impl Server {
     /// Returns true if every possible release reads an argument that consists of two quote characters, `""`, as an
     /// empty value. This matters for options in a shell variable, whose word splitting can't produce an empty argument.
-    pub(crate) fn always_parses_quotes_inside_argument(&self) -> bool {
+    pub(crate) fn all_releases_unquote_and_split_single_argument(&self) -> bool {
         !self.releases.any(|release| !release.splits_single_argument)
     }
 }
@@ -95,7 +102,7 @@ impl Server {
 impl Loaded {
     /// Returns the output buffer limits for the client class in `directive_with_client_class`, and the origin of the
     /// last line that sets them. A line with a placeholder may be for any class, and is returned whole.
-    pub(super) fn find_buffer_limit_of_client_class(
+    pub(super) fn find_buffer_limit_value_and_origin_for_client_class(
         &self,
         directive_with_client_class: &str,
     ) -> Option<(String, &Origin)> {
@@ -109,7 +116,7 @@ impl Loaded {
             }
             for limits in words.chunks(4) {
                 if let [written, hard, soft, seconds] = limits
-                    && parse_client_class_index(written.as_bytes()) == Some(class)
+                    && parse_client_class_as_normal_replica_pubsub_index(written.as_bytes()) == Some(class)
                 {
                     let [hard, soft] = [hard, soft].map(|size| Bytes::parse(size.as_bytes()).unwrap_or(Bytes(0)));
                     setting = Some((format!("{hard} {soft} {seconds}"), &applied.origin));
@@ -130,10 +137,10 @@ mod tests {
         assert_eq!(split_directive_name_and_value(line), Some((REPLICA_BUFFER, "64mb 0 0")));
         assert_eq!(split_directive_name_and_value("save 900 1"), Some(("save", "900 1")));
         assert_eq!(
-            directive_to_arguments(REPLICA_BUFFER, "64mb 0 0").join("|"),
+            format_directive_as_command_line_arguments(REPLICA_BUFFER, "64mb 0 0").join("|"),
             "--client-output-buffer-limit|replica|64mb|0|0"
         );
-        assert_eq!(directive_to_arguments("save", EMPTY_WORD), ["--save", ""]);
+        assert_eq!(format_directive_as_command_line_arguments("save", EMPTY_WORD), ["--save", ""]);
     }
 
     #[test]

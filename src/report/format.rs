@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::page::Page;
-use crate::kubernetes::is_unprintable;
+use crate::kubernetes::is_control_or_line_break_or_bidi_char;
 
 /// How a report is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -63,7 +63,7 @@ impl Write for JsonEscapingWriter<'_> {
             return self.out.write(bytes);
         }
         for letter in str::from_utf8(bytes).map_err(io::Error::other)?.chars() {
-            if letter >= '\u{7f}' && is_unprintable(letter) {
+            if letter >= '\u{7f}' && is_control_or_line_break_or_bidi_char(letter) {
                 write!(self.out, "\\u{:04x}", u32::from(letter))?;
             } else {
                 write!(self.out, "{letter}")?;

@@ -119,7 +119,7 @@ impl RunReport {
     ) {
         for reported in &self.workloads {
             let namespace = &reported.workload.object.namespace;
-            if let Some(reason) = webhook_reach.explain_namespace_exclusion(policies, namespace) {
+            if let Some(reason) = webhook_reach.explain_why_webhook_skips_namespace(policies, namespace) {
                 self.excluded.insert(namespace.clone(), reason);
             }
         }

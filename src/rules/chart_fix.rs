@@ -12,7 +12,7 @@ use super::step::AdviceStep;
 use super::violation::Violation;
 use crate::workload::{
     ChartRelease, Container, HelmValueEdit, ParentChart, RequiredHelmValue, Role, Topology, Workload,
-    find_matching_resources_preset,
+    find_name_of_matching_bitnami_resources_preset,
 };
 
 /// The advice of a finding for a user who installs the workload with a Helm chart.
@@ -118,7 +118,10 @@ impl<'a> ChartFix<'a> {
             return None;
         }
         let owns_request = self.context.owned.contains(&self.container.name, "resources.requests.memory");
-        find_matching_resources_preset(self.container.at.join("resources").find(self.object)?, owns_request)
+        find_name_of_matching_bitnami_resources_preset(
+            self.container.at.join("resources").find(self.object)?,
+            owns_request,
+        )
     }
 
     /// Translates the fix's steps into advice on Helm values. For a fix without steps, translates its suggestions.
@@ -131,7 +134,7 @@ impl<'a> ChartFix<'a> {
                     && self.build_password_value_edits().is_some() =>
             {
                 let edits = self.build_password_value_edits()?;
-                let keys: Vec<&str> = edits.iter().map(HelmValueEdit::key).collect();
+                let keys: Vec<&str> = edits.iter().map(HelmValueEdit::dotted_values_key).collect();
                 Some(
                     self.helm_advice_without_edits(&format!(
                         "set {} to pass a password from a Secret",
@@ -151,7 +154,7 @@ impl<'a> ChartFix<'a> {
                 let edits = self.keys.translate_step_to_value_edits(step)?;
                 Some(self.helm_advice_without_edits(&format!(
                     "set REDIS_PASSWORD from the server's Secret in {}",
-                    edits.first()?.key()
+                    edits.first()?.dotted_values_key()
                 )))
             }
             [step @ AdviceStep::Directive { name, .. }] if !self.fix.edits.is_empty() => self
@@ -213,7 +216,11 @@ impl<'a> ChartFix<'a> {
 
     /// Returns a note that the chart has no value for the directive; `None` if the chart has such a value.
     pub(super) fn note_if_chart_cannot_set_directive(&self, directive: &str) -> Option<HelmAdvice> {
-        self.keys.section.find_keys_for_new_directive(directive).is_none().then(|| self.note_that_chart_has_no_value())
+        self.keys
+            .section
+            .find_helm_keys_unless_chart_fixes_directive(directive)
+            .is_none()
+            .then(|| self.note_that_chart_has_no_value())
     }
 
     /// Translates the fix's suggestions into advice on Helm values; `None` if the chart has a value for none of them.

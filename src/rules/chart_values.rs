@@ -49,12 +49,7 @@ impl<'a> ChartKeys<'a> {
         let probe =
             |field: &str, value: Value| Some(self.build_set_value_edit(&format!("{}{field}", section.probes?), value));
         Some(match step {
-            AdviceStep::Directive { name, value } => {
-                let keys = section.find_keys_for_new_directive(name)?.replace_maxmemory_key_with_line_list();
-                let default_lines =
-                    section.list_default_config_lines_lost_by_setting_key(&keys.values_key_for_directive(name));
-                vec![HelmValueEdit::Directive(keys.build_directive_edit(self.prefix, name, value, default_lines))]
-            }
+            AdviceStep::Directive { name, value } => vec![self.build_edit_for_directive(name, value)?],
             AdviceStep::RaiseLimit(amount) | AdviceStep::Memory(amount) => {
                 vec![resource("requests.memory", json!(amount)), resource("limits.memory", json!(amount))]
             }
@@ -106,6 +101,14 @@ impl<'a> ChartKeys<'a> {
             }
             _ => return None,
         })
+    }
+
+    fn build_edit_for_directive(&self, name: &str, value: &str) -> Option<HelmValueEdit> {
+        let keys =
+            self.section.find_helm_keys_unless_chart_fixes_directive(name)?.prefer_config_lines_key_to_maxmemory_key();
+        let default_lines =
+            self.section.list_default_config_lines_lost_by_setting_key(&keys.values_key_for_directive(name));
+        Some(HelmValueEdit::Directive(keys.build_directive_edit(self.prefix, name, value, default_lines)))
     }
 
     /// Returns the Helm key from which the chart renders the workload's field at this JSON pointer.
@@ -210,7 +213,7 @@ mod tests {
     /// Translates a step for the first server of a subchart `db`, into a map from its keys to their values.
     #[expect(clippy::unwrap_in_result, reason = "a missing chart must fail the test")]
     fn translate(id: &str, topology: Topology, step: &AdviceStep) -> Option<Value> {
-        let chart = KnownChart::list_newest_versions().into_iter().find(|chart| chart.id == id).unwrap();
+        let chart = KnownChart::list_newest_version_of_each_chart().into_iter().find(|chart| chart.id == id).unwrap();
         let section = chart.list_server_sections_for_topology(topology).next().unwrap();
         let keys = ChartKeys { chart, section, topology, container: &Pointer::new("/containers/1"), prefix: "db." };
         let pairs = keys.translate_step_to_value_edits(step)?.into_iter().map(|edit| match edit {

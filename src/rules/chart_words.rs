@@ -99,7 +99,8 @@ impl ChartFix<'_> {
     fn build_step_keeping_resources_preset(&self, steps: &[AdviceStep]) -> Option<AdviceStep> {
         let key = self.helm_key_of_resources();
         let edits = steps.iter().flat_map(AdviceStep::helm_value_edits);
-        let fields: Vec<&str> = edits.filter_map(|edit| edit.key().strip_prefix(&key)?.strip_prefix('.')).collect();
+        let fields: Vec<&str> =
+            edits.filter_map(|edit| edit.dotted_values_key().strip_prefix(&key)?.strip_prefix('.')).collect();
         if fields.is_empty() || self.find_resources_preset().is_none() {
             return None;
         }
@@ -139,7 +140,7 @@ impl ChartFix<'_> {
             section.list_default_config_lines_lost_by_setting_key(&keys.values_key_for_directive(directive));
         let edit = keys.build_directive_edit(self.keys.prefix, directive, value, default_lines);
         let plain = keys.format_assignment_for_advice(self.keys.prefix, directive, value);
-        let text = match (keys.find_line_list_key_beside_dedicated_key(directive), section.later_lines) {
+        let text = match (keys.find_config_lines_key_as_alternative_to_maxmemory_key(directive), section.later_lines) {
             _ if current.is_none() || is_default => {
                 plain + &self.format_reminder_to_keep_default_lines(default_lines, directive)
             }
@@ -191,7 +192,7 @@ impl ChartFix<'_> {
         let files = self.container.config.iter().flat_map(|config| &config.files);
         let mut config_maps = files.map(|file| &file.object).filter(|object| object.kind == "ConfigMap");
         config_maps.all(|config_map| {
-            self.release.is_config_map_rendered_by_chart(&self.workload.object.name, &config_map.name)
+            self.release.is_config_map_presumably_rendered_by_chart(&self.workload.object.name, &config_map.name)
         })
     }
 }

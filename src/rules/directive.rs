@@ -6,7 +6,7 @@ use super::finding::{Applicability, Derived, Edit, Fix};
 use super::proposal::ProposedFix;
 use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks};
 use super::step::AdviceStep;
-use crate::workload::{Container, Delivery, Fact, describe_assumptions};
+use crate::workload::{Container, Delivery, Fact, format_assuming_that_phrase};
 
 /// The redis.conf directive that schedules RDB snapshots.
 pub(crate) const SAVE: &str = "save";
@@ -103,7 +103,7 @@ impl ProposedFix {
             }
         };
         if !server.delivery_assumptions().is_empty() {
-            remarks.push(ViolationRemark::FixAssumption(describe_assumptions(server.delivery_assumptions())));
+            remarks.push(ViolationRemark::FixAssumption(format_assuming_that_phrase(server.delivery_assumptions())));
         }
         let withheld = context.check_directive_is_safe_for_existing_data(server, name, &text).err();
         let applicability = if withheld.is_none() { Applicability::Safe } else { Applicability::Unsafe };

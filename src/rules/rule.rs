@@ -116,9 +116,7 @@ pub(crate) trait ConfiguredRule: Debug + Send + Sync {
 /// Returns true if the rule applies to the workload. A Dragonfly workload gets only the rules of the group `dragonfly`,
 /// and of the groups `changes` and `operators`, which judge Kubernetes objects rather than Redis.
 pub(super) fn rule_applies_to_workload(rule: &RuleInfo, workload: &Workload) -> bool {
-    !workload.runs_dragonfly_and_no_redis()
-        || rule.group == workload.flavour.name()
-        || matches!(rule.group, "changes" | "operators")
+    !workload.is_dragonfly() || rule.group == workload.flavour.name() || matches!(rule.group, "changes" | "operators")
 }
 
 /// An adapter that lets the engine run a [`SceneRule`] as a [`ConfiguredRule`].

@@ -139,7 +139,7 @@ pub(crate) fn should_fail_on_non_governing_service_findings(ruleset: Option<Rule
 }
 
 /// Returns true if unknown facts of a Dragonfly server affect the exit code.
-pub(crate) fn should_fail_on_unknown_dragonfly_facts(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_fail_on_unknown_facts_of_non_redis_servers(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_3)
 }
 

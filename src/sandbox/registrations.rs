@@ -232,7 +232,7 @@ fn contains_value_or_wildcard(list: &[String], wanted: &str) -> bool {
 
 impl Requirement {
     fn is_met(&self, labels: &Labels) -> bool {
-        self.operator.matches_label(labels.get(&self.key).map(String::as_str), &self.values)
+        self.operator.is_satisfied_by_label_value(labels.get(&self.key).map(String::as_str), &self.values)
     }
 
     /// Explains why this requirement of the `namespaceSelector` excludes `namespace`.

@@ -90,7 +90,7 @@ impl CommandCollector {
                 for argument in arguments {
                     match argument {
                         DeclareArgument::Assignment(assignment) => {
-                            self.add_assignments([assignment], preceding_operator)
+                            self.add_assignments([assignment], preceding_operator);
                         }
                         DeclareArgument::Word(word) => self.add_simple_command(Some("="), [word], preceding_operator),
                     }
@@ -168,7 +168,7 @@ impl CommandCollector {
             match part {
                 WordPart::Bare(piece) | WordPart::Quoted(piece) | WordPart::AnsiQuoted(piece) => text.push_str(piece),
                 WordPart::DoubleQuoted(parts) => {
-                    text.push_str(&self.render_word_and_collect_substituted_commands(parts))
+                    text.push_str(&self.render_word_and_collect_substituted_commands(parts));
                 }
                 WordPart::Parameter(parameter) => text.extend(["$", &parameter.name]),
                 WordPart::Arithmetic(_) => text.push_str("$(())"),

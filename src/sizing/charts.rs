@@ -27,8 +27,9 @@ pub(crate) fn build_chart_values(
     chart_id: &str,
     release_name: &str,
 ) -> Result<CommentedDocument, ChartError> {
-    let Some(chart) = KnownChart::list_newest_versions().into_iter().find(|chart| chart.id == chart_id) else {
-        let ids = KnownChart::list_newest_versions().iter().map(|chart| chart.id).collect();
+    let Some(chart) = KnownChart::list_newest_version_of_each_chart().into_iter().find(|chart| chart.id == chart_id)
+    else {
+        let ids = KnownChart::list_newest_version_of_each_chart().iter().map(|chart| chart.id).collect();
         return Err(ChartError::Unknown { name: chart_id.to_owned(), ids });
     };
     let Some(mode) =
@@ -118,9 +119,9 @@ impl ReleaseValuesBuilder<'_> {
             .sizes
             .list_redis_directives()
             .into_iter()
-            .partition(|(name, _)| server.find_keys_for_new_directive(name).is_some());
+            .partition(|(name, _)| server.find_helm_keys_unless_chart_fixes_directive(name).is_some());
         if let Some(keys) = server.directives {
-            for (key, value) in keys.list_helm_values_that_set_directives(
+            for (key, value) in keys.list_keys_and_values_that_set_directives(
                 &supported,
                 server.list_default_config_lines_lost_by_setting_key(&keys.values_key_for_directive("")),
             ) {
@@ -241,8 +242,8 @@ impl ReleaseValuesBuilder<'_> {
         let Some(edits) = keys.translate_step_to_value_edits(step) else { return false };
         for edit in &edits {
             match edit {
-                HelmValueEdit::Set { value, .. } => self.set_value(edit.key(), value.clone()),
-                HelmValueEdit::AtLeast { size, .. } => self.set_value(edit.key(), size.as_str()),
+                HelmValueEdit::Set { value, .. } => self.set_value(edit.dotted_values_key(), value.clone()),
+                HelmValueEdit::AtLeast { size, .. } => self.set_value(edit.dotted_values_key(), size.as_str()),
                 HelmValueEdit::Directive(_) => return false, // `set_redis_directives` writes all directives at once.
             }
         }

@@ -33,7 +33,7 @@ impl Workload {
     }
 
     /// Lists each distinct pair of a model field's name and an assumption that the field depends on.
-    pub(crate) fn list_assumptions_by_field(&self) -> Vec<(&'static str, ModelAssumption)> {
+    pub(crate) fn list_field_name_and_assumption_pairs(&self) -> Vec<(&'static str, ModelAssumption)> {
         let mut pairs = Vec::new();
         for assumed in self.list_assumed_facts() {
             pairs.extend(assumed.assumptions.iter().map(|assumption| (assumed.unknown.fact.field(), *assumption)));
@@ -57,7 +57,7 @@ impl Workload {
             let assumed = container.config.as_mut().map(|config| std::mem::take(&mut config.assumed));
             for AssumedFact { unknown, assumptions } in assumed.unwrap_or_default() {
                 if assumptions.iter().any(|assumption| WHOLE_FILE_ASSUMPTIONS.contains(assumption)) {
-                    make_directives_unknown_and_drop_errors(container, &unknown);
+                    make_directives_unknown_and_drop_config_errors(container, &unknown);
                 }
                 match (unknown.fact, &mut proven.sentinels) {
                     (FactName::Topology, _) => proven.topology = Topology::Unknown,
@@ -79,7 +79,10 @@ impl Workload {
     /// Stores in each container a second configuration, taken from `reading_with_secret_volumes_unknown`. That is the
     /// same workload, read as if a Secret in a projected volume made all of the volume's files unknown. Rulesets before
     /// 0.7 judge that version.
-    pub(super) fn store_variant_with_secret_volumes_unknown(&mut self, reading_with_secret_volumes_unknown: Reading) {
+    pub(super) fn store_second_configs_with_secret_volumes_unknown(
+        &mut self,
+        reading_with_secret_volumes_unknown: Reading,
+    ) {
         self.is_cut_short |= reading_with_secret_volumes_unknown.is_cut_short();
         let hidden = reading_with_secret_volumes_unknown.workload();
         let unknown =
@@ -159,7 +162,7 @@ impl Workload {
     /// Compares `self`, a model built with `assumptions`, with `model_without_assumptions`, the model built without
     /// them. Returns `self` with its additional facts marked as assumed; `None` if it contradicts
     /// `model_without_assumptions`, loses a fact or adds none.
-    pub(super) fn keep_if_assumptions_only_add_facts(
+    pub(super) fn mark_added_facts_assumed_or_reject_model(
         mut self,
         model_without_assumptions: &Self,
         assumptions: &[ModelAssumption],
@@ -270,7 +273,7 @@ fn find_fact_if_only_assumptions_reveal_config(
 
 /// Makes a configuration file's directives unknown and drops its errors, since a persistent volume may contain another
 /// version of the file.
-fn make_directives_unknown_and_drop_errors(container: &mut Container, unknown: &UnknownFact) {
+fn make_directives_unknown_and_drop_config_errors(container: &mut Container, unknown: &UnknownFact) {
     // An assumed topology or quorum is recorded on the workload's first Redis container, but may come from another
     // container's configuration file. It then casts no doubt on this container's file.
     let is_own = match unknown.fact {

@@ -23,7 +23,7 @@ pub(crate) enum ModelAssumption {
 
 impl ModelAssumption {
     /// Returns the clause that follows "assuming that" in a message.
-    pub(crate) fn description(self) -> &'static str {
+    pub(crate) fn clause_for_messages(self) -> &'static str {
         match self {
             Self::PasswordIsOneWord => "a password is one word",
             Self::AddressIsOneWord => "an address is one word",
@@ -39,9 +39,9 @@ impl ModelAssumption {
 }
 
 /// Joins the distinct assumptions into the text `assuming that … and …`.
-pub(crate) fn describe_assumptions<'a>(assumptions: impl IntoIterator<Item = &'a ModelAssumption>) -> String {
+pub(crate) fn format_assuming_that_phrase<'a>(assumptions: impl IntoIterator<Item = &'a ModelAssumption>) -> String {
     let distinct: BTreeSet<&ModelAssumption> = assumptions.into_iter().collect();
-    let descriptions: Vec<&str> = distinct.into_iter().map(|assumption| assumption.description()).collect();
+    let descriptions: Vec<&str> = distinct.into_iter().map(|assumption| assumption.clause_for_messages()).collect();
     format!("assuming that {}", descriptions.join(" and "))
 }
 
@@ -76,10 +76,10 @@ impl AssumptionTracker {
     }
 
     /// Records that a script creates a symbolic link. Returns true if the link may be treated as a copy of its target.
-    pub(crate) fn try_assume_symlink_is_copy(&self) -> bool {
+    pub(crate) fn record_symlink_and_try_to_assume_it_is_copy(&self) -> bool {
         let Some(record) = &self.0 else { return false };
         record.has_met_link.set(true);
-        record.allows_link && self.record_assumption_if_allowed(ModelAssumption::SymlinkIsCopy)
+        record.allows_link && self.try_record_assumption_if_allowed(ModelAssumption::SymlinkIsCopy)
     }
 
     pub(crate) fn has_encountered_symlink(&self) -> bool {
@@ -87,7 +87,7 @@ impl AssumptionTracker {
     }
 
     /// Records the use of an assumption. Returns false, and records nothing, if assumptions are not allowed.
-    pub(crate) fn record_assumption_if_allowed(&self, assumption: ModelAssumption) -> bool {
+    pub(crate) fn try_record_assumption_if_allowed(&self, assumption: ModelAssumption) -> bool {
         let Some(record) = &self.0 else { return false };
         record.used.borrow_mut().insert(assumption);
         true

@@ -57,7 +57,7 @@ impl CachedModel {
 
         let recording = recorder.into_recording();
         let spare_bytes = json::left_after(object, MAX_SOURCE_BYTES)
-            .and_then(|spare_bytes| recording.subtract_size_from_budget(spare_bytes));
+            .and_then(|spare_bytes| recording.budget_bytes_remaining_if_recording_fits(spare_bytes));
         let Some(spare_bytes) = spare_bytes.filter(|_| !reading.is_cut_short()) else { return (reading, None) };
         let model_bytes = if let Reading::Workload(workload) = &reading { workload.size() } else { 0 };
         let bytes = (MAX_SOURCE_BYTES - spare_bytes) * COPIES_OF_SOURCES + config_bytes.max(model_bytes);

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::assumption::ModelAssumption;
 use super::config::OptionAppendTarget;
-use super::config::read::ServerConfigWithPaths;
-use super::flags::{find_flags_variable_for_delivery, takes_directives_through_script};
+use super::config::read::ServerConfigWithExecutionPaths;
+use super::flags::{find_flags_variable_for_delivery, is_started_by_script_without_flags_variable};
 use super::flavours;
 use super::flavours::variable::FlagsVariable;
 use super::inline_script::InlineScript;
@@ -49,14 +49,14 @@ impl Container {
 /// even if its configuration files are unknown; `None` if there is no safe place.
 pub(crate) fn find_where_to_append_server_option(
     start: &Startup,
-    server_config: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithExecutionPaths,
 ) -> Option<OptionAppendTarget> {
     if server_config.has_rejected_or_missing_config()
         || !server_config.path_configs.iter().all(|path_config| path_config.accepts_appended_options)
     {
         return None;
     }
-    if !takes_directives_through_script(start)
+    if !is_started_by_script_without_flags_variable(start)
         && server_config.path_configs.iter().all(|path_config| path_config.missing_input.is_none())
     {
         match choose_delivery_even_if_config_unreadable(start, server_config, 1) {
@@ -66,7 +66,7 @@ pub(crate) fn find_where_to_append_server_option(
         }
     }
     let script =
-        start.process.is_scripted.then(|| InlineScript::find_server_script_in_container(start.container))??;
+        start.process.is_scripted.then(|| InlineScript::find_sh_c_script_that_starts_server(start.container))??;
     (!may_run_several_servers_at_once(start, server_config, &script)).then_some(OptionAppendTarget::Script)
 }
 
@@ -74,7 +74,7 @@ pub(crate) fn find_where_to_append_server_option(
 /// would get a maxmemory derived from the whole memory limit.
 fn may_run_several_servers_at_once(
     start: &Startup,
-    server_config: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithExecutionPaths,
     script: &InlineScript,
 ) -> bool {
     let has_single_known_path = server_config.path_configs.len() == 1 && server_config.config.unseen.is_none();
@@ -88,7 +88,7 @@ fn may_run_several_servers_at_once(
 /// unreadable.
 pub(crate) fn choose_delivery(
     start: &Startup,
-    server_config: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithExecutionPaths,
     servers_in_pod: usize,
 ) -> Delivery {
     match &server_config.config.unseen {
@@ -99,7 +99,7 @@ pub(crate) fn choose_delivery(
 
 fn choose_delivery_even_if_config_unreadable(
     start: &Startup,
-    server_config: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithExecutionPaths,
     servers_in_pod: usize,
 ) -> Delivery {
     let Startup { mounts, process, .. } = start;
@@ -131,7 +131,7 @@ fn choose_delivery_even_if_config_unreadable(
 }
 
 /// Returns true if the container's `args` reach the server, directly or through the image's entrypoint.
-pub(crate) fn passes_args_to_server(container: &Value, process: &ContainerProcess) -> bool {
+pub(crate) fn has_args_or_would_pass_them_to_server(container: &Value, process: &ContainerProcess) -> bool {
     let is_server = process.argv.first().is_some_and(|program| base_name(program).ends_with("-server"));
     is_server
         || flavours::runs_server_script(process)
@@ -144,12 +144,12 @@ fn choose_args_delivery_or_manual_advice(container: &Value, process: &ContainerP
     if process.argv.last().is_some_and(|word| word == "-") {
         return Delivery::Display("it reads its configuration from standard input: write the line there".to_owned());
     }
-    if let Some(file) =
-        flavours::find_default_config_file(text_at(container, "/image")).filter(|_| process.argv.is_empty())
+    if let Some(file) = flavours::find_config_path_in_image_default_command(text_at(container, "/image"))
+        .filter(|_| process.argv.is_empty())
     {
         return Delivery::Display(format!("`args` would take {file} from the server: write the line there"));
     }
-    if passes_args_to_server(container, process) {
+    if has_args_or_would_pass_them_to_server(container, process) {
         return Delivery::Args;
     }
     Delivery::Display(format!(
@@ -162,9 +162,10 @@ fn choose_args_delivery_or_manual_advice(container: &Value, process: &ContainerP
 /// `env` would not work, returns `Delivery::Display` with advice for a manual change.
 fn choose_env_delivery_or_manual_advice(start: &Startup, variable: FlagsVariable) -> Delivery {
     let FlagsVariable { name, file_variable: file, reads_first_line_only: is_one_line, .. } = variable;
-    if let Some(file) = file
-        .filter(|file| start.environment.get_known_value(file) != Some("") && start.environment.declares_variable(file))
-    {
+    if let Some(file) = file.filter(|file| {
+        start.environment.get_value_if_declared_and_fully_known(file) != Some("")
+            && start.environment.declares_variable(file)
+    }) {
         return Delivery::Display(format!(
             "the file that env {file} names comes in place of {name}: add the option there"
         ));

@@ -100,7 +100,7 @@ fn guess_role_of_over_budget_script(container: &Value) -> Role {
     let may_be_sentinel = has_port(26379)
         || words.iter().any(|word| word.contains("--sentinel") || script_runs_program(word, is_sentinel));
     let runs_client = words.iter().any(|word| script_runs_program(word, |program| program.ends_with("-cli")));
-    let serves = (has_port(6379) && !runs_client) || words.iter().any(|word| script_runs_server(word));
+    let serves = (has_port(6379) && !runs_client) || words.iter().any(|word| script_runs_server_or_sentinel(word));
     let is_known = flavours::default_role_of_image(text_at(container, "/image")) == Some(Role::Server);
     if is_known && serves && !may_be_sentinel { Role::Server } else { Role::Unknown }
 }
@@ -153,7 +153,7 @@ fn find_role_from_image_and_program(container: &Value, process: &ContainerProces
     match program.map(base_name) {
         Some("redis-server" | "valkey-server" | "keydb-server") => server_or_sentinel_from_arguments(process),
         Some("redis-sentinel" | "valkey-sentinel" | "keydb-sentinel") => Role::Sentinel,
-        Some(_) if !process.is_scripted => find_role_of_non_server_command(image, container, process),
+        Some(_) if !process.is_scripted => find_role_if_argv_starts_with_no_server_program(image, container, process),
         Some(_) => Role::Other,
         None if process.is_scripted => guess_role_if_script_shows_no_server_start(image, container, process),
         None => flavours::default_role_of_image(image).unwrap_or_else(|| guess_role_of_unknown_image(container)),
@@ -166,7 +166,7 @@ fn server_or_sentinel_from_arguments(process: &ContainerProcess) -> Role {
 
 /// Returns the role (server, Sentinel, client and so on) of a container whose `command` or `args` do not begin with a
 /// server program such as `redis-server`.
-fn find_role_of_non_server_command(image: &str, container: &Value, process: &ContainerProcess) -> Role {
+fn find_role_if_argv_starts_with_no_server_program(image: &str, container: &Value, process: &ContainerProcess) -> Role {
     let first = process.argv.first().map_or("", String::as_str);
     let role_of_image = flavours::default_role_of_image(image);
     if !process.has_command && (first.starts_with('-') || first.ends_with(".conf")) {
@@ -225,7 +225,9 @@ fn guess_role_if_script_shows_no_server_start(image: &str, container: &Value, pr
     match (&process.unseen, flavours::default_role_of_image(image)) {
         // The script is unreadable, and a Redis image without a Redis port or probe may just as well run a backup, so
         // the container's role is unknown.
-        (Some(_), Some(_)) if !declares_redis_or_sentinel_port(container) && !has_redis_cli_probe(container) => {
+        (Some(_), Some(_))
+            if !declares_redis_or_sentinel_port(container) && !has_redis_cli_liveness_or_readiness_probe(container) =>
+        {
             Role::Unknown
         }
         (Some(_), Some(role)) => {
@@ -239,7 +241,7 @@ fn guess_role_if_script_shows_no_server_start(image: &str, container: &Value, pr
             if has_redis_only_option_in_args_or_env(container)
                 || iter_strings_at(container, "/command")
                     .chain(iter_strings_at(container, "/args"))
-                    .any(|script| script_runs_server(&script)) =>
+                    .any(|script| script_runs_server_or_sentinel(&script)) =>
         {
             Role::Unknown
         }
@@ -250,7 +252,7 @@ fn guess_role_if_script_shows_no_server_start(image: &str, container: &Value, pr
 
 /// Returns true if a command of the script runs a server program. A mere mention, as in a client's arguments, does not
 /// count.
-fn script_runs_server(script: &str) -> bool {
+fn script_runs_server_or_sentinel(script: &str) -> bool {
     script_runs_program(script, is_server_or_sentinel_program_name)
 }
 
@@ -269,7 +271,7 @@ fn guess_role_of_unknown_image(container: &Value) -> Role {
     let looks_like_server = MODULE_IMAGES.contains(&image)
         || name_suggests_only_a_redis_server(image)
         || (contains_redis_product_name(image) && name_suggests_only_a_redis_server(name))
-        || has_redis_cli_probe(container);
+        || has_redis_cli_liveness_or_readiness_probe(container);
     let is_named = contains_redis_product_name(name) || contains_redis_product_name(image);
     if looks_like_server
         || (is_named && (declares_redis_or_sentinel_port(container) || has_redis_only_option_in_args_or_env(container)))
@@ -320,7 +322,7 @@ fn contains_redis_product_name(text: &str) -> bool {
 }
 
 /// Returns true if the liveness or readiness probe runs `redis-cli` or `valkey-cli`.
-fn has_redis_cli_probe(container: &Value) -> bool {
+fn has_redis_cli_liveness_or_readiness_probe(container: &Value) -> bool {
     let commands = ["/livenessProbe/exec/command", "/readinessProbe/exec/command"];
     let mut words = commands.iter().flat_map(|command| iter_strings_at(container, command));
     words.any(|word| word.contains("redis-cli") || word.contains("valkey-cli"))
@@ -414,7 +416,7 @@ mod tests {
             ("if true; then PORT=1 /usr/local/bin/valkey-server; fi", true),
             ("echo 'redis-server is ready'; redis-cli -h redis-server ping", false),
         ] {
-            assert_eq!(script_runs_server(script), runs, "{script}");
+            assert_eq!(script_runs_server_or_sentinel(script), runs, "{script}");
         }
     }
 

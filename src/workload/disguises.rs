@@ -8,15 +8,15 @@ use super::role::Role;
 const NO_SERVER: &str = "it runs no Redis server";
 
 impl Delivery {
-    pub(super) fn for_non_server_container() -> Self {
+    pub(super) fn display_only_for_non_server_container() -> Self {
         Self::Display(NO_SERVER.to_owned())
     }
 
-    pub(super) fn for_dragonfly_container() -> Self {
+    pub(super) fn display_only_for_dragonfly_container() -> Self {
         Self::Display("Dragonfly derives its own maxmemory".to_owned())
     }
 
-    pub(super) fn for_inline_script() -> Self {
+    pub(super) fn display_advice_to_edit_inline_script() -> Self {
         Self::Display("add the option to the server's command in the script".to_owned())
     }
 }
@@ -24,7 +24,7 @@ impl Delivery {
 impl Workload {
     /// Lists the containers that run Dragonfly. The list is empty if the Pod also runs Redis.
     pub(crate) fn list_dragonfly_containers_if_no_redis(&self) -> impl Iterator<Item = &Container> {
-        self.containers.iter().filter(|container| self.runs_dragonfly_and_no_redis() && container.is_dragonfly())
+        self.containers.iter().filter(|container| self.is_dragonfly() && container.is_dragonfly())
     }
 }
 

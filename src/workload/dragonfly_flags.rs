@@ -69,7 +69,11 @@ pub(crate) struct DragonflyFlags {
 impl DragonflyFlags {
     /// Reads the Dragonfly flags of the container at `container_at`; `None` if `object` is no workload or has no such
     /// container.
-    pub(crate) fn read(object: &Value, container_at: &Pointer, inventory: &dyn Inventory) -> Option<Self> {
+    pub(crate) fn read_from_workload_object(
+        object: &Value,
+        container_at: &Pointer,
+        inventory: &dyn Inventory,
+    ) -> Option<Self> {
         let recorder = LookupRecorder::new(inventory);
         let pod = PodContext::from_workload_object(object, &recorder, None)?;
         Some(Self::read_from_container(&pod, container_at.find(object)?, container_at))
@@ -119,7 +123,7 @@ impl DragonflyFlags {
     }
 
     /// Lists the names of the `DFLY_` variables that are certainly set, without that prefix.
-    pub(crate) fn list_flags_set_by_env(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn list_names_of_flags_set_by_env(&self) -> impl Iterator<Item = &str> {
         self.environment.variable_names().filter_map(|variable| variable.strip_prefix("DFLY_"))
     }
 
@@ -180,7 +184,7 @@ impl DragonflyFlags {
                 continue;
             }
             let at = Place::new(self.container.object.clone(), self.container.at.key(field).key(index));
-            self.add_flag(name, value, at);
+            self.add_flag_or_mark_unknown_if_it_imports_flags(name, value, at);
         }
     }
 
@@ -206,7 +210,11 @@ impl DragonflyFlags {
                 if let Some((name, value)) =
                     self.parse_flag_or_mark_earlier_flags_unknown(&PartialText::from(line.trim()))
                 {
-                    self.add_flag(name, value, Place { line: Some(number), ..file.place.clone() });
+                    self.add_flag_or_mark_unknown_if_it_imports_flags(
+                        name,
+                        value,
+                        Place { line: Some(number), ..file.place.clone() },
+                    );
                 }
             }
         }
@@ -245,7 +253,7 @@ impl DragonflyFlags {
         Some((name.to_owned(), value))
     }
 
-    fn add_flag(&mut self, name: String, value: Option<PartialText>, at: Place) {
+    fn add_flag_or_mark_unknown_if_it_imports_flags(&mut self, name: String, value: Option<PartialText>, at: Place) {
         if ["flagfile", "fromenv", "tryfromenv"].contains(&name.as_str()) {
             return self
                 .mark_earlier_flags_unknown(Needs::thing("the flags that --fromenv or a nested --flagfile adds"));

@@ -45,7 +45,7 @@ impl Workload {
                     facts.push(ExternalSetting::new(server, name, value));
                 }
             }
-            if is_limit_decided_by_known_limit_ranges(server) {
+            if does_memory_limit_depend_only_on_known_limit_ranges(server) {
                 let value = server.memory.default_limit.map(|limit| Quantity::of_bytes(limit).to_string());
                 facts.push(ExternalSetting::new(server, LIMIT, value));
             }
@@ -63,7 +63,7 @@ impl Workload {
                 if let Some(config) = &mut server.config {
                     config.override_directive(&setting.name, setting.value.as_deref(), &place);
                 }
-            } else if is_limit_decided_by_known_limit_ranges(server) {
+            } else if does_memory_limit_depend_only_on_known_limit_ranges(server) {
                 let limit = setting.value.as_deref().and_then(|value| Quantity::parse(value).ok()?.bytes());
                 server.memory.default_limit = limit;
             }
@@ -78,7 +78,9 @@ impl Workload {
             let Some(now) = later.containers.iter().find(|now| now.name == server.name) else { continue };
             let (Some(config), Some(known)) = (&mut server.config, &now.config) else { continue };
             // Copy the memory limit along with maxmemory, so that both come from the same version of the workload.
-            if config.fill_maxmemory_and_policy_if_unknown(known) || server.memory.default_unseen.is_some() {
+            if config.fill_unknown_maxmemory_and_policy_reporting_if_maxmemory_filled(known)
+                || server.memory.default_unseen.is_some()
+            {
                 server.memory = now.memory.clone();
             }
         }
@@ -104,7 +106,7 @@ fn is_config_map_lookup(lookup: &Lookup) -> bool {
 
 /// Returns true if neither the container nor its Pod declares a memory limit, and the namespace's LimitRanges could be
 /// read.
-fn is_limit_decided_by_known_limit_ranges(server: &Container) -> bool {
+fn does_memory_limit_depend_only_on_known_limit_ranges(server: &Container) -> bool {
     let memory = &server.memory;
     memory.limit.is_none()
         && memory.pod_limit.is_none()

@@ -7,7 +7,7 @@ use super::start::Startup;
 
 /// Returns true if a script starts the server, and no environment variable such as `REDIS_EXTRA_FLAGS` can pass
 /// directives to it.
-pub(crate) fn takes_directives_through_script(start: &Startup) -> bool {
+pub(crate) fn is_started_by_script_without_flags_variable(start: &Startup) -> bool {
     start.process.is_scripted && find_flags_variable_for_delivery(start).is_none()
 }
 

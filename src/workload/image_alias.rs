@@ -35,10 +35,10 @@ pub(crate) fn guess_public_image_behind_private_copy(container: &Container, obje
     if !may_serve {
         return None;
     }
-    guess_public_image_from_container_spec(container.at.find(object)?)
+    guess_public_original_of_private_image(container.at.find(object)?)
 }
 
-fn guess_public_image_from_container_spec(container: &Value) -> Option<String> {
+fn guess_public_original_of_private_image(container: &Value) -> Option<String> {
     let image = text_at(container, "/image");
     if is_known_server_or_sentinel_image(image)
         || is_exporter_proxy_or_tool_image(image)
@@ -175,7 +175,7 @@ mod tests {
             ("images.example.com/cache:7", "/data", None),
         ] {
             let container = json!({"image": image, "volumeMounts": [{"mountPath": mount}]});
-            assert_eq!(guess_public_image_from_container_spec(&container).as_deref(), expected, "{image}");
+            assert_eq!(guess_public_original_of_private_image(&container).as_deref(), expected, "{image}");
         }
     }
 }

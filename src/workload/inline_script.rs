@@ -34,7 +34,7 @@ pub(crate) struct InlineScript<'a> {
 
 impl<'a> InlineScript<'a> {
     /// Finds the inline script of a container; `None` if there is none, or if none of its commands starts a server.
-    pub(crate) fn find_server_script_in_container(container: &'a Value) -> Option<Self> {
+    pub(crate) fn find_sh_c_script_that_starts_server(container: &'a Value) -> Option<Self> {
         let (command, args) = (array_at(container, "/command"), array_at(container, "/args"));
         let words: Vec<&str> = command.iter().chain(args).take(MAX_WORDS).map_while(Value::as_str).collect();
         let (position, dialect) = find_shell_c_script_index_and_dialect(&words)?;
@@ -53,7 +53,7 @@ impl<'a> InlineScript<'a> {
 
 /// Returns the index of the argument that a shell runs as its `-c` script, and the shell's dialect.
 fn find_shell_c_script_index_and_dialect(words: &[&str]) -> Option<(usize, Dialect)> {
-    let shell = words.iter().position(|word| is_shell(word))?;
+    let shell = words.iter().position(|word| is_sh_ash_dash_or_bash(word))?;
     let dialect = if base_name(words.get(shell)?) == "bash" { Dialect::Bash } else { Dialect::Posix };
     let mut is_inline = false;
     let mut rest = words.iter().enumerate().skip(shell + 1);
@@ -71,7 +71,7 @@ fn find_shell_c_script_index_and_dialect(words: &[&str]) -> Option<(usize, Diale
     None
 }
 
-fn is_shell(program: &str) -> bool {
+fn is_sh_ash_dash_or_bash(program: &str) -> bool {
     matches!(base_name(program), "sh" | "ash" | "dash" | "bash")
 }
 
@@ -79,15 +79,17 @@ fn is_shell(program: &str) -> bool {
 /// server.
 fn is_server_start_command(words: &[ShellWord]) -> bool {
     let words: Vec<&str> = words.iter().map(|word| word.as_literal().unwrap_or_default()).collect();
-    let Some(position) = words.iter().position(|word| is_server_program(word)) else { return false };
+    let Some(position) = words.iter().position(|word| is_server_binary_or_image_start_script(word)) else {
+        return false;
+    };
     let (before, command) = words.split_at(position);
     let is_run = before.first().is_none_or(|first| is_wrapper_that_runs_its_arguments(first))
-        && !before.iter().any(|word| is_shell(word));
+        && !before.iter().any(|word| is_sh_ash_dash_or_bash(word));
     let is_other_job = |word: &&str| matches!(*word, "--sentinel" | "--version" | "-v" | "--help" | "-h");
     is_run && !command.iter().any(is_other_job)
 }
 
-fn is_server_program(program: &str) -> bool {
+fn is_server_binary_or_image_start_script(program: &str) -> bool {
     let name = base_name(program);
     (is_server_or_sentinel_program_name(name) && name.ends_with("-server"))
         || role_started_by_image_script(program) == Some(Role::Server)
@@ -105,7 +107,9 @@ mod tests {
 
     fn commands(script: &str) -> Vec<String> {
         let container = json!({"command": ["tini", "--", "/bin/bash", "-eo", "pipefail", "-c"], "args": [script]});
-        let Some(inline_script) = InlineScript::find_server_script_in_container(&container) else { return Vec::new() };
+        let Some(inline_script) = InlineScript::find_sh_c_script_that_starts_server(&container) else {
+            return Vec::new();
+        };
         assert_eq!((inline_script.field, inline_script.index), ("args", 0));
         inline_script.list_server_command_texts().map(str::to_owned).collect()
     }
@@ -136,6 +140,8 @@ mod tests {
         ] {
             assert!(commands(script).is_empty(), "{script}");
         }
-        assert!(InlineScript::find_server_script_in_container(&json!({"command": ["sh", "redis-server"]})).is_none());
+        assert!(
+            InlineScript::find_sh_c_script_that_starts_server(&json!({"command": ["sh", "redis-server"]})).is_none()
+        );
     }
 }

@@ -96,7 +96,7 @@ impl Answers {
 
     /// Returns true for a replica whose link to its master has never been up. Redis then reports
     /// `master_link_down_since_seconds` as -1.
-    pub(crate) fn has_never_synced(&self) -> bool {
+    pub(crate) fn is_replica_that_never_reached_its_master(&self) -> bool {
         self.is_master_link_down_and_not_syncing() && self.info.number("master_link_down_since_seconds").is_none()
     }
 
@@ -107,7 +107,7 @@ impl Answers {
 
     /// Lists a master's replicas whose replication state in `INFO` is `replication_state`, each as a text such as
     /// `ip=10.0.0.7,port=6379,state=online,offset=14,lag=0`.
-    pub(crate) fn list_replicas_in_state(&self, replication_state: &str) -> Vec<&str> {
+    pub(crate) fn list_info_lines_of_replicas_in_state(&self, replication_state: &str) -> Vec<&str> {
         let replicas =
             self.info.iter().filter(|(name, _)| Self::is_replica_info_field(name)).map(|(_, replica)| replica);
         replicas.filter(|replica| find_replica_attribute(replica, "state") == Some(replication_state)).collect()
@@ -118,7 +118,7 @@ impl Answers {
         let sizes = self.info.number("master_repl_offset").zip(self.info.number("repl_backlog_size"));
         let Some((sent, backlog)) = sizes else { return Vec::new() };
         let mut lagging = Vec::new();
-        for replica in self.list_replicas_in_state("online") {
+        for replica in self.list_info_lines_of_replicas_in_state("online") {
             let [offset, lag] =
                 ["offset", "lag"].map(|name| find_replica_attribute(replica, name)?.parse::<u64>().ok());
             let (Some(offset), Some(seconds)) = (offset, lag) else { continue };

@@ -46,12 +46,14 @@ pub(super) fn add_mesh_timeouts_to_probes(containers: &mut [Container], object: 
     {
         return;
     }
-    let istio = read_original_probes_from_istio(containers, object);
+    let istio = read_probes_saved_by_istio_and_env_pointer(containers, object);
     for Container { probes, .. } in containers {
         for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
             let mesh_timeout = match probe.find_service_mesh_that_rewrote_probe() {
-                Some(ISTIO) => istio.as_ref().and_then(|(originals, at)| read_istio_timeout(probe, originals, at)),
-                Some(KUMA) => read_kuma_timeout(probe),
+                Some(ISTIO) => istio
+                    .as_ref()
+                    .and_then(|(originals, at)| read_istio_timeout_seconds_and_pointer(probe, originals, at)),
+                Some(KUMA) => read_kuma_timeout_seconds_and_pointer(probe),
                 _ => continue,
             };
             probe.inner = mesh_timeout.map(|(seconds, at)| InnerTimeout {
@@ -66,7 +68,7 @@ pub(super) fn add_mesh_timeouts_to_probes(containers: &mut [Container], object: 
 
 /// Returns the JSON in which Istio saved the probes before it rewrote them, and the path of the environment variable
 /// that contains it; `None` if the variable is absent, too large or invalid.
-fn read_original_probes_from_istio(containers: &[Container], object: &Value) -> Option<(Value, Pointer)> {
+fn read_probes_saved_by_istio_and_env_pointer(containers: &[Container], object: &Value) -> Option<(Value, Pointer)> {
     for container in containers {
         let variables = array_at(container.at.find(object)?, "/env");
         let Some(index) = variables.iter().position(|entry| text_at(entry, "/name") == ISTIO_PROBES) else { continue };
@@ -77,12 +79,16 @@ fn read_original_probes_from_istio(containers: &[Container], object: &Value) -> 
     None
 }
 
-fn read_istio_timeout(probe: &Probe, original_probes: &Value, variable_at: &Pointer) -> Option<(i64, Pointer)> {
+fn read_istio_timeout_seconds_and_pointer(
+    probe: &Probe,
+    original_probes: &Value,
+    variable_at: &Pointer,
+) -> Option<(i64, Pointer)> {
     let seconds = original_probes.get(text_at(&probe.declared, "/httpGet/path"))?.get("timeoutSeconds")?.as_i64()?;
     (seconds > 0).then(|| (seconds, variable_at.clone()))
 }
 
-fn read_kuma_timeout(probe: &Probe) -> Option<(i64, Pointer)> {
+fn read_kuma_timeout_seconds_and_pointer(probe: &Probe) -> Option<(i64, Pointer)> {
     let mut headers = array_at(&probe.declared, "/httpGet/httpHeaders").iter();
     let header = headers.find(|header| text_at(header, "/name").eq_ignore_ascii_case(KUMA_TIMEOUT));
     let seconds = match header {

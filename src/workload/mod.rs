@@ -55,11 +55,11 @@ mod unknown;
 mod unknown_fact;
 mod view;
 
-pub(crate) use self::assumption::describe_assumptions;
+pub(crate) use self::assumption::format_assuming_that_phrase;
 pub(crate) use self::charts::{
     ChartMode, ChartRelease, ChartSection, DirectiveEdit, DirectiveForm, HelmDirectiveKeys, HelmValueEdit,
     IntendedEffect, KnownChart, MisplacedValue, ParentChart, RequiredHelmValue, UserReleaseValues,
-    find_matching_resources_preset,
+    find_name_of_matching_bitnami_resources_preset,
 };
 pub(crate) use self::config::OptionAppendTarget;
 pub(crate) use self::config::load::ExecutionPathConfig;

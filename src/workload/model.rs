@@ -86,7 +86,7 @@ impl Workload {
 
     /// Returns true if the workload runs Dragonfly and no Redis. Only the Dragonfly rules judge such a workload, and it
     /// is never patched.
-    pub(crate) fn runs_dragonfly_and_no_redis(&self) -> bool {
+    pub(crate) fn is_dragonfly(&self) -> bool {
         self.flavour.name() == dragonfly::NAME
     }
 
@@ -95,7 +95,7 @@ impl Workload {
     pub fn size(&self) -> usize {
         const SERVER: usize = 8 << 10;
         let configs = self.containers.iter().filter_map(|container| container.config.as_ref());
-        let servers: usize = configs.map(|config| SERVER + config.estimate_memory_bytes()).sum();
+        let servers: usize = configs.map(|config| SERVER + config.estimate_bytes_this_struct_occupies()).sum();
         servers
             + 2 * size_of_val(&*self.containers)
             + self.references.iter().map(Lookup::estimate_memory_bytes).sum::<usize>()

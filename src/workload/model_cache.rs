@@ -44,20 +44,20 @@ struct ObjectModels {
 impl ModelCache {
     /// Returns the cached result of reading `object`; `None` if no cached model is still valid for it.
     pub(super) fn find_cached_reading(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
-        let models = self.lock().get_models_and_mark_used(&ObjectRef::of(object));
+        let models = self.lock_entries().get_models_and_mark_used(&ObjectRef::of(object));
         models.iter().find_map(|model| model.refresh_for_object_if_reusable(object, inventory))
     }
 
     /// Reads an object, and caches its model.
-    pub(super) fn read_and_cache(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Reading {
+    pub(super) fn build_and_cache_model(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Reading {
         let (reading, model) = CachedModel::read_model_and_cache_entry(object, inventory, Some(&self.scripts));
         if let Some(model) = model {
-            self.lock().insert_and_evict(ObjectRef::of(object), model);
+            self.lock_entries().insert_and_evict_least_recently_used(ObjectRef::of(object), model);
         }
         reading
     }
 
-    fn lock(&self) -> MutexGuard<'_, CacheEntries> {
+    fn lock_entries(&self) -> MutexGuard<'_, CacheEntries> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -72,7 +72,7 @@ impl CacheEntries {
 
     /// Adds a model to the cache, then evicts the models of the least recently used objects until the cache fits in
     /// `MAX_BYTES`.
-    fn insert_and_evict(&mut self, name: ObjectRef, model: CachedModel) {
+    fn insert_and_evict_least_recently_used(&mut self, name: ObjectRef, model: CachedModel) {
         self.bytes += model.bytes;
         self.clock += 1;
         let entry = self.objects.entry(name).or_default();
@@ -168,7 +168,7 @@ mod tests {
         }
         assert!(cache.find_cached_reading(&stateful_set("1", "1Gi"), &config).is_none());
         assert!(cache.find_cached_reading(&stateful_set("199", "1Gi"), &config).is_some());
-        let CacheEntries { objects, bytes, .. } = &*cache.lock();
+        let CacheEntries { objects, bytes, .. } = &*cache.lock_entries();
         assert!((MAX_BYTES / 2..=MAX_BYTES).contains(bytes), "{bytes}");
         let kept = objects.values().flat_map(|entry| &entry.models);
         assert_eq!(kept.map(|model| model.bytes).sum::<usize>(), *bytes);
@@ -179,7 +179,7 @@ mod tests {
         let cache = ModelCache::default();
         let _ =
             Surroundings::new(&snapshot_with_config(&"hz 1\n".repeat(2000)), &cache).read(&stateful_set("a", "1Gi"));
-        assert!(cache.lock().bytes > 200_000, "{}", cache.lock().bytes);
+        assert!(cache.lock_entries().bytes > 200_000, "{}", cache.lock_entries().bytes);
     }
 
     #[test]
@@ -190,7 +190,11 @@ mod tests {
             .unwrap()
             .resize(250, json!({}));
         let _ = Surroundings::new(&Snapshot::new(), &cache).read(&object);
-        assert!(cache.lock().bytes > 250 * size_of::<crate::workload::Container>(), "{}", cache.lock().bytes);
+        assert!(
+            cache.lock_entries().bytes > 250 * size_of::<crate::workload::Container>(),
+            "{}",
+            cache.lock_entries().bytes
+        );
     }
 
     #[test]
@@ -207,7 +211,7 @@ mod tests {
                 "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "config", "namespace": "a"},
                 "binaryData": {"a": "eHh4".repeat(length)},
             })));
-            let workload = cache.read_and_cache(&object, &snapshot).workload().unwrap();
+            let workload = cache.build_and_cache_model(&object, &snapshot).workload().unwrap();
             let config = workload.containers[0].config.as_ref();
             assert!(config.is_some_and(|config| config.maxmemory.is_known()), "{length}");
         }

@@ -27,7 +27,7 @@ pub(super) fn compare_object_versions(before: &Value, after: &Value) -> ModelDif
     if std::ptr::eq(before, after) {
         return ModelDifference::Same;
     }
-    compare_values(
+    classify_difference_between_json_values(
         if text_at(after, "/kind") == "Pod" { ObjectSection::Pod } else { ObjectSection::Object },
         before,
         after,
@@ -90,7 +90,7 @@ impl ObjectSection {
     /// a new memory limit gives `ResourcesOrProbes`, and a new argument gives `Other`.
     fn classify_added_or_removed_value(self, value: &Value) -> ModelDifference {
         if let (Self::Annotations, Value::Object(annotations)) = (self, value) {
-            return compare_maps(self, annotations, &Map::new());
+            return classify_difference_between_json_objects(self, annotations, &Map::new());
         }
         let runs_command = value.as_object().is_some_and(|probe| json::get(probe, "exec").is_some());
         if self == Self::ResourcesOrProbe && !runs_command {
@@ -101,12 +101,17 @@ impl ObjectSection {
     }
 }
 
-fn compare_values(section: ObjectSection, before: &Value, after: &Value) -> ModelDifference {
+fn classify_difference_between_json_values(section: ObjectSection, before: &Value, after: &Value) -> ModelDifference {
     match (before, after) {
-        (Value::Object(before), Value::Object(after)) => compare_maps(section, before, after),
-        (Value::Array(before), Value::Array(after)) if before.len() == after.len() => {
-            max_difference(before.iter().zip(after).map(|(before, after)| compare_values(section, before, after)))
+        (Value::Object(before), Value::Object(after)) => {
+            classify_difference_between_json_objects(section, before, after)
         }
+        (Value::Array(before), Value::Array(after)) if before.len() == after.len() => max_difference(
+            before
+                .iter()
+                .zip(after)
+                .map(|(before, after)| classify_difference_between_json_values(section, before, after)),
+        ),
         _ if before == after => ModelDifference::Same,
         (Value::String(before), Value::String(after))
             if section == ObjectSection::ProbeCommand && differ_only_in_numbers(before, after) =>
@@ -125,7 +130,11 @@ fn differ_only_in_numbers(before: &str, after: &str) -> bool {
         && pairs.all(|(before, after)| before == after || is_number(before) && is_number(after))
 }
 
-fn compare_maps(section: ObjectSection, before: &Map<String, Value>, after: &Map<String, Value>) -> ModelDifference {
+fn classify_difference_between_json_objects(
+    section: ObjectSection,
+    before: &Map<String, Value>,
+    after: &Map<String, Value>,
+) -> ModelDifference {
     let difference = max_difference(
         json::pairs(before, after)
             .map(|(key, value, other)| compare_field_between_versions(section, key, value, other)),
@@ -156,7 +165,7 @@ fn compare_field_between_versions(
     let child_section = section.section_of_child_field(key, value);
     other_version_value.map_or_else(
         || child_section.classify_added_or_removed_value(value),
-        |other_version_value| compare_values(child_section, value, other_version_value),
+        |other_version_value| classify_difference_between_json_values(child_section, value, other_version_value),
     )
 }
 

@@ -59,14 +59,18 @@ pub(crate) fn read_governing_service(
     }
     let service_ref = ObjectRef::new("v1", "Service", namespace, &name);
     let service = match inventory.service(namespace, &name) {
-        Seen::Found(manifest) => Fact::Set(read_service(service_ref, manifest, object)),
+        Seen::Found(manifest) => Fact::Set(read_service_exposure_and_port_mappings(service_ref, manifest, object)),
         Seen::Absent => Fact::Unset,
         Seen::Unknown(_) => Fact::Unknown(Needs::object(service_ref)),
     };
     Some(GoverningService { name, service, other_headless: None })
 }
 
-fn read_service(service_ref: ObjectRef, service_manifest: &Value, stateful_set: &Value) -> Service {
+fn read_service_exposure_and_port_mappings(
+    service_ref: ObjectRef,
+    service_manifest: &Value,
+    stateful_set: &Value,
+) -> Service {
     let ip = text_at(service_manifest, "/spec/clusterIP");
     let mut service = Service {
         object: service_ref,

@@ -5,7 +5,7 @@
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use super::config::read::ServerConfigWithPaths;
+use super::config::read::ServerConfigWithExecutionPaths;
 use super::model::Overlay;
 use super::start::Startup;
 use super::start::concurrent_writers::find_probe_or_hook_that_may_read_file;
@@ -72,7 +72,7 @@ pub fn is_overlay_volume(volume: &Value) -> bool {
 /// that is read last must be in a ConfigMap that is mounted as a whole folder. That folder may already be an overlay.
 pub(crate) fn plan_overlay(
     startup: &Startup,
-    server_config: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithExecutionPaths,
     server_count: usize,
 ) -> Result<Overlay, OverlayError> {
     let Startup { mounts, at, .. } = startup;
@@ -96,7 +96,7 @@ pub(crate) fn plan_overlay(
         }
     }
     let (index, mount, rest) =
-        mounts.find_mount_index_entry_and_path_below(&path).ok_or(OverlayError::NotInConfigMapFolder)?;
+        mounts.find_mount_index_json_and_relative_path(&path).ok_or(OverlayError::NotInConfigMapFolder)?;
     if !text_at(mount, "/subPath").is_empty() || !text_at(mount, "/subPathExpr").is_empty() {
         return Err(OverlayError::NotInConfigMapFolder);
     }
@@ -156,7 +156,7 @@ fn may_glob_match_overlay_folder(glob: &str, config_folder: &str) -> bool {
 /// possible start commands end with different files.
 fn find_mounted_path_of_last_loaded_config(
     startup: &Startup,
-    server_config: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithExecutionPaths,
 ) -> Result<String, OverlayError> {
     let mut last: Option<String> = None;
     for (start_command, loaded) in startup.process.start_commands.iter().zip(&server_config.path_configs) {

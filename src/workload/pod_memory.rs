@@ -13,7 +13,7 @@ use crate::kubernetes::{Pointer, text_at};
 pub(crate) fn record_pod_limit_in_containers(containers: &mut [Container], pod: &PodMemory) {
     let Some(limit) = &pod.limit else { return };
     let declared: Vec<Option<u64>> =
-        containers.iter().map(|container| container.memory.own_or_default_limit_bytes()).collect();
+        containers.iter().map(|container| container.memory.declared_or_limit_range_limit_bytes()).collect();
     for (index, container) in containers.iter_mut().enumerate() {
         let mut others = declared.iter().enumerate().filter(|(other, _)| *other != index);
         let others = others.try_fold(0_u64, |sum, (_, limit)| Some(sum.saturating_add((*limit)?)));
@@ -40,7 +40,7 @@ pub fn declared_limit(object: &Value, pod_template_at: &Pointer, container_name:
                 memory = Some(container_memory);
             } else {
                 others = others
-                    .zip(container_memory.own_or_default_limit_bytes())
+                    .zip(container_memory.declared_or_limit_range_limit_bytes())
                     .map(|(sum, limit)| sum.saturating_add(limit));
             }
         }
@@ -62,7 +62,7 @@ impl Workload {
         }
         let requested = self.containers.iter().map(|container| {
             let request = container.memory.request.as_ref().map(|request| request.bytes);
-            request.or_else(|| container.memory.own_or_default_limit_bytes()).unwrap_or(0)
+            request.or_else(|| container.memory.declared_or_limit_range_limit_bytes()).unwrap_or(0)
         });
         let limit = limit.as_ref()?.bytes;
         let requested = requested.fold(0, u64::saturating_add);
@@ -78,7 +78,7 @@ impl Workload {
             return Some(limit.bytes);
         }
         self.pod_memory.request.as_ref()?;
-        let mut limits = self.containers.iter().map(|container| container.memory.own_or_default_limit_bytes());
+        let mut limits = self.containers.iter().map(|container| container.memory.declared_or_limit_range_limit_bytes());
         limits.try_fold(0_u64, |sum, limit| Some(sum.saturating_add(limit?)))
     }
 }

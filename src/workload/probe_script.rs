@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::probe_timeout::{
     CommandToken, InnerTimeout, MAX_BYTES, find_duration_argument, has_shell_loop, is_bitnami_ping_script,
-    tokenize_command,
+    split_probe_command_into_shell_words,
 };
 use super::probes::Probes;
 use super::start::filesystem::{ContainerMounts, MountedPathContent};
@@ -26,16 +26,16 @@ enum ScriptTimeout {
 
 /// Records in each probe the shortest `timeout` in the mounted scripts that it runs, unless its own command has a
 /// shorter one.
-pub(super) fn add_script_timeouts_to_probes(probes: &mut Probes, mounts: &ContainerMounts) {
+pub(super) fn record_mounted_script_timeouts_in_probes(probes: &mut Probes, mounts: &ContainerMounts) {
     for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
         let command = strings_at(&probe.declared, "/exec/command");
         let tokens = tokenize_command_unless_over_byte_limit(&command);
         let mut reader = ProbeScriptReader { mounts, remaining_scripts: MAX_SCRIPTS };
-        for (index, path) in find_absolute_paths_of_called_scripts(&tokens) {
-            for limit in reader.read_timeouts_in_script(path) {
+        for (index, path) in list_token_index_and_path_of_called_scripts(&tokens) {
+            for limit in reader.list_timeouts_in_script_and_called_scripts(path) {
                 let timeout = match limit {
                     ScriptTimeout::Argument(number) => nth_argument_of_program(&tokens, index, number)
-                        .and_then(|token| token.parse_as_timeout(&command, &probe.at.join("exec/command"))),
+                        .and_then(|token| token.parse_as_timeout_duration(&command, &probe.at.join("exec/command"))),
                     ScriptTimeout::Seconds(seconds) => Some(InnerTimeout::from_mounted_script(path, seconds)),
                 };
                 let shortest = probe.inner.as_ref().map_or(i64::MAX, |inner| inner.seconds);
@@ -56,7 +56,7 @@ pub(super) fn has_changed_probe_that_runs_script(previous: &Probes, container: &
         else {
             return false;
         };
-        find_absolute_paths_of_called_scripts(&tokenize_command_unless_over_byte_limit(&strings_at(
+        list_token_index_and_path_of_called_scripts(&tokenize_command_unless_over_byte_limit(&strings_at(
             current,
             "/exec/command",
         )))
@@ -67,12 +67,12 @@ pub(super) fn has_changed_probe_that_runs_script(previous: &Probes, container: &
 
 fn tokenize_command_unless_over_byte_limit(command: &[String]) -> Vec<CommandToken<'_>> {
     let bytes: usize = command.iter().map(|word| 1 + word.len()).sum();
-    if bytes > MAX_BYTES { Vec::new() } else { tokenize_command(command) }
+    if bytes > MAX_BYTES { Vec::new() } else { split_probe_command_into_shell_words(command) }
 }
 
 /// Returns the token index and path of each script that a command runs by an absolute path. Bitnami's ping scripts are
 /// skipped, since they are recognised by name without a look-up.
-fn find_absolute_paths_of_called_scripts<'t, 'a>(
+fn list_token_index_and_path_of_called_scripts<'t, 'a>(
     tokens: &'t [CommandToken<'a>],
 ) -> impl Iterator<Item = (usize, &'a str)> + 't {
     let programs = (0..tokens.len()).filter_map(|index| Some((index, token_text_if_run_as_program(tokens, index)?)));
@@ -110,11 +110,11 @@ struct ProbeScriptReader<'m, 'a> {
 impl ProbeScriptReader<'_, '_> {
     /// Returns the durations passed to `timeout` in a mounted script and in the scripts of the same folder that it
     /// calls; empty if the script is unreadable or has a loop.
-    fn read_timeouts_in_script(&mut self, path: &str) -> Vec<ScriptTimeout> {
-        let Some(text) = self.read_mounted_script(path) else { return Vec::new() };
+    fn list_timeouts_in_script_and_called_scripts(&mut self, path: &str) -> Vec<ScriptTimeout> {
+        let Some(text) = self.read_mounted_script_text_within_limits(path) else { return Vec::new() };
         let command = [text];
         let [text] = &command;
-        let tokens = tokenize_command(&command);
+        let tokens = split_probe_command_into_shell_words(&command);
         if has_shell_loop(&tokens) {
             return Vec::new();
         }
@@ -135,7 +135,9 @@ impl ProbeScriptReader<'_, '_> {
                     following.iter().take_while(|next| !next.is_command).any(|next| next.text.ends_with("-cli"));
                 limits.extend(limit.filter(|limit| runs_client || matches!(limit, ScriptTimeout::Argument(_))));
             } else if program.contains('/') && program.ends_with(".sh") {
-                for limit in self.read_timeouts_in_script(&format!("{folder}/{}", base_name(program))) {
+                for limit in
+                    self.list_timeouts_in_script_and_called_scripts(&format!("{folder}/{}", base_name(program)))
+                {
                     limits.extend(match limit {
                         ScriptTimeout::Argument(number) => nth_argument_of_program(&tokens, index, number)
                             .and_then(|argument| parse_timeout_duration(argument, &command)),
@@ -150,7 +152,7 @@ impl ProbeScriptReader<'_, '_> {
 
     /// Returns the text of a mounted script, with continued lines joined; `None` if it is not mounted or exceeds a
     /// size, count or budget limit.
-    fn read_mounted_script(&mut self, path: &str) -> Option<String> {
+    fn read_mounted_script_text_within_limits(&mut self, path: &str) -> Option<String> {
         self.remaining_scripts = self.remaining_scripts.checked_sub(1)?;
         let MountedPathContent::File(source) = self.mounts.look_up_path(path) else { return None };
         let fits = source.text.len() <= MAX_BYTES && self.mounts.pod.meter.work(WORK_PER_BYTE * source.text.len());
@@ -161,7 +163,7 @@ impl ProbeScriptReader<'_, '_> {
 /// Parses the duration given to `timeout`: a literal, a positional parameter, or a variable that the script assigns
 /// once.
 fn parse_timeout_duration(token: &CommandToken, script: &[String; 1]) -> Option<ScriptTimeout> {
-    if let Some(timeout) = token.parse_as_timeout(script, &Pointer::root()) {
+    if let Some(timeout) = token.parse_as_timeout_duration(script, &Pointer::root()) {
         return Some(ScriptTimeout::Seconds(timeout.seconds));
     }
     let [text] = script;

@@ -60,7 +60,7 @@ pub(super) fn find_shortest_timeout_in_probe_command(command: &[String], command
     if command.iter().map(|word| 1 + word.len()).sum::<usize>() > MAX_BYTES {
         return CommandTimeout::Unreadable;
     }
-    let tokens = tokenize_command(command);
+    let tokens = split_probe_command_into_shell_words(command);
     // A loop may run `timeout` many times, so the total time is unknown.
     if has_shell_loop(&tokens) && tokens.iter().any(|token| base_name(token.text) == "timeout") {
         return CommandTimeout::Unreadable;
@@ -78,7 +78,10 @@ pub(super) fn find_shortest_timeout_in_probe_command(command: &[String], command
         if timeout_count > MAX_TIMEOUTS {
             return CommandTimeout::Unreadable;
         }
-        match limit.filter(|limit| !limit.is_command).and_then(|limit| limit.parse_as_timeout(command, command_at)) {
+        match limit
+            .filter(|limit| !limit.is_command)
+            .and_then(|limit| limit.parse_as_timeout_duration(command, command_at))
+        {
             None => is_unread = true,
             Some(limit) if limit.seconds == 0 => {} // A duration of 0 disables the timeout.
             Some(limit) if shortest.as_ref().is_some_and(|shortest| shortest.seconds <= limit.seconds) => {}
@@ -131,7 +134,7 @@ pub(super) struct CommandToken<'a> {
 
 impl CommandToken<'_> {
     /// Parses this token as a duration: a number of seconds, or a number with the unit `s`, `m` or `h`.
-    pub(super) fn parse_as_timeout(&self, command: &[String], command_at: &Pointer) -> Option<InnerTimeout> {
+    pub(super) fn parse_as_timeout_duration(&self, command: &[String], command_at: &Pointer) -> Option<InnerTimeout> {
         let unit = self.text.chars().next_back().filter(char::is_ascii_alphabetic);
         let number = self.text.strip_suffix(|last: char| Some(last) == unit).unwrap_or(self.text);
         let factor = match unit {
@@ -159,7 +162,7 @@ impl CommandToken<'_> {
 }
 
 /// Splits a probe's `exec.command` into shell words, including the words inside a `sh -c` script.
-pub(super) fn tokenize_command(command: &[String]) -> Vec<CommandToken<'_>> {
+pub(super) fn split_probe_command_into_shell_words(command: &[String]) -> Vec<CommandToken<'_>> {
     let mut tokens: Vec<CommandToken> = Vec::new();
     for (word, text) in command.iter().enumerate() {
         let expects_command = tokens.last().is_none_or(|last| is_next_word_a_program_name(last.text));

@@ -74,19 +74,19 @@ fn read_probe_or_reuse_if_unchanged(
     let declared = json_member(container, probe_field).filter(|probe| probe.is_object())?;
     match previous {
         Some(previous) if json::equal(&previous.declared, declared) => Some(previous),
-        _ => Some(read_probe(declared, &container_at.key(probe_field))),
+        _ => Some(read_probe_with_defaults_and_inner_timeout(declared, &container_at.key(probe_field))),
     }
 }
 
-fn read_probe(probe_json: &Value, probe_at: &Pointer) -> Probe {
+fn read_probe_with_defaults_and_inner_timeout(probe_json: &Value, probe_at: &Pointer) -> Probe {
     let command = strings_at(probe_json, "/exec/command");
     let inner = find_shortest_timeout_in_probe_command(&command, &probe_at.join("exec/command"));
     Probe {
         at: probe_at.clone(),
-        initial_delay_seconds: read_number_or_default(probe_json, "initialDelaySeconds", 0),
-        timeout_seconds: read_number_or_default(probe_json, "timeoutSeconds", 1),
-        period_seconds: read_number_or_default(probe_json, "periodSeconds", 10),
-        failure_threshold: read_number_or_default(probe_json, "failureThreshold", 3),
+        initial_delay_seconds: read_nonzero_probe_field_or_default(probe_json, "initialDelaySeconds", 0),
+        timeout_seconds: read_nonzero_probe_field_or_default(probe_json, "timeoutSeconds", 1),
+        period_seconds: read_nonzero_probe_field_or_default(probe_json, "periodSeconds", 10),
+        failure_threshold: read_nonzero_probe_field_or_default(probe_json, "failureThreshold", 3),
         is_open: NUMERIC_FIELDS.iter().any(|field| json_member(probe_json, field).is_some_and(Value::is_string)),
         script_unknown: match inner {
             CommandTimeout::Unlimited => is_command_without_redis_cli(&command),
@@ -99,7 +99,7 @@ fn read_probe(probe_json: &Value, probe_at: &Pointer) -> Probe {
 }
 
 /// Reads a numeric field of a probe. Like the API server, this treats 0 as unset and returns the default.
-fn read_number_or_default(probe_json: &Value, field: &str, default: i64) -> i64 {
+fn read_nonzero_probe_field_or_default(probe_json: &Value, field: &str, default: i64) -> i64 {
     json_member(probe_json, field).and_then(Value::as_i64).filter(|value| *value != 0).unwrap_or(default)
 }
 
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     fn read(declared: &Value) -> Probe {
-        read_probe(declared, &Pointer::new("/livenessProbe"))
+        read_probe_with_defaults_and_inner_timeout(declared, &Pointer::new("/livenessProbe"))
     }
 
     #[test]

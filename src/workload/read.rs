@@ -6,8 +6,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::assumption::AssumptionTracker;
-use super::config::read::{ServerConfigWithPaths, read_server_config};
-use super::delivery::{choose_delivery, find_where_to_append_server_option, passes_args_to_server};
+use super::config::read::{ServerConfigWithExecutionPaths, read_server_config};
+use super::delivery::{choose_delivery, find_where_to_append_server_option, has_args_or_would_pass_them_to_server};
 use super::detect::{detect_role, missing_input_for_unknown_role};
 use super::disruption::find_covering_pdbs_if_several_replicas;
 use super::dragonfly_flags::DragonflyFlags;
@@ -22,9 +22,9 @@ use super::network::read_governing_service;
 use super::operators::CustomResourceOwner;
 use super::placeholder::is_template_placeholder;
 use super::pod_memory::record_pod_limit_in_containers;
-use super::probe_script::add_script_timeouts_to_probes;
+use super::probe_script::record_mounted_script_timeouts_in_probes;
 use super::probes::{Probes, read_probes};
-use super::read_requests::find_containers_with_request_in_downward_api;
+use super::read_requests::find_containers_with_memory_request_in_downward_api;
 use super::reading::Reading;
 use super::resources::{read_declared_memory, read_pod_level_memory};
 use super::role::Role;
@@ -36,9 +36,9 @@ use super::topology::read::{read_sentinels, read_server_topology};
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown::list_unknown_facts;
 use super::unknown_fact::{FactName, UnknownFact};
-use crate::kubernetes::capacity::count_surge_pods;
+use crate::kubernetes::capacity::count_extra_pods_during_rollout;
 use crate::kubernetes::{
-    Inventory, Kind, Lookup, LookupRecorder, ObjectRef, Seen, find_argo_rollout_of_scaled_down_deployment, json,
+    Inventory, Kind, Lookup, LookupRecorder, ObjectRef, Seen, find_argo_rollout_of_deployment_scaled_to_zero, json,
     text_at,
 };
 use crate::needs::Needs;
@@ -77,7 +77,7 @@ struct AnalysedContainer<'a> {
     startup: Startup<'a>,
     role: Role,
     /// The configuration that a server or Sentinel loads at startup; `None` for other roles.
-    read: Option<ServerConfigWithPaths>,
+    read: Option<ServerConfigWithExecutionPaths>,
 }
 
 /// Simulates the startup of each container and native sidecar.
@@ -95,7 +95,7 @@ pub(super) fn simulate_container_startups<'a>(pod: &'a PodContext<'a>) -> Vec<St
 pub(super) fn build_model_with_assumptions_and_text_search(pod: &PodContext, startups: Vec<Startup>) -> Reading {
     let mut reading = build_model_from_startups(pod, startups);
     if let Reading::Workload(workload) = &mut reading
-        && !workload.runs_dragonfly_and_no_redis()
+        && !workload.is_dragonfly()
         && has_unknown_startup_facts_or_no_delivery(workload)
         && !has_pending_config_map_lookup(pod, workload)
     {
@@ -121,10 +121,10 @@ pub(super) fn build_model_with_assumptions_and_text_search(pod: &PodContext, sta
         Arc::make_mut(workload).mark_all_config_facts_as_assumed();
     }
     if let Reading::Workload(workload) = &mut reading
-        && let Some(hidden) = pod.clone_with_legacy_secret_projection_if_used()
+        && let Some(hidden) = pod.clone_so_projected_secrets_hide_earlier_sources()
     {
         let hidden = build_model_with_assumptions_and_text_search(&hidden, simulate_container_startups(&hidden));
-        Arc::make_mut(workload).store_variant_with_secret_volumes_unknown(hidden);
+        Arc::make_mut(workload).store_second_configs_with_secret_volumes_unknown(hidden);
     }
     reading
 }
@@ -162,7 +162,7 @@ fn resolve_unknowns_with_assumptions(
     workload.is_cut_short |= assuming.meter.is_cut_short();
     let assumed = reading.workload().map(Arc::unwrap_or_clone);
     if let Some(assumed) = assumed.and_then(|assumed| {
-        assumed.keep_if_assumptions_only_add_facts(workload, &assuming.assumptions.list_used_assumptions())
+        assumed.mark_added_facts_assumed_or_reject_model(workload, &assuming.assumptions.list_used_assumptions())
     }) {
         *workload = assumed;
     }
@@ -187,8 +187,10 @@ fn resolve_maxmemory_assuming_symlinks_are_copies(pod: &PodContext, workload: &m
 fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Reading {
     let is_too_large = pod.list_containers_and_native_sidecars().len() > startups.len();
     let mut redis_count = 0;
-    let mut containers: Vec<_> =
-        startups.into_iter().map(|start| AnalysedContainer::from_startup(start, &mut redis_count)).collect();
+    let mut containers: Vec<_> = startups
+        .into_iter()
+        .map(|start| AnalysedContainer::detect_role_and_read_config(start, &mut redis_count))
+        .collect();
     // The containers beyond `MAX_CONTAINERS` were not read and may run Redis.
     if let Some(last) = containers.last_mut().filter(|last| is_too_large && !last.role.is_redis()) {
         last.role = Role::Unknown;
@@ -204,11 +206,11 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
         };
     }
     let name = ObjectRef::of(pod.object);
-    let scaled = find_argo_rollout_of_scaled_down_deployment(pod.object, pod.inventory).unwrap_or(pod.object);
-    let replicas = read_replicas(&name.kind, scaled);
+    let scaled = find_argo_rollout_of_deployment_scaled_to_zero(pod.object, pod.inventory).unwrap_or(pod.object);
+    let replicas = read_desired_replica_count(&name.kind, scaled);
     let pod_count = replicas.value().copied();
     let redis = containers.iter().find(|container| container.role.is_redis());
-    let topologies = containers.iter().filter_map(AnalysedContainer::read_topology);
+    let topologies = containers.iter().filter_map(AnalysedContainer::infer_topology_if_server_or_sentinel);
     let servers = containers.iter().filter(|container| container.role == Role::Server).count();
     let mut workload = Workload {
         flavour: Flavour::detect_from_server_startup(redis.or(dragonfly).map(|server| &server.startup)),
@@ -218,7 +220,7 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
         template: pod.template_at.clone(),
         strategy: read_update_strategy(scaled),
         governing: read_governing_service(pod.object, pod.namespace, pod.inventory),
-        sentinels: read_workload_sentinels(
+        sentinels: read_sentinel_count_and_config(
             &name.name,
             &containers,
             pod_count.filter(|_| redis_count <= MAX_REDIS_CONTAINERS),
@@ -237,17 +239,22 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
         object: name,
     };
     workload.containers.shrink_to_fit(); // `collect` reused the allocation of the startups, which is larger.
-    let read_requests = find_containers_with_request_in_downward_api(pod.template);
+    complete_model(&mut workload, pod);
+    Reading::Workload(Arc::new(workload))
+}
+
+/// Adds the facts that depend on several containers or on other objects, and lists the unknown facts and references.
+fn complete_model(workload: &mut Workload, pod: &PodContext) {
+    let read_requests = find_containers_with_memory_request_in_downward_api(pod.template);
     for container in &mut workload.containers {
         container.memory.is_request_read = read_requests.contains(&*container.name);
     }
     add_mesh_timeouts_to_probes(&mut workload.containers, pod.object);
-    apply_limit_range_defaults(&mut workload, pod.inventory);
+    apply_limit_range_defaults_to_redis_containers(workload, pod.inventory);
     record_pod_limit_in_containers(&mut workload.containers, &workload.pod_memory);
-    add_dragonfly_topology_and_unknown_facts(&mut workload, pod);
-    workload.unknown = list_unknown_facts(&workload);
+    add_dragonfly_topology_and_unknown_facts(workload, pod);
+    workload.unknown = list_unknown_facts(workload);
     workload.references = pod.inventory.list_lookups_worth_fetching();
-    Reading::Workload(Arc::new(workload))
 }
 
 /// Sets a Dragonfly workload's topology from its flags, and adds maxmemory to the unknown facts if it can't be
@@ -271,7 +278,7 @@ fn add_dragonfly_topology_and_unknown_facts(workload: &mut Workload, pod: &PodCo
 impl<'a> AnalysedContainer<'a> {
     /// Detects a container's role and reads its configuration. Increments `redis_containers_so_far`, the number of
     /// the Pod's servers and Sentinels so far, if the container is one.
-    fn from_startup(mut startup: Startup<'a>, redis_containers_so_far: &mut usize) -> Self {
+    fn detect_role_and_read_config(mut startup: Startup<'a>, redis_containers_so_far: &mut usize) -> Self {
         let mut role = detect_role(startup.container, &startup.process);
         *redis_containers_so_far += usize::from(role.is_redis());
         if role.is_redis() && *redis_containers_so_far > MAX_REDIS_CONTAINERS {
@@ -294,7 +301,7 @@ impl<'a> AnalysedContainer<'a> {
     }
 
     /// Returns the topology that this container implies; `None` unless it is a server or a Sentinel.
-    fn read_topology(&self) -> Option<Topology> {
+    fn infer_topology_if_server_or_sentinel(&self) -> Option<Topology> {
         match self.role {
             Role::Sentinel => Some(Topology::Sentinel),
             _ => Some(read_server_topology(&self.startup, self.read.as_ref()?)),
@@ -309,14 +316,14 @@ impl<'a> AnalysedContainer<'a> {
             None if self.role == Role::Unknown => {
                 Delivery::Unknown(missing_input_for_unknown_role(self.startup.container, &self.startup.process))
             }
-            None if server_count == 0 && self.is_dragonfly() => Delivery::for_dragonfly_container(),
-            None => Delivery::for_non_server_container(),
+            None if server_count == 0 && self.is_dragonfly() => Delivery::display_only_for_dragonfly_container(),
+            None => Delivery::display_only_for_non_server_container(),
         };
         let storage = server.map(|read| read_data_storage(&self.startup, read));
         let Startup { container, at, process, mounts, .. } = self.startup;
         let mut probes = read_probes(container, &at, Probes::default());
         if self.role.is_redis() {
-            add_script_timeouts_to_probes(&mut probes, &mounts);
+            record_mounted_script_timeouts_in_probes(&mut probes, &mounts);
         }
         Container {
             name: text_at(container, "/name").to_owned(),
@@ -326,14 +333,14 @@ impl<'a> AnalysedContainer<'a> {
             probes,
             config: self.read.map(|read| read.config),
             storage,
-            hands_on_args: !process.is_scripted && passes_args_to_server(container, &process),
+            hands_on_args: !process.is_scripted && has_args_or_would_pass_them_to_server(container, &process),
             delivery,
             at,
         }
     }
 }
 
-fn read_workload_sentinels(
+fn read_sentinel_count_and_config(
     workload_name: &str,
     containers: &[AnalysedContainer],
     replicas: Option<u64>,
@@ -346,7 +353,7 @@ fn read_workload_sentinels(
 }
 
 /// Applies the defaults of the namespace's LimitRanges to servers and Sentinels that have no memory limit.
-fn apply_limit_range_defaults(workload: &mut Workload, inventory: &dyn Inventory) {
+fn apply_limit_range_defaults_to_redis_containers(workload: &mut Workload, inventory: &dyn Inventory) {
     for container in &mut workload.containers {
         if !container.role_with_dragonfly_as_server().is_redis() || container.memory.has_valid_or_malformed_limit() {
             continue;
@@ -361,7 +368,7 @@ fn apply_limit_range_defaults(workload: &mut Workload, inventory: &dyn Inventory
 }
 
 /// Reads the desired number of Pods; unset for a DaemonSet or a bare Pod.
-fn read_replicas(kind: &str, object: &Value) -> Fact<u64> {
+fn read_desired_replica_count(kind: &str, object: &Value) -> Fact<u64> {
     if matches!(kind, "DaemonSet" | "Pod") {
         return Fact::Unset;
     }
@@ -387,7 +394,7 @@ fn read_update_strategy(object: &Value) -> Option<Strategy> {
     match text_at(object, "/spec/strategy/type") {
         "Recreate" => Some(Strategy::Recreate),
         "Custom" => None,
-        _ => Some(Strategy::Rolling { surges: count_surge_pods(object, 1) > 0 }),
+        _ => Some(Strategy::Rolling { surges: count_extra_pods_during_rollout(object, 1) > 0 }),
     }
 }
 

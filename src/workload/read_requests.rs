@@ -8,7 +8,7 @@ use crate::kubernetes::{array_at, json, text_at};
 
 /// Returns the names of the containers whose memory request a `resourceFieldRef` exposes, in an environment variable of
 /// any container or in a volume.
-pub(crate) fn find_containers_with_request_in_downward_api(template: &Value) -> BTreeSet<&str> {
+pub(crate) fn find_containers_with_memory_request_in_downward_api(template: &Value) -> BTreeSet<&str> {
     let mut readers: Vec<(&Value, &str)> = Vec::new();
     for container in ["/spec/containers", "/spec/initContainers"].into_iter().flat_map(|at| array_at(template, at)) {
         let variables =
@@ -51,7 +51,7 @@ mod tests {
         let pod =
             |containers: &Value, volumes: &Value| json!({"spec": {"initContainers": containers, "volumes": volumes}});
         let read = |pod: &Value| {
-            find_containers_with_request_in_downward_api(pod).into_iter().map(str::to_owned).collect::<Vec<_>>()
+            find_containers_with_memory_request_in_downward_api(pod).into_iter().map(str::to_owned).collect::<Vec<_>>()
         };
         assert_eq!(read(&pod(&json!([variable(&field("requests.memory", ""))]), &json!([]))), ["a"]);
         assert_eq!(read(&pod(&json!([variable(&field("requests.memory", "b"))]), &json!([]))), ["b"]);

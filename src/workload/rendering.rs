@@ -37,7 +37,7 @@ pub(crate) struct UndefinedVariable {
 impl UndefinedVariable {
     /// Returns true if `object` contains this undefined Flux variable. If the variable's object was recorded without a
     /// namespace, any namespace matches, since it may have been filled in later.
-    pub(crate) fn is_used_in(&self, object: &ObjectRef) -> bool {
+    pub(crate) fn is_referenced_in_object(&self, object: &ObjectRef) -> bool {
         self.object.as_ref().is_some_and(|own| {
             own.kind == object.kind
                 && own.name == object.name

@@ -67,7 +67,7 @@ impl Memory {
     /// one of them has no limit. Without any limit, returns `None`.
     #[must_use]
     pub fn limit_bytes(&self) -> Option<u64> {
-        match (self.own_or_default_limit_bytes(), &self.pod_limit) {
+        match (self.declared_or_limit_range_limit_bytes(), &self.pod_limit) {
             (Some(own), Some(pod)) => Some(own.min(pod.amount.bytes)),
             (None, Some(pod)) => Some(pod.amount.bytes.saturating_sub(pod.others?)),
             (own, None) => own,
@@ -123,7 +123,7 @@ impl Memory {
     }
 
     /// Returns the container's own limit in bytes, ignoring the Pod's: the declared limit, else a LimitRange's default.
-    pub(crate) fn own_or_default_limit_bytes(&self) -> Option<u64> {
+    pub(crate) fn declared_or_limit_range_limit_bytes(&self) -> Option<u64> {
         self.limit.as_ref().map(|limit| limit.bytes).or(self.default_limit)
     }
 }

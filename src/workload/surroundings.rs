@@ -65,17 +65,17 @@ impl<'a> Surroundings<'a> {
     pub fn read(&self, object: &Arc<Value>) -> Reading {
         match self.aliases {
             Some(aliases) => {
-                read_model_with_image_aliases(object, aliases, &|object| self.read_without_image_aliases(object))
+                read_model_with_image_aliases(object, aliases, &|object| self.read_model_without_image_aliases(object))
             }
-            None => self.read_without_image_aliases(object),
+            None => self.read_model_without_image_aliases(object),
         }
     }
 
-    fn read_without_image_aliases(&self, object: &Arc<Value>) -> Reading {
+    fn read_model_without_image_aliases(&self, object: &Arc<Value>) -> Reading {
         match self.cache {
             Some(cache) => cache
                 .find_cached_reading(object, self.inventory)
-                .unwrap_or_else(|| cache.read_and_cache(object, self.inventory)),
+                .unwrap_or_else(|| cache.build_and_cache_model(object, self.inventory)),
             None => Reading::of_object(object, self.inventory),
         }
     }

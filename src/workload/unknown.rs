@@ -14,7 +14,7 @@ use crate::needs::{Name, Needs};
 /// Lists the unknown facts of a workload, each once.
 pub(crate) fn list_unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     let mut facts = UnknownFactList(Vec::new());
-    if workload.runs_dragonfly_and_no_redis() {
+    if workload.is_dragonfly() {
         // If Dragonfly's maxmemory was already listed as unknown, that entry is kept: it comes from flags that the
         // model does not store, and so can't be recomputed. Of Dragonfly's other facts, rules read only the memory
         // requests and limits.
@@ -27,17 +27,21 @@ pub(crate) fn list_unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     }
     let root = Pointer::root();
     add_unknown_memory_facts(&mut facts, workload);
-    facts.add_once_if_input_is_missing(FactName::Replicas, workload.replicas.needs(), &Pointer::new("/spec/replicas"));
+    facts.add_fact_once_if_needs_is_some(
+        FactName::Replicas,
+        workload.replicas.needs(),
+        &Pointer::new("/spec/replicas"),
+    );
     if let Some(sentinels) = &workload.sentinels {
-        facts.add_once_if_input_is_missing(FactName::Quorum, sentinels.quorum.needs(), &root);
+        facts.add_fact_once_if_needs_is_some(FactName::Quorum, sentinels.quorum.needs(), &root);
         if sentinels.count.is_none() && workload.replicas.value().is_none() {
-            facts.add_once_if_input_is_missing(
+            facts.add_fact_once_if_needs_is_some(
                 FactName::Sentinels,
                 Some(&Needs::answer("how many Pods like this there are")),
                 &root,
             );
         } else if sentinels.known().is_none() {
-            facts.add_once_if_input_is_missing(
+            facts.add_fact_once_if_needs_is_some(
                 FactName::Sentinels,
                 Some(&Needs::answer("which other Sentinels watch its master")),
                 &root,
@@ -45,15 +49,15 @@ pub(crate) fn list_unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
         }
     }
     if let Some(governing) = &workload.governing {
-        facts.add_once_if_input_is_missing(
+        facts.add_fact_once_if_needs_is_some(
             FactName::GoverningServiceHeadless,
             governing.service.needs(),
             &Pointer::new("/spec/serviceName"),
         );
     }
-    facts.add_once_if_input_is_missing(FactName::DisruptionBudgets, workload.disruption_budgets.needs(), &root);
+    facts.add_fact_once_if_needs_is_some(FactName::DisruptionBudgets, workload.disruption_budgets.needs(), &root);
     if workload.topology == Topology::Unknown {
-        facts.add_once_if_input_is_missing(
+        facts.add_fact_once_if_needs_is_some(
             FactName::Topology,
             Some(&Needs::thing("the configuration of its servers")),
             &root,
@@ -72,11 +76,11 @@ pub(super) fn list_unknown_container_facts(container: &Container) -> Vec<Unknown
 fn add_unknown_container_facts(facts: &mut UnknownFactList, container: &Container) {
     if container.role == Role::Unknown {
         let needs = if let Delivery::Unknown(needs) = &container.delivery { Some(needs) } else { None };
-        facts.add_once_if_input_is_missing(FactName::Role, needs, &container.at);
+        facts.add_fact_once_if_needs_is_some(FactName::Role, needs, &container.at);
     }
     if let Some((_, probe)) = container.probes.declared().find(|(_, probe)| probe.is_open && container.role.is_redis())
     {
-        facts.add_once_if_input_is_missing(
+        facts.add_fact_once_if_needs_is_some(
             FactName::Probes,
             describe_probe_number_written_as_string(probe).as_ref(),
             &probe.at,
@@ -86,10 +90,10 @@ fn add_unknown_container_facts(facts: &mut UnknownFactList, container: &Containe
         return;
     }
     let Some(config) = &container.config else { return };
-    facts.add_once_if_input_is_missing(FactName::MaxmemoryBytes, config.maxmemory.needs(), &container.at);
-    facts.add_once_if_input_is_missing(FactName::MaxmemoryPolicy, config.maxmemory_policy.needs(), &container.at);
-    facts.add_once_if_input_is_missing(FactName::Persistence, config.persistence.needs(), &container.at);
-    facts.add_once_if_input_is_missing(
+    facts.add_fact_once_if_needs_is_some(FactName::MaxmemoryBytes, config.maxmemory.needs(), &container.at);
+    facts.add_fact_once_if_needs_is_some(FactName::MaxmemoryPolicy, config.maxmemory_policy.needs(), &container.at);
+    facts.add_fact_once_if_needs_is_some(FactName::Persistence, config.persistence.needs(), &container.at);
+    facts.add_fact_once_if_needs_is_some(
         FactName::Storage,
         container.storage.as_ref().and_then(Storage::needs),
         &container.at,
@@ -108,13 +112,13 @@ fn add_unknown_memory_facts(facts: &mut UnknownFactList, workload: &Workload) {
             _ => Needs::thing("an amount of memory that Kubernetes takes")
                 .with_custom_reason_for_unknown_fact("the request or limit is not a valid quantity"),
         };
-        facts.add_once_if_input_is_missing(FactName::Memory, Some(&needs), &malformed.at);
+        facts.add_fact_once_if_needs_is_some(FactName::Memory, Some(&needs), &malformed.at);
     }
     for redis in servers.filter(|redis| redis.memory.limit_bytes().is_none()) {
-        facts.add_once_if_input_is_missing(FactName::Memory, redis.memory.default_unseen.as_ref(), &redis.at);
+        facts.add_fact_once_if_needs_is_some(FactName::Memory, redis.memory.default_unseen.as_ref(), &redis.at);
         if redis.memory.pod_limit.is_some() {
             let needs = Needs::thing("the memory limits of the containers that share the Pod's");
-            facts.add_once_if_input_is_missing(FactName::Memory, Some(&needs), &redis.at);
+            facts.add_fact_once_if_needs_is_some(FactName::Memory, Some(&needs), &redis.at);
         }
     }
 }
@@ -137,7 +141,7 @@ struct UnknownFactList(Vec<UnknownFact>);
 impl UnknownFactList {
     /// Records that `fact` is unknown for lack of the input `needs`. Does nothing if `needs` is `None` or the fact is
     /// already listed.
-    fn add_once_if_input_is_missing(&mut self, fact: FactName, needs: Option<&Needs>, at: &Pointer) {
+    fn add_fact_once_if_needs_is_some(&mut self, fact: FactName, needs: Option<&Needs>, at: &Pointer) {
         let Some(needs) = needs else { return };
         if !self.0.iter().any(|listed| listed.fact == fact) {
             self.0.push(UnknownFact { fact, needs: needs.clone(), at: at.clone() });

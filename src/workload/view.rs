@@ -30,7 +30,7 @@ impl Workload {
         let persistence = config.and_then(|config| config.persistence.value());
         let governing = self.governing.as_ref();
         let quorum = self.sentinels.as_ref().and_then(|sentinels| sentinels.quorum.value());
-        let assumptions = self.list_assumptions_by_field().into_iter();
+        let assumptions = self.list_field_name_and_assumption_pairs().into_iter();
         WorkloadView {
             api_version: &self.object.api_version,
             kind: &self.object.kind,
@@ -54,7 +54,7 @@ impl Workload {
             probes: main.map(|main| ProbesView::new(&main.probes)),
             unknown: self.unknown.iter().map(UnknownView::new).collect(),
             assumed: assumptions
-                .map(|(fact, assumption)| AssumedView { fact, assumption: assumption.description() })
+                .map(|(fact, assumption)| AssumedView { fact, assumption: assumption.clause_for_messages() })
                 .collect(),
         }
     }

@@ -23,7 +23,10 @@ pub(super) struct ProvedKeys(BTreeMap<String, BTreeSet<String>>);
 
 impl ProvedKeys {
     pub(super) fn add(&mut self, folder: &str, edits: &[HelmValueEdit]) {
-        self.0.entry(folder.to_owned()).or_default().extend(edits.iter().map(|edit| edit.key().to_owned()));
+        self.0
+            .entry(folder.to_owned())
+            .or_default()
+            .extend(edits.iter().map(|edit| edit.dotted_values_key().to_owned()));
     }
 
     /// Lists the keys of the page that have neither a proof nor a reason, and the reasons that no key needs.

@@ -88,7 +88,9 @@ impl ComputePool {
         deadline: Instant,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, NoVerdict> {
-        let Ok(Some(permit)) = timeout_at(deadline, self.permits.acquire(namespace, 1)).await else {
+        let Ok(Some(permit)) =
+            timeout_at(deadline, self.permits.acquire_unless_above_namespace_limit(namespace, 1)).await
+        else {
             return Err(Unanswered::Busy.into());
         };
         let started_at = Instant::now();

@@ -53,7 +53,11 @@ impl MemoryBudget {
         bytes: usize,
         deadline: Instant,
     ) -> Result<MemoryPermit, ReserveError> {
-        let acquired = timeout_at(deadline, self.permits.acquire(namespace, bytes.div_ceil(BYTES_PER_PERMIT))).await;
+        let acquired = timeout_at(
+            deadline,
+            self.permits.acquire_unless_above_namespace_limit(namespace, bytes.div_ceil(BYTES_PER_PERMIT)),
+        )
+        .await;
         acquired.map_err(|_| ReserveError::Busy)?.ok_or(ReserveError::TooLarge)
     }
 }

@@ -308,7 +308,7 @@ impl WebhookCall<'_> {
             self.resources.compute_pool.run_on_blocking_thread(&self.request.namespace, self.deadline, work).await;
         match &result {
             Err(NoVerdict::Panic) => self.resources.metrics.count_panic(),
-            Err(NoVerdict::OverBudget(_) | NoVerdict::Unanswered(_)) if !self.policies.is_preview() => {
+            Err(NoVerdict::OverBudget(_) | NoVerdict::Unanswered(_)) if !self.policies.is_enforce_mode_preview() => {
                 self.resources.metrics.count_timeout();
             }
             _ => {}

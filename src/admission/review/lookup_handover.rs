@@ -82,7 +82,7 @@ impl LookupHandover {
     pub(crate) fn store_results(&self, key: RequestKey, mut seen: Snapshot, now: Instant) {
         seen.forget_unknown();
         // The list of nodes comes from a watch, and may have thousands of items.
-        seen.remove_result(&Lookup::All(&Kind::NODE, String::new()));
+        seen.remove_lookup_result(&Lookup::All(&Kind::NODE, String::new()));
         let bytes = estimate_bytes_unless_too_large(&seen);
         let mut entries = self.lock();
         entries.retain(|_, entry| now.duration_since(entry.stored_at) <= MAX_AGE);

@@ -16,7 +16,7 @@ pub(crate) fn remove_lists_served_by_workload_index(seen: &mut Snapshot, request
     for kind in Kind::with_template().chain(Kind::all().iter().filter(|kind| kind.is_defined_by_crd())) {
         let list = Lookup::All(kind, request.target.namespace.clone());
         has_removed_any |= seen.holds(&list);
-        seen.remove_result(&list);
+        seen.remove_lookup_result(&list);
     }
     has_removed_any
 }

@@ -8,7 +8,7 @@ use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 
-use crate::cluster::{MAX_SERIES, rule_and_namespace_labels_above_series_limit};
+use crate::cluster::{MAX_SERIES, overflow_series_rule_and_namespace_labels};
 use crate::engine::{FIXED_RULES_ANNOTATION, Verdict};
 use crate::kubernetes::is_dns_label;
 use crate::policy::Action;
@@ -79,7 +79,7 @@ impl FindingCounts {
             series.insert(labels.clone());
             return labels;
         }
-        let (rule, namespace) = rule_and_namespace_labels_above_series_limit(&labels.rule);
+        let (rule, namespace) = overflow_series_rule_and_namespace_labels(&labels.rule);
         FindingLabels { rule, namespace, ..labels }
     }
 }

@@ -118,24 +118,24 @@ impl UnreadyPod<'_> {
         if !text_at(self.pod, "/spec/nodeName").is_empty() || text_at(self.pod, "/status/phase") != "Pending" {
             return None;
         }
-        let mut message = find_false_or_unknown_condition(self.pod, "PodScheduled")
+        let mut scheduler_text = find_false_or_unknown_condition(self.pod, "PodScheduled")
             .map_or("", |condition| text_at(condition, "/message"));
-        if message.is_empty() {
-            message = self
+        if scheduler_text.is_empty() {
+            scheduler_text = self
                 .list_events_since_unready(&["FailedScheduling"])
                 .first()
                 .copied()
                 .map_or("", |event| &event.message);
         }
         for tail in SCHEDULER_MESSAGE_CUTOFFS {
-            message = message.split_once(tail).map_or(message, |(start, _)| start);
+            scheduler_text = scheduler_text.split_once(tail).map_or(scheduler_text, |(start, _)| start);
         }
         let scheduling = OutageReason::new(
             ReadinessBlocker::Scheduling,
             "it is Pending without a node",
-            message.trim_end_matches('.'),
+            scheduler_text.trim_end_matches('.'),
         );
-        match self.explain_unbound_claim(message) {
+        match self.explain_unbound_claim(scheduler_text) {
             Some(claim) => Some(OutageReason { text: format!("{}; {}", scheduling.text, claim.text), ..claim }),
             None => Some(scheduling),
         }
@@ -249,5 +249,6 @@ fn is_creating_or_initializing(container_status: &Value) -> bool {
 
 /// Returns true for the kubelet's generic Event about a timeout on volumes, which names no cause.
 fn is_mount_timeout(event: &Event) -> bool {
-    event.message.contains("Unable to attach or mount volumes")
+    let event_text = &event.message;
+    event_text.contains("Unable to attach or mount volumes")
 }

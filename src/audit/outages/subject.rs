@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::readiness::find_true_condition;
 use crate::engine::OwnerRelation;
 use crate::kubernetes::{
-    Inventory, Lookup, ObjectRef, find_argo_rollout_of_scaled_down_deployment, is_being_deleted, json, text_at,
+    Inventory, Lookup, ObjectRef, find_argo_rollout_of_deployment_scaled_to_zero, is_being_deleted, json, text_at,
 };
 use crate::manifests::ManifestWorkload;
 
@@ -33,7 +33,7 @@ impl MonitoredWorkload {
 
     /// Returns `None` if the workload should have no Pod. `workload` is `resource` itself or one of its components.
     pub(in crate::audit) fn new(resource: &Arc<Value>, workload: &Value, cluster: &dyn Inventory) -> Option<Self> {
-        let name = ObjectRef::of(find_argo_rollout_of_scaled_down_deployment(workload, cluster).unwrap_or(workload));
+        let name = ObjectRef::of(find_argo_rollout_of_deployment_scaled_to_zero(workload, cluster).unwrap_or(workload));
         let stored = cluster.look(&Lookup::Object(name.clone())).found().and_then(<[_]>::first).cloned();
         let current = stored.as_deref().unwrap_or(workload);
         let desired = match name.kind.as_str() {

@@ -9,7 +9,7 @@ use super::session::ClusterSession;
 use crate::audit::outages::OutageEvidence;
 use crate::audit::pods::{FailingContainer, PodState, RedisPodIndex};
 use crate::audit::revisions::{find_previous_revision, list_revisions, revision_kind_for_workload};
-use crate::cluster::{ClusterReader, ContainerRun, ReadError};
+use crate::cluster::{ClusterReader, LatestOrPreviousContainer, ReadError};
 use crate::diagnosis::{
     CrashingContainer, Diagnosis, KnownFailureMessage, PreviousRevision, RecoveryCommand, RecoveryStep, ServingState,
 };
@@ -147,11 +147,13 @@ impl<'a> IncidentInvestigation<'a> {
         if self.incident.kind == IncidentKind::Crashed {
             self.revisions = list_revisions(reader, &self.workload.workload.object).await;
         }
-        let runs: &[ContainerRun] = match self.find_container_state() {
+        let runs: &[LatestOrPreviousContainer] = match self.find_container_state() {
             _ if !reads_logs => &[],
-            Some(state) if !state.is_running => &[ContainerRun::Latest, ContainerRun::Previous],
-            _ if self.is_about_exited_container() => &[ContainerRun::Previous],
-            _ => &[ContainerRun::Latest],
+            Some(state) if !state.is_running => {
+                &[LatestOrPreviousContainer::Latest, LatestOrPreviousContainer::Previous]
+            }
+            _ if self.is_about_exited_container() => &[LatestOrPreviousContainer::Previous],
+            _ => &[LatestOrPreviousContainer::Latest],
         };
         for run in runs {
             match reader.read_log_tail(&self.pod.name, &self.container.name, *run).await {
@@ -199,19 +201,13 @@ impl<'a> IncidentInvestigation<'a> {
         let probes: Vec<&str> =
             messages.iter().copied().filter(|message| mentions_liveness_or_startup_probe(message)).collect();
         let is_killed = incident.kind == IncidentKind::ProbeKilled;
-        let is_stuck_loading = probes.iter().any(|message| message.contains("LOADING"))
+        let is_stuck_loading = probes.iter().any(|event_text| event_text.contains("LOADING"))
             || (is_loading && (incident.is_down || !probes.is_empty()));
-        let is_unreadable = |fault| {
-            matches!(
-                fault,
-                OutageCause::NewerFormat
-                    | OutageCause::SnapshotDamaged
-                    | OutageCause::AofDamaged
-                    | OutageCause::AofIncomplete
-            )
-        };
 
-        if is_failing && older_image.is_some() && known_error.is_none_or(|(_, fatal)| is_unreadable(fatal.fault)) {
+        if is_failing
+            && older_image.is_some()
+            && known_error.is_none_or(|(_, fatal)| is_about_unreadable_data(fatal.fault))
+        {
             (incident.fault, incident.explanation) = (Some(OutageCause::NewerFormat), older_image);
             incident.recovery = crash.choose_first_recovery_step(OutageCause::NewerFormat);
         } else if let Some((source, fatal)) = known_error {
@@ -278,6 +274,13 @@ impl<'a> IncidentInvestigation<'a> {
         }
         RecoveryCommand::kubectl_command("logs", &self.pod.name, &arguments)
     }
+}
+
+fn is_about_unreadable_data(cause: OutageCause) -> bool {
+    matches!(
+        cause,
+        OutageCause::NewerFormat | OutageCause::SnapshotDamaged | OutageCause::AofDamaged | OutageCause::AofIncomplete
+    )
 }
 
 fn mentions_liveness_or_startup_probe(event_message: &str) -> bool {

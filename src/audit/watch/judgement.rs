@@ -78,7 +78,7 @@ impl CachedJudgement {
             history.replace_with_confirmed_findings(round, &mut results.judged);
         }
         let name = ObjectRef::of(object);
-        if reach.explain_namespace_exclusion(policies, &name.namespace).is_some() {
+        if reach.explain_why_webhook_skips_namespace(policies, &name.namespace).is_some() {
             for judged in &mut results.judged {
                 judged.cap_action_at_audit();
             }
@@ -116,7 +116,7 @@ fn judge_workload(
     policies: &Policies,
     round: Option<&LiveQueryRound>,
 ) -> Option<ObjectFindings> {
-    let mut workload = policies.read_workload(object, cluster)?;
+    let mut workload = policies.parse_redis_workload_using_image_aliases(object, cluster)?;
     let relation = OwnerRelation::for_workload(&workload, object, cluster);
     if relation == OwnerRelation::Child || is_owning_resource_in_inventory(object, cluster) {
         return None;

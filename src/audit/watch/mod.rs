@@ -116,7 +116,7 @@ impl ContinuousAudit {
                     continue;
                 }
             };
-            active.apply_snapshot_and_return_status_input(self.collect_policy_inputs(&cluster));
+            active.publish_last_valid_policies_and_return_status_data(self.collect_policy_inputs(&cluster));
             let policies = Policies::clone(&in_force.load()).at(Timestamp::now());
             let began = Instant::now();
             let mut cache = std::mem::take(&mut judged);

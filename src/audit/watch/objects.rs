@@ -154,7 +154,7 @@ impl WatchedObjects {
         for (kind, error) in &*unread {
             if *error == ReadError::Forbidden
                 && !self.uninstalled.contains(kind)
-                && self.reader.is_optional_kind_not_installed(kind).await
+                && self.reader.is_custom_kind_missing_from_api_discovery(kind).await
             {
                 self.uninstalled.push(kind);
             }

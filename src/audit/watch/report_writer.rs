@@ -139,7 +139,7 @@ impl ReportWriter {
         }
         let usable = self.kinds.iter().position(|kind| {
             let stored = kind.stored.borrow();
-            stored.may_kind_be_installed() && !stored.is_forbidden()
+            stored.has_not_been_refused_with_404() && !stored.is_forbidden()
         });
         if usable.is_none() && !std::mem::replace(&mut self.is_absence_logged, true) {
             tracing::warn!("no kind of report is installed that may be written: `kubectl apply -f deploy/reports`");

@@ -14,7 +14,7 @@ use prometheus_client::registry::{Registry, Unit};
 
 use super::findings::{ClusterFindings, FindingCountKey};
 use crate::audit::outages::Outage;
-use crate::cluster::{MAX_SERIES, rule_and_namespace_labels_above_series_limit};
+use crate::cluster::{MAX_SERIES, overflow_series_rule_and_namespace_labels};
 use crate::diagnosis::Diagnosis;
 use crate::kubernetes::ObjectRef;
 use crate::rules::OutageCause;
@@ -163,7 +163,7 @@ impl AuditPassTotals {
             let (rule, namespace) = if has_own_series {
                 (rule.to_string(), namespace.clone())
             } else {
-                rule_and_namespace_labels_above_series_limit(rule.as_str())
+                overflow_series_rule_and_namespace_labels(rule.as_str())
             };
             let labels = FindingLabels { rule, severity: severity.name(), namespace };
             findings.get_or_create(&labels).inc_by(i64::try_from(*count).unwrap_or(i64::MAX));

@@ -109,7 +109,7 @@ pub(crate) fn list_policy_and_exception_objects(set: &ManifestSet) -> impl Itera
 pub(crate) fn warn_if_policies_weaken_defaults(set: &ManifestSet, defaults: &InstallationDefaults) {
     let mut notes = Vec::new();
     for policy in set.objects_of_kind("RedisPolicy") {
-        for warning in defaults.warn_if_policy_is_less_strict(policy) {
+        for warning in defaults.list_warnings_if_policy_is_less_strict(policy) {
             let message = format!("RedisPolicy {}: {warning}", text_at(policy, "/metadata/name"));
             notes.push(Diagnostic { message, ..Diagnostic::default() });
         }

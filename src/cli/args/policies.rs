@@ -132,7 +132,7 @@ impl PolicyArgs {
         options.extend(
             self.policy.iter().map(|file| format!(" --policy {}", quote_for_shell(&file.display().to_string()))),
         );
-        options.extend(self.image_like.iter().map(|alias| format!(" {}", alias.format_as_cli_option())));
+        options.extend(self.image_like.iter().map(|alias| format!(" {}", alias.format_as_image_like_cli_option())));
         options.extend(self.exceptions_in.iter().map(|namespace| format!(" --exceptions-in {namespace}")));
         options.concat()
     }

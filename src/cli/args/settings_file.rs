@@ -385,7 +385,7 @@ fn validate_image_aliases(written: Vec<Spanned<ImageAlias>>) -> Result<Vec<Image
     let mut images = Vec::new();
     for alias in written {
         let span = alias.span();
-        images.push(alias.into_inner().into_validated().map_err(|error| (span, error))?);
+        images.push(alias.into_inner().into_validated_or_error_message().map_err(|error| (span, error))?);
     }
     Ok(images)
 }

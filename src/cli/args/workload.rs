@@ -157,7 +157,7 @@ async fn list_marked_workloads_in_cluster(cluster: &ClusterArgs) -> Result<Given
         match cluster.reader.list(kind, &ListScope::default(), keep).await {
             Ok(listed) => objects.extend(listed),
             Err(ReadError::NotFound) if kind.is_defined_by_crd() => {}
-            Err(ReadError::Forbidden) if cluster.reader.is_optional_kind_not_installed(kind).await => {}
+            Err(ReadError::Forbidden) if cluster.reader.is_custom_kind_missing_from_api_discovery(kind).await => {}
             Err(error @ (ReadError::Forbidden | ReadError::Refused { .. })) => {
                 given.unread.push(format!("{}: {error}", kind.plural));
             }

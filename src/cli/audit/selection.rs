@@ -47,7 +47,7 @@ impl AuditSelection<'_> {
     /// Prints a hint if the `-l` selector matches namespaces, since `-l` selects only by the labels of workloads.
     pub(super) fn print_hint_if_selector_matches_namespaces(&self, policies: &Policies) {
         let Ok(selector) = parse_selector(self.selector) else { return };
-        let labelled = policies.namespaces().iter().filter(|(_, labels)| selector.matches(labels));
+        let labelled = policies.labels_by_namespace_name().iter().filter(|(_, labels)| selector.matches(labels));
         let labelled = labelled.filter(|(name, _)| self.namespaces.is_empty() || self.namespaces.contains(name));
         let names: Vec<&str> = labelled.map(|(name, _)| name.as_str()).collect();
         if !names.is_empty() && !selector.matches(&BTreeMap::new()) {
@@ -60,7 +60,7 @@ impl AuditSelection<'_> {
 
     /// Prints a note for each `-n` namespace that has no audited workload and is not known to exist.
     pub(super) fn warn_of_unknown_namespaces(&self, policies: &Policies, report: &RunReport) {
-        for name in self.namespaces.iter().filter(|name| !policies.namespaces().contains_key(*name)) {
+        for name in self.namespaces.iter().filter(|name| !policies.labels_by_namespace_name().contains_key(*name)) {
             if !report.workloads.iter().any(|checked| checked.workload.object.namespace == *name) {
                 print_note(format!("no workload was audited in namespace {name}; check its name"));
             }

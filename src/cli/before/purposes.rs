@@ -27,5 +27,5 @@ pub(super) fn with_purposes_declared_in_checkout(
     let run_declarations = policies.repository.iter().flat_map(|repository| &repository.declarations);
     declarations
         .extend(run_declarations.filter(|declaration| declaration.purpose.source != PurposeSource::Settings).cloned());
-    policies.with_purpose_declarations(declarations)
+    policies.with_purpose_declarations_replaced(declarations)
 }

@@ -82,7 +82,7 @@ fn ask_to_confirm_image_alias(guess: &ImageAlias, questions: &mut Prompter) -> R
             "n" | "no" => break,
             _ => answer,
         };
-        match (ImageAlias { pattern: guess.pattern.clone(), like }).into_validated() {
+        match (ImageAlias { pattern: guess.pattern.clone(), like }).into_validated_or_error_message() {
             Ok(alias) => return Ok(Some(alias)),
             Err(error) => print_paragraph(&format!("{error}."))?,
         }

@@ -76,7 +76,7 @@ fn find_denying_rules(
         let workloads = set.redis_workloads_with_image_aliases(Some(&policies));
         for (workload, findings) in workloads.iter().zip(judge_workloads(&policies, &workloads)) {
             // Workloads with only Sentinels are skipped, as in the list of workloads that `init` prints.
-            if workload.workload.servers().next().is_none() && !workload.workload.runs_dragonfly_and_no_redis() {
+            if workload.workload.servers().next().is_none() && !workload.workload.is_dragonfly() {
                 continue;
             }
             let rules = denials.entry((workload.name().clone(), workload.file().to_owned())).or_default();

@@ -85,7 +85,7 @@ pub(super) fn scan_repository(
     for manifest in project.manifest_sets().flat_map(ManifestSet::redis_workloads) {
         add_image_alias_guesses(&mut copies, &manifest);
         // A workload with only Sentinels is skipped, because it is not a cache, a queue or a store.
-        if manifest.workload.servers().next().is_some() || manifest.workload.runs_dragonfly_and_no_redis() {
+        if manifest.workload.servers().next().is_some() || manifest.workload.is_dragonfly() {
             servers.push(DiscoveredServer::from_manifest(&manifest, &policies));
         }
     }
@@ -118,7 +118,7 @@ fn add_image_alias_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWor
         let Some(like) = guess_public_image_behind_private_copy(container, manifest.object()) else { continue };
         let pattern = split_repository_and_tag(&container.image).0.to_owned();
         if guesses.iter().all(|guess| guess.pattern != pattern) {
-            guesses.extend(ImageAlias { pattern, like }.into_validated().ok());
+            guesses.extend(ImageAlias { pattern, like }.into_validated_or_error_message().ok());
         }
     }
 }
@@ -171,7 +171,7 @@ impl RepositoryScan {
                 return writeln!(page.out, "Found Helm values for Redis, but not their chart.");
             }
             0 if self.project.list_unchecked_inputs_with_suggested_settings().is_empty() => {
-                writeln!(page.out, "Found no Redis.")?
+                writeln!(page.out, "Found no Redis.")?;
             }
             0 => writeln!(page.out, "Judged no Redis. The last lines name the inputs that may hold one.")?,
             count => writeln!(page.out, "Found {}:", format_count_with_noun(count, "Redis workload"))?,

@@ -123,8 +123,11 @@ impl PolicyTestCase {
     fn list_unmet_expectations(&self, policies: &Policies) -> Vec<String> {
         let mut mismatches = Vec::new();
         let policies = &policies.clone().with_namespaces(self.collect_namespace_labels());
-        let workloads: Vec<&Arc<Value>> =
-            self.objects.iter().filter(|object| policies.read_workload(object, self).is_some()).collect();
+        let workloads: Vec<&Arc<Value>> = self
+            .objects
+            .iter()
+            .filter(|object| policies.parse_redis_workload_using_image_aliases(object, self).is_some())
+            .collect();
         for expected in &self.expected {
             match workloads.iter().find(|object| expected.refers_to(&ObjectRef::of(object))) {
                 Some(object) => mismatches

@@ -89,7 +89,10 @@ async fn read_mode_from_namespace_labels(reader: &ClusterReader, namespace: &str
     let policies = Policies::from_installation_defaults(&installed.defaults).ok()?;
     let policies = policies.with_namespaces([(namespace.to_owned(), labels)].into());
     warn_of_ineffective_mode_labels(&policies, &reach, Some(&installed), |_| true);
-    installed.enforce_label.as_ref().and(installed.mode_for_namespace(policies.labels_of_namespace(namespace)))
+    installed
+        .enforce_label
+        .as_ref()
+        .and(installed.mode_for_namespace_unless_labels_needed(policies.labels_of_namespace(namespace)))
 }
 
 async fn verify_webhook_mode(

@@ -23,7 +23,7 @@ use tower::{BoxError, ServiceBuilder, ServiceExt as _};
 use tower_http::decompression::DecompressionLayer;
 
 use super::credentials::KubeCredentials;
-use super::error::{ClientSetupError, describe_auth_error};
+use super::error::{ClientSetupError, format_auth_error_without_secrets};
 use crate::trust;
 
 /// Opens a byte stream to the API server, directly or through a proxy.
@@ -126,7 +126,7 @@ impl ApiServerEndpoint {
 
 /// Builds a connection error that names the proxy. `proxy_address` contains no user name or password.
 fn build_proxy_error(proxy_address: &str, error: &dyn std::error::Error) -> BoxError {
-    let cause = crate::cluster::lists::format_root_cause(error);
+    let cause = crate::cluster::lists::format_innermost_error_source(error);
     format!("proxy {}: {cause}", proxy_address.trim_end_matches('/')).into()
 }
 
@@ -137,7 +137,7 @@ fn explain_tls_error_or_redact_auth_error(error: BoxError) -> BoxError {
         return advice.into();
     }
     match error.downcast_ref::<AuthError>() {
-        Some(cause) => describe_auth_error(cause).into(),
+        Some(cause) => format_auth_error_without_secrets(cause).into(),
         None => error,
     }
 }

@@ -100,12 +100,12 @@ fn format_kubeconfig_error_without_secrets(error: &KubeconfigError) -> String {
 fn format_client_error_without_secrets(error: &kube::Error) -> String {
     match error {
         kube::Error::Service(cause) => cause.to_string(),
-        kube::Error::Auth(cause) => describe_auth_error(cause),
+        kube::Error::Auth(cause) => format_auth_error_without_secrets(cause),
         other => other.to_string(),
     }
 }
 
-pub(super) fn describe_auth_error(error: &AuthError) -> String {
+pub(super) fn format_auth_error_without_secrets(error: &AuthError) -> String {
     match error {
         // kube's own message contains the command's arguments and output, which may be secret.
         AuthError::AuthExecRun { out, .. } => format!("the command of the auth-provider failed ({})", out.status),

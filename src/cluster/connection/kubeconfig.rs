@@ -30,7 +30,9 @@ pub(super) struct SelectedCluster {
 impl KubeconfigOptions<'_> {
     /// Reads the kubeconfig and builds the client settings. Returns `None` only if no option is set and no kubeconfig
     /// has a context; the caller then uses the Pod's service account.
-    pub(super) fn load_client_config_if_kubeconfig_applies(&self) -> Result<Option<SelectedCluster>, ConnectionError> {
+    pub(super) fn load_cluster_config_if_kubeconfig_or_flags_given(
+        &self,
+    ) -> Result<Option<SelectedCluster>, ConnectionError> {
         let kubeconfig = self.read_merged_kubeconfig()?;
         let is_chosen =
             self.file.is_some() || self.server.is_some() || self.context.or(self.cluster).or(self.user).is_some();
@@ -46,7 +48,7 @@ impl KubeconfigOptions<'_> {
         if let Some(namespace) = context.namespace.filter(|namespace| !namespace.is_empty()) {
             config.default_namespace = namespace;
         }
-        config.root_cert = read_ca_certificates(&cluster)?;
+        config.root_cert = read_ca_certificates_as_der_if_configured(&cluster)?;
         config.accept_invalid_certs = cluster.insecure_skip_tls_verify.unwrap_or(false);
         config.disable_compression = cluster.disable_compression.unwrap_or(false);
         config.tls_server_name = cluster.tls_server_name.clone().filter(|name| !name.is_empty());
@@ -144,7 +146,7 @@ fn list_default_kubeconfig_paths() -> Vec<PathBuf> {
 }
 
 /// Returns the cluster's CA certificates as DER; `None` if the system's root certificates apply.
-fn read_ca_certificates(cluster: &Cluster) -> Result<Option<Vec<Vec<u8>>>, ClientSetupError> {
+fn read_ca_certificates_as_der_if_configured(cluster: &Cluster) -> Result<Option<Vec<Vec<u8>>>, ClientSetupError> {
     let field = "certificate-authority";
     let data = cluster.certificate_authority_data.as_deref();
     let Some(pem) = read_base64_or_file(field, data, cluster.certificate_authority.as_deref())? else {

@@ -49,21 +49,22 @@ impl Connection {
     /// # Errors
     /// Fails if no API server is known, or the credentials for it can't be read.
     pub async fn connect(self) -> Result<Client, ConnectionError> {
-        let (mut config, proxy, source) = match self.kubeconfig_options().load_client_config_if_kubeconfig_applies()? {
-            Some(SelectedCluster { mut config, cluster }) => {
-                if config.cluster_url.scheme_str() == Some("http") {
-                    config.auth_info = keep_only_impersonation_settings(config.auth_info);
+        let (mut config, proxy, source) =
+            match self.kubeconfig_options().load_cluster_config_if_kubeconfig_or_flags_given()? {
+                Some(SelectedCluster { mut config, cluster }) => {
+                    if config.cluster_url.scheme_str() == Some("http") {
+                        config.auth_info = keep_only_impersonation_settings(config.auth_info);
+                    }
+                    let proxy = proxy::choose_proxy_from_kubeconfig_or_env(
+                        &config.cluster_url,
+                        cluster.proxy_url.as_deref(),
+                        &proxy::read_non_empty_env_var_or_lowercase_form,
+                    )?;
+                    let source = KubeCredentialSource::take_from_kubeconfig_user(&mut config.auth_info, &cluster)?;
+                    (config, proxy, source)
                 }
-                let proxy = proxy::choose_proxy(
-                    &config.cluster_url,
-                    cluster.proxy_url.as_deref(),
-                    &proxy::read_non_empty_env_var_or_lowercase_form,
-                )?;
-                let source = KubeCredentialSource::take_from_kubeconfig_user(&mut config.auth_info, &cluster)?;
-                (config, proxy, source)
-            }
-            None => (load_in_cluster_config().await?, None, KubeCredentialSource::default()),
-        };
+                None => (load_in_cluster_config().await?, None, KubeCredentialSource::default()),
+            };
         config.default_retry = self.retries;
         config.headers.push((USER_AGENT, HeaderValue::from_static(concat!("plimsoll/", env!("CARGO_PKG_VERSION")))));
         if self.user.is_some() {

@@ -15,7 +15,7 @@ pub(super) fn read_non_empty_env_var_or_lowercase_form(name: &str) -> Option<Str
 
 /// Returns the proxy for the API server; `None` for a direct connection. The kubeconfig's `proxy-url` always
 /// applies. `HTTPS_PROXY` and `HTTP_PROXY` apply unless the server is on loopback or in `NO_PROXY`.
-pub(super) fn choose_proxy(
+pub(super) fn choose_proxy_from_kubeconfig_or_env(
     api_server: &Uri,
     kubeconfig_proxy_url: Option<&str>,
     read_env_var: &dyn Fn(&str) -> Option<String>,
@@ -75,7 +75,8 @@ mod tests {
     ) -> Result<Option<String>, String> {
         let variable =
             |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
-        let proxy = choose_proxy(&Uri::from_static(server), proxy_url, &variable).map_err(|error| error.to_string())?;
+        let proxy = choose_proxy_from_kubeconfig_or_env(&Uri::from_static(server), proxy_url, &variable)
+            .map_err(|error| error.to_string())?;
         Ok(proxy.map(|proxy| proxy.uri().to_string()))
     }
 

@@ -65,7 +65,7 @@ impl IndexKeys {
     }
 
     /// Reads the index keys of a workload that was just admitted. Its Pods count as not yet created.
-    pub(super) fn from_admitted_workload_with_pending_pods(object: &Value) -> Self {
+    pub(super) fn from_just_admitted_workload_assuming_pending_pods(object: &Value) -> Self {
         Self::from_workload(object, true)
     }
 
@@ -105,7 +105,7 @@ impl IndexKeys {
         Self::from_hashes(keys)
     }
 
-    pub(super) fn matches(&self, query: &IndexQuery) -> bool {
+    pub(super) fn matches_index_query(&self, query: &IndexQuery) -> bool {
         let Self::Listed(keys) = self else { return true };
         query.any_of.iter().any(|key| keys.binary_search(key).is_ok())
             || (!query.all_of.is_empty() && query.all_of.iter().all(|key| keys.binary_search(key).is_ok()))
@@ -259,7 +259,7 @@ mod tests {
                     &json!({"kind": kind, "metadata": {"name": name}}),
                 )
                 .unwrap();
-                assert_eq!(keys.matches(&query), named.contains(name), "{kind} {name}");
+                assert_eq!(keys.matches_index_query(&query), named.contains(name), "{kind} {name}");
             }
         }
     }
@@ -276,14 +276,15 @@ mod tests {
             assert_eq!(IndexKeys::from_service_if_exposed_outside_cluster(&service), None);
             service["spec"]["type"] = json!("NodePort");
             assert_eq!(
-                IndexKeys::from_stored_workload(&set)
-                    .matches(&IndexQuery::for_workloads_using_config_map_service_or_claim(&service).unwrap()),
+                IndexKeys::from_stored_workload(&set).matches_index_query(
+                    &IndexQuery::for_workloads_using_config_map_service_or_claim(&service).unwrap()
+                ),
                 is_hit,
                 "{selector}"
             );
             let keys = IndexKeys::from_service_if_exposed_outside_cluster(&service).unwrap();
             assert_eq!(
-                keys.matches(&IndexQuery::for_objects_affecting_workload_review(&set, false)),
+                keys.matches_index_query(&IndexQuery::for_objects_affecting_workload_review(&set, false)),
                 is_hit,
                 "{selector}"
             );
@@ -303,7 +304,7 @@ mod tests {
             (&server, true, [false, false, true]),
         ] {
             let query = IndexQuery::for_objects_affecting_workload_review(object, has_quota);
-            assert_eq!(stored.each_ref().map(|keys| keys.matches(&query)), hits);
+            assert_eq!(stored.each_ref().map(|keys| keys.matches_index_query(&query)), hits);
         }
     }
 
@@ -312,6 +313,6 @@ mod tests {
         let sources: Vec<Value> = (0..500).map(|index| json!({"configMapRef": {"name": index.to_string()}})).collect();
         let keys = IndexKeys::from_stored_workload(&build_stateful_set(&json!({"envFrom": sources})));
         assert_eq!(keys, IndexKeys::All);
-        assert!(keys.matches(&IndexQuery::default()));
+        assert!(keys.matches_index_query(&IndexQuery::default()));
     }
 }

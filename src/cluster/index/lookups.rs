@@ -41,7 +41,7 @@ impl IndexedLookups {
         Self { index, cluster: cluster_lookups, object: object_under_review, query: OnceCell::new() }
     }
 
-    async fn build_query_unless_all_workloads_matter(&self, namespace: &str) -> Option<IndexQuery> {
+    async fn build_index_query_unless_quota_usage_is_unknown(&self, namespace: &str) -> Option<IndexQuery> {
         if let Some(query) = IndexQuery::for_workloads_using_config_map_service_or_claim(&self.object) {
             return Some(query);
         }
@@ -50,7 +50,8 @@ impl IndexedLookups {
             Seen::Absent => Vec::new(),
             Seen::Unknown(_) => return None,
         };
-        let quotas: Vec<ResourceQuota> = quotas.iter().filter_map(|quota| ResourceQuota::from_object(quota)).collect();
+        let quotas: Vec<ResourceQuota> =
+            quotas.iter().filter_map(|quota| ResourceQuota::from_object_if_it_limits_memory(quota)).collect();
         // Until a ResourceQuota reports `status.used`, its usage has to be summed from all workloads.
         let is_counted = quotas.iter().flat_map(|quota| &quota.bounds).all(|bound| bound.used.is_some());
         is_counted.then(|| IndexQuery::for_objects_affecting_workload_review(&self.object, !quotas.is_empty()))
@@ -69,8 +70,11 @@ impl IndexedLookups {
         if namespace.is_empty() || !self.index.watches_kind(kind) {
             return None;
         }
-        let query =
-            self.query.get_or_init(|| self.build_query_unless_all_workloads_matter(namespace)).await.as_ref()?;
+        let query = self
+            .query
+            .get_or_init(|| self.build_index_query_unless_quota_usage_is_unknown(namespace))
+            .await
+            .as_ref()?;
         let mut names = self.index.find_matching_names_if_watch_is_current(kind, namespace, query)?;
         let own = ObjectRef::of(&self.object);
         if Kind::of(&own) == Some(kind) {

@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 
 use super::keys::IndexKeys;
 use crate::cluster::lists::{has_redis_keyword_or_workload_ref, item_of_list};
-use crate::cluster::observed::{KindWatchState, watch_until_failure_and_report_if_list_completed};
+use crate::cluster::observed::{KindWatchState, watch_until_failure_returning_true_if_listed};
 use crate::cluster::paths::create_request_builder_if_names_are_valid;
 use crate::cluster::resources::{SMALL_PAGE_SIZE, api_resource_for_kind};
 use crate::cluster::watched_object::WatchedObject;
@@ -43,7 +43,7 @@ pub(super) async fn watch_kind_and_update_index(
     let api: Api<RawObject> = Api::all_with(client.clone(), &api_resource_for_kind(kind));
     let config = watcher::Config::default().page_size(SMALL_PAGE_SIZE);
     loop {
-        if !may_kind_be_installed(&client, kind).await {
+        if !is_kind_served_or_discovery_failing(&client, kind).await {
             state_sender.send_replace(KindWatchState {
                 objects: Some(Arc::default()),
                 watch_error: None,
@@ -64,7 +64,7 @@ pub(super) async fn watch_kind_and_update_index(
             continue;
         }
         drop(previous);
-        watch_until_failure_and_report_if_list_completed(&api, &config, &state_sender, &|WatchedObject(_, text)| {
+        watch_until_failure_returning_true_if_listed(&api, &config, &state_sender, &|WatchedObject(_, text)| {
             read_keys_if_redis_workload_or_exposed_service(kind, text.get())
         })
         .await;
@@ -93,7 +93,7 @@ fn read_keys_if_redis_workload_or_exposed_service(kind: &Kind, object_json: &str
 }
 
 /// Returns false if `kind` is a custom resource that API discovery does not list. Returns true if discovery fails.
-async fn may_kind_be_installed(client: &Client, kind: &Kind) -> bool {
+async fn is_kind_served_or_discovery_failing(client: &Client, kind: &Kind) -> bool {
     if !kind.is_defined_by_crd() {
         return true;
     }

@@ -67,7 +67,7 @@ impl WorkloadIndex {
         let keys = if *watched.kind == Kind::SERVICE {
             IndexKeys::from_service_if_exposed_outside_cluster(object)
         } else {
-            Some(IndexKeys::from_admitted_workload_with_pending_pods(object))
+            Some(IndexKeys::from_just_admitted_workload_assuming_pending_pods(object))
         };
         let Some(keys) = keys else { return };
         watched.admitted.notify_one();
@@ -119,13 +119,13 @@ impl WorkloadIndex {
             if object_namespace != namespace {
                 break;
             }
-            if keys.matches(query) {
+            if keys.matches_index_query(query) {
                 names.insert(name.clone());
             }
         }
         for AdmittedObject { name, keys, at } in self.recent.lock().unwrap_or_else(PoisonError::into_inner).iter() {
             let is_here = name.namespace == namespace && Kind::of(name) == Some(kind);
-            if is_here && at.elapsed() < RECENT_AGE && keys.matches(query) {
+            if is_here && at.elapsed() < RECENT_AGE && keys.matches_index_query(query) {
                 names.insert(name.name.clone());
             }
         }

@@ -20,7 +20,8 @@ use super::lists::{ListResponsePage, has_redis_keyword_or_workload_ref, item_of_
 use super::missing_kinds::MissingKinds;
 use super::node_watch::NodeWatch;
 use super::paths::{
-    build_page_params, create_request_builder_if_names_are_valid, format_label_selector_if_valid, is_valid_object_name,
+    build_params_for_one_list_page, create_request_builder_if_names_are_valid, format_label_selector_if_valid,
+    is_valid_object_name,
 };
 use super::quota_watch::QuotaWatch;
 use crate::kubernetes::capacity::reduce_unterminated_pod_to_scheduling_fields;
@@ -112,7 +113,7 @@ impl ClusterLookups {
                     page_items: PAGE_ITEMS,
                     accept: ACCEPT_WHOLE_OBJECTS,
                 };
-                self.list_objects(request, &list).await
+                self.list_objects_dropping_non_redis_workloads(request, &list).await
             }
             Lookup::Pods(namespace, labels) => {
                 let (Some(kind), Some(selector)) = (lookup.kind(), format_label_selector_if_valid(labels)) else {
@@ -125,7 +126,7 @@ impl ClusterLookups {
                     page_items: POD_PAGE_ITEMS,
                     accept: ACCEPT_METADATA_LIST,
                 };
-                self.list_objects(request, &list).await
+                self.list_objects_dropping_non_redis_workloads(request, &list).await
             }
         }
     }
@@ -151,7 +152,11 @@ impl ClusterLookups {
 
     /// Reads all pages of a list, but for Pods by label only up to the first non-empty page. Workloads are kept only if
     /// they may concern Redis and contain the request's name filter.
-    async fn list_objects(&self, request: &LookupRequest, list: &ListParameters<'_>) -> SeenObjects {
+    async fn list_objects_dropping_non_redis_workloads(
+        &self,
+        request: &LookupRequest,
+        list: &ListParameters<'_>,
+    ) -> SeenObjects {
         let needs = request.lookup.needs();
         let ListParameters { kind, namespace, selector, accept, .. } = list;
         let is_of_node = **kind == Kind::PODS_OF_NODE;
@@ -165,7 +170,7 @@ impl ClusterLookups {
         let (mut objects, mut remaining_bytes) = (Vec::new(), MAX_TREE_BYTES);
         let (mut page, mut token) = (list.page_items, String::new());
         for _ in 0..MAX_PAGES {
-            let mut params = build_page_params(selector, page, &token);
+            let mut params = build_params_for_one_list_page(selector, page, &token);
             params.field_selector = is_of_node.then(|| format!("spec.nodeName={namespace}"));
             let text = match reader.send_and_read_body(requests.list(&params), accept).await {
                 Ok(text) => text,
@@ -173,13 +178,13 @@ impl ClusterLookups {
                     page = (page / 10).max(1);
                     continue;
                 }
-                Err(error) => return self.handle_list_error(error, list, &needs),
+                Err(error) => return self.classify_list_error_and_record_missing_kind(error, list, &needs),
             };
             let Ok(response) = serde_json::from_slice::<ListResponsePage>(&text) else {
                 return Seen::Unknown(format!("{needs}: the answer holds no items"));
             };
             for item in response.items.iter().flatten().map(|item| item.get()) {
-                if !request.passes_redis_and_name_filter_for_workloads(kind, item) {
+                if !request.is_non_workload_or_mentions_redis_and_wanted_name(kind, item) {
                     continue;
                 }
                 let Some(bytes_after) = remaining_bytes.checked_sub(estimate_parsed_json_bytes(item)) else {
@@ -209,7 +214,7 @@ impl ClusterLookups {
 
     /// Converts the error of a list request into `Seen::Absent` or `Seen::Unknown`, and remembers a custom resource
     /// kind that is not installed (404).
-    fn handle_list_error(
+    fn classify_list_error_and_record_missing_kind(
         &self,
         error: LookupResponseError,
         list: &ListParameters<'_>,
@@ -270,7 +275,7 @@ impl Lookups for ClusterLookups {
         let request = LookupRequest { lookup, name_filter: name.to_owned() };
         Box::pin(async move {
             self.singleflight
-                .fetch_or_share_result_of_later_request(&request, || self.fetch_from_api_server(&request))
+                .fetch_or_reuse_result_fetched_since_this_call(&request, || self.fetch_from_api_server(&request))
                 .await
         })
     }
@@ -286,7 +291,7 @@ struct LookupRequest {
 impl LookupRequest {
     /// Returns false for a listed workload whose JSON does not mention Redis or lacks `name_filter`, and true for any
     /// other list item.
-    fn passes_redis_and_name_filter_for_workloads(&self, kind: &Kind, item_json: &str) -> bool {
+    fn is_non_workload_or_mentions_redis_and_wanted_name(&self, kind: &Kind, item_json: &str) -> bool {
         let is_any_workload = matches!(self.lookup, Lookup::All(..)) && kind.template.is_some();
         !is_any_workload || has_redis_keyword_or_workload_ref(item_json) && item_json.contains(&self.name_filter)
     }
@@ -303,7 +308,7 @@ struct Singleflight {
 type SharedLookupResult = tokio::sync::Mutex<Option<(u64, SeenObjects)>>;
 
 impl Singleflight {
-    async fn fetch_or_share_result_of_later_request<F: Future<Output = SeenObjects>>(
+    async fn fetch_or_reuse_result_fetched_since_this_call<F: Future<Output = SeenObjects>>(
         &self,
         request: &LookupRequest,
         fetch: impl FnOnce() -> F,

@@ -161,7 +161,7 @@ async fn callers_during_a_request_share_the_next_request() {
     let (open, gate) = tokio::sync::watch::channel(false);
     let reference = LookupRequest { lookup: config_map("redis"), name_filter: String::new() };
     let ask = || {
-        singleflight.fetch_or_share_result_of_later_request(&reference, || async {
+        singleflight.fetch_or_reuse_result_fetched_since_this_call(&reference, || async {
             let number = fetched.fetch_add(1, Ordering::SeqCst);
             let mut gate = gate.clone();
             let _ = gate.wait_for(|open| *open).await;

@@ -186,7 +186,7 @@ impl<'p> Assessment<'p> {
 
     /// Returns the title of the exception that covers the finding.
     pub(crate) fn find_exception_title(&self, policies: &Policies) -> Option<String> {
-        policies.find_active_exception(self.policy, &self.violation).map(Exception::title)
+        policies.find_unexpired_exception_waiving_finding(self.policy, &self.violation).map(Exception::title)
     }
 
     /// Returns true if the policy allows the fix, regardless of the mode and of which object the fix changes.
@@ -202,7 +202,7 @@ impl<'p> Assessment<'p> {
 
     /// Returns true if a mutation of the workload should apply the fix.
     pub(crate) fn should_apply_fix(&self, policies: &Policies) -> bool {
-        let is_enforced = policies.mode(self.policy) == Mode::Enforce;
+        let is_enforced = policies.effective_mode_of_policy(self.policy) == Mode::Enforce;
         let is_withheld = self.withhold_reasons.iter().any(WithholdReason::prevents_applying_fix);
         is_enforced && !is_withheld && self.is_fix_allowed_by_policy(policies) && !self.fix_changes_other_objects()
     }

@@ -77,7 +77,7 @@ impl Assessor<'_, '_> {
         let (_, otherwise) = assessment.policy.action(&assessment.violation.rule, assessment.violation.severity);
         let replaces = assessment.violation.fix.as_ref().is_some_and(|fix| fix.replaces);
         let is_demanded = otherwise == Action::Deny || (replaces && assessment.policy.replaces == Replaces::Deny);
-        if !is_demanded || self.policies.mode(assessment.policy) != Mode::Enforce {
+        if !is_demanded || self.policies.effective_mode_of_policy(assessment.policy) != Mode::Enforce {
             assessment.add_withhold_reason(WithholdReason::OptedOut);
         }
     }

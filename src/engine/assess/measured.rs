@@ -70,7 +70,7 @@ impl Assessor<'_, '_> {
             && Measurement::read_from_annotation(resource).is_none()
             && old.model.servers().any(has_no_maxmemory)
             && ownership::have_same_pod_template(stored, resource)
-            && self.policies.mode(self.policy_for_component(resource, old)) != Mode::Observe;
+            && self.policies.effective_mode_of_policy(self.policy_for_component(resource, old)) != Mode::Observe;
         is_adopted_without_measurement.then(|| {
             format!(
                 "{ADOPT} takes effect at the next change of the Pod template, not when a Pod restarts. The data was not \

@@ -173,9 +173,9 @@ pub(super) fn drop_findings_waived_by_purpose(
     let is_cache =
         purpose.is_cache_by_declaration_or_labels() && ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
     let lifts_denials = ruleset::should_exempt_caches_from_data_loss_denials(policy.ruleset);
-    let has_denial_from_purpose = assessments
-        .iter()
-        .any(|Assessment { violation, .. }| violation.purpose_source.is_some() && policy.may_deny(violation));
+    let has_denial_from_purpose = assessments.iter().any(|Assessment { violation, .. }| {
+        violation.purpose_source.is_some() && policy.denies_violation_if_unfixed(violation)
+    });
     assessments.retain(|Assessment { violation, .. }| {
         let is_about_durability = rules::entry(&violation.rule).is_some_and(|entry| entry.traits.is_about_durability);
         let is_needless = is_cache && is_about_durability;
@@ -183,7 +183,7 @@ pub(super) fn drop_findings_waived_by_purpose(
             return true;
         }
         let is_lifted = lifts_denials && (is_needless || (is_about_durability && has_denial_from_purpose));
-        policy.may_deny(violation) && !is_lifted
+        policy.denies_violation_if_unfixed(violation) && !is_lifted
     });
     // An eviction policy that Plimsoll's policy explicitly adds overrides the default eviction policy for a cache.
     let adds_eviction = |assessment: &Assessment| assessment.missing_directive() == Some(MAXMEMORY_POLICY);

@@ -4,7 +4,9 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::capacity::{limit_ranges_allow_memory, list_limit_ranges_for_workload, parse_quantity_as_bytes};
+use crate::kubernetes::capacity::{
+    limit_ranges_allow_memory_request_and_limit, list_limit_ranges_in_namespace_of_workload, parse_quantity_as_bytes,
+};
 use crate::kubernetes::{Inventory, Pointer, Quantity};
 use crate::patch::Entry;
 use crate::policy::{Action, Policy};
@@ -36,13 +38,14 @@ impl OwnedMemory<'_> {
             return None; // Pod-level memory resources apply to the containers.
         }
         let default =
-            Memory::from_limit_range_defaults(list_limit_ranges_for_workload(workload, inventory)).default_limit;
+            Memory::from_limit_range_defaults(list_limit_ranges_in_namespace_of_workload(workload, inventory))
+                .default_limit;
         let request =
             container_pointer.join("resources/requests/memory").find(workload).and_then(parse_quantity_as_bytes);
         let running_limit = self.default_limit_of_running_pods(default).filter(|limit| {
             Some(*limit) > default
                 && (self.keeps_request || request <= Some(*limit))
-                && limit_ranges_allow_memory(workload, container_pointer, *limit, inventory)
+                && limit_ranges_allow_memory_request_and_limit(workload, container_pointer, *limit, inventory)
         });
         let limit = running_limit.or(default.filter(|_| self.keeps_request))?;
         Some(Quantity::of_bytes(limit).to_string().into())

@@ -12,8 +12,8 @@ use serde_json::Value;
 
 use crate::engine::request::related;
 use crate::kubernetes::capacity::{
-    QuotaMemoryBound, RequestsOrLimits, ResourceQuota, WorkloadPods, count_pods_on_current_template, count_surge_pods,
-    explain_limit_range_rejection,
+    QuotaMemoryBound, RequestsOrLimits, ResourceQuota, WorkloadPods, count_extra_pods_during_rollout,
+    count_pods_on_current_template, explain_limit_range_rejection,
 };
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot};
 
@@ -88,8 +88,9 @@ impl<'a> NamespaceCapacity<'a> {
                 }
             }
         }
-        let class =
-            pods.runtime_class_to_look_up().filter(|_| is_counted && !pods.is_runtime_class_overhead_known())?;
+        let class = pods
+            .runtime_class_ref_unless_spec_has_overhead()
+            .filter(|_| is_counted && !pods.is_runtime_class_overhead_known())?;
         self.withhold_reason_for_unverifiable_growth(
             &before,
             &pods,
@@ -117,7 +118,9 @@ impl<'a> NamespaceCapacity<'a> {
         let objects =
             self.others.iter().copied().chain(self.stored).chain([object]).filter(|_| !self.quotas.is_empty());
         objects
-            .filter_map(|object| WorkloadPods::from_workload(object, self.inventory).runtime_class_to_look_up())
+            .filter_map(|object| {
+                WorkloadPods::from_workload(object, self.inventory).runtime_class_ref_unless_spec_has_overhead()
+            })
             .map(Lookup::Object)
             .collect()
     }
@@ -131,7 +134,7 @@ impl<'a> NamespaceCapacity<'a> {
             return Some("and on how many nodes it will run is not known".to_owned());
         }
         let number = scheduled.map_or(pods.pod_count, |running| running.pod_count);
-        let surge = count_surge_pods(object, number);
+        let surge = count_extra_pods_during_rollout(object, number);
         let at_once = number.saturating_add(surge);
         let bytes_per_pod = running
             .map_or(0, |running| quota_bytes_per_pod(&running, quota, bound))
@@ -192,7 +195,11 @@ pub(crate) fn quota_check_lookups(namespace: &str, inventory: &dyn Inventory) ->
 
 /// Returns the quotas that limit memory.
 pub(super) fn read_memory_quotas(seen: Seen<&[Arc<Value>]>) -> Vec<ResourceQuota> {
-    seen.found().unwrap_or_default().iter().filter_map(|quota| ResourceQuota::from_object(quota)).collect()
+    seen.found()
+        .unwrap_or_default()
+        .iter()
+        .filter_map(|quota| ResourceQuota::from_object_if_it_limits_memory(quota))
+        .collect()
 }
 
 /// Returns true if `pods` have a higher memory request or limit than `other`.

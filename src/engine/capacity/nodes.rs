@@ -10,8 +10,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::kubernetes::capacity::{
-    EligibleNode, RequestsOrLimits, WorkloadPods, count_surge_pods, has_no_volume_or_pod_affinity_tying_pods_to_nodes,
-    list_eligible_nodes_largest_first, requested_memory_bytes_unless_terminated,
+    EligibleNode, RequestsOrLimits, WorkloadPods, can_pods_move_freely_between_eligible_nodes,
+    count_extra_pods_during_rollout, list_eligible_nodes_largest_first, requested_memory_bytes_unless_terminated,
 };
 use crate::kubernetes::{
     Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, find_controller_owner, json, selector_matches_labels, text_at,
@@ -114,7 +114,7 @@ impl<'a> Nodes<'a> {
         let Some(stored) = self.stored else { return false };
         let number = WorkloadPods::from_workload(stored, self.inventory).pod_count;
         number > 0
-            && count_surge_pods(self.workload, number) == 0
+            && count_extra_pods_during_rollout(self.workload, number) == 0
             && self.exceeds_stored_request(pod_bytes)
             && !have_same_pod_template(stored, self.workload)
     }
@@ -131,7 +131,7 @@ impl<'a> Nodes<'a> {
                 .filter_map(|pod| requested_memory_bytes_unless_terminated(pod));
             free.insert(node.name, node.allocatable.saturating_sub(requests.fold(0, u64::saturating_add)));
         }
-        let may_move = has_no_volume_or_pod_affinity_tying_pods_to_nodes(self.workload);
+        let may_move = can_pods_move_freely_between_eligible_nodes(self.workload);
         for pod in &pods {
             if let Some(free_bytes) = free.get_mut(pod.node) {
                 *free_bytes = free_bytes.saturating_add(pod.bytes);
@@ -180,9 +180,7 @@ impl<'a> Nodes<'a> {
     fn list_nodes_for_replacement_pods(&self, pods: &[ReplacedPod]) -> Vec<EligibleNode<'a>> {
         let (mut candidates, others): (Vec<EligibleNode>, Vec<EligibleNode>) =
             self.usable.iter().partition(|node| pods.iter().any(|pod| pod.node == node.name));
-        if has_no_volume_or_pod_affinity_tying_pods_to_nodes(self.workload)
-            || pods.iter().any(|pod| pod.node.is_empty())
-        {
+        if can_pods_move_freely_between_eligible_nodes(self.workload) || pods.iter().any(|pod| pod.node.is_empty()) {
             candidates.extend(others.into_iter().take(MAX_OTHER_NODES));
         }
         candidates.truncate(MAX_LISTED_NODES);

@@ -95,7 +95,7 @@ impl<'a> Assessor<'_, 'a> {
         let object = component.object(resource.object);
         lookups.extend(
             WorkloadPods::from_workload(object, self.surroundings.inventory)
-                .runtime_class_to_look_up()
+                .runtime_class_ref_unless_spec_has_overhead()
                 .map(Lookup::Object),
         );
         let existing =

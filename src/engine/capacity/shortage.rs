@@ -28,7 +28,7 @@ pub(crate) fn list_quota_shortage_warnings(policies: &Policies, review: &Review)
     else {
         return Vec::new();
     };
-    if policies.mode(policy).cap() < Action::Warn {
+    if policies.effective_mode_of_policy(policy).cap() < Action::Warn {
         return Vec::new();
     }
     let inventory = review.surroundings.inventory;

@@ -4,7 +4,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::policy::Policy;
 use crate::rules::ruleset::{should_enforce_findings_behind_symlinks, should_read_projected_volumes_with_secrets};
 use crate::rules::{OwnedValues, Ruleset, Violation, ViolationRemark};
-use crate::workload::{Workload, describe_assumptions};
+use crate::workload::{Workload, format_assuming_that_phrase};
 
 /// Runs `check` on a workload. Older rulesets did not read a file that shares a projected volume with a Secret. Under
 /// such a ruleset, a finding that depends on that file gets the newer ruleset as its `since`, unless its fix keeps an
@@ -63,7 +63,7 @@ fn run_check_and_flag_unproven_findings<'p>(
             }
         }
     }
-    let assuming = describe_assumptions(workload.list_assumed_facts().flat_map(|assumed| &assumed.assumptions));
+    let assuming = format_assuming_that_phrase(workload.list_assumed_facts().flat_map(|assumed| &assumed.assumptions));
     for Assessment { violation, assumed_fact: assumed, .. } in
         findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none())
     {

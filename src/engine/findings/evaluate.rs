@@ -50,7 +50,7 @@ impl Scope<'_> {
         match self {
             Self::All | Self::Builtin | Self::Changes => true,
             Self::Staged => rule.stage.is_some(),
-            Self::Denying => setting.may_deny(),
+            Self::Denying => setting.denies_findings_of_some_severity(),
             Self::FailedStart => {
                 let harm = crate::rules::entry(rule.id).and_then(|entry| entry.traits.harm);
                 harm == Some(Harm::FailedStart) && !rule.doors.include(Door::Admission)
@@ -89,7 +89,7 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
         let scene = scene.with_default_memory_limit(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
         if scope == Scope::Changes {
-            for setting in policy.list_enabled_rules_for_check_before() {
+            for setting in policy.list_enabled_rules_comparing_old_and_new_workload() {
                 setting.check.check_scene(&scene, &mut findings);
             }
             return findings;
@@ -131,7 +131,7 @@ fn run_custom_rules_guarding_inferred_purpose(policy: &Policy, workload: &Worklo
     let with_purpose = run_custom_rules(policy, workload, scene, scene.purpose());
     let Some(inferred) = scene.purpose().filter(|purpose| !purpose.is_declared()) else { return with_purpose };
     let mut violations = run_custom_rules(policy, workload, scene, None);
-    violations.retain(|violation| violation.needs.is_none() && policy.may_deny(violation));
+    violations.retain(|violation| violation.needs.is_none() && policy.denies_violation_if_unfixed(violation));
     for violation in with_purpose {
         if !violations.iter().any(|denied| denied.is_same(&violation)) {
             violations.push(violation.depending_on_purpose(inferred));
@@ -251,7 +251,7 @@ fn list_rules_with_unknown_input(
     assessments: &[Assessment],
 ) -> Vec<&'static str> {
     let mut unchecked_rules = Vec::new();
-    if scene.workload().runs_dragonfly_and_no_redis() {
+    if scene.workload().is_dragonfly() {
         return unchecked_rules;
     }
     for setting in policy.list_rules_active_at(scene.context().door) {

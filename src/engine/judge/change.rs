@@ -71,7 +71,7 @@ pub(crate) fn judge_manifest_change(
 fn find_strongest_action_on_update(policies: &Policies, policy: &Policy, assessment: &Assessment) -> Action {
     let strongest_at_admission =
         rules::entry(&assessment.violation.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
-    let mut cap = strongest_at_admission.min(policies.mode(policy).cap()).max(Action::Audit);
+    let mut cap = strongest_at_admission.min(policies.effective_mode_of_policy(policy).cap()).max(Action::Audit);
     if assessment.assumed_fact.is_some() {
         cap = cap.min(Action::Warn);
     }

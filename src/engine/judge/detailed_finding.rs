@@ -92,8 +92,8 @@ impl FailAdjustments {
             ruleset_to_raise: policy.find_newer_ruleset_with_stricter_action(violation),
         };
         let is_proven = violation.needs.is_none() && assessment.assumed_fact.is_none();
-        let is_denied =
-            policy.action_and_fallback_for(violation).0 == Action::Deny && policies.mode(policy).cap() == Action::Deny;
+        let is_denied = policy.action_and_fallback_for(violation).0 == Action::Deny
+            && policies.effective_mode_of_policy(policy).cap() == Action::Deny;
         if ruleset::should_fail_on_denials_found_only_in_files(policy.ruleset)
             && is_denied
             && is_proven
@@ -105,8 +105,8 @@ impl FailAdjustments {
         {
             weight.counted_action = Some(Action::Audit);
         }
-        let gate = ruleset::should_fail_on_unknown_dragonfly_facts;
-        if violation.needs.is_some() && workload.runs_dragonfly_and_no_redis() && !gate(policy.ruleset) {
+        let gate = ruleset::should_fail_on_unknown_facts_of_non_redis_servers;
+        if violation.needs.is_some() && workload.is_dragonfly() && !gate(policy.ruleset) {
             weight.ruleset_to_count = Some(Ruleset::oldest_that_enables(gate));
         }
         weight

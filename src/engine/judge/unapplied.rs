@@ -33,7 +33,7 @@ pub(crate) fn explain_unapplied_safe_fix(
         let action = action.name();
         return Some(format!("policy {name} says `{action}` for this rule, and only `mutate` applies a fix"));
     }
-    let mode = policies.mode(policy);
+    let mode = policies.effective_mode_of_policy(policy);
     if mode != Mode::Enforce {
         return Some(format!("policy {name} is in mode `{}`, and only `enforce` applies a fix", mode.name()));
     }

@@ -48,7 +48,7 @@ pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, m
             format_detailed_warnings(policies, review, &fixed, &unfixed, &reported)
         };
         let mut warnings = [finding_warnings.fixed, side_effects, finding_warnings.unfixed].concat();
-        if review.policy(policies).is_some_and(|policy| policies.mode(policy) != Mode::Observe) {
+        if review.policy(policies).is_some_and(|policy| policies.effective_mode_of_policy(policy) != Mode::Observe) {
             warnings.extend(warn_of_overridden_user_changes(review, &object, &fixed));
         }
         verdict.warnings = fit_warnings_to_api_limits(warnings);

@@ -39,7 +39,7 @@ struct OwnedLines {
 pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
     let policy = choose_config_map_policy(policies, review);
-    let is_enforced = policies.mode(policy) == Mode::Enforce;
+    let is_enforced = policies.effective_mode_of_policy(policy) == Mode::Enforce;
     // An owned line that arrives with a CREATE counts as already present.
     let stored = request.old.as_deref().unwrap_or(&request.object);
     let present = patch::lines(stored);

@@ -29,7 +29,8 @@ pub(crate) fn patch_new_service(policies: &Policies, review: &Review) -> Verdict
         assessments.extend(findings_for_unreferenced_object(policies, &request.target.namespace, &request.object));
     }
     let applicable = assessments.into_iter().find(|assessment| {
-        policies.mode(assessment.policy) == Mode::Enforce && assessment.is_fix_allowed_by_policy(policies)
+        policies.effective_mode_of_policy(assessment.policy) == Mode::Enforce
+            && assessment.is_fix_allowed_by_policy(policies)
     });
     let Some(finding) = applicable.map(Assessment::into_violation) else { return Verdict::default() };
     let mut object = (*request.object).clone();

@@ -40,19 +40,19 @@ pub(super) fn patch_pod_template<'p>(
     update: Option<Update>,
 ) -> Option<Mutation<'p>> {
     let received = &review.request.object;
-    let component = review.new.first().filter(|component| !component.model.runs_dragonfly_and_no_redis());
+    let component = review.new.first().filter(|component| !component.model.is_dragonfly());
     let Some(component) = component else {
         return Some(remove_owned_values_from_non_redis_workload(policies, review, update));
     };
     let policy = component.policy(policies, received);
     if !has_no_operator_and_valid_container_names(&component.model)
-        || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values())
+        || (policies.effective_mode_of_policy(policy) != Mode::Enforce && !review.has_owned_values())
     {
         return Some(Mutation::default());
     }
     let rollout = match update {
         Some(Update::Unchanged(kept)) => {
-            let warnings = if policies.mode(policy) == Mode::Observe {
+            let warnings = if policies.effective_mode_of_policy(policy) == Mode::Observe {
                 Vec::new()
             } else {
                 warn_of_reordered_options(received, &kept)
@@ -109,7 +109,7 @@ fn patch_rollout<'p>(
     };
 
     // Adding a value would turn an in-place update (OpenKruise) into a restart of the Pods.
-    let mode = policies.mode(policy);
+    let mode = policies.effective_mode_of_policy(policy);
     let only_keeps_owned =
         mode != Mode::Enforce || stored.is_some_and(|stored| is_kruise_in_place_update(stored.object, &rollout.object));
     let mut warnings = Vec::new();
@@ -323,8 +323,10 @@ fn remove_owned_values_from_non_redis_workload<'p>(
     review: &Review,
     update: Option<Update>,
 ) -> Mutation<'p> {
-    let is_enforced =
-        review.old.iter().any(|old| policies.mode(old.policy(policies, &review.request.object)) == Mode::Enforce);
+    let is_enforced = review
+        .old
+        .iter()
+        .any(|old| policies.effective_mode_of_policy(old.policy(policies, &review.request.object)) == Mode::Enforce);
     match update {
         // The image may only have been removed from the policy's `images`, which must not restart the server.
         Some(Update::Unchanged(kept)) => Mutation::from_object_to_store(kept),

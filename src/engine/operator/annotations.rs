@@ -32,7 +32,9 @@ impl Assessor<'_, '_> {
     ) -> bool {
         let policy = components.first().map(|component| self.policy_for_component(resource, component));
         !is_opted_out(resource)
-            && policy.is_some_and(|policy| gate(policy.ruleset) && self.policies.mode(policy) == Mode::Enforce)
+            && policy.is_some_and(|policy| {
+                gate(policy.ruleset) && self.policies.effective_mode_of_policy(policy) == Mode::Enforce
+            })
     }
 
     /// Returns a copy of `received` with Plimsoll's annotations added to the operator's ignore list, which keeps them
@@ -109,7 +111,9 @@ impl Assessor<'_, '_> {
             read_annotation_if_copied_to_pods(operator, stored, name)
                 != read_annotation_if_copied_to_pods(operator, resource, name)
         });
-        if changed.is_empty() || self.policies.mode(self.policy_for_component(resource, old)) == Mode::Observe {
+        if changed.is_empty()
+            || self.policies.effective_mode_of_policy(self.policy_for_component(resource, old)) == Mode::Observe
+        {
             return None;
         }
         Some(format!(

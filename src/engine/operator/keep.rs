@@ -41,7 +41,7 @@ pub(super) fn keep_limit_range_default_limits(
         };
         let Some(container) = component.operator_generated_container() else { continue };
         let policy = assessor.policy_for_component(&draft.object, component);
-        let is_enforced = assessor.policies.mode(policy) == Mode::Enforce;
+        let is_enforced = assessor.policies.effective_mode_of_policy(policy) == Mode::Enforce;
         if is_opted_out(&draft.object) && !(is_enforced && denies_low_memory_request(policy)) {
             continue;
         }
@@ -137,7 +137,7 @@ fn restore_directive_if_needed(
     for server in readers.iter().filter_map(|(_, component)| component.operator_generated_redis_server()) {
         match server.config.as_ref().map(|config| config.directive(field.directive_name_or_path_in_block())) {
             Some(Fact::Set(_)) => {
-                is_set |= field.directive_name_or_path_in_block() != MAXMEMORY || !has_no_maxmemory(server)
+                is_set |= field.directive_name_or_path_in_block() != MAXMEMORY || !has_no_maxmemory(server);
             }
             Some(Fact::Unset) => {}
             Some(Fact::Unknown(_)) | None => is_unknown = true,
@@ -202,7 +202,7 @@ fn is_owned_value_still_needed(
                 && !assessment.withhold_reasons.contains(&WithholdReason::OptedOut)
                 && assessment.find_exception_title(policies).is_none()
         });
-        (policies.mode(assessor.policy_for_component(&draft.object, component)) != Mode::Enforce
+        (policies.effective_mode_of_policy(assessor.policy_for_component(&draft.object, component)) != Mode::Enforce
             && !is_opted_out(&draft.object))
             || component_findings.any(|assessment| {
                 (assessment.fix_writes_operator_field(field) && !assessment.is_unschedulable())

@@ -110,7 +110,8 @@ impl Assessor<'_, '_> {
             let Some(field) = fields.iter().find(|field| field.is_applied_without_restart()) else { continue };
             let [before, now] =
                 [stored, resource].map(|object| size::parse_redis_size(field.read_effective_value(object)?.as_str()?));
-            let is_reported = self.policies.mode(self.policy_for_component(resource, old)).cap() >= Action::Warn;
+            let is_reported =
+                self.policies.effective_mode_of_policy(self.policy_for_component(resource, old)).cap() >= Action::Warn;
             if is_reported && now > before && memory.limit_bytes().is_some_and(|limit| now >= Some(limit)) {
                 let ending = if FieldMark::read(resource).owned.contains_key(field) {
                     "a Pod that fills up before the rollout replaces it can be OOM-killed"

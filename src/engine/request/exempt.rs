@@ -9,7 +9,7 @@ use crate::policy::{Policies, Policy, Target};
 pub(crate) fn is_user_exempt(policies: &Policies, review: &Review) -> bool {
     let request = review.request;
     let exempts = |policy: &Policy| policy.exempts(&request.user);
-    if !policies.any_policy(exempts) {
+    if !policies.any_policy_or_fallback_satisfies(exempts) {
         return false;
     }
     if !review.kind.is_judged_by_effect_on_workloads() {

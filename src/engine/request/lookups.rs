@@ -89,7 +89,10 @@ impl Review<'_> {
             ),
             Hook::Validate => wanted.extend(quota_lookup_for_growing_update(self.kind, self.request)),
         }
-        if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce && !self.has_owned_values() {
+        if self.hook == Hook::Mutate
+            && policies.effective_mode_of_policy(policy) != Mode::Enforce
+            && !self.has_owned_values()
+        {
             // Outside `enforce`, only owned values are written. They may come from the Pod's owner, or from the
             // revision of orphaned Pods that still run.
             if self.kind == RequestKind::Workload && self.operator.is_none() {
@@ -112,7 +115,7 @@ impl Review<'_> {
         if needs.services && self.has_server_without_password(component) {
             wanted.insert(Lookup::All(&Kind::SERVICE, request.target.namespace.clone()));
         }
-        if self.hook == Hook::Mutate && is_judged && component.model.has_own_sentinels_but_too_few_for_failover() {
+        if self.hook == Hook::Mutate && is_judged && component.model.has_sentinels_but_too_few_to_survive_losing_one() {
             wanted.extend(OtherWorkloads::read(&component.model.object, self.surroundings).unseen);
         }
         if self.may_need_limit_range_default() {

@@ -44,7 +44,7 @@ impl LookupNeeds {
                 needs
             }
             Hook::Validate => {
-                let mut needs = Self::for_validation(policy, policies.mode(policy));
+                let mut needs = Self::for_validation(policy, policies.effective_mode_of_policy(policy));
                 // Argo Rollouts are not looked up for an update: Argo itself scales down the Deployment whose template
                 // a Rollout takes over.
                 if request.operation == Operation::Create {
@@ -71,7 +71,9 @@ impl LookupNeeds {
 
     /// Adds the needs of the rules that may deny.
     fn add_needs_of_denying_rules(&mut self, policy: &Policy) {
-        for setting in policy.list_rules_active_at(Door::Admission).filter(|setting| setting.may_deny()) {
+        for setting in
+            policy.list_rules_active_at(Door::Admission).filter(|setting| setting.denies_findings_of_some_severity())
+        {
             self.kinds.extend(setting.info.needs);
             self.services |= rules::entry(setting.info.id).is_some_and(|entry| entry.traits.lists_services);
         }
@@ -153,7 +155,8 @@ pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Po
         RequestKind::Child => request.operation == Operation::Create && request.target.kind == "Pod",
         RequestKind::ConfigMap => may_change_config_map_lines(request, policies),
         RequestKind::Service => {
-            request.operation == Operation::Create && policies.any_policy(fixes_objects_besides_workload)
+            request.operation == Operation::Create
+                && policies.any_policy_or_fallback_satisfies(fixes_objects_besides_workload)
         }
         RequestKind::Claim | RequestKind::Resize | RequestKind::Scale | RequestKind::Other => false,
     }
@@ -164,7 +167,8 @@ fn may_change_config_map_lines(request: &Request, policies: &Policies) -> bool {
     let is_created = request.operation == Operation::Create;
     let stored = request.old.as_deref().unwrap_or(&request.object);
     !patch::list_lines_in_mark(stored).is_empty()
-        || (is_created && policies.any_policy(|policy| policy.fix_adds_directive_to_config_map("maxmemory")))
+        || (is_created
+            && policies.any_policy_or_fallback_satisfies(|policy| policy.fix_adds_directive_to_config_map("maxmemory")))
 }
 
 /// Returns true if `policy` applies a fix to an object other than the workload, such as its Service.

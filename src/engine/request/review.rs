@@ -363,7 +363,8 @@ impl<'a> Review<'a> {
     /// Adds the Sentinels of the namespace's other workloads to the models, but only if this workload has too few of
     /// its own.
     fn add_sentinels_from_rest_of_namespace(&mut self) {
-        let Some(new) = self.new.first().filter(|new| new.model.has_own_sentinels_but_too_few_for_failover()) else {
+        let Some(new) = self.new.first().filter(|new| new.model.has_sentinels_but_too_few_to_survive_losing_one())
+        else {
             return;
         };
         let others = OtherWorkloads::read(&new.model.object, self.surroundings);

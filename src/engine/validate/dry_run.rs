@@ -62,7 +62,9 @@ pub(super) fn downgrade_uncertain_dry_run_denials(
 fn list_denials_from_workload_alone(assessor: &Assessor, review: &Review) -> Vec<Finding> {
     let object = &review.request.object;
     let mut components = expand_components(object, assessor.surroundings);
-    if let Some(workload) = assessor.policies.read_workload(object, assessor.surroundings.inventory) {
+    if let Some(workload) =
+        assessor.policies.parse_redis_workload_using_image_aliases(object, assessor.surroundings.inventory)
+    {
         let mut workload = Arc::new(workload);
         OtherWorkloads::default().add_sentinels_to(&mut workload);
         components.push(ComponentModel::from_plain_workload(workload));
@@ -83,7 +85,7 @@ fn list_denials_ignoring_image_tags(assessor: &Assessor, review: &Review) -> Vec
                 *image = without_tag_and_digest(&container.image).into();
             }
         }
-        if let Some(workload) = policies.read_workload(&Arc::new(untagged), &after) {
+        if let Some(workload) = policies.parse_redis_workload_using_image_aliases(&Arc::new(untagged), &after) {
             let policy = Some(policies.of(&Target::workload(&related.workload, &related.object)));
             let resource = Resource {
                 object: &related.object,

@@ -21,7 +21,10 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
         return warnings;
     };
     let may_fall = review.operator.is_some() || !ownership::have_same_pod_template(stored.object, &request.object);
-    if review.kind != RequestKind::Workload || !may_fall || policies.mode(policy).cap() < Action::Warn {
+    if review.kind != RequestKind::Workload
+        || !may_fall
+        || policies.effective_mode_of_policy(policy).cap() < Action::Warn
+    {
         return warnings;
     }
     // The same apply may have just changed a ConfigMap, so the old maxmemory comes from the last rollout.

@@ -52,7 +52,7 @@ pub(super) fn check_update_for_missed_mutation(policies: &Policies, review: &Rev
     dropped.sort_unstable();
     dropped.dedup();
     let dropped = dropped.join(", ");
-    match policies.mode(policy) {
+    match policies.effective_mode_of_policy(policy) {
         Mode::Enforce => {
             let denial = format!(
                 "try again: the mutating webhook gave no answer, so this update would drop what Plimsoll wrote ({dropped}). \

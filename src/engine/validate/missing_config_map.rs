@@ -38,7 +38,7 @@ pub(super) fn list_findings_for_missing_config_maps<'p>(
             continue;
         }
         let Some(violation) = build_missing_config_map_violation(review, component) else { continue };
-        if policy.may_deny(&violation) {
+        if policy.denies_violation_if_unfixed(&violation) {
             assessments.push(Assessment { component_index: index, ..Assessment::new(policy, violation) });
         }
     }

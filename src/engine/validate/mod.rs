@@ -129,7 +129,7 @@ fn assign_actions_to_findings(
 ) -> Vec<Judged> {
     let mut judged = Vec::new();
     for mut assessment in findings.current {
-        let mode = policies.mode(assessment.policy);
+        let mode = policies.effective_mode_of_policy(assessment.policy);
         let action = action_at_admission(review, &assessment, &findings.prior).min(mode.cap());
         if action == Action::Off {
             continue;
@@ -159,7 +159,7 @@ fn warn_of_denial_waived_by_old_pods_or_claims(
 ) -> Option<String> {
     let leftover = review.prior.leftover.as_ref().or(review.prior.recovery.as_ref())?;
     let is_waived = findings.current.iter().any(|assessment| {
-        policies.mode(assessment.policy).cap() == Action::Deny
+        policies.effective_mode_of_policy(assessment.policy).cap() == Action::Deny
             && action_if_workload_had_never_run(review, assessment) == Action::Deny
             && action_at_admission(review, assessment, &findings.prior) < Action::Deny
     });
@@ -196,7 +196,7 @@ fn warn_of_unchecked_workloads(policies: &Policies, review: &Review) -> Option<S
     let namespace = &review.request.target.namespace;
     if !review.has_unread_related
         || !concerns_redis
-        || policies.mode(policies.of(&Target::namespace(namespace))).cap() < Action::Warn
+        || policies.effective_mode_of_policy(policies.of(&Target::namespace(namespace))).cap() < Action::Warn
     {
         return None;
     }

@@ -34,7 +34,7 @@ impl ValuesKeyFinder<'_> {
         let keys = self.fix.container.as_ref()?.section?.directives?;
         let [Edit::Directive { name, value, .. }] = self.fix.edits() else { return None };
         let subchart_values = |values| find_non_null_value(values, &self.fix.subchart_prefix).unwrap_or(&Value::Null);
-        let named = keys.list_maxmemory_key_edits_keeping_policy(
+        let named = keys.list_dedicated_key_values_that_keep_eviction_policy(
             name,
             value,
             subchart_values(self.merged_values),

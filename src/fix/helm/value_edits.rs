@@ -22,14 +22,14 @@ pub(crate) fn apply_value_edits(values: &Value, edits: &[HelmValueEdit]) -> Opti
 
 /// Returns the path that `edit` changes in `values`, and the new value at that path.
 pub(super) fn convert_edit_to_assignment(values: &Value, edit: &HelmValueEdit) -> Option<ValueAssignment> {
-    let at = append_keys_to_pointer(&Pointer::root(), edit.key().split('.'));
+    let at = append_keys_to_pointer(&Pointer::root(), edit.dotted_values_key().split('.'));
     let written = find_non_null_value(values, &at);
     let mut new = written.cloned().unwrap_or_default();
     let bytes = |text: &str| Quantity::parse(text).ok()?.bytes();
     match edit {
         HelmValueEdit::Set { value, .. } => merge_helm_values(&mut new, value),
         HelmValueEdit::AtLeast { size, .. } if bytes(&scalar_to_string(&new)) < bytes(size) => {
-            new = size.as_str().into()
+            new = size.as_str().into();
         }
         HelmValueEdit::AtLeast { .. } => {}
         HelmValueEdit::Directive(edit) => new = set_directive_in_value(written, edit)?,

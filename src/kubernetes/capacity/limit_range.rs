@@ -16,7 +16,7 @@ pub(crate) fn explain_limit_range_rejection(pods: &WorkloadPods, limit_ranges: &
     for range in limit_ranges {
         for entry in array_at(range, "/spec/limits") {
             let (scope, amounts) = match text_at(entry, "/type") {
-                "Container" => ("container", pods.list_container_memory()),
+                "Container" => ("container", pods.list_memory_of_containers_and_init_containers()),
                 "Pod" => {
                     let (request, limit) = (
                         pods.effective_memory_bytes_per_pod(RequestsOrLimits::Requests),
@@ -36,14 +36,17 @@ pub(crate) fn explain_limit_range_rejection(pods: &WorkloadPods, limit_ranges: &
 }
 
 /// Returns the LimitRanges of a workload's namespace; empty if the inventory has none.
-pub(crate) fn list_limit_ranges_for_workload<'a>(workload: &Value, inventory: &'a dyn Inventory) -> &'a [Arc<Value>] {
+pub(crate) fn list_limit_ranges_in_namespace_of_workload<'a>(
+    workload: &Value,
+    inventory: &'a dyn Inventory,
+) -> &'a [Arc<Value>] {
     let lookup = Lookup::All(&Kind::LIMIT_RANGE, text_at(workload, "/metadata/namespace").to_owned());
     inventory.look(&lookup).found().unwrap_or_default()
 }
 
 /// Returns true if no LimitRange rejects a workload's Pods when `container` has `memory_bytes` as its memory request
 /// and limit.
-pub(crate) fn limit_ranges_allow_memory(
+pub(crate) fn limit_ranges_allow_memory_request_and_limit(
     workload: &Value,
     container: &Pointer,
     memory_bytes: u64,
@@ -56,7 +59,7 @@ pub(crate) fn limit_ranges_allow_memory(
     }
     explain_limit_range_rejection(
         &WorkloadPods::from_workload(&sized, inventory),
-        list_limit_ranges_for_workload(workload, inventory),
+        list_limit_ranges_in_namespace_of_workload(workload, inventory),
     )
     .is_none()
 }

@@ -10,11 +10,12 @@ mod scope;
 mod surge;
 
 pub(crate) use self::limit_range::{
-    explain_limit_range_rejection, limit_ranges_allow_memory, list_limit_ranges_for_workload,
+    explain_limit_range_rejection, limit_ranges_allow_memory_request_and_limit,
+    list_limit_ranges_in_namespace_of_workload,
 };
 pub(crate) use self::nodes::{NodeMemory, PodMemoryRequest, SchedulableNode};
 pub(crate) use self::placement::{
-    EligibleNode, has_no_volume_or_pod_affinity_tying_pods_to_nodes, list_eligible_nodes_largest_first,
+    EligibleNode, can_pods_move_freely_between_eligible_nodes, list_eligible_nodes_largest_first,
     reduce_node_to_scheduling_fields, reduce_unterminated_pod_to_scheduling_fields,
     requested_memory_bytes_unless_terminated,
 };
@@ -23,4 +24,4 @@ pub(crate) use self::pods::{
 };
 pub(crate) use self::resource_quota::{QuotaMemoryBound, ResourceQuota};
 pub(crate) use self::scope::{QuotaScopes, ScopeError};
-pub(crate) use self::surge::{count_pods_on_current_template, count_surge_pods};
+pub(crate) use self::surge::{count_extra_pods_during_rollout, count_pods_on_current_template};

@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::pods::{RequestsOrLimits, WorkloadPods};
 use crate::kubernetes::{
-    Quantity, Snapshot, array_at, deserialize_object, json, parse_json_without_managed_fields, scalar_to_string,
-    text_at,
+    Quantity, Snapshot, array_at, deserialize_object_without_managed_fields, json, parse_json_without_managed_fields,
+    scalar_to_string, text_at,
 };
 
 /// The memory totals of a cluster, in bytes. Cordoned, unhealthy and control-plane nodes are not counted.
@@ -54,7 +54,7 @@ impl NodeMemory {
 
     /// Returns the allocatable memory, in bytes, that remains unrequested in the cluster if Pods request `added_bytes`
     /// more. A negative result is the shortfall.
-    pub(crate) fn free_bytes_after_adding_requests(&self, added_bytes: i64) -> i64 {
+    pub(crate) fn unrequested_cluster_bytes_after_adding_requests(&self, added_bytes: i64) -> i64 {
         let remaining = i128::from(self.allocatable) - i128::from(self.requested) - i128::from(added_bytes);
         i64::try_from(remaining).unwrap_or(if remaining < 0 { i64::MIN } else { i64::MAX })
     }
@@ -65,9 +65,9 @@ impl PodMemoryRequest {
     pub(crate) fn parse_pod_json_unless_terminated(pod_json: &str) -> Option<Self> {
         #[derive(Deserialize)]
         struct Pod {
-            #[serde(deserialize_with = "deserialize_object")]
+            #[serde(deserialize_with = "deserialize_object_without_managed_fields")]
             spec: Value,
-            #[serde(default, deserialize_with = "deserialize_object")]
+            #[serde(default, deserialize_with = "deserialize_object_without_managed_fields")]
             status: Value,
         }
         let Pod { spec, status } = serde_json::from_str(pod_json).ok()?;
@@ -97,7 +97,7 @@ impl SchedulableNode {
     /// Reads a Node's name and allocatable memory; `None` if the node accepts no Pods.
     pub(crate) fn from_node_if_schedulable(node: &Value) -> Option<Self> {
         let mut taints = array_at(node, "/spec/taints").iter();
-        if taints.any(taint_makes_node_unschedulable)
+        if taints.any(is_blocking_node_condition_or_control_plane_taint)
             || json::at(node, "/spec/unschedulable") == Some(&Value::Bool(true))
         {
             return None;
@@ -110,7 +110,7 @@ impl SchedulableNode {
 
 /// Returns true if a taint marks a node as temporarily unavailable or as reserved for the control plane. Other taints
 /// are ignored: Redis may tolerate a custom taint, and every Pod with a memory request tolerates memory pressure.
-fn taint_makes_node_unschedulable(taint: &Value) -> bool {
+fn is_blocking_node_condition_or_control_plane_taint(taint: &Value) -> bool {
     let text = |field: &str| taint.get(field).and_then(Value::as_str).unwrap_or_default();
     let is_blocking_key = match text("key").split_once('/') {
         Some(("node.kubernetes.io", condition)) => condition != "memory-pressure",
@@ -151,7 +151,10 @@ mod tests {
         let memory = NodeMemory::sum_over_cluster(&nodes, &pods).unwrap();
         assert_eq!(memory, NodeMemory { allocatable: 12 << 10, requested: 2 << 10, largest: 8 << 10 });
         assert_eq!(
-            (memory.free_bytes_after_adding_requests(10 << 10), memory.free_bytes_after_adding_requests(11 << 10)),
+            (
+                memory.unrequested_cluster_bytes_after_adding_requests(10 << 10),
+                memory.unrequested_cluster_bytes_after_adding_requests(11 << 10)
+            ),
             (0, -1024)
         );
         assert_eq!(NodeMemory::sum_over_cluster(&[], &pods), None);

@@ -29,7 +29,7 @@ pub(crate) fn list_eligible_nodes_largest_first<'a>(
     workload: &Value,
     nodes: impl Iterator<Item = &'a Value>,
 ) -> Vec<EligibleNode<'a>> {
-    let spec = find_pod_spec(workload);
+    let spec = pod_spec_of_workload_or_pod(workload);
     let (mut available, mut unavailable) = (Vec::new(), Vec::new());
     for node in nodes.filter(|node| pod_spec_selects_node(spec, node)) {
         let Some(allocatable) = json::at(node, "/status/allocatable/memory").and_then(parse_quantity_as_bytes) else {
@@ -50,8 +50,8 @@ pub(crate) fn list_eligible_nodes_largest_first<'a>(
 }
 
 /// Returns true if no volume, inter-Pod affinity or topology spread constraint ties a workload's Pods to certain nodes.
-pub(crate) fn has_no_volume_or_pod_affinity_tying_pods_to_nodes(workload: &Value) -> bool {
-    let spec = find_pod_spec(workload);
+pub(crate) fn can_pods_move_freely_between_eligible_nodes(workload: &Value) -> bool {
+    let spec = pod_spec_of_workload_or_pod(workload);
     let is_tied = |volume| ["persistentVolumeClaim", "hostPath"].iter().any(|kind| json_member(volume, kind).is_some());
     let terms = ["podAffinity", "podAntiAffinity"]
         .map(|kind| array_at(spec, &format!("/affinity/{kind}/requiredDuringSchedulingIgnoredDuringExecution")));
@@ -88,7 +88,7 @@ pub(crate) fn requested_memory_bytes_unless_terminated(pod: &Value) -> Option<u6
     (pods.pod_count > 0).then(|| pods.effective_memory_bytes_per_pod(RequestsOrLimits::Requests))
 }
 
-fn find_pod_spec(workload: &Value) -> &Value {
+fn pod_spec_of_workload_or_pod(workload: &Value) -> &Value {
     json::at(workload, "/spec/template/spec").unwrap_or(&workload["spec"])
 }
 
@@ -119,7 +119,7 @@ fn label_meets_requirement(label_value: Option<&str>, selector_requirement: &Val
         ("Gt", [Some(value), Some(bound)]) => value > bound,
         ("Lt", [Some(value), Some(bound)]) => value < bound,
         _ => SelectorOperator::deserialize(&selector_requirement["operator"])
-            .is_ok_and(|operator| operator.matches_label(label_value, values)),
+            .is_ok_and(|operator| operator.is_satisfied_by_label_value(label_value, values)),
     }
 }
 

@@ -83,7 +83,7 @@ impl<'a> WorkloadPods<'a> {
             spec.and_then(|spec| find_string_at(spec, "/priorityClassName")).filter(|class| !class.is_empty());
         // Admission writes the default `PriorityClass` into a new Pod, so the class of a stored Pod is final.
         let is_stored = name.kind == "Pod" && json::at(object, "/metadata/uid").is_some();
-        let class = match written.or_else(|| find_default_priority_class(inventory).filter(|_| !is_stored)) {
+        let class = match written.or_else(|| find_default_priority_class_name(inventory).filter(|_| !is_stored)) {
             Some(class) => PodPriorityClass::Named(class),
             None if is_stored => PodPriorityClass::None,
             None => PodPriorityClass::Unspecified,
@@ -96,7 +96,7 @@ impl<'a> WorkloadPods<'a> {
     /// Returns these Pods with the memory overhead of their `RuntimeClass`, looked up in `inventory`.
     pub(crate) fn with_runtime_class_overhead(self, inventory: &dyn Inventory) -> Self {
         let memory = |object, at| json::at(object, at).and_then(parse_quantity_as_bytes).unwrap_or(0);
-        let overhead = match self.runtime_class_to_look_up() {
+        let overhead = match self.runtime_class_ref_unless_spec_has_overhead() {
             Some(class) => inventory.object(&class).found().map(|class| memory(class, "/overhead/podFixed/memory")),
             None => Some(self.spec.map_or(0, |spec| memory(spec, "/overhead/memory"))),
         };
@@ -105,7 +105,7 @@ impl<'a> WorkloadPods<'a> {
 
     /// Returns the `RuntimeClass` whose overhead the API server adds to each Pod; `None` if the spec names none or
     /// already has an overhead.
-    pub(crate) fn runtime_class_to_look_up(&self) -> Option<ObjectRef> {
+    pub(crate) fn runtime_class_ref_unless_spec_has_overhead(&self) -> Option<ObjectRef> {
         let spec = self.spec.filter(|spec| json::at(spec, "/overhead/memory").is_none())?;
         let name = find_string_at(spec, "/runtimeClassName").filter(|name| !name.is_empty())?;
         Some(ObjectRef::new(Kind::RUNTIME_CLASS.api_version, Kind::RUNTIME_CLASS.name, "", name))
@@ -153,7 +153,7 @@ impl<'a> WorkloadPods<'a> {
     }
 
     /// Returns the memory request and limit of each container and init container.
-    pub(super) fn list_container_memory(&self) -> Vec<MemoryRequestAndLimit> {
+    pub(super) fn list_memory_of_containers_and_init_containers(&self) -> Vec<MemoryRequestAndLimit> {
         let containers = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
         containers
             .map(|container| MemoryRequestAndLimit {
@@ -175,8 +175,8 @@ impl<'a> WorkloadPods<'a> {
         let all = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
         let containers: Vec<&Value> = all.collect();
         let has_defaults = self.defaults.has_any_default && !containers.is_empty();
-        let has_amounts = self.spec.is_some_and(has_memory_or_cpu_resources)
-            || containers.iter().any(|container| has_memory_or_cpu_resources(container));
+        let has_amounts = self.spec.is_some_and(has_memory_or_cpu_request_or_limit)
+            || containers.iter().any(|container| has_memory_or_cpu_request_or_limit(container));
         !has_defaults && !has_amounts
     }
 
@@ -244,7 +244,8 @@ impl LimitRangeDefaults {
             ranges.iter().filter_map(|range| range.get("spec")).flat_map(|spec| array_items_under_key(spec, "limits"));
         let mut defaults = Self::default();
         for limit in limits.filter(|limit| find_string_at(limit, "/type") == Some("Container")) {
-            let (memory, cpu) = (find_default_request(limit, "memory"), find_default_request(limit, "cpu"));
+            let (memory, cpu) =
+                (find_default_request_quantity(limit, "memory"), find_default_request_quantity(limit, "cpu"));
             defaults.request = defaults.request.or_else(|| parse_quantity_as_bytes(memory?));
             let given = ["default", "max"].iter().find_map(|kind| json::at(limit, &format!("/{kind}/memory")));
             defaults.limit = defaults.limit.or_else(|| parse_quantity_as_bytes(given?));
@@ -256,7 +257,7 @@ impl LimitRangeDefaults {
 
 /// Returns the request that a LimitRange entry gives to a container that requests none of `resource`; `None` if it
 /// gives none.
-fn find_default_request<'a>(limit_range_entry: &'a Value, resource: &str) -> Option<&'a Value> {
+fn find_default_request_quantity<'a>(limit_range_entry: &'a Value, resource: &str) -> Option<&'a Value> {
     let kinds = ["defaultRequest", "default", "max", "min"];
     kinds.iter().find_map(|kind| json::at(limit_range_entry, &format!("/{kind}/{resource}")))
 }
@@ -272,7 +273,7 @@ fn memory_limit_bytes(container_or_pod: &Value) -> Option<u64> {
 }
 
 /// Returns true if a container or a Pod spec has a request or limit for memory or CPU.
-fn has_memory_or_cpu_resources(container_or_pod: &Value) -> bool {
+fn has_memory_or_cpu_request_or_limit(container_or_pod: &Value) -> bool {
     ["requests/memory", "requests/cpu", "limits/memory", "limits/cpu"].iter().any(|at| {
         let amount = json::at(container_or_pod, &format!("/resources/{at}")).and_then(parse_quantity);
         amount.is_some_and(|amount| amount > Quantity::of_bytes(0))
@@ -287,7 +288,7 @@ fn refers_to_other_namespaces(affinity_term: &Value) -> bool {
 }
 
 /// Returns the name of the cluster's default `PriorityClass`, if the inventory has it.
-fn find_default_priority_class(inventory: &dyn Inventory) -> Option<&str> {
+fn find_default_priority_class_name(inventory: &dyn Inventory) -> Option<&str> {
     let classes = inventory.look(&Lookup::All(&Kind::PRIORITY_CLASS, String::new())).found()?;
     find_string_at(
         classes.iter().find(|class| class.get("globalDefault") == Some(&Value::Bool(true)))?,

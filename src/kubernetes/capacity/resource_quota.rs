@@ -40,7 +40,7 @@ pub(crate) struct QuotaMemoryBound {
 
 impl ResourceQuota {
     /// Reads a `ResourceQuota` object; `None` if it doesn't bound memory.
-    pub(crate) fn from_object(quota: &Value) -> Option<Self> {
+    pub(crate) fn from_object_if_it_limits_memory(quota: &Value) -> Option<Self> {
         let mut bounds = Vec::new();
         for (resource, counted) in MEMORY_RESOURCES {
             let amount = |at: &str| parse_quantity_as_bytes(json::at(quota, at)?.get(resource)?);

@@ -50,7 +50,7 @@ impl QuotaScopes {
 
     /// Returns true if these Pods match all of the quota's scopes. If the Pods name no `PriorityClass` and the
     /// cluster's default is unknown, they count as having no class.
-    pub(crate) fn match_pods_ignoring_unknown_default_priority(&self, pods: &WorkloadPods) -> bool {
+    pub(crate) fn match_pods_assuming_no_default_priority_if_unknown(&self, pods: &WorkloadPods) -> bool {
         self.0.iter().all(|scope| match scope {
             QuotaScope::Terminating => pods.has_active_deadline(),
             QuotaScope::NotTerminating => !pods.has_active_deadline(),
@@ -61,19 +61,21 @@ impl QuotaScopes {
                     PodPriorityClass::Named(class) => Some(class),
                     PodPriorityClass::None | PodPriorityClass::Unspecified => None,
                 };
-                operator.matches_label(class, values)
+                operator.is_satisfied_by_label_value(class, values)
             }
         })
     }
 
     /// Returns true if the quota counts these Pods, or might do so depending on the default `PriorityClass`.
     pub(crate) fn may_match_pods(&self, pods: &WorkloadPods) -> bool {
-        self.match_pods_ignoring_unknown_default_priority(pods) || self.depend_on_unknown_default_priority_class(pods)
+        self.match_pods_assuming_no_default_priority_if_unknown(pods)
+            || self.depend_on_unknown_default_priority_class(pods)
     }
 
     /// Returns true if the quota counts these Pods, whatever the default `PriorityClass` is.
     pub(crate) fn certainly_match_pods(&self, pods: &WorkloadPods) -> bool {
-        self.match_pods_ignoring_unknown_default_priority(pods) && !self.depend_on_unknown_default_priority_class(pods)
+        self.match_pods_assuming_no_default_priority_if_unknown(pods)
+            && !self.depend_on_unknown_default_priority_class(pods)
     }
 
     /// Returns true if the cluster's default `PriorityClass` is unknown and decides if the quota counts these Pods.

@@ -6,7 +6,7 @@ use crate::kubernetes::{json, scalar_to_string, text_at};
 
 /// Returns the number of extra Pods during a rollout: `maxSurge`, with a percentage rounded up. The default is 25% for
 /// a Deployment and 0 for a DaemonSet. A StatefulSet never surges, because it deletes each old Pod first.
-pub(crate) fn count_surge_pods(workload: &Value, replicas: u64) -> u64 {
+pub(crate) fn count_extra_pods_during_rollout(workload: &Value, replicas: u64) -> u64 {
     let strategy = text_at(workload, "/spec/strategy/type");
     let (at, default) = match text_at(workload, "/kind") {
         _ if strategy == "Recreate" || text_at(workload, "/spec/updateStrategy/type") == "OnDelete" => return 0,
@@ -52,7 +52,7 @@ mod tests {
     fn rounds_percentages_up_and_never_surges_a_stateful_set() {
         let surge = |kind: &str, strategy: Value, number: u64| {
             let field = if kind == "Deployment" { "strategy" } else { "updateStrategy" };
-            count_surge_pods(&json!({"kind": kind, "spec": {field: strategy}}), number)
+            count_extra_pods_during_rollout(&json!({"kind": kind, "spec": {field: strategy}}), number)
         };
         let rolling = |surge: Value| json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": surge}});
         assert_eq!([1, 4, 5].map(|number| surge("Deployment", Value::Null, number)), [1, 1, 2]);

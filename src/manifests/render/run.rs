@@ -118,18 +118,27 @@ impl<'a> RenderRun<'a> {
         run.add_built_overlays(built);
         // Releases are rendered first, so that a chart that a release installs is not also rendered with its defaults.
         run.render_or_postpone_jobs(helmfile_jobs);
-        let next = run.render_releases_recursively_from_set(0);
-        let (installing, others): (Vec<LocalChart>, Vec<LocalChart>) =
-            charts.into_iter().partition(LocalChart::may_render_applications_or_helm_releases);
-        let declared_releases = run.handled_releases.clone();
-        run.render_charts_that_define_releases(&installing);
-        let next = run.render_releases_recursively_from_set(next);
-        let next = run.render_failed_charts_per_environment(&installing, declared_releases, next);
-        run.render_charts_that_define_no_releases(&others, &copies, &tool_files);
-        run.render_configured_charts_outside_repository();
-        run.render_releases_recursively_from_set(next);
+        run.render_releases_and_charts(charts, &copies, &tool_files);
         run.renderer.render_deferred_jobs_if_possible_clients(&run.plain);
         run
+    }
+
+    fn render_releases_and_charts(
+        &mut self,
+        charts: Vec<LocalChart>,
+        public_chart_copies: &[LocalChart],
+        tool_files: &[PathBuf],
+    ) {
+        let next = self.render_releases_recursively_from_set(0);
+        let (installing, others): (Vec<LocalChart>, Vec<LocalChart>) =
+            charts.into_iter().partition(LocalChart::may_render_applications_or_helm_releases);
+        let declared_releases = self.handled_releases.clone();
+        self.render_charts_that_define_releases(&installing);
+        let next = self.render_releases_recursively_from_set(next);
+        let next = self.render_failed_charts_per_environment(&installing, declared_releases, next);
+        self.render_charts_that_define_no_releases(&others, public_chart_copies, tool_files);
+        self.render_configured_charts_outside_repository();
+        self.render_releases_recursively_from_set(next);
     }
 
     /// Returns the set of plain manifests, followed by the set of each rendering.

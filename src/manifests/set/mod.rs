@@ -19,7 +19,7 @@ use super::keep::{RedisPodLabels, choose_how_much_of_object_to_keep};
 use super::labels::read_namespace_name_and_labels;
 use super::lists::ObjectsByNamespace;
 use super::name_index::{DuplicateNameIndex, NameIndex};
-use super::read::Manifests;
+use super::read_result::Manifests;
 use super::render::RenderingOrigin;
 use super::unjudged::{UnjudgedObject, find_owning_resources_of_unsupported_operators};
 use super::unseen::UnseenClusterObjects;

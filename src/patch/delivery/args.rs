@@ -11,7 +11,9 @@ use serde_json::{Value, json};
 use super::directive::Directive;
 use crate::kubernetes::{Pointer, array_at};
 use crate::patch::edit::{self, TreeError};
-use crate::redis::{arguments_may_set_directive, directive_to_arguments, is_buffer_limit_with_client_class};
+use crate::redis::{
+    arguments_may_set_directive, format_directive_as_command_line_arguments, is_buffer_limit_with_client_class,
+};
 
 /// Writes the image's default `command` into `args`, if the container has neither `command` nor `args`.
 pub(crate) fn write_image_command_to_args_if_unset(
@@ -37,7 +39,7 @@ pub(crate) fn runs_image_default_command(object: &Value, container: &Pointer) ->
 /// Appends a directive to the container's `args`, and creates the list if it is missing.
 pub(crate) fn append_directive(object: &mut Value, container: &Pointer, directive: Directive) -> Result<(), TreeError> {
     let args = container.key("args");
-    let words = directive_to_arguments(directive.name, directive.value);
+    let words = format_directive_as_command_line_arguments(directive.name, directive.value);
     if !args.find(object).is_some_and(Value::is_array) {
         return edit::set(object, &args, json!(words)).map(drop);
     }
@@ -95,7 +97,10 @@ pub(crate) fn set_directive_value(object: &mut Value, container: &Pointer, direc
     if let Some(words) = words
         && let Some(range) = find_directive_range(words, directive)
     {
-        words.splice(range, directive_to_arguments(directive.name, new_value).into_iter().map(Value::from));
+        words.splice(
+            range,
+            format_directive_as_command_line_arguments(directive.name, new_value).into_iter().map(Value::from),
+        );
     }
 }
 
@@ -104,7 +109,7 @@ fn read_args<'a>(object: &'a Value, container: &Pointer) -> Option<&'a [Value]> 
 }
 
 fn find_directive_range(words: &[Value], directive: Directive) -> Option<Range<usize>> {
-    let directive_words = directive_to_arguments(directive.name, directive.value);
+    let directive_words = format_directive_as_command_line_arguments(directive.name, directive.value);
     let start = words.windows(directive_words.len()).rposition(|window| window == directive_words.as_slice())?;
     Some(start..start + directive_words.len())
 }

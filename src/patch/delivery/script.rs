@@ -63,7 +63,7 @@ impl Script<'_> {
     }
 
     fn find_inline_script<'o>(&self, object: &'o Value) -> Option<InlineScript<'o>> {
-        InlineScript::find_server_script_in_container(self.container.find(object)?)
+        InlineScript::find_sh_c_script_that_starts_server(self.container.find(object)?)
     }
 
     fn replace_owned_option(&self, object: &mut Value, directive: Directive, replacement: &str) {

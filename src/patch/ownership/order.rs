@@ -78,7 +78,7 @@ struct SortedOptions {
 impl SortedOptions {
     fn from_container(container: &Value, marked: &[Directive]) -> Self {
         let (mut command, mut args) = (array_at(container, "/command").to_vec(), array_at(container, "/args").to_vec());
-        let mut names = match InlineScript::find_server_script_in_container(container) {
+        let mut names = match InlineScript::find_sh_c_script_that_starts_server(container) {
             Some(script) => {
                 let words = if script.field == "command" { &mut command } else { &mut args };
                 words

@@ -88,7 +88,7 @@ fn find_maxmemory_delivery(spec: &Value, container: &Value, entry: &Entry) -> Op
             ("overlay", mount_path, format!("{key},{}", overlay_volume_name(text_at(volume, "/name"))))
         }
         Via::Script => {
-            let script = InlineScript::find_server_script_in_container(container)?;
+            let script = InlineScript::find_sh_c_script_that_starts_server(container)?;
             (
                 "script",
                 format!("{}/{}", script.field, script.index),

@@ -15,14 +15,14 @@ use super::schema::{API_VERSION, EXCEPTION, GROUP, KEY_NOUN_KEYWORD, POLICY, Raw
 const ENUM_DESCRIPTIONS: &str = "x-plimsoll-words";
 
 /// The JSON Schema of a `RedisPolicy`'s `spec`.
-pub(crate) static POLICY_SPEC: LazyLock<Value> = LazyLock::new(generate_schema::<RawSpec>);
+pub(crate) static POLICY_SPEC: LazyLock<Value> = LazyLock::new(generate_simplified_json_schema::<RawSpec>);
 /// The JSON Schema of a `RedisPolicyException`'s `spec`.
-pub(crate) static EXCEPTION_SPEC: LazyLock<Value> = LazyLock::new(generate_schema::<RawException>);
+pub(crate) static EXCEPTION_SPEC: LazyLock<Value> = LazyLock::new(generate_simplified_json_schema::<RawException>);
 
 /// Returns the CRDs of `RedisPolicy` and `RedisPolicyException`, each with the name of its file.
 #[must_use]
 pub fn custom_resource_definitions() -> [(&'static str, Value); 2] {
-    let policy = KindDefinition {
+    let policy = CustomResourceKindDefinition {
         name: POLICY,
         plural: "redispolicies",
         short: "rp",
@@ -42,7 +42,7 @@ pub fn custom_resource_definitions() -> [(&'static str, Value); 2] {
             build_printer_column("Age", "date", ".metadata.creationTimestamp", 0),
         ]),
     };
-    let exception = KindDefinition {
+    let exception = CustomResourceKindDefinition {
         name: EXCEPTION,
         plural: "redispolicyexceptions",
         short: "rpx",
@@ -61,7 +61,7 @@ pub fn custom_resource_definitions() -> [(&'static str, Value); 2] {
     [("redispolicies.yaml", policy.build_crd()), ("redispolicyexceptions.yaml", exception.build_crd())]
 }
 
-struct KindDefinition<'a> {
+struct CustomResourceKindDefinition<'a> {
     name: &'a str,
     plural: &'a str,
     short: &'a str,
@@ -72,7 +72,7 @@ struct KindDefinition<'a> {
     columns: Value,
 }
 
-impl KindDefinition<'_> {
+impl CustomResourceKindDefinition<'_> {
     fn build_crd(&self) -> Value {
         let singular = self.name.to_ascii_lowercase();
         let version = API_VERSION.rsplit('/').next().unwrap_or_default();
@@ -100,7 +100,7 @@ impl KindDefinition<'_> {
                     "schema": {"openAPIV3Schema": {
                         "type": "object",
                         "required": ["spec"],
-                        "properties": {"spec": to_structural_schema(self.spec), "status": build_status_schema(&self.status)},
+                        "properties": {"spec": to_structural_schema(self.spec), "status": build_status_schema_with_conditions(&self.status)},
                     }},
                 }],
             },
@@ -126,7 +126,7 @@ fn build_condition_printer_column(condition_type: &str) -> Value {
     )
 }
 
-fn build_status_schema(extra_status_properties: &Value) -> Value {
+fn build_status_schema_with_conditions(extra_status_properties: &Value) -> Value {
     let text = |description: &str| json!({"type": "string", "description": description});
     let condition = json!({
         "type": "object",
@@ -160,36 +160,38 @@ fn build_status_schema(extra_status_properties: &Value) -> Value {
 }
 
 /// Generates the simplified JSON Schema of a type, with all subschemas inlined.
-pub(crate) fn generate_schema<T: JsonSchema>() -> Value {
+pub(crate) fn generate_simplified_json_schema<T: JsonSchema>() -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.inline_subschemas = true;
         settings.meta_schema = None;
     });
     let mut schema = SchemaGenerator::new(settings).into_root_schema_for::<T>().to_value();
-    simplify_schema(&mut schema);
+    strip_titles_and_nulls_and_merge_enums_recursively(&mut schema);
     schema
 }
 
 /// Recursively removes null types, titles and other noise from a schema, and merges each enum into one `enum` list.
-fn simplify_schema(schema: &mut Value) {
+fn strip_titles_and_nulls_and_merge_enums_recursively(schema: &mut Value) {
     match schema {
-        Value::Array(items) => items.iter_mut().for_each(simplify_schema),
+        Value::Array(items) => items.iter_mut().for_each(strip_titles_and_nulls_and_merge_enums_recursively),
         Value::Object(fields) => {
             for (key, value) in fields.iter_mut() {
                 match (key.as_str(), value) {
                     // The keys of `properties` are field names and not schema keywords, so only the values are
                     // simplified.
-                    ("properties", Value::Object(properties)) => properties.values_mut().for_each(simplify_schema),
-                    (_, value) => simplify_schema(value),
+                    ("properties", Value::Object(properties)) => {
+                        properties.values_mut().for_each(strip_titles_and_nulls_and_merge_enums_recursively);
+                    }
+                    (_, value) => strip_titles_and_nulls_and_merge_enums_recursively(value),
                 }
             }
-            drop_noise_and_merge_enums_in_schema_node(fields);
+            strip_titles_and_nulls_and_merge_enums_in_node(fields);
         }
         _ => {}
     }
 }
 
-fn drop_noise_and_merge_enums_in_schema_node(schema_keywords: &mut Map<String, Value>) {
+fn strip_titles_and_nulls_and_merge_enums_in_node(schema_keywords: &mut Map<String, Value>) {
     let null = json!("null");
     let maximum = match schema_keywords.get("format").and_then(Value::as_str) {
         Some("uint8") => Some(u64::from(u8::MAX)),

@@ -9,12 +9,12 @@ use super::schema::{EXCEPTION, RawException, RawWorkload};
 use crate::kubernetes::{
     Kind, ObjectRef, is_api_version_of_custom_resource, is_dns_label, is_dns_subdomain, is_valid_custom_rule_name,
 };
-use crate::policy::exception::{Exception, parse_expiry};
+use crate::policy::exception::{Exception, parse_expiry_as_date_or_utc_time};
 use crate::rules;
 use crate::yaml::{Diagnostic, Path, format_did_you_mean_or_choices};
 
 /// Parses a `RedisPolicyException` object, or returns all of its errors.
-pub(crate) fn parse_exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
+pub(crate) fn validate_and_parse_exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
     let mut errors = Vec::new();
     validate_kind_and_metadata(object, EXCEPTION, &mut errors)?;
     let raw: Option<RawException> = validate_and_parse_spec(object, &EXCEPTION_SPEC, &mut errors);
@@ -23,11 +23,11 @@ pub(crate) fn parse_exception(object: &Value) -> Result<Exception, Vec<Diagnosti
     let Some(raw) = raw else { return Err(errors) };
     validate_workload_reference(&raw.workload, &spec.key("workload"), &mut errors);
     for (index, id) in raw.rules.iter().enumerate() {
-        if let Some(message) = explain_invalid_rule_id(id) {
+        if let Some(message) = error_message_if_rule_id_cannot_be_waived(id) {
             errors.push(Diagnostic::new(spec.key("rules").index(index), message));
         }
     }
-    let expires = parse_expiry(&raw.expires);
+    let expires = parse_expiry_as_date_or_utc_time(&raw.expires);
     if expires.is_none() {
         let example = if raw.expires.contains(':') { "2027-03-01T14:00:00Z" } else { "2027-03-01" };
         let message = format!("`{}` is not a date; write it as {example}", raw.expires);
@@ -116,9 +116,9 @@ fn validate_workload_reference(workload: &RawWorkload, field_path: &Path, errors
 }
 
 /// Returns an error message if an exception's `rule_id` names no rule that can be waived; `None` if the id is valid.
-fn explain_invalid_rule_id(rule_id: &str) -> Option<String> {
+fn error_message_if_rule_id_cannot_be_waived(rule_id: &str) -> Option<String> {
     let Some(custom) = rule_id.strip_prefix("custom/") else {
-        return rules::entry(rule_id).is_none().then(|| format_unknown_rule_error(rule_id));
+        return rules::entry(rule_id).is_none().then(|| format_error_for_unknown_or_report_only_rule(rule_id));
     };
     let is_whole = custom
         .split_once('/')
@@ -126,7 +126,7 @@ fn explain_invalid_rule_id(rule_id: &str) -> Option<String> {
     (!is_whole).then(|| format!("`{rule_id}` names no custom rule; write custom/POLICY/NAME with both names whole"))
 }
 
-fn format_unknown_rule_error(rule_id: &str) -> String {
+fn format_error_for_unknown_or_report_only_rule(rule_id: &str) -> String {
     if rules::notice(rule_id).is_some() {
         return format!("`{rule_id}` is reported and never denied, so no exception applies to it");
     }

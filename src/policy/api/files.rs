@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::exception::{find_duplicate_exception_error, parse_exception};
-use super::load::{find_name_or_priority_conflict, parse_policy};
-use super::object::find_wrong_kind_error;
+use super::exception::{find_duplicate_exception_error, validate_and_parse_exception};
+use super::load::{find_name_or_priority_conflict, validate_and_parse_policy};
+use super::object::error_unless_kind_is_policy_or_exception;
 use super::schema::{EXCEPTION, POLICY};
 use crate::kubernetes::ObjectRef;
 use crate::policy::defaults::InstallationDefaults;
@@ -26,7 +26,7 @@ pub(crate) struct LoadedPolicyFiles {
 }
 
 /// Reads all policies and exceptions from files, each given as its name (for messages) and its text.
-pub(crate) fn load_policy_files(
+pub(crate) fn parse_policies_and_exceptions_from_file_texts(
     defaults: &InstallationDefaults,
     file_names_and_texts: &[(String, String)],
 ) -> Result<LoadedPolicyFiles, Diagnostics> {
@@ -74,12 +74,12 @@ impl LoadedPolicyFiles {
         defaults: &InstallationDefaults,
         object: &Value,
     ) -> Vec<Diagnostic> {
-        if let Some(error) = find_wrong_kind_error(object) {
+        if let Some(error) = error_unless_kind_is_policy_or_exception(object) {
             return vec![error];
         }
-        let mut errors = report_unknown_top_level_fields(object);
+        let mut errors = list_errors_for_unknown_top_level_fields(object);
         if ObjectRef::of(object).kind == EXCEPTION {
-            match parse_exception(object) {
+            match validate_and_parse_exception(object) {
                 Ok(exception) => match find_duplicate_exception_error(self.exceptions.iter(), &exception) {
                     Some(error) => errors.push(error),
                     None => self.exceptions.push(exception),
@@ -88,7 +88,7 @@ impl LoadedPolicyFiles {
             }
             return errors;
         }
-        match parse_policy(&defaults.fill_inherited_fields(object)) {
+        match validate_and_parse_policy(&defaults.fill_unset_policy_fields_from_defaults(object)) {
             Ok(policy) => match find_name_or_priority_conflict(self.policies.iter(), &policy) {
                 Some(error) => errors.push(error),
                 None => self.policies.push(policy),
@@ -99,7 +99,7 @@ impl LoadedPolicyFiles {
     }
 }
 
-fn report_unknown_top_level_fields(object: &Value) -> Vec<Diagnostic> {
+fn list_errors_for_unknown_top_level_fields(object: &Value) -> Vec<Diagnostic> {
     const KNOWN: [&str; 5] = ["apiVersion", "kind", "metadata", "spec", "status"];
     let mut errors = Vec::new();
     for (key, _) in object.as_object().into_iter().flatten() {

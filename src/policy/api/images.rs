@@ -49,18 +49,19 @@ impl ImageAlias {
     }
 
     /// Returns this image alias if its pattern and its public image are valid, and otherwise the first error's message.
-    pub(crate) fn into_validated(self) -> Result<Self, String> {
-        let pattern_error =
-            self.find_pattern_error().map(|error| format!("`{}`: {error}", self.pattern.escape_debug()));
-        pattern_error.or_else(|| self.find_public_image_error()).map_or(Ok(self), Err)
+    pub(crate) fn into_validated_or_error_message(self) -> Result<Self, String> {
+        let pattern_error = self
+            .error_message_if_pattern_is_invalid()
+            .map(|error| format!("`{}`: {error}", self.pattern.escape_debug()));
+        pattern_error.or_else(|| self.error_message_if_public_image_is_unknown()).map_or(Ok(self), Err)
     }
 
     /// Formats the alias as an `--image-like` option for a command line.
-    pub(crate) fn format_as_cli_option(&self) -> String {
+    pub(crate) fn format_as_image_like_cli_option(&self) -> String {
         format!("--image-like {}", quote_for_shell(&self.to_string()))
     }
 
-    fn find_pattern_error(&self) -> Option<String> {
+    fn error_message_if_pattern_is_invalid(&self) -> Option<String> {
         if let Some(letter) = self.pattern.chars().find(|letter| *letter != '*' && !is_image_reference_char(*letter)) {
             let letter = letter.escape_debug();
             return Some(format!("`{letter}` is in no image's name; the only wildcard is `*`"));
@@ -75,7 +76,7 @@ impl ImageAlias {
         is_known.then(|| format!("Plimsoll knows `{}` and always reads it as itself; leave it out", self.pattern))
     }
 
-    fn find_public_image_error(&self) -> Option<String> {
+    fn error_message_if_public_image_is_unknown(&self) -> Option<String> {
         const EXAMPLES: &str = "redis, valkey/valkey, bitnami/redis, bitnami/valkey, bitnami/redis-cluster, \
             redis/redis-stack-server, eqalpha/keydb, goharbor/redis-photon or quay.io/sclorg/redis-7-c9s";
         if self.like.chars().all(is_image_reference_char) && is_known_server_or_sentinel_image(&self.like) {
@@ -93,7 +94,7 @@ impl FromStr for ImageAlias {
     fn from_str(text: &str) -> Result<Self, String> {
         let (pattern, like) =
             text.split_once('=').ok_or("write IMAGE=PUBLIC, as in registry.example.com/redis=redis")?;
-        Self { pattern: pattern.to_owned(), like: like.to_owned() }.into_validated()
+        Self { pattern: pattern.to_owned(), like: like.to_owned() }.into_validated_or_error_message()
     }
 }
 
@@ -108,9 +109,10 @@ pub(super) fn validate_image_aliases(images: &[ImageAlias], field_path: &Path, d
     for (index, alias) in images.iter().enumerate() {
         let is_repeated = images.iter().take(index).any(|earlier| earlier.pattern == alias.pattern);
         let repeated = is_repeated.then(|| "is in an earlier entry too, and the first match counts".to_owned());
-        for (field, message) in
-            [("match", alias.find_pattern_error().or(repeated)), ("like", alias.find_public_image_error())]
-        {
+        for (field, message) in [
+            ("match", alias.error_message_if_pattern_is_invalid().or(repeated)),
+            ("like", alias.error_message_if_public_image_is_unknown()),
+        ] {
             diagnostics.extend(message.map(|message| Diagnostic::new(field_path.index(index).key(field), message)));
         }
     }
@@ -186,10 +188,10 @@ mod tests {
 
     #[test]
     fn every_example_of_the_error_is_accepted() {
-        let error = alias("a", "nginx").find_public_image_error().unwrap();
+        let error = alias("a", "nginx").error_message_if_public_image_is_unknown().unwrap();
         let examples = error.split_once("such as ").unwrap().1.replace(" or ", ", ");
         for like in examples.split(", ") {
-            assert_eq!(alias("a", like).find_public_image_error(), None);
+            assert_eq!(alias("a", like).error_message_if_public_image_is_unknown(), None);
         }
     }
 }

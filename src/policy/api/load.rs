@@ -20,14 +20,17 @@ use crate::rules::{self, Derivation, RuleInfo, Ruleset, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_did_you_mean_or_choices};
 
 /// Loads a shipped profile, such as `baseline`, and caps the actions of the rules that are newer than `ruleset`.
-pub(crate) fn load_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Diagnostics> {
-    let mut policy = load_profile_without_limiting_newer_rules(name)?;
-    policy.cap_actions_of_rules_newer_than(ruleset, &[]);
+pub(crate) fn load_profile_capping_rules_newer_than_ruleset(
+    name: &str,
+    ruleset: Option<Ruleset>,
+) -> Result<Policy, Diagnostics> {
+    let mut policy = load_profile_without_capping_newer_rules(name)?;
+    policy.apply_ruleset_defaults_and_cap_newer_rules(ruleset, &[]);
     Ok(policy)
 }
 
 /// Loads a shipped profile without capping the actions of rules that are newer than a ruleset.
-fn load_profile_without_limiting_newer_rules(name: &str) -> Result<Policy, Diagnostics> {
+fn load_profile_without_capping_newer_rules(name: &str) -> Result<Policy, Diagnostics> {
     let text = PROFILES.iter().find(|(profile, _)| *profile == name).map(|(_, text)| *text);
     let Some(text) = text else {
         let message = format!("`{name}` does not exist; write one of {}", ALL_PROFILE_NAMES.join(", "));
@@ -39,7 +42,11 @@ fn load_profile_without_limiting_newer_rules(name: &str) -> Result<Policy, Diagn
         return Err(Diagnostic::of_file(&file, "holds no policy").into());
     };
     let mut diagnostics = Vec::new();
-    let policy = build_policy(&document.value, Some(Policy::new_without_rules(name)), &mut diagnostics);
+    let policy = build_policy_from_spec_on_top_of_profile(
+        &document.value,
+        Some(Policy::new_without_rules(name)),
+        &mut diagnostics,
+    );
     policy.ok_or_else(|| Diagnostics(document.add_spans_and_sort_diagnostics(diagnostics)))
 }
 
@@ -63,16 +70,20 @@ pub(crate) fn find_name_or_priority_conflict<'a>(
 }
 
 /// Parses a `RedisPolicy` object, or returns all of its errors.
-pub(crate) fn parse_policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
+pub(crate) fn validate_and_parse_policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
     let mut diagnostics = Vec::new();
     validate_kind_and_metadata(object, POLICY, &mut diagnostics)?;
-    let policy = build_policy(object, None, &mut diagnostics);
+    let policy = build_policy_from_spec_on_top_of_profile(object, None, &mut diagnostics);
     if diagnostics.is_empty() { policy.ok_or(diagnostics) } else { Err(diagnostics) }
 }
 
 /// Builds a policy by applying the spec of `object` on top of `base`, or on top of the profile that the spec extends.
 /// Errors go to `diagnostics`; `None` if they prevent building it.
-fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>) -> Option<Policy> {
+fn build_policy_from_spec_on_top_of_profile(
+    object: &Value,
+    base: Option<Policy>,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Option<Policy> {
     let is_profile = base.is_some();
     // Shipped profiles skip schema validation, because building the schema takes longer than most runs of the CLI. A
     // test validates the profiles instead.
@@ -83,7 +94,7 @@ fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diag
     let base = match (base, spec.extends) {
         (Some(base), None) => base,
         (_, extends) => {
-            match load_profile_without_limiting_newer_rules(extends.unwrap_or(ProfileName::Baseline).name()) {
+            match load_profile_without_capping_newer_rules(extends.unwrap_or(ProfileName::Baseline).name()) {
                 Ok(profile) => profile,
                 Err(error) => {
                     diagnostics.push(Diagnostic::new(at.key("extends"), error.to_string()));
@@ -97,7 +108,7 @@ fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diag
     let derivation = merge_maxmemory_derivation(&spec.maxmemory, base.derivation, writes);
     let mut policy = Policy {
         name: ObjectRef::of(object).name,
-        checksum: if is_profile { String::new() } else { hash_policy_spec(object) },
+        checksum: if is_profile { String::new() } else { hash_policy_spec_to_short_hex(object) },
         priority: spec.priority,
         matches: spec.matches,
         mode: spec.mode.unwrap_or(base.mode),
@@ -120,7 +131,7 @@ fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diag
         exempt_users: spec.exempt_users,
     };
     if matches!(spec.maxmemory.derive, Some(Derive::Resilient | Derive::Headroom)) {
-        for setting in policy.rules.values_mut().filter(|setting| setting.fix_limits_output_buffer()) {
+        for setting in policy.rules.values_mut().filter(|setting| setting.has_fix_that_limits_client_output_buffer()) {
             setting.response = FindingActions { action: Action::Mutate, otherwise: Action::Warn };
         }
     }
@@ -129,7 +140,7 @@ fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diag
         custom_rules::compile_custom_rules(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
     match spec.ruleset.as_deref().map(str::parse).transpose() {
         Ok(_) if is_profile => {}
-        Ok(ruleset) => policy.cap_actions_of_rules_newer_than(ruleset, &listed_rule_ids),
+        Ok(ruleset) => policy.apply_ruleset_defaults_and_cap_newer_rules(ruleset, &listed_rule_ids),
         Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
     }
     Some(policy)
@@ -150,7 +161,7 @@ fn apply_rule_settings(
     }
 }
 
-fn hash_policy_spec(object: &Value) -> String {
+fn hash_policy_spec_to_short_hex(object: &Value) -> String {
     let mut spec = object["spec"].clone();
     spec.sort_all_objects();
     format!("{:.16x}", Sha256::digest(spec.to_string()))
@@ -167,10 +178,10 @@ fn validate_policy_spec(spec: &RawSpec, spec_path: &Path, diagnostics: &mut Vec<
     );
     validate_image_aliases(&spec.images, &spec_path.key("images"), diagnostics);
     validate_exempt_users(&spec.exempt_users, &spec_path.key("exemptUsers"), diagnostics);
-    diagnostics.extend(reject_write_to_pods_with_config_map_delivery(spec.write_to, spec.delivery));
+    diagnostics.extend(error_if_write_to_pods_has_config_map_delivery(spec.write_to, spec.delivery));
 }
 
-fn reject_write_to_pods_with_config_map_delivery(
+fn error_if_write_to_pods_has_config_map_delivery(
     write_to: Option<FixDestination>,
     delivery: Option<DeliveryMode>,
 ) -> Option<Diagnostic> {
@@ -246,20 +257,26 @@ fn apply_rule_setting_and_return_errors(
     let response =
         pair_action_with_action_for_unfixed_findings(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
     let action_path = if rule.is_bare_action { field_path.clone() } else { field_path.key("action") };
-    diagnostics.extend(
-        rule.action.and_then(|written| reject_mutate_without_safe_fix(rule_definition.info, written, &action_path)),
-    );
-    diagnostics.extend(
-        rule.otherwise.and_then(|_| reject_otherwise_without_mutate(response.action, &field_path.key("otherwise"))),
-    );
+    diagnostics.extend(rule.action.and_then(|written| {
+        error_if_mutate_is_set_for_rule_without_safe_fix(rule_definition.info, written, &action_path)
+    }));
+    diagnostics.extend(rule.otherwise.and_then(|_| {
+        error_for_otherwise_field_unless_action_is_mutate(response.action, &field_path.key("otherwise"))
+    }));
     let kept = profile.filter(|_| rule.action.is_none()).map(|setting| setting.severities.clone());
     let mut severities = kept.unwrap_or_default();
     severities.extend(rule.severities.into_iter().map(|(severity, raw)| {
         let field_path = field_path.key("severities").key(severity.name());
         let action_path = if raw.is_bare_action { field_path.clone() } else { field_path.key("action") };
-        diagnostics.extend(reject_mutate_without_safe_fix(rule_definition.info, raw.action, &action_path));
+        diagnostics.extend(error_if_mutate_is_set_for_rule_without_safe_fix(
+            rule_definition.info,
+            raw.action,
+            &action_path,
+        ));
         diagnostics.extend(
-            raw.otherwise.and_then(|_| reject_otherwise_without_mutate(raw.action, &field_path.key("otherwise"))),
+            raw.otherwise.and_then(|_| {
+                error_for_otherwise_field_unless_action_is_mutate(raw.action, &field_path.key("otherwise"))
+            }),
         );
         (severity, pair_action_with_action_for_unfixed_findings(raw.action, raw.otherwise, Action::Warn))
     }));
@@ -290,13 +307,17 @@ fn pair_action_with_action_for_unfixed_findings(
 }
 
 /// Returns an error if the action is `mutate` and the rule never has a safe fix.
-fn reject_mutate_without_safe_fix(info: &RuleInfo, action: Action, field_path: &Path) -> Option<Diagnostic> {
+fn error_if_mutate_is_set_for_rule_without_safe_fix(
+    info: &RuleInfo,
+    action: Action,
+    field_path: &Path,
+) -> Option<Diagnostic> {
     let message = format!("{} has no safe fix, so nothing can be mutated; write deny, warn, audit or off", info.id);
     (action == Action::Mutate && !info.fix.is_ever_safe()).then(|| Diagnostic::new(field_path.clone(), message))
 }
 
 /// Returns an error for an `otherwise` that has no effect, because the written or inherited action is not `mutate`.
-fn reject_otherwise_without_mutate(action: Action, field_path: &Path) -> Option<Diagnostic> {
+fn error_for_otherwise_field_unless_action_is_mutate(action: Action, field_path: &Path) -> Option<Diagnostic> {
     let message = format!(
         "is for what `mutate` can't fix, and the action here is {}; leave it out, or write action: mutate",
         action.name()

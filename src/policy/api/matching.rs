@@ -29,7 +29,10 @@ pub struct Target {
 impl Target {
     /// Returns the labels of the target's namespace. A namespace that `labels_by_namespace` lacks gets only the label
     /// `kubernetes.io/metadata.name`.
-    pub(crate) fn namespace_labels<'a>(&self, labels_by_namespace: &'a BTreeMap<String, Labels>) -> Cow<'a, Labels> {
+    pub(crate) fn namespace_labels_or_only_name_label<'a>(
+        &self,
+        labels_by_namespace: &'a BTreeMap<String, Labels>,
+    ) -> Cow<'a, Labels> {
         match labels_by_namespace.get(&self.namespace) {
             Some(labels) => Cow::Borrowed(labels),
             None => Cow::Owned(Labels::from([(NAMESPACE_NAME.to_owned(), self.namespace.clone())])),
@@ -171,7 +174,7 @@ impl PolicyLabelSelector {
             && self.match_expressions.iter().all(|requirement| {
                 requirement
                     .operator
-                    .matches_label(labels.get(&requirement.key).map(String::as_str), &requirement.values)
+                    .is_satisfied_by_label_value(labels.get(&requirement.key).map(String::as_str), &requirement.values)
             })
     }
 
@@ -181,8 +184,9 @@ impl PolicyLabelSelector {
         self.match_labels.iter().any(|(key, value)| {
             let mut conditions = other_selector.match_expressions.iter().filter(|requirement| requirement.key == *key);
             other_selector.match_labels.get(key).is_some_and(|wanted| wanted != value)
-                || conditions
-                    .any(|requirement| !requirement.operator.matches_label(Some(value.as_str()), &requirement.values))
+                || conditions.any(|requirement| {
+                    !requirement.operator.is_satisfied_by_label_value(Some(value.as_str()), &requirement.values)
+                })
         })
     }
 
@@ -262,7 +266,7 @@ impl RawMatch {
     }
 
     /// Returns true if `namespaceSelector` needs the labels of a namespace, and not only its name.
-    pub(crate) fn depends_on_namespace_labels(&self) -> bool {
+    pub(crate) fn depends_on_namespace_labels_other_than_name(&self) -> bool {
         self.namespace_selector.label_keys().any(|key| key != NAMESPACE_NAME)
     }
 
@@ -328,7 +332,11 @@ mod tests {
         let written = written.into();
         let raw: RawMatch = serde_json::from_value(written.clone()).unwrap();
         let namespaces = BTreeMap::from([("shop".to_owned(), labels(&[("team", "payments"), ("env", "prod")]))]);
-        assert_eq!(raw.matches_target(&target(), &target().namespace_labels(&namespaces)), expected, "{written}");
+        assert_eq!(
+            raw.matches_target(&target(), &target().namespace_labels_or_only_name_label(&namespaces)),
+            expected,
+            "{written}"
+        );
     }
 
     #[test]
@@ -372,10 +380,10 @@ mod tests {
     fn matches_an_unknown_namespace_only_by_its_name_label() {
         let raw: RawMatch =
             serde_json::from_value(json!({"namespaceSelector": {"matchLabels": {NAMESPACE_NAME: "shop"}}})).unwrap();
-        assert!(raw.matches_target(&target(), &target().namespace_labels(&BTreeMap::new())));
+        assert!(raw.matches_target(&target(), &target().namespace_labels_or_only_name_label(&BTreeMap::new())));
         let raw: RawMatch =
             serde_json::from_value(json!({"namespaceSelector": {"matchLabels": {"team": "x"}}})).unwrap();
-        assert!(!raw.matches_target(&target(), &target().namespace_labels(&BTreeMap::new())));
+        assert!(!raw.matches_target(&target(), &target().namespace_labels_or_only_name_label(&BTreeMap::new())));
     }
 
     #[test]
@@ -385,7 +393,10 @@ mod tests {
             [(json!({}), true), (json!({"namespaces": ["shop"]}), true), (json!({"flavours": ["plain"]}), false)]
         {
             let raw: RawMatch = serde_json::from_value(written).unwrap();
-            assert_eq!(raw.matches_target(&unknown, &unknown.namespace_labels(&BTreeMap::new())), expected);
+            assert_eq!(
+                raw.matches_target(&unknown, &unknown.namespace_labels_or_only_name_label(&BTreeMap::new())),
+                expected
+            );
         }
     }
 

@@ -20,7 +20,7 @@ pub(crate) fn validate_kind_and_metadata(
     expected_kind: &str,
     errors: &mut Vec<Diagnostic>,
 ) -> Result<(), Vec<Diagnostic>> {
-    if let Some(error) = find_wrong_kind_error(object) {
+    if let Some(error) = error_unless_kind_is_policy_or_exception(object) {
         return Err(vec![error]);
     }
     let metadata = Path::root("metadata");
@@ -53,7 +53,7 @@ pub(crate) fn validate_kind_and_metadata(
 }
 
 /// Returns an error unless the object's `apiVersion` and `kind` are those of a policy or an exception.
-pub(crate) fn find_wrong_kind_error(object: &Value) -> Option<Diagnostic> {
+pub(crate) fn error_unless_kind_is_policy_or_exception(object: &Value) -> Option<Diagnostic> {
     const POLICY_KINDS: [&str; 2] = [POLICY, EXCEPTION];
     let root = Path::default();
     let expected = format!("a {POLICY} or a {EXCEPTION} of {API_VERSION}");
@@ -96,12 +96,12 @@ pub(crate) fn validate_and_parse_spec<T: DeserializeOwned>(
     let mut spec = object.get("spec").cloned().filter(|spec| !spec.is_null())?;
     remove_null_fields(&mut spec);
     replace_false_actions_with_off(&mut spec);
-    validate_and_deserialize(&spec, schema, &Path::root("spec"), errors)
+    validate_and_deserialize_valid_fields(&spec, schema, &Path::root("spec"), errors)
 }
 
 /// Validates a value against `schema`, adds the errors to `errors`, and deserializes the valid fields. `None` if they
 /// don't form a `T`.
-pub(crate) fn validate_and_deserialize<T: DeserializeOwned>(
+pub(crate) fn validate_and_deserialize_valid_fields<T: DeserializeOwned>(
     value: &Value,
     schema: &Value,
     field_path: &Path,

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
 use super::crd;
-use super::object::{remove_null_fields, validate_and_deserialize};
+use super::object::{remove_null_fields, validate_and_deserialize_valid_fields};
 use crate::yaml::{Diagnostic, Diagnostics, ObjectWithSource, Path, parse_objects};
 
 /// A value read from a YAML file, with the parsed document that gives diagnostics their lines and columns.
@@ -36,7 +36,12 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
         let mut value = document.value.clone();
         remove_null_fields(&mut value);
         let mut errors = document.tag_diagnostics.clone();
-        match validate_and_deserialize(&value, &crd::generate_schema::<T>(), &Path::default(), &mut errors) {
+        match validate_and_deserialize_valid_fields(
+            &value,
+            &crd::generate_simplified_json_schema::<T>(),
+            &Path::default(),
+            &mut errors,
+        ) {
             Some(value) if errors.is_empty() => Ok(Self { value, document }),
             _ => Err(Diagnostics(document.add_spans_and_sort_diagnostics(errors))),
         }

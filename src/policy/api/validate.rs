@@ -10,21 +10,23 @@ use crate::yaml::{Diagnostic, Path, Segment, find_similar_name, format_did_you_m
 /// Appends to `errors` every violation of `schema` in `value`. `path` is the position of `value` in its document.
 pub(crate) fn validate_against_schema(schema: &Value, value: &Value, path: &Path, errors: &mut Vec<Diagnostic>) {
     let mut report = |message: String| errors.push(Diagnostic::new(path.clone(), message));
-    if let Some(message) = find_enum_error(schema, value) {
+    if let Some(message) = error_message_if_value_is_not_in_schema_enum(schema, value) {
         return report(message);
     }
     if let Some(branch) = find_one_of_branch_for_non_string_value(schema, value) {
         return validate_against_schema(branch, value, path, errors);
     }
-    if let Some(expected) = schema.get("type").and_then(Value::as_str).filter(|expected| !is_of_type(value, expected)) {
+    if let Some(expected) =
+        schema.get("type").and_then(Value::as_str).filter(|expected| !is_of_json_schema_type(value, expected))
+    {
         return report(format!(
             "must be {}, found {}{}",
-            describe_schema_type(expected),
+            describe_schema_type_for_error(expected),
             describe_value_for_error(value),
-            format_type_mismatch_hint(expected, value)
+            format_correction_hint_for_wrong_type_or_empty(expected, value)
         ));
     }
-    if let Some(message) = find_out_of_range_or_empty_error(schema, value) {
+    if let Some(message) = error_message_if_out_of_range_or_empty(schema, value) {
         return report(message);
     }
     match value {
@@ -50,7 +52,10 @@ fn validate_object_fields(schema: &Value, fields: &Map<String, Value>, path: &Pa
                 let noun = schema.get(KEY_NOUN_KEYWORD).and_then(Value::as_str).unwrap_or("field");
                 errors.push(Diagnostic::new(
                     path,
-                    format!("there is no {noun} `{key}`{}", format_unknown_name_hint(key, &names, noun)),
+                    format!(
+                        "there is no {noun} `{key}`{}",
+                        format_suggestion_suffix_for_unknown_name(key, &names, noun)
+                    ),
                 ));
             }
             Some(schema) => validate_against_schema(schema, value, &path, errors),
@@ -62,7 +67,7 @@ fn validate_object_fields(schema: &Value, fields: &Map<String, Value>, path: &Pa
     }
 }
 
-fn format_unknown_name_hint(unknown_name: &str, valid_names: &[&str], noun_for_name: &str) -> String {
+fn format_suggestion_suffix_for_unknown_name(unknown_name: &str, valid_names: &[&str], noun_for_name: &str) -> String {
     let listing_hint = if noun_for_name == "rule" { " (`plimsoll rules` lists them)" } else { "" };
     match (valid_names, format_did_you_mean_or_choices(unknown_name, valid_names)) {
         ([], _) => format!("; it takes no {noun_for_name}s"),
@@ -71,15 +76,15 @@ fn format_unknown_name_hint(unknown_name: &str, valid_names: &[&str], noun_for_n
 }
 
 /// Returns an error message if `schema` is an enum and `value` is none of its values.
-fn find_enum_error(schema: &Value, value: &Value) -> Option<String> {
+fn error_message_if_value_is_not_in_schema_enum(schema: &Value, value: &Value) -> Option<String> {
     let allowed: Vec<&str> = match list_one_of_or_any_of_branches(schema) {
         None => read_string_array(schema, "enum").collect(),
         Some(branches) => {
             let allowed: Vec<&str> = branches.iter().flat_map(list_enum_values).collect();
-            return find_error_if_value_is_not_allowed(&allowed, has_schema_branch_of_type_object(branches), value);
+            return error_message_if_value_is_not_allowed(&allowed, has_schema_branch_of_type_object(branches), value);
         }
     };
-    find_error_if_value_is_not_allowed(&allowed, false, value)
+    error_message_if_value_is_not_allowed(&allowed, false, value)
 }
 
 /// Lists the `const` and `enum` strings that a branch of a `oneOf` or `anyOf` allows.
@@ -88,7 +93,11 @@ fn list_enum_values(branch: &Value) -> impl Iterator<Item = &str> {
     constant.into_iter().chain(read_string_array(branch, "enum"))
 }
 
-fn find_error_if_value_is_not_allowed(allowed_strings: &[&str], allows_mapping: bool, value: &Value) -> Option<String> {
+fn error_message_if_value_is_not_allowed(
+    allowed_strings: &[&str],
+    allows_mapping: bool,
+    value: &Value,
+) -> Option<String> {
     let or_mapping = if allows_mapping { " or a mapping" } else { "" };
     match value {
         _ if allowed_strings.is_empty() => None,
@@ -129,7 +138,7 @@ fn find_one_of_branch_for_non_string_value<'a>(schema: &'a Value, value: &Value)
 }
 
 fn branch_accepts_value_type(branch: &Value, value: &Value) -> bool {
-    branch.get("type").and_then(Value::as_str).is_none_or(|expected| is_of_type(value, expected))
+    branch.get("type").and_then(Value::as_str).is_none_or(|expected| is_of_json_schema_type(value, expected))
 }
 
 fn list_one_of_or_any_of_branches(schema: &Value) -> Option<&Vec<Value>> {
@@ -137,7 +146,7 @@ fn list_one_of_or_any_of_branches(schema: &Value) -> Option<&Vec<Value>> {
 }
 
 /// Returns a hint to append to a type error, such as to add quotes; empty if there is no likely correction.
-fn format_type_mismatch_hint(expected_type: &str, value: &Value) -> String {
+fn format_correction_hint_for_wrong_type_or_empty(expected_type: &str, value: &Value) -> String {
     match (expected_type, value) {
         ("string", Value::Bool(_) | Value::Number(_)) => format!("; put it in quotes: \"{value}\""),
         ("boolean", Value::String(text)) if matches!(text.as_str(), "true" | "false") => {
@@ -155,7 +164,7 @@ fn format_type_mismatch_hint(expected_type: &str, value: &Value) -> String {
     }
 }
 
-fn find_out_of_range_or_empty_error(schema: &Value, value: &Value) -> Option<String> {
+fn error_message_if_out_of_range_or_empty(schema: &Value, value: &Value) -> Option<String> {
     match value {
         Value::Number(number) => {
             let actual = number.as_f64()?;
@@ -189,7 +198,7 @@ fn is_below_minimum_length(schema: &Value, keyword: &str, length: usize) -> bool
     schema.get(keyword).and_then(Value::as_u64).is_some_and(|minimum| (length as u64) < minimum)
 }
 
-fn is_of_type(value: &Value, type_name: &str) -> bool {
+fn is_of_json_schema_type(value: &Value, type_name: &str) -> bool {
     match type_name {
         "object" => value.is_object(),
         "array" => value.is_array(),
@@ -202,7 +211,7 @@ fn is_of_type(value: &Value, type_name: &str) -> bool {
     }
 }
 
-fn describe_schema_type(type_name: &str) -> &'static str {
+fn describe_schema_type_for_error(type_name: &str) -> &'static str {
     match type_name {
         "object" => "a mapping",
         "array" => "a list",

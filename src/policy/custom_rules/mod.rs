@@ -51,13 +51,13 @@ pub(crate) struct RawCustomRule {
     pub(crate) severity: Option<Severity>,
     /// deny, warn, audit or off: warn where unset. There is no fix, so there is no mutate.
     #[serde(default)]
-    #[schemars(schema_with = "build_action_schema")]
+    #[schemars(schema_with = "build_schema_of_custom_rule_action_field")]
     pub(crate) action: Option<Action>,
 }
 
 /// Returns the schema of a custom rule's `action`. The CRD leaves the field untyped, as for built-in rules, because
 /// kubectl reads a bare `off` as `false`.
-fn build_action_schema(_: &mut SchemaGenerator) -> Schema {
+fn build_schema_of_custom_rule_action_field(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "string", "enum": ["deny", "warn", "audit", "off"], UNTYPED: true})
 }
 
@@ -94,11 +94,11 @@ pub(crate) fn compile_custom_rules(
             diagnostics.push(Diagnostic::new(path.key("name"), message));
         }
         diagnostics.extend(
-            list_name_message_and_action_errors(raw)
+            list_invalid_fields_with_error_messages(raw)
                 .into_iter()
                 .map(|(field, message)| Diagnostic::new(path.key(field), message)),
         );
-        let expression = take_expression_or_report_error(
+        let expression = take_compiled_expression_or_add_diagnostic(
             &path.key("expression"),
             CelExpression::compile_condition(&LANGUAGE, &raw.expression),
             diagnostics,
@@ -108,8 +108,9 @@ pub(crate) fn compile_custom_rules(
         let Some(expression) = expression else { continue };
         let message =
             raw.message_expression.as_ref().map(|text| CelExpression::compile_message(&LANGUAGE, text, &expression));
-        let message = message
-            .map(|message| take_expression_or_report_error(&path.key("messageExpression"), message, diagnostics));
+        let message = message.map(|message| {
+            take_compiled_expression_or_add_diagnostic(&path.key("messageExpression"), message, diagnostics)
+        });
         if message.as_ref().is_some_and(Option::is_none) {
             continue;
         }
@@ -135,7 +136,7 @@ pub(crate) fn compile_custom_rules(
 }
 
 /// Returns the compiled expression; on an error, appends a diagnostic at the faulty character and returns `None`.
-fn take_expression_or_report_error(
+fn take_compiled_expression_or_add_diagnostic(
     field_path: &Path,
     expression: Result<CelExpression, cel::CompileError>,
     diagnostics: &mut Vec<Diagnostic>,
@@ -152,7 +153,7 @@ fn take_expression_or_report_error(
 }
 
 /// Validates a custom rule's `name`, `message` and `action`. Returns each error as a field name and a message.
-fn list_name_message_and_action_errors(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
+fn list_invalid_fields_with_error_messages(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
     let mut diagnostics = Vec::new();
     if !is_valid_custom_rule_name(&raw_rule.name) {
         let name = raw_rule.name.escape_debug();
@@ -166,7 +167,7 @@ fn list_name_message_and_action_errors(raw_rule: &RawCustomRule) -> Vec<(&'stati
         diagnostics.push(("message", "is empty; say what is wrong".to_owned()));
     } else if length > MAX_MESSAGE_LENGTH {
         diagnostics.push(("message", format!("has {length} characters; at most {MAX_MESSAGE_LENGTH} are allowed")));
-    } else if !is_non_empty_single_line_within_length_limit(raw_rule.message.trim()) {
+    } else if !is_non_empty_single_line_within_message_limit(raw_rule.message.trim()) {
         diagnostics.push(("message", "takes one line without control characters".to_owned()));
     }
     if raw_rule.action == Some(Action::Mutate) {
@@ -175,7 +176,7 @@ fn list_name_message_and_action_errors(raw_rule: &RawCustomRule) -> Vec<(&'stati
     diagnostics
 }
 
-fn is_non_empty_single_line_within_length_limit(text: &str) -> bool {
+fn is_non_empty_single_line_within_message_limit(text: &str) -> bool {
     !text.trim().is_empty() && text.chars().count() <= MAX_MESSAGE_LENGTH && !text.chars().any(char::is_control)
 }
 
@@ -205,7 +206,7 @@ impl CustomRule {
         findings: &mut Vec<Finding>,
         workload: &Workload,
     ) {
-        if workload.runs_dragonfly_and_no_redis() {
+        if workload.is_dragonfly() {
             return; // A workload with only Dragonfly is skipped, because custom rules are written for Redis' model.
         }
         match self.expression.evaluate_to_bool(context) {
@@ -215,11 +216,11 @@ impl CustomRule {
                     self.message_expression.as_ref().and_then(|computed| computed.evaluate_to_string(context).ok());
                 let message = computed
                     .map(|text| text.trim().to_owned())
-                    .filter(|text| is_non_empty_single_line_within_length_limit(text));
+                    .filter(|text| is_non_empty_single_line_within_message_limit(text));
                 let message = message.unwrap_or_else(|| self.message.clone());
                 findings.push(self.build_finding(workload, message));
             }
-            Err(error) => findings.push(self.build_unknown_fact_finding(workload, &error)),
+            Err(error) => findings.push(self.build_unknown_fact_finding_for_failed_expression(workload, &error)),
         }
     }
 
@@ -231,7 +232,7 @@ impl CustomRule {
 
     /// Builds the `unknown-fact` finding for a custom rule whose expression failed. The finding's `needs` lists the
     /// missing inputs of the unknown facts that the expression reads, or else describes the error.
-    fn build_unknown_fact_finding(&self, workload: &Workload, error: &EvalError) -> Finding {
+    fn build_unknown_fact_finding_for_failed_expression(&self, workload: &Workload, error: &EvalError) -> Finding {
         let unknown_facts = workload.unknown.iter().filter(|unknown| self.expression.reads_fact(unknown.fact.field()));
         let mut needs: Vec<Needs> = unknown_facts.map(|unknown| unknown.needs.clone()).collect();
         needs.dedup();
@@ -274,12 +275,13 @@ impl CustomRuleInput {
         rules: &[CustomRule],
     ) -> Self {
         let Some(model) = self.model.as_object_mut() else { return self };
-        on_demand::add_priority_security_version_and_init_containers(model, workload, object);
+        on_demand::add_priority_class_security_context_version_and_init_containers(model, workload, object);
         let expressions = rules.iter().flat_map(|rule| rule.message_expression.iter().chain([&rule.expression]));
         let keys: Vec<&String> = expressions.flat_map(|expression| &expression.keys).collect();
         if !keys.is_empty() {
-            on_demand::add_labels_and_annotations(model, workload, object, &keys);
-            let directives = keys.iter().map(|key| ((*key).clone(), read_directive_as_json(workload, key)));
+            on_demand::add_all_labels_and_requested_annotations(model, workload, object, &keys);
+            let directives =
+                keys.iter().map(|key| ((*key).clone(), read_directive_as_json_or_false_if_unknown(workload, key)));
             model.insert("directives".to_owned(), directives.collect());
         }
         self
@@ -316,7 +318,7 @@ impl CustomRuleInput {
 
 /// Returns the value of a Redis directive for CEL: a string, null if unset, or `false` if unknown. The value comes from
 /// the server, or from the Sentinel if the workload has no server.
-fn read_directive_as_json(workload: &Workload, directive_name: &str) -> Value {
+fn read_directive_as_json_or_false_if_unknown(workload: &Workload, directive_name: &str) -> Value {
     let container =
         workload.servers().chain(workload.redis_containers()).find_map(|container| container.config.as_ref());
     match container.map(|config| config.directive(directive_name)) {

@@ -57,7 +57,7 @@ pub(super) const VERSION: &[SchemaField] = &[
 
 /// Adds to `model` all labels of the object and of its Pod template, and those of their annotations whose keys are in
 /// `annotation_keys`.
-pub(super) fn add_labels_and_annotations(
+pub(super) fn add_all_labels_and_requested_annotations(
     model: &mut Map<String, Value>,
     workload: &Workload,
     object: &Value,
@@ -74,7 +74,7 @@ pub(super) fn add_labels_and_annotations(
 
 /// Adds to `model` the priority class and init containers of the Pod, and the security context and version of its
 /// server (or of its Sentinel, if it has no server).
-pub(super) fn add_priority_security_version_and_init_containers(
+pub(super) fn add_priority_class_security_context_version_and_init_containers(
     model: &mut Map<String, Value>,
     workload: &Workload,
     object: &Value,
@@ -83,8 +83,8 @@ pub(super) fn add_priority_security_version_and_init_containers(
     let main_container = workload.servers().chain(workload.redis_containers()).next();
     let container = main_container.and_then(|main_container| main_container.at.find(object)).unwrap_or(&Value::Null);
     model.insert("priority_class".to_owned(), pod["priorityClassName"].as_str().filter(|name| !name.is_empty()).into());
-    model.insert("security_context".to_owned(), merge_security_contexts(pod, container));
-    model.insert("version".to_owned(), read_version_from_image_tag(main_container));
+    model.insert("security_context".to_owned(), merge_container_security_context_over_pod(pod, container));
+    model.insert("version".to_owned(), read_major_minor_patch_from_image_tag(main_container));
     let mut init_containers = Vec::new();
     for init in array_at(pod, "/initContainers") {
         init_containers.push(json!({"name": text_at(init, "/name"), "image": text_at(init, "/image")}));
@@ -93,7 +93,7 @@ pub(super) fn add_priority_security_version_and_init_containers(
 }
 
 /// Merges the `securityContext` of a Pod and of a container. The container's settings take precedence.
-fn merge_security_contexts(pod: &Value, container: &Value) -> Value {
+fn merge_container_security_context_over_pod(pod: &Value, container: &Value) -> Value {
     let mut context = Map::new();
     for spec in [pod, container] {
         let declared = &spec["securityContext"];
@@ -113,7 +113,7 @@ fn merge_security_contexts(pod: &Value, container: &Value) -> Value {
 }
 
 /// Reads the major, minor and patch version from the start of the image tag, such as `7.4.2-alpine` or `v7.0.15`.
-fn read_version_from_image_tag(container: Option<&Container>) -> Value {
+fn read_major_minor_patch_from_image_tag(container: Option<&Container>) -> Value {
     let tag = container.and_then(|container| split_repository_and_tag(&container.image).1).unwrap_or_default();
     let numbers = tag.trim_start_matches('v').split(['-', '_', '+']).next().unwrap_or_default();
     let mut numbers = numbers.split('.').map_while(|number| number.parse::<u16>().ok()).fuse();

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::cel::SampleModel;
 
 /// Lists the sample models on which every CEL expression is tried.
-pub(crate) fn list_sample_models() -> Vec<SampleModel> {
+pub(crate) fn list_sample_models_for_trying_cel_expressions() -> Vec<SampleModel> {
     let facts = [
         "maxmemory_bytes",
         "maxmemory_policy",

@@ -21,7 +21,7 @@ pub(crate) static LANGUAGE: LazyLock<CelLanguage> = LazyLock::new(|| {
         fields: WORKLOAD,
         example: "workload.quorum",
         hint: |name, names| format_did_you_mean_or_limited_choices(MAX_NAMES_IN_HINT, name, names),
-        samples: samples::list_sample_models,
+        samples: samples::list_sample_models_for_trying_cel_expressions,
     })
 });
 

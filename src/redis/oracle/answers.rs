@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::redis::Server;
 use crate::redis::kind::ValueKind;
 use crate::redis::line::QuoteSyntax;
-use crate::redis::versions::{DirectiveSpec, ReleaseSet, all_known_releases, find_directive_specs};
+use crate::redis::versions::{DirectiveSpec, ReleaseSet, all_known_releases, find_version_table_rows_of_directive};
 
 /// The JSON recordings of the directives that real servers know, with their values and defaults, by product and
 /// version.
@@ -48,12 +48,12 @@ const UNLISTED_DIRECTIVES: [(&str, &str); 5] = [
 ];
 
 /// Returns the `Server` for the official image of a recorded server. `product_and_version` is like `redis-8.2.3`.
-pub(super) fn server_for_recording(product_and_version: &str) -> Server {
+pub(super) fn server_of_official_image_without_entrypoint(product_and_version: &str) -> Server {
     let (product, version) = product_and_version.split_once('-').unwrap();
-    Server::of_image(&official_image(product, version)).without_entrypoint()
+    Server::of_image(&format_official_image_reference(product, version)).without_entrypoint()
 }
 
-fn official_image(product: &str, version: &str) -> String {
+fn format_official_image_reference(product: &str, version: &str) -> String {
     match product {
         "valkey" => format!("valkey/valkey:{version}"),
         _ => format!("{product}:{version}"),
@@ -61,19 +61,20 @@ fn official_image(product: &str, version: &str) -> String {
 }
 
 /// Returns a `Server` for each image and tag that may contain the release `product_and_version`, such as `redis-8.2.3`.
-pub(super) fn list_servers_of_images_that_may_run_recorded_release(product_and_version: &str) -> Vec<Server> {
+pub(super) fn list_servers_for_tags_of_release_and_unknown_tags(product_and_version: &str) -> Vec<Server> {
     let (product, version) = product_and_version.split_once('-').unwrap();
     let numbers: Vec<&str> = version.split('.').collect();
     let mut tags: Vec<String> = (1..=3).map(|count| numbers[..count].join(".")).collect();
     tags.extend([format!("{version}-debian-12-r1"), "latest".to_owned()]);
-    let mut servers: Vec<Server> = tags.iter().map(|tag| Server::of_image(&official_image(product, tag))).collect();
+    let mut servers: Vec<Server> =
+        tags.iter().map(|tag| Server::of_image(&format_official_image_reference(product, tag))).collect();
     servers.extend(tags.iter().map(|tag| Server::of_image(&format!("bitnami/{product}:{tag}"))));
     servers.extend([Server::unknown(), Server::of_image("redis:5.0.14"), Server::of_image("redis:99.1")]);
     servers
 }
 
 /// Compares a row of `versions.txt` with the recorded answer of a real server. The error describes the difference.
-fn compare_row_with_recording(directive: &DirectiveSpec, recorded: &Value) -> Result<(), String> {
+fn check_table_row_matches_recorded_answer(directive: &DirectiveSpec, recorded: &Value) -> Result<(), String> {
     let mut words: Vec<&str> =
         recorded["words"].as_array().into_iter().flatten().map(|word| word.as_str().unwrap()).collect();
     words.sort_unstable();
@@ -111,15 +112,15 @@ fn the_version_table_matches_the_recorded_answers() {
     let mut mismatches = Vec::new();
     for (name, text) in ANSWERS {
         let answers: Value = serde_json::from_str(text).unwrap();
-        let server_releases = server_for_recording(name).releases;
+        let server_releases = server_of_official_image_without_entrypoint(name).releases;
         let recorded = answers["directives"].as_object().unwrap();
         let mut known = BTreeSet::new();
         for (directive_name, recorded) in recorded {
             known.insert(directive_name.as_str());
-            let mut lines = find_directive_specs(directive_name)
+            let mut lines = find_version_table_rows_of_directive(directive_name)
                 .iter()
                 .filter(|line| !line.releases.intersection(server_releases).is_empty());
-            match lines.next().map(|line| compare_row_with_recording(line, recorded)) {
+            match lines.next().map(|line| check_table_row_matches_recorded_answer(line, recorded)) {
                 Some(Ok(())) => {}
                 Some(Err(difference)) => mismatches.push(format!("{name} {directive_name}: {difference}")),
                 None if UNLISTED_DIRECTIVES
@@ -153,10 +154,12 @@ fn the_version_table_matches_the_recorded_answers() {
 fn each_recorded_server_maps_to_one_release() {
     let all = 0..all_known_releases().len();
     for (name, _) in ANSWERS {
-        let server_releases = server_for_recording(name).releases;
+        let server_releases = server_of_official_image_without_entrypoint(name).releases;
         assert_eq!(
             all.clone()
-                .filter(|index| !ReleaseSet::from_table_index(*index).intersection(server_releases).is_empty())
+                .filter(|index| !ReleaseSet::only_release_at_version_table_index(*index)
+                    .intersection(server_releases)
+                    .is_empty())
                 .count(),
             1,
             "{name}"

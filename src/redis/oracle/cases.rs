@@ -104,7 +104,7 @@ fn load_config_of_recorded_case(case: &Value, server: &Server) -> Loaded {
 
 /// Checks that the loader predicts the recorded outcome of a case: startup, exit or error. The error describes the
 /// difference.
-fn compare_startup_outcome(loaded: &Loaded, recorded: &Value) -> Result<(), String> {
+fn check_startup_outcome_matches_recording(loaded: &Loaded, recorded: &Value) -> Result<(), String> {
     let first = loaded.problems.first();
     match recorded["outcome"].as_str().unwrap() {
         "exit" if loaded.exits => Ok(()),
@@ -138,7 +138,7 @@ fn compare_startup_outcome(loaded: &Loaded, recorded: &Value) -> Result<(), Stri
 
 /// Checks that the settings that the loader computed equal those that a real server reported for the same
 /// configuration. Only the directives in `only_directives` are compared, or all if it is `None`.
-fn compare_settings(
+fn check_non_default_settings_match_recording(
     loaded: &Loaded,
     recorded: &Value,
     defaults: &serde_json::Map<String, Value>,
@@ -172,7 +172,8 @@ fn matches_redis_7_0_15_in_every_recorded_case() {
         let skipped = SKIPPED_CASES.iter().any(|(case, _)| *case == name);
         let loaded = load_config_of_recorded_case(case, &Server::of_image("redis:7.0.15"));
         let expect = &case["expect"];
-        match compare_startup_outcome(&loaded, expect).and_then(|()| compare_settings(&loaded, expect, defaults, None))
+        match check_startup_outcome_matches_recording(&loaded, expect)
+            .and_then(|()| check_non_default_settings_match_recording(&loaded, expect, defaults, None))
         {
             Ok(()) if skipped => mismatches.push(format!("{name}: passes, take it off the list")),
             Err(difference) if !skipped => mismatches.push(format!("{name}: {difference}\n    {case}")),
@@ -194,7 +195,7 @@ fn matches_each_other_server_in_every_recorded_case() {
     };
     let mut mismatches = Vec::new();
     for (name, differing) in others["servers"].as_object().unwrap() {
-        let server = super::answers::server_for_recording(name);
+        let server = super::answers::server_of_official_image_without_entrypoint(name);
         for case in data["cases"].as_array().unwrap() {
             let case_name = case["name"].as_str().unwrap();
             if is_skipped(case_name) || case.get("argv0").is_some() {
@@ -205,8 +206,8 @@ fn matches_each_other_server_in_every_recorded_case() {
             if loaded.mode == Mode::Sentinel {
                 continue;
             }
-            let judged = compare_startup_outcome(&loaded, expect)
-                .and_then(|()| compare_settings(&loaded, expect, defaults, Some(&COMPARED)));
+            let judged = check_startup_outcome_matches_recording(&loaded, expect)
+                .and_then(|()| check_non_default_settings_match_recording(&loaded, expect, defaults, Some(&COMPARED)));
             if let Err(difference) = judged {
                 mismatches.push(format!("{name} {case_name}: {difference}\n    {case}\n    {expect}"));
             }
@@ -232,7 +233,7 @@ fn an_accepted_configuration_never_has_a_certain_problem() {
             if is_skipped || expect["outcome"] == "fatal" || (case.get("argv0").is_some() && name != "redis-7.0.15") {
                 continue;
             }
-            for server in super::answers::list_servers_of_images_that_may_run_recorded_release(name) {
+            for server in super::answers::list_servers_for_tags_of_release_and_unknown_tags(name) {
                 if let Some(problem) =
                     load_config_of_recorded_case(case, &server).problems.iter().find(|problem| problem.certain)
                 {

@@ -2,7 +2,7 @@
 //! release, the test hides that release and all later ones from `versions.txt`, and then loads the release's valid
 //! lines.
 
-use super::tags::load_args_and_config;
+use super::tags::load_server_config_from_args_and_redis_conf;
 use crate::redis::Server;
 use crate::redis::kind::ValueKind;
 use crate::redis::versions::{
@@ -30,7 +30,7 @@ const SAMPLES: [&str; 16] = [
     "normal 0 0 0 replica 256mb 64mb 60",
 ];
 
-fn list_sample_values(directive: &DirectiveSpec) -> Vec<String> {
+fn list_candidate_test_values_for_directive(directive: &DirectiveSpec) -> Vec<String> {
     let mut values: Vec<String> = match &directive.kind {
         ValueKind::OneOf(names) => names.iter().map(ToString::to_string).collect(),
         ValueKind::SomeOf(names) => names.iter().map(ToString::to_string).chain([names.join(" ")]).collect(),
@@ -49,7 +49,7 @@ fn list_sample_values(directive: &DirectiveSpec) -> Vec<String> {
 
 /// Lists the image references that can contain `release`, starting with its exact tag: `redis:7.2.4`, `redis:7.2`,
 /// `redis:latest` and so on.
-fn list_images_for_release(release: &KnownRelease) -> Vec<String> {
+fn list_image_references_that_may_contain_release(release: &KnownRelease) -> Vec<String> {
     let [major, minor, patch] = release.first;
     let (official, name) = match release.product {
         Product::Redis => ("redis", "redis"),
@@ -75,24 +75,27 @@ fn valid_lines_of_a_release_are_not_refused_while_it_is_unlisted() {
         if !known.any(|other| other.product == release.product) {
             continue;
         }
-        let images = list_images_for_release(release);
+        let images = list_image_references_that_may_contain_release(release);
         let current = Server::of_image(&images[0]);
         let earlier: Vec<Server> =
-            images.iter().map(|image| Server::from_image_with_known_releases(image, known)).collect();
+            images.iter().map(|image| Server::from_image_as_if_table_listed_only(image, known)).collect();
         assert!(earlier.iter().all(|server| server.releases.intersection(hidden).is_empty()), "{}", images[0]);
         let mut replayed = 0;
         for directive in all_directive_specs()
             .iter()
-            .filter(|row| !row.releases.intersection(ReleaseSet::from_table_index(index)).is_empty())
+            .filter(|row| !row.releases.intersection(ReleaseSet::only_release_at_version_table_index(index)).is_empty())
         {
-            for value in list_sample_values(directive) {
+            for value in list_candidate_test_values_for_directive(directive) {
                 let line = format!("{} {value}", directive.spelling);
-                if !load_args_and_config(&current, &["/redis.conf"], Some(&line)).problems.is_empty() {
+                if !load_server_config_from_args_and_redis_conf(&current, &["/redis.conf"], Some(&line))
+                    .problems
+                    .is_empty()
+                {
                     continue;
                 }
                 replayed += 1;
                 for (server, image) in earlier.iter().zip(&images) {
-                    if load_args_and_config(server, &["/redis.conf"], Some(&line))
+                    if load_server_config_from_args_and_redis_conf(server, &["/redis.conf"], Some(&line))
                         .problems
                         .iter()
                         .any(|problem| problem.certain)

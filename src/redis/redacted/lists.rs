@@ -12,8 +12,8 @@ pub(crate) fn contains_no_literal_password(list: &Value) -> bool {
     let Some(list) = list.as_array() else { return redact_secrets_in_json(list) == *list };
     let mut doubtful = Vec::new();
     for option in list.chunk_by(|_, next| next.as_str().is_some_and(|word| !word.starts_with("--"))) {
-        if !is_option_with_only_variable_user_or_path(option) {
-            doubtful.extend(option.iter().map(replace_variable_references_with_fixed_names));
+        if !option_values_are_only_variables_usernames_or_paths(option) {
+            doubtful.extend(option.iter().map(rename_referenced_variables_to_password_or_x));
         }
     }
     let doubtful = Value::Array(doubtful);
@@ -22,22 +22,24 @@ pub(crate) fn contains_no_literal_password(list: &Value) -> bool {
 
 /// Returns true if the values of a command-line option are only variables, a user name or a path, even if the option's
 /// name suggests a password.
-fn is_option_with_only_variable_user_or_path(option: &[Value]) -> bool {
+fn option_values_are_only_variables_usernames_or_paths(option: &[Value]) -> bool {
     let words: Vec<&str> = option.iter().filter_map(Value::as_str).flat_map(str::split_whitespace).collect();
     match words.as_slice() {
         ["--masteruser" | "--primaryuser", _] => true,
         ["--user", rules @ ..] => rules.iter().all(|rule| {
             let password = rule.trim_start_matches(['"', '\'']).strip_prefix(['>', '<', '#', '!']);
-            !rule.starts_with("--") && password.is_none_or(is_variable_reference)
+            !rule.starts_with("--") && password.is_none_or(is_variable_reference_in_parens_or_braces)
         }),
-        [name, value] if name.starts_with("--") && is_variable_reference(value) => !name.contains('='),
+        [name, value] if name.starts_with("--") && is_variable_reference_in_parens_or_braces(value) => {
+            !name.contains('=')
+        }
         [name, path] if path.starts_with('/') => name.ends_with("file") || matches!(*name, "--include" | "--dir"),
         _ => false,
     }
 }
 
 /// Returns true for `$(NAME)` and `${NAME}`, with or without quotes.
-pub(super) fn is_variable_reference(word: &str) -> bool {
+pub(super) fn is_variable_reference_in_parens_or_braces(word: &str) -> bool {
     let word = word.trim_matches(['"', '\'']);
     let name = word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')'));
     let name = name.or_else(|| word.strip_prefix("${")?.strip_suffix('}')).unwrap_or_default();
@@ -46,14 +48,14 @@ pub(super) fn is_variable_reference(word: &str) -> bool {
 
 /// Replaces each variable reference with `$(PASSWORD)` if its name suggests a secret, and else with `$(X)`. The
 /// redaction recognises these two forms as variables.
-fn replace_variable_references_with_fixed_names(value: &Value) -> Value {
+fn rename_referenced_variables_to_password_or_x(value: &Value) -> Value {
     match value {
         Value::String(text) => {
             let mut plain = String::new();
             for piece in text.split_inclusive(char::is_whitespace) {
                 let word = piece.trim_end();
                 let name = if name_suggests_secret(word) { "$(PASSWORD)" } else { "$(X)" };
-                plain.push_str(&if is_variable_reference(word) {
+                plain.push_str(&if is_variable_reference_in_parens_or_braces(word) {
                     piece.replacen(word, name, 1)
                 } else {
                     piece.to_owned()
@@ -63,7 +65,7 @@ fn replace_variable_references_with_fixed_names(value: &Value) -> Value {
         }
         Value::Object(members) => members
             .iter()
-            .map(|(key, member)| (key.clone(), replace_variable_references_with_fixed_names(member)))
+            .map(|(key, member)| (key.clone(), rename_referenced_variables_to_password_or_x(member)))
             .collect(),
         other => other.clone(),
     }

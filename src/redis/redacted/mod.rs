@@ -37,7 +37,7 @@ impl Redacted {
     /// password.
     #[must_use]
     pub fn probe(declared: &Value) -> Self {
-        Self(probe::redact_probe(declared))
+        Self(probe::redact_probe_passwords_and_header_values(declared))
     }
 
     /// Returns a reference to the redacted JSON.

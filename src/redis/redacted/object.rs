@@ -2,10 +2,12 @@
 
 use serde_json::{Map, Value};
 
-use super::probe::redact_probe;
+use super::probe::redact_probe_passwords_and_header_values;
 use super::references::takes_all_passwords_from_variables_or_files;
 use super::renames::{RENAME, RenameCommandScanner};
-use super::words::{HIDDEN, PASSWORD_OPTIONS_IN_SCRIPT, SECRET_NAME_PARTS, name_suggests_secret, option_takes_secret};
+use super::words::{
+    HIDDEN, PASSWORD_OPTIONS_IN_SCRIPT, SECRET_NAME_PARTS, name_suggests_secret, option_value_may_be_secret,
+};
 
 /// The annotation in which `kubectl apply` stores the whole manifest on one line, including its passwords. Its value is
 /// always redacted.
@@ -14,15 +16,17 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// Returns a copy of `value` with the same structure, in which the secrets are replaced.
 pub(super) fn redact_secrets_in_json(value: &Value) -> Value {
     match value {
-        Value::Object(map) => Value::Object(redact_object_fields(map)),
-        Value::Array(list) => redact_argument_list(list),
+        Value::Object(map) => Value::Object(redact_secrets_in_object_fields(map)),
+        Value::Array(list) => redact_secrets_in_array_or_argument_list(list),
         Value::String(text) if text.contains("PRIVATE KEY") => HIDDEN.into(),
-        Value::String(text) => Value::String(text.split('\n').map(redact_line).collect::<Vec<_>>().join("\n")),
+        Value::String(text) => {
+            Value::String(text.split('\n').map(redact_line_from_first_possible_secret).collect::<Vec<_>>().join("\n"))
+        }
         other => other.clone(),
     }
 }
 
-fn redact_object_fields(map: &Map<String, Value>) -> Map<String, Value> {
+fn redact_secrets_in_object_fields(map: &Map<String, Value>) -> Map<String, Value> {
     let has_secret_name = map.get("name").and_then(Value::as_str).is_some_and(name_suggests_secret);
     let mut shown = Map::new();
     for (key, value) in map {
@@ -31,8 +35,8 @@ fn redact_object_fields(map: &Map<String, Value>) -> Map<String, Value> {
             value if is_secret && !is_collection_bool_or_null(value) => HIDDEN.into(),
             // In a RedisFailover's `customCommandRenames`, `to` is the new name of a command, which acts as a password.
             Value::String(name) if key == "to" && map.contains_key("from") && !name.is_empty() => HIDDEN.into(),
-            value if key == RENAME => redact_rename_command_value(value),
-            Value::Object(_) if key.ends_with("Probe") => redact_probe(value),
+            value if key == RENAME => redact_new_names_in_rename_command_value(value),
+            Value::Object(_) if key.ends_with("Probe") => redact_probe_passwords_and_header_values(value),
             value => redact_secrets_in_json(value),
         };
         shown.insert(key.clone(), value);
@@ -41,12 +45,14 @@ fn redact_object_fields(map: &Map<String, Value>) -> Map<String, Value> {
 }
 
 /// Redacts the new command names in the value of a JSON key `rename-command`.
-fn redact_rename_command_value(value: &Value) -> Value {
+fn redact_new_names_in_rename_command_value(value: &Value) -> Value {
     match value {
-        Value::Array(items) => items.iter().map(redact_rename_command_value).collect(),
-        Value::String(words) => {
-            redact_line(&format!("{RENAME} {words}")).strip_prefix(RENAME).unwrap_or(HIDDEN).trim_start().into()
-        }
+        Value::Array(items) => items.iter().map(redact_new_names_in_rename_command_value).collect(),
+        Value::String(words) => redact_line_from_first_possible_secret(&format!("{RENAME} {words}"))
+            .strip_prefix(RENAME)
+            .unwrap_or(HIDDEN)
+            .trim_start()
+            .into(),
         other => redact_secrets_in_json(other),
     }
 }
@@ -57,7 +63,7 @@ fn is_collection_bool_or_null(value: &Value) -> bool {
 
 /// Redacts a list of arguments. After an option that takes a password, the next argument is hidden even if it looks
 /// like an option, and so are all arguments up to the next option.
-fn redact_argument_list(list: &[Value]) -> Value {
+fn redact_secrets_in_array_or_argument_list(list: &[Value]) -> Value {
     let (mut hides_next, mut hides_rest) = (false, false);
     let (mut shown, mut renames) = (Vec::new(), RenameCommandScanner::default());
     for value in list {
@@ -75,7 +81,7 @@ fn redact_argument_list(list: &[Value]) -> Value {
             shown.push(HIDDEN.into());
             continue;
         }
-        hides_rest = is_option && option_takes_secret(text);
+        hides_rest = is_option && option_value_may_be_secret(text);
         hides_next = hides_rest && !text.contains([' ', '=']);
         shown.push(redact_secrets_in_json(value));
     }
@@ -84,7 +90,7 @@ fn redact_argument_list(list: &[Value]) -> Value {
 
 /// Hides the rest of a line after the first word that indicates a password, and the credentials in URLs. A line of JSON
 /// with such a word is hidden completely, because the password may precede the word.
-fn redact_line(text: &str) -> String {
+fn redact_line_from_first_possible_secret(text: &str) -> String {
     let lower = text.to_ascii_lowercase(); // ASCII lowercasing keeps all byte offsets.
     if lower.trim_start().starts_with(['{', '[']) && name_suggests_secret(text) {
         return HIDDEN.to_owned();

@@ -17,10 +17,10 @@ const WORDS_BEFORE_NUMBER: [&str; 4] = ["timeout", "sleep", "exit", "eq"];
 
 /// Returns a copy of a container's `probe` with possible passwords in its command, and all HTTP header values,
 /// redacted.
-pub(super) fn redact_probe(probe: &Value) -> Value {
+pub(super) fn redact_probe_passwords_and_header_values(probe: &Value) -> Value {
     let mut shown = probe.clone();
     if let Some(command) = shown.pointer_mut("/exec/command").and_then(Value::as_array_mut) {
-        redact_command_arguments(command);
+        redact_possible_passwords_in_probe_command(command);
     }
     for header in shown.pointer_mut("/httpGet/httpHeaders").and_then(Value::as_array_mut).into_iter().flatten() {
         if let Some(value) = header.get_mut("value") {
@@ -30,7 +30,7 @@ pub(super) fn redact_probe(probe: &Value) -> Value {
     shown
 }
 
-fn redact_command_arguments(command: &mut [Value]) {
+fn redact_possible_passwords_in_probe_command(command: &mut [Value]) {
     let mut previous_word = String::new();
     for word in command {
         let Some(text) = word.as_str().map(str::to_owned) else { continue };
@@ -110,7 +110,10 @@ mod tests {
 
     #[track_caller]
     fn assert_redacts_to(command: &Value, expected: &Value) {
-        assert_eq!(redact_probe(&json!({"exec": {"command": command}}))["exec"]["command"], *expected);
+        assert_eq!(
+            redact_probe_passwords_and_header_values(&json!({"exec": {"command": command}}))["exec"]["command"],
+            *expected
+        );
     }
 
     #[test]
@@ -161,7 +164,9 @@ mod tests {
 
     #[test]
     fn hides_headers() {
-        let shown = redact_probe(&json!({"httpGet": {"httpHeaders": [{"name": "Authorization", "value": "Basic x"}]}}));
+        let shown = redact_probe_passwords_and_header_values(
+            &json!({"httpGet": {"httpHeaders": [{"name": "Authorization", "value": "Basic x"}]}}),
+        );
         assert_eq!(shown["httpGet"]["httpHeaders"][0], json!({"name": "Authorization", "value": HIDDEN}));
     }
 }

@@ -15,10 +15,10 @@ pub(super) fn takes_all_passwords_from_variables_or_files(line: &str) -> bool {
         }
         let next = words.peek().copied().unwrap_or_default();
         let is_safe = match word.split_once('=') {
-            Some((_, value)) => is_variable_or_file_substitution(value),
-            None if is_variable_or_file_substitution(word) => !next.ends_with('='), // In a test such as `[ $PW = x ]`, the password follows.
+            Some((_, value)) => is_variable_reference_or_start_of_cat_substitution(value),
+            None if is_variable_reference_or_start_of_cat_substitution(word) => !next.ends_with('='), // In a test such as `[ $PW = x ]`, the password follows.
             None if word.trim_start_matches('"').starts_with('/') => word.trim_end_matches(['"', ';']).ends_with(')'),
-            None => is_variable_or_file_substitution(next) && !word.contains(['$', ':']),
+            None => is_variable_reference_or_start_of_cat_substitution(next) && !word.contains(['$', ':']),
         };
         if !is_safe {
             return false;
@@ -29,7 +29,7 @@ pub(super) fn takes_all_passwords_from_variables_or_files(line: &str) -> bool {
 }
 
 /// Returns true for `${NAME}`, `$(NAME)`, a `$NAME` whose name indicates a password, and the start of `$(cat FILE)`.
-fn is_variable_or_file_substitution(word: &str) -> bool {
+fn is_variable_reference_or_start_of_cat_substitution(word: &str) -> bool {
     let Some(rest) = word.trim_matches(['"', ';']).strip_prefix('$') else { return false };
     if matches!(rest, "(cat" | "(<") {
         return true;

@@ -3,8 +3,8 @@
 
 use serde_json::Value;
 
-use super::lists::is_variable_reference;
-use super::probe::redact_probe;
+use super::lists::is_variable_reference_in_parens_or_braces;
+use super::probe::redact_probe_passwords_and_header_values;
 
 /// Copies variable references and the names of Secrets and files from `original` back into its `redacted` form.
 pub(crate) fn unredact_secret_names_paths_and_variables(original: &Value, redacted: &mut Value) {
@@ -14,7 +14,7 @@ pub(crate) fn unredact_secret_names_paths_and_variables(original: &Value, redact
                 let name = members.get("name").and_then(Value::as_str).filter(|_| key == "value").unwrap_or(key);
                 match redacted.get_mut(key) {
                     Some(redacted) if is_secret_reference_or_free_of_passwords(name, member) => {
-                        redacted.clone_from(member)
+                        redacted.clone_from(member);
                     }
                     Some(redacted) => unredact_secret_names_paths_and_variables(member, redacted),
                     None => {}
@@ -27,7 +27,7 @@ pub(crate) fn unredact_secret_names_paths_and_variables(original: &Value, redact
                 .zip(redacted)
                 .for_each(|(item, redacted)| unredact_secret_names_paths_and_variables(item, redacted));
         }
-        (Value::String(text), redacted) if text.is_empty() || is_variable_reference(text) => {
+        (Value::String(text), redacted) if text.is_empty() || is_variable_reference_in_parens_or_braces(text) => {
             redacted.clone_from(original);
         }
         _ => {}
@@ -49,7 +49,7 @@ fn is_secret_reference_or_free_of_passwords(name: &str, value: &Value) -> bool {
 /// `redact_probe_passwords_and_header_values` recognises only `$NAME`.
 fn is_exec_probe_without_literal_password(probe: &Value) -> bool {
     let plain = serde_json::from_str::<Value>(&probe.to_string().replace("${", "$"));
-    plain.is_ok_and(|plain| plain.get("exec").is_some() && redact_probe(&plain) == plain)
+    plain.is_ok_and(|plain| plain.get("exec").is_some() && redact_probe_passwords_and_header_values(&plain) == plain)
 }
 
 /// Returns true if a line of a Helm template is safe to show: it only names a Secret or its key, or its value is a
@@ -62,7 +62,10 @@ pub(crate) fn is_template_line_without_literal_secret(line: &str) -> bool {
     let action = value.strip_prefix("{{").and_then(|rest| rest.strip_suffix("}}"));
     let is_lookup = action.is_some_and(|action| !action.contains(['"', '`', '{']) && !action.contains("/*"));
     let names_object = matches!(key, "name" | "key" | "secretName" | "optional") && !value.contains(": ");
-    names_object || is_lookup || is_variable_reference(value) || (value.is_empty() && !key.is_empty())
+    names_object
+        || is_lookup
+        || is_variable_reference_in_parens_or_braces(value)
+        || (value.is_empty() && !key.is_empty())
 }
 
 #[cfg(test)]

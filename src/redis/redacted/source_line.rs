@@ -89,7 +89,7 @@ pub(crate) fn find_password_free_prefix(
             (None, _) if word_known_to_be_safe.is_some_and(|shown| shown.eq_ignore_ascii_case(word)) => {
                 Some(NextWordKind::Comment)
             }
-            (None, _) => predict_next_word_kind_if_safe_to_show(word, expected),
+            (None, _) => predict_next_word_kind_unless_word_may_be_password(word, expected),
         };
         let Some(after) = after else {
             let is_password =
@@ -157,7 +157,7 @@ fn predict_word_kind_after_yaml_key(key: &str, current_kind: NextWordKind) -> Ne
 
 /// Returns the kind of word expected after `word`, such as a password or a directive's argument; `None` if `word`
 /// itself may be a password and must not be shown.
-fn predict_next_word_kind_if_safe_to_show(word: &str, current_kind: NextWordKind) -> Option<NextWordKind> {
+fn predict_next_word_kind_unless_word_may_be_password(word: &str, current_kind: NextWordKind) -> Option<NextWordKind> {
     if is_in_space_separated_list(PUNCTUATION, word) {
         return Some(current_kind);
     }
@@ -186,7 +186,7 @@ fn predict_next_word_kind_if_safe_to_show(word: &str, current_kind: NextWordKind
         _ if is_size_with_unit(word)
             || is_known_program_or_sh_or_conf_path(word)
             || is_boolean_null_or_up_to_three_digits(word)
-            || is_variable_reference(word) =>
+            || is_kubelet_or_shell_variable_reference(word) =>
         {
             Some(NextWordKind::Anything)
         }
@@ -248,7 +248,7 @@ fn is_kubelet_variable_reference(word: &str) -> bool {
 }
 
 /// Returns true for a reference to a variable: Kubernetes' `$(NAME)`, or the shell's `$NAME`, `$@` or `$1`.
-fn is_variable_reference(word: &str) -> bool {
+fn is_kubelet_or_shell_variable_reference(word: &str) -> bool {
     let name = word.strip_prefix('$').unwrap_or_default();
     is_kubelet_variable_reference(word)
         || is_uppercase_variable_name(name)

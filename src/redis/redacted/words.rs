@@ -119,7 +119,7 @@ pub(super) fn name_suggests_secret(name: &str) -> bool {
 }
 
 /// Returns true if the value of the command-line option may be a password.
-pub(super) fn option_takes_secret(option: &str) -> bool {
+pub(super) fn option_value_may_be_secret(option: &str) -> bool {
     PASSWORD_OPTIONS.contains(&option) || name_suggests_secret(option)
 }
 

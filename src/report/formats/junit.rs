@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
-use crate::kubernetes::to_printable_lines;
+use crate::kubernetes::to_printable_text_keeping_line_feeds;
 use crate::report::forecast::WebhookForecast;
 use crate::report::gate::Gate;
 use crate::report::numbered::{Numbered, attach_positions};
@@ -234,5 +234,5 @@ fn write_test_case(
 
 /// Replaces the characters that XML 1.0 does not allow, even in escaped form.
 fn replace_invalid_xml_characters(text: &str) -> String {
-    to_printable_lines(text).replace(['\u{fffe}', '\u{ffff}'], " ")
+    to_printable_text_keeping_line_feeds(text).replace(['\u{fffe}', '\u{ffff}'], " ")
 }

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use crate::kubernetes::is_unprintable;
+use crate::kubernetes::is_control_or_line_break_or_bidi_char;
 use crate::report::changes::Comparison;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::forecast::WebhookForecast;
@@ -245,7 +245,7 @@ fn escape_markdown(text: &str) -> String {
             ':' if text.get(at..).is_some_and(|rest| rest.starts_with("://")) => escaped.push_str("\\:"),
             '.' if escaped.ends_with("www") => escaped.push_str("\\."),
             '@' | '#' | '!' => escaped.extend(['\\', letter, WORD_JOINER]),
-            letter if is_unprintable(letter) => escaped.push(' '),
+            letter if is_control_or_line_break_or_bidi_char(letter) => escaped.push(' '),
             letter => escaped.push(letter),
         }
     }

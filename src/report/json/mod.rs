@@ -41,11 +41,7 @@ impl<'a> Models<'a> {
     fn new(models: impl Iterator<Item = (&'a Model, &'a ModelFacts)>) -> Self {
         let mut output = Self { version: VERSION, workloads: Vec::new(), dragonflies: Vec::new() };
         for (model, facts) in models {
-            let list = if model.workload.runs_dragonfly_and_no_redis() {
-                &mut output.dragonflies
-            } else {
-                &mut output.workloads
-            };
+            let list = if model.workload.is_dragonfly() { &mut output.dragonflies } else { &mut output.workloads };
             list.push(ModelView::new(model, facts));
         }
         output

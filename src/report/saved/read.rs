@@ -23,8 +23,8 @@ pub enum ReadError {
 }
 
 fn describe_json_error(error: &serde_json::Error) -> String {
-    let message = error.to_string();
-    let cause = message.rsplit_once(" at line ").map_or(message.as_str(), |(cause, _)| cause);
+    let serde_text = error.to_string();
+    let cause = serde_text.rsplit_once(" at line ").map_or(serde_text.as_str(), |(cause, _)| cause);
     // Quoted values are removed from the error, since a file that is not a report may contain secrets.
     let cause = match (cause.split_once(" \""), cause.rsplit_once("\", ")) {
         (Some((before, _)), Some((_, after))) => format!("{before}, {after}"),

@@ -86,7 +86,7 @@ impl SavedWorkload {
         let workload = &checked.workload;
         let mut labels = checked.labels.clone();
         labels.extend(checked.component.clone().map(|name| (COMPONENT_LABEL.to_owned(), name)));
-        if workload.runs_dragonfly_and_no_redis() {
+        if workload.is_dragonfly() {
             labels.insert(OTHER_SERVER_LABEL.to_owned(), workload.flavour.name().to_owned());
         }
         Self {

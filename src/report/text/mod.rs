@@ -134,11 +134,11 @@ impl Page<'_> {
                 self.write_key_value_line(2, unknown.fact.field(), &unknown.needs.format_reason_for_unknown_fact())?;
             }
         }
-        let assumptions = workload.list_assumptions_by_field();
+        let assumptions = workload.list_field_name_and_assumption_pairs();
         if !assumptions.is_empty() {
             self.write_section_heading("assumed", "", "")?;
             for (fact, assumption) in assumptions {
-                self.write_key_value_line(2, fact, assumption.description())?;
+                self.write_key_value_line(2, fact, assumption.clause_for_messages())?;
             }
         }
         Ok(())

@@ -126,7 +126,7 @@ impl Page<'_> {
         write_added_memory_requests(self, namespaces)?;
         let added = namespaces.iter().fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added.bytes));
         if let Some(nodes) = nodes.filter(|nodes| {
-            added != 0 || nodes.free_bytes_after_adding_requests(0) < 0 || listing == RolloutsToList::All
+            added != 0 || nodes.unrequested_cluster_bytes_after_adding_requests(0) < 0 || listing == RolloutsToList::All
         }) {
             writeln!(self.out, "  {}", describe_node_memory(nodes, added))?;
         }
@@ -166,12 +166,12 @@ impl Page<'_> {
 fn describe_node_memory(nodes: NodeMemory, added_bytes: i64) -> String {
     let (allocatable, requested) =
         (format_mebibytes_rounded_down(nodes.allocatable), size::format_mi_rounded_up(nodes.requested));
-    let remaining = nodes.free_bytes_after_adding_requests(added_bytes);
+    let remaining = nodes.unrequested_cluster_bytes_after_adding_requests(added_bytes);
     let outlook = match u64::try_from(remaining) {
-        Err(_) if nodes.free_bytes_after_adding_requests(0) < 0 => {
+        Err(_) if nodes.unrequested_cluster_bytes_after_adding_requests(0) < 0 => {
             let missing = format!(
                 "{} are missing already",
-                size::format_mi_rounded_up(nodes.free_bytes_after_adding_requests(0).unsigned_abs())
+                size::format_mi_rounded_up(nodes.unrequested_cluster_bytes_after_adding_requests(0).unsigned_abs())
             );
             if added_bytes == 0 {
                 missing

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::is_unprintable;
+use crate::kubernetes::is_control_or_line_break_or_bidi_char;
 
 /// One line of YAML, with the path of its parent field, such as `spec.template.spec.containers[redis].resources`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -89,7 +89,7 @@ fn is_non_empty_map_or_list(value: &Value) -> bool {
 fn format_scalar(value: &Value) -> String {
     if let Value::String(text) = value
         && text.contains('"')
-        && !text.contains(|letter: char| is_unprintable(letter) || letter == '\'')
+        && !text.contains(|letter: char| is_control_or_line_break_or_bidi_char(letter) || letter == '\'')
     {
         return format!("'{text}'");
     }

@@ -49,8 +49,8 @@ impl RiskAssessment {
         let counts = [Severity::High, Severity::Medium, Severity::Low].map(|severity| {
             list_unsuppressed_known_findings(checked).filter(|finding| finding.severity == severity).count()
         });
-        let is_unseen = (workload.redis_containers().next().is_none() && !workload.runs_dragonfly_and_no_redis())
-            || (workload.runs_dragonfly_and_no_redis() && !workload.unknown.is_empty())
+        let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_dragonfly())
+            || (workload.is_dragonfly() && !workload.unknown.is_empty())
             || workload
                 .servers()
                 .any(|server| server.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));

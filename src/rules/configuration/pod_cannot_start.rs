@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Pointer, array_at, lowercase_command_line, text_at};
+use crate::kubernetes::{Pointer, array_at, join_command_and_args_in_lowercase, text_at};
 use crate::redis::has_placeholder;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
@@ -190,7 +190,7 @@ fn check_mounts_have_volumes(scene: &Scene) -> Option<Violation> {
 /// are reported, because other builds of `sysctl` may ignore the error.
 fn check_unprivileged_sysctl_init_container(scene: &Scene) -> Option<Violation> {
     for (index, container) in array_at(scene.pod_spec(), "/initContainers").iter().enumerate() {
-        let line = lowercase_command_line(container);
+        let line = join_command_and_args_in_lowercase(container);
         let command = line.trim_start_matches("/bin/").trim_start_matches("sh -c ").trim();
         let always_fails = command.starts_with("sysctl -w ")
             && !command.contains([';', '|', '\n'])

@@ -79,7 +79,11 @@ fn report_master_link_down(workload: &Workload, answers: &Answers) -> Option<Ser
         Some(since) if since < MAX_DOWN_SECONDS => return None,
         Some(since) => format!("the link to its master has been down for {since} seconds"),
         // The master may be configured to delay the first sync for longer than the audit waited.
-        None if workload.live.iter().any(|other| !other.answers.list_replicas_in_state("wait_bgsave").is_empty()) => {
+        None if workload
+            .live
+            .iter()
+            .any(|other| !other.answers.list_info_lines_of_replicas_in_state("wait_bgsave").is_empty()) =>
+        {
             return None;
         }
         None => "has never synced with its master".to_owned(),

@@ -246,7 +246,7 @@ fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
         chart.note_referring_to_key(
             &chart
                 .find_helm_key_of_directive_at(&chart.finding.at)?
-                .values_key_without_map_entry(directive.unwrap_or_default()),
+                .values_key_of_directive_or_its_enclosing_map(directive.unwrap_or_default()),
         ),
     )
 }

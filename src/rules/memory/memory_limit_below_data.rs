@@ -1,6 +1,8 @@
 //! The rule for a memory limit that is set or lowered below the data that a server loads at its start.
 
-use crate::kubernetes::capacity::{limit_ranges_allow_memory, list_limit_ranges_for_workload};
+use crate::kubernetes::capacity::{
+    limit_ranges_allow_memory_request_and_limit, list_limit_ranges_in_namespace_of_workload,
+};
 use crate::kubernetes::{Place, Quantity};
 use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
@@ -248,12 +250,15 @@ fn advise_on_limit_range_default(scene: &Scene, server: &Container, old_limit: u
     if server.memory.limit_written().is_some() && !scene.context().owned.is_limit_from_limit_range(&server.name) {
         return None;
     }
-    let range = Memory::from_limit_range_defaults(list_limit_ranges_for_workload(scene.object(), scene.inventory()))
-        .defaults_from?
-        .object
-        .name;
+    let range = Memory::from_limit_range_defaults(list_limit_ranges_in_namespace_of_workload(
+        scene.object(),
+        scene.inventory(),
+    ))
+    .defaults_from?
+    .object
+    .name;
     let old = Quantity::of_bytes(old_limit);
-    Some(if limit_ranges_allow_memory(scene.object(), &server.at, old_limit, scene.inventory()) {
+    Some(if limit_ranges_allow_memory_request_and_limit(scene.object(), &server.at, old_limit, scene.inventory()) {
         format!(
             "the limit is the default of LimitRange {range}: raise that to {old}, or write the limit {old} into the manifest"
         )

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::kubernetes::{ClientRole, Kind, array_at, lowercase_command_line};
+use crate::kubernetes::{ClientRole, Kind, array_at, join_command_and_args_in_lowercase};
 use crate::operators::OperatorFeature;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -144,7 +144,7 @@ fn check_exporter_has_password(scene: &Scene, server: &Container) -> Option<Viol
     let auth = scene.ports_and_auth(server);
     let container = scene.container_json(exporter);
     let may_log_in = LOGIN_VARIABLES.iter().any(|name| scene.read_env_variable(container, name) != EnvValue::Unset);
-    let command = lowercase_command_line(container);
+    let command = join_command_and_args_in_lowercase(container);
     // An exporter that a shell script starts is skipped, because the script may set the password variable.
     let has_options = ["password", "user", "addr", "sh "].iter().any(|word| command.contains(word));
     if auth.password != Tristate::Yes

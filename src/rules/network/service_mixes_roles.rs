@@ -133,7 +133,7 @@ fn service_selects_master_and_replicas(scene: &Scene, server: &Container, servic
     {
         return false;
     }
-    let mut hosts = server.config.iter().flat_map(Config::master_host_per_start_command);
+    let mut hosts = server.config.iter().flat_map(Config::replicaof_host_per_start_command);
     let always_follows = hosts.all(|host| host.is_some());
     if always_follows && selects_master_of_other_workload(scene, service) {
         return true;
@@ -217,8 +217,9 @@ fn selects_master_of_other_workload(scene: &Scene, service: &Value) -> bool {
 fn starts_as_master(workload: &Workload) -> bool {
     let mut configs = workload.servers().filter_map(|server| server.config.as_ref());
     workload.replicas.value() != Some(&0)
-        && configs
-            .any(|config| config.unseen.is_none() && config.master_host_per_start_command().all(|host| host.is_none()))
+        && configs.any(|config| {
+            config.unseen.is_none() && config.replicaof_host_per_start_command().all(|host| host.is_none())
+        })
 }
 
 fn list_map_entries_at<'a>(object: &'a Value, pointer: &str) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {

@@ -75,11 +75,7 @@ rule! {
 impl SceneRule for OperatorRefusesResource {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for finding in scene.violations_from_operator_notes(&Self::INFO, NoteKind::Refused) {
-            findings.push(if scene.workload().runs_dragonfly_and_no_redis() {
-                finding.since_ruleset(Ruleset::V0_4)
-            } else {
-                finding
-            });
+            findings.push(if scene.workload().is_dragonfly() { finding.since_ruleset(Ruleset::V0_4) } else { finding });
         }
     }
 }

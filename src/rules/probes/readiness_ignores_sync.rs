@@ -91,7 +91,7 @@ impl SceneRule for ReadinessIgnoresSync {
             let follows_another = server
                 .config
                 .as_ref()
-                .is_some_and(|config| config.master_host_per_start_command().all(|host| host.is_some()));
+                .is_some_and(|config| config.replicaof_host_per_start_command().all(|host| host.is_some()));
             let may_be_replica = workload.may_start_as_or_become_replica(server) || workload.watched_by.is_some();
             let has_partner = pods > 1 || (pods == 1 && follows_another);
             if !may_be_replica || !has_partner {

@@ -114,14 +114,14 @@ fn locate_first_variable_use(scene: &Scene, variable: &UndefinedVariable) -> Opt
         && let Some(release) = &scene.rendering_facts()?.values
         && release
             .recognise_chart(scene.object(), &workload.servers().next()?.name)
-            .is_some_and(ChartRelease::is_dedicated_redis_chart)
+            .is_some_and(ChartRelease::is_redis_chart_rather_than_application_chart)
     {
         let keys = release.prefix.split_terminator('.');
         let at = keys.clone().fold(Pointer::root().key(HELM_VALUES), |at, key| at.key(key));
         let chart_values = keys.fold(&release.values, |values, key| &values[key]);
         return find_pointer_to_variable_use(chart_values, &at, &variable.name).map(|at| workload.place(at));
     }
-    objects.retain(|(name, _)| is_in_release || variable.is_used_in(name));
+    objects.retain(|(name, _)| is_in_release || variable.is_referenced_in_object(name));
     objects.into_iter().find_map(|(name, object)| {
         let at = find_pointer_to_variable_use(object, &Pointer::root(), &variable.name)?;
         Some(Place { object: name.clone(), at, line: None, column: None })

@@ -12,7 +12,7 @@ use crate::rules::scene::{Scene, Tristate};
 use crate::rules::violation::Violation;
 use crate::workload::{
     Container, Fact, HELM_VALUES, IntendedEffect, MisplacedValue, Topology, UserReleaseValues,
-    find_matching_resources_preset,
+    find_name_of_matching_bitnami_resources_preset,
 };
 
 rule! {
@@ -247,7 +247,8 @@ fn find_unmet_memory_directive_or_topology_intent(
             Some(UnmetIntent::with_high_severity("the chart's default memory"))
         }
         IntendedEffect::Preset
-            if resources["limits"].is_null() || find_matching_resources_preset(resources, false) == Some("nano") =>
+            if resources["limits"].is_null()
+                || find_name_of_matching_bitnami_resources_preset(resources, false) == Some("nano") =>
         {
             Some(UnmetIntent::with_high_severity("the chart's default memory"))
         }

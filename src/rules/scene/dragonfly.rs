@@ -65,7 +65,10 @@ impl<'a> Scene<'a> {
     pub(crate) fn list_dragonfly_servers(&self) -> Vec<DragonflyServer<'a>> {
         let mut servers = Vec::new();
         for container in self.workload().list_dragonfly_containers_if_no_redis() {
-            let Some(flags) = DragonflyFlags::read(self.object(), &container.at, self.inventory()) else { continue };
+            let Some(flags) = DragonflyFlags::read_from_workload_object(self.object(), &container.at, self.inventory())
+            else {
+                continue;
+            };
             servers.push(DragonflyServer { container, flags, keys: self.dragonfly_setting_names(container) });
         }
         servers

@@ -53,7 +53,7 @@ impl<'a> Scene<'a> {
     pub(crate) fn list_master_links(&self, redis: &'a Container) -> Vec<MasterLink<'a>> {
         let mut links = Vec::new();
         for (variant, host) in StartVariant::list_for_container(redis)
-            .zip(redis.config.iter().flat_map(Config::master_host_per_start_command))
+            .zip(redis.config.iter().flat_map(Config::replicaof_host_per_start_command))
         {
             let variables = variant
                 .is_started_by_image_script(self.container_json(redis))
@@ -203,7 +203,7 @@ impl<'a> Scene<'a> {
         } else {
             return self.lacks_sentinel_line(redis, "auth-user").then_some(DEFAULT_USER);
         };
-        match line.and_then(|line| line.words.last()).map(Word::bytes) {
+        match line.and_then(|line| line.words.last()).map(Word::unredacted_bytes) {
             None | Some(b"") => Some(DEFAULT_USER),
             Some(name) => (!has_placeholder(name)).then_some(name),
         }

@@ -8,7 +8,8 @@ use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::ways::{ConfiguredValue, StartVariant};
 use crate::redis::{
-    AclDenial, Applied, Product, RedisClientTask, find_acl_denial, parse_image_version_if_publisher_is_known,
+    AclDenial, Applied, Product, RedisClientTask, find_reason_acl_denies_task_to_user,
+    parse_image_version_if_publisher_is_known,
 };
 use crate::workload::{Config, Container, Role, is_known_server_or_sentinel_image};
 
@@ -55,7 +56,7 @@ impl<'a> Scene<'a> {
         let (mut masters, mut replicas) = (Vec::new(), Vec::new());
         for server in self.workload().servers() {
             for (variant, host) in StartVariant::list_for_container(server)
-                .zip(server.config.iter().flat_map(Config::master_host_per_start_command))
+                .zip(server.config.iter().flat_map(Config::replicaof_host_per_start_command))
             {
                 let refusals = if host.is_none() { &mut masters } else { &mut replicas };
                 refusals.push(self.find_login_refusal_in_variant(server, variant, attempt));
@@ -93,7 +94,7 @@ impl<'a> Scene<'a> {
             _ => {}
         }
         let user = attempt.user?;
-        let denial = find_acl_denial(
+        let denial = find_reason_acl_denies_task_to_user(
             &self.read_acl_user_lines(redis, variant)?,
             user,
             attempt.job,

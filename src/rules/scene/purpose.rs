@@ -3,7 +3,7 @@
 
 use super::lists::Scene;
 use crate::kubernetes::{
-    ClientRole, ObjectRef, Pointer, array_at, json_member, lowercase_command_line, string_in_map, text_at,
+    ClientRole, ObjectRef, Pointer, array_at, join_command_and_args_in_lowercase, json_member, string_in_map, text_at,
 };
 use crate::purpose::{
     ClientEvidence, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingNameHint,
@@ -187,8 +187,10 @@ impl Scene<'_> {
         let mut heuristics = ClientEvidence::default();
         for container in array_at(self.pod_spec(), "/containers") {
             if self.workload().redis_containers().all(|redis| redis.name != text_at(container, "/name")) {
-                heuristics
-                    .try_add_evidence_from_container(text_at(container, "/image"), &lowercase_command_line(container));
+                heuristics.try_add_evidence_from_container(
+                    text_at(container, "/image"),
+                    &join_command_and_args_in_lowercase(container),
+                );
             }
         }
         let heuristic = heuristics.strictest_evidence_for_server_in_setting(&SettingNameHint::General)?;

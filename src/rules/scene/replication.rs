@@ -32,7 +32,7 @@ impl<'a> Scene<'a> {
             return None;
         }
         let configs = workload.servers().filter_map(|server| server.config.as_ref());
-        let hosts: Vec<Option<&str>> = configs.flat_map(Config::master_host_per_start_command).collect();
+        let hosts: Vec<Option<&str>> = configs.flat_map(Config::replicaof_host_per_start_command).collect();
         let has_several = self.count_own_servers().is_some_and(|count| count > 1);
         let Some(host) = hosts.iter().flatten().next().copied() else {
             // A script or an operator may later make replicas of servers that start without `replicaof`.

@@ -51,7 +51,7 @@ impl<'a> StartVariant<'a> {
         let is_set_elsewhere = self.config.directives.overrides.iter().any(|(assumed, _)| assumed == name);
         let is_hidden = self.is_command_line_unknown()
             || is_set_elsewhere
-            || self.loaded_path.find_unreadable_file_affecting_directive(name).is_some();
+            || self.loaded_path.missing_input_if_unreadable_file_may_set_directive(name).is_some();
         (!is_hidden && !is_refused).then(|| loaded.all(name))
     }
 

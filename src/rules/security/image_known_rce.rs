@@ -160,7 +160,7 @@ fn find_release_vulnerabilities(
             first_safe = first_safe.max(Some(fixed_in));
         }
     }
-    let [major, minor, patch] = DATED_FACTS.recommended_patch_release(product, first_safe?);
+    let [major, minor, patch] = DATED_FACTS.newest_advised_patch_or_first_fixed(product, first_safe?);
     let flaws = unfixed.iter().map(|flaw| flaw.name.as_str()).collect();
     let mut since = unfixed.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::parse_or_default_to_current)).min()?;
     let release = [numbers.major, numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)];

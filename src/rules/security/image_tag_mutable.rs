@@ -59,7 +59,7 @@ impl ModelRule for ImageTagMutable {
             let is_unresolved = image.is_empty() || has_placeholder(image.as_bytes());
             let is_fixed = image.contains('@')
                 || tag.is_some_and(tag_identifies_one_release)
-                || DATED_FACTS.is_image_unmaintained(image);
+                || DATED_FACTS.is_image_archived_or_without_security_fixes(image);
             if is_fixed || is_unresolved || reported.contains(&image) {
                 continue;
             }

@@ -124,7 +124,7 @@ fn suggest_turning_snapshots_off(scene: &Scene, server: &Container) -> ProposedF
     }
     let is_delivered_by_env = matches!(server.delivery, Delivery::Env(_));
     let can_deliver_empty_value =
-        !is_delivered_by_env || Server::of_image(&server.image).always_parses_quotes_inside_argument();
+        !is_delivered_by_env || Server::of_image(&server.image).all_releases_unquote_and_split_single_argument();
     let is_proven = scene.workload().list_assumed_facts().next().is_none();
     // Only a standalone server gets the fix. With replication the master forks in any case, and another rule reports a
     // master without save points.

@@ -122,8 +122,9 @@ fn find_place_if_all_replicas_have_priority_zero(scene: &Scene) -> Option<Place>
 /// of its start script that starts a replica.
 fn find_place_of_replica_priority_zero(workload: &Workload) -> Option<Place> {
     let server = workload.servers().next()?;
-    let mut variants: Vec<(StartVariant, Option<&str>)> =
-        StartVariant::list_for_container(server).zip(server.config.as_ref()?.master_host_per_start_command()).collect();
+    let mut variants: Vec<(StartVariant, Option<&str>)> = StartVariant::list_for_container(server)
+        .zip(server.config.as_ref()?.replicaof_host_per_start_command())
+        .collect();
     if variants.iter().any(|(_, host)| host.is_some()) {
         variants.retain(|(_, host)| host.is_some());
     }

@@ -145,7 +145,7 @@ fn uses_host_port_or_network(pod_spec: &Value) -> bool {
 fn find_master_workload<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     let workload = scene.workload();
     let host =
-        workload.servers().next()?.config.as_ref()?.master_host_per_start_command().next()??.split('.').next()?;
+        workload.servers().next()?.config.as_ref()?.replicaof_host_per_start_command().next()??.split('.').next()?;
     let name = Some(host.strip_suffix("-0").unwrap_or(host)).filter(|name| *name != workload.object.name)?;
     let master = scene.redis_candidates_in_namespace().iter().find(|other| text_at(other, "/metadata/name") == name)?;
     Some(master)

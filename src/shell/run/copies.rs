@@ -194,11 +194,8 @@ impl Interpreter<'_> {
             }
             PathEntry::Missing => ExitStatus::Failure,
             PathEntry::Folder => {
-                state.files.mark_folder_and_unchanged_writable_files_unknown(
-                    target,
-                    &Needs::thing("a copy of a folder"),
-                    self.world,
-                );
+                let needs = Needs::thing("a copy of a folder");
+                state.files.mark_folder_and_unchanged_writable_files_unknown(target, &needs, self.world);
                 self.record_that_any_file_may_be_written();
                 // Copying a folder fails without `-r`, and so does moving a folder into itself.
                 ExitStatus::Unknown

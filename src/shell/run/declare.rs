@@ -155,7 +155,7 @@ impl Interpreter<'_> {
                 self.world,
             ),
             None => {
-                state.mark_variables_functions_args_and_cwd_unknown(&Needs::thing("a declaration that is not known"))
+                state.mark_variables_functions_args_and_cwd_unknown(&Needs::thing("a declaration that is not known"));
             }
         }
     }

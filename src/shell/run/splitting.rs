@@ -209,7 +209,7 @@ impl FieldSplitter {
                     self.add_any_number_of_unknown_words(UnknownPiece::new(TextShape::Any, unknown.needs.clone()));
                 }
                 TextPiece::Known(_) => {
-                    self.add_any_number_of_unknown_words(UnknownPiece::new(TextShape::Any, UNKNOWN_IFS_SPLITTING))
+                    self.add_any_number_of_unknown_words(UnknownPiece::new(TextShape::Any, UNKNOWN_IFS_SPLITTING));
                 }
             }
         }

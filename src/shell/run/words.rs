@@ -69,7 +69,8 @@ impl Interpreter<'_> {
                         self.expand_glob_into_fields(text, fields);
                     }
                     None => {
-                        fields.push(make_any_number_of_unknown_words(Needs::thing("the files that a pattern may name")))
+                        fields
+                            .push(make_any_number_of_unknown_words(Needs::thing("the files that a pattern may name")));
                     }
                 },
                 field => fields.push(field),

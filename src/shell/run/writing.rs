@@ -113,7 +113,7 @@ impl Interpreter<'_> {
                 }
             }
             PathEntry::Missing => {
-                self.overwrite_file_without_checking_if_open(path, FileContent::from(text.clone()), state)
+                self.overwrite_file_without_checking_if_open(path, FileContent::from(text.clone()), state);
             }
             PathEntry::Unknown(needs) => {
                 self.record_write_for_race_detection(path);

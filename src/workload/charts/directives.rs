@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::redis::directive_to_arguments;
+use crate::redis::format_directive_as_command_line_arguments;
 
 const MAXMEMORY: &str = "maxmemory";
 const POLICY: &str = "maxmemory-policy";
@@ -64,13 +64,13 @@ impl HelmDirectiveKeys {
 
     /// Returns the Helm values key that contains `directive`. For a map, this is the map's own key (`redis.config`, not
     /// `redis.config.maxmemory`), since the user may spell the entry differently.
-    pub(crate) fn values_key_without_map_entry(self, directive: &str) -> String {
+    pub(crate) fn values_key_of_directive_or_its_enclosing_map(self, directive: &str) -> String {
         if let Self::Map(key) = self { key.to_owned() } else { self.values_key_for_directive(directive) }
     }
 
     /// Returns the Helm values key of the list of redis.conf lines, if `directive` is maxmemory and the chart also has
     /// a dedicated key for it; otherwise `None`.
-    pub(crate) fn find_line_list_key_beside_dedicated_key(self, directive: &str) -> Option<&'static str> {
+    pub(crate) fn find_config_lines_key_as_alternative_to_maxmemory_key(self, directive: &str) -> Option<&'static str> {
         match self {
             Self::DedicatedKeys { others, .. } if directive == MAXMEMORY => Some(others),
             _ => None,
@@ -79,8 +79,8 @@ impl HelmDirectiveKeys {
 
     /// Returns the chart's list of redis.conf lines as the place for all directives, if the chart has a dedicated
     /// maxmemory key, since setting that key would also turn eviction on. Otherwise returns `self`.
-    pub(crate) fn replace_maxmemory_key_with_line_list(self) -> Self {
-        self.find_line_list_key_beside_dedicated_key(MAXMEMORY).map_or(self, Self::LineList)
+    pub(crate) fn prefer_config_lines_key_to_maxmemory_key(self) -> Self {
+        self.find_config_lines_key_as_alternative_to_maxmemory_key(MAXMEMORY).map_or(self, Self::LineList)
     }
 
     /// Returns the edit of the Helm values that sets one directive. `key_prefix` is prepended to the values key.
@@ -99,9 +99,9 @@ impl HelmDirectiveKeys {
                 DirectiveForm::Items(vec![format!("{directive} {value}").into()])
             }
             Self::MapList(_) => DirectiveForm::Items(vec![json!({directive: value})]),
-            Self::Options(_) => {
-                DirectiveForm::Items(directive_to_arguments(directive, value).into_iter().map(Value::from).collect())
-            }
+            Self::Options(_) => DirectiveForm::Items(
+                format_directive_as_command_line_arguments(directive, value).into_iter().map(Value::from).collect(),
+            ),
         };
         DirectiveEdit {
             key: format!("{key_prefix}{}", self.values_key_for_directive(directive)),
@@ -114,7 +114,7 @@ impl HelmDirectiveKeys {
     /// Returns the Helm keys and values that set maxmemory or its policy through the chart's dedicated keys, without
     /// switching to the chart's default policy, which evicts keys. Empty if those keys can't be used.
     /// `values_with_chart_defaults` includes the chart's defaults, and `user_values` does not.
-    pub(crate) fn list_maxmemory_key_edits_keeping_policy<'v>(
+    pub(crate) fn list_dedicated_key_values_that_keep_eviction_policy<'v>(
         self,
         directive: &str,
         value: &'v str,
@@ -136,7 +136,7 @@ impl HelmDirectiveKeys {
 
     /// Returns the Helm keys and values that set all of `directives` in a new release. If they replace the chart's
     /// default redis.conf text, they repeat those of its `chart_default_config_lines` that set other directives.
-    pub(crate) fn list_helm_values_that_set_directives(
+    pub(crate) fn list_keys_and_values_that_set_directives(
         self,
         directives: &[(&str, String)],
         chart_default_config_lines: &[&str],
@@ -154,7 +154,10 @@ impl HelmDirectiveKeys {
             Self::LineList(key) => vec![(key, lines.into())],
             Self::Map(key) => vec![(key, all.cloned().collect())],
             Self::MapList(key) => {
-                vec![(key, all.map(|(name, value)| json!({*name: to_list_if_several_words(value)})).collect())]
+                vec![(
+                    key,
+                    all.map(|(name, value)| json!({*name: to_json_word_list_or_unquoted_string(value)})).collect(),
+                )]
             }
             Self::Options(key) => {
                 let words = all.flat_map(|(name, value)| [format!("--{name}"), value.trim_matches('"').to_owned()]);
@@ -190,7 +193,7 @@ impl HelmDirectiveKeys {
             Self::Options(_)
                 if value.contains([' ', '"']) || value.parse::<u64>().is_ok() || matches!(value, "yes" | "no") =>
             {
-                format!("`{:?}` in {key}", directive_to_arguments(directive, value))
+                format!("`{:?}` in {key}", format_directive_as_command_line_arguments(directive, value))
             }
             Self::Options(_) => format!("`[--{directive}, {value}]` in {key}"),
         }
@@ -199,7 +202,7 @@ impl HelmDirectiveKeys {
 
 /// Converts a directive's value into a Helm value: a list if it has several words, since the chart passes a string as a
 /// single argument.
-fn to_list_if_several_words(value: &str) -> Value {
+fn to_json_word_list_or_unquoted_string(value: &str) -> Value {
     if value.contains(' ') { value.split(' ').collect() } else { value.trim_matches('"').into() }
 }
 
@@ -219,18 +222,22 @@ mod tests {
 
     #[test]
     fn setting_the_maxmemory_key_does_not_enable_eviction() {
-        let set = |merged, given| NAMED.list_maxmemory_key_edits_keeping_policy("maxmemory", "1gb", &merged, &given);
+        let set = |merged, given| {
+            NAMED.list_dedicated_key_values_that_keep_eviction_policy("maxmemory", "1gb", &merged, &given)
+        };
         let defaults = json!({"size": "", "policy": "allkeys-lru"});
         assert_eq!(set(defaults.clone(), json!({})), [("size", "1gb"), ("policy", "noeviction")]);
         assert_eq!(set(defaults, json!({"policy": "volatile-lru"})), []);
         assert_eq!(set(json!({"size": "2gb"}), json!({"size": "2gb"})), [("size", "1gb")]);
-        assert_eq!(NAMED.replace_maxmemory_key_with_line_list().values_key_for_directive("maxmemory"), "lines");
+        assert_eq!(NAMED.prefer_config_lines_key_to_maxmemory_key().values_key_for_directive("maxmemory"), "lines");
     }
 
     #[test]
     fn a_new_release_keeps_the_default_lines_that_it_does_not_set() {
-        let set = HelmDirectiveKeys::Lines("conf")
-            .list_helm_values_that_set_directives(&[("save", "60 1".to_owned())], &["save \"\"", "loglevel notice"]);
+        let set = HelmDirectiveKeys::Lines("conf").list_keys_and_values_that_set_directives(
+            &[("save", "60 1".to_owned())],
+            &["save \"\"", "loglevel notice"],
+        );
         assert_eq!(set, [("conf", json!("loglevel notice\nsave 60 1\n"))]);
     }
 }

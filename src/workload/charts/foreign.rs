@@ -6,8 +6,8 @@ use serde_json::Value;
 use super::ChartRelease;
 use super::directives::find_by_dotted_key;
 use super::ignored::{
-    DIRECTIVE_KEYS, SECTION_PREFIXES, find_directive_argument, reads_directives_from_key, sets_memory_limit_or_request,
-    sets_non_default_resources_preset,
+    DIRECTIVE_KEYS, SECTION_PREFIXES, find_first_argument_of_directive, reads_directives_from_key,
+    sets_memory_limit_or_request, sets_non_default_resources_preset,
 };
 use super::keys::{RequiredHelmValue, SectionSelector};
 
@@ -87,7 +87,7 @@ impl ChartRelease {
     /// Lists the Helm values meant for this workload that its chart ignores. A value is omitted if the user also set
     /// the correct key.
     pub(crate) fn list_values_under_keys_the_chart_ignores(self, release: &UserReleaseValues) -> Vec<MisplacedValue> {
-        if !self.is_dedicated_redis_chart() {
+        if !self.is_redis_chart_rather_than_application_chart() {
             return Vec::new();
         }
         let mut search = MisplacedValueSearch { chart: self, release, searched_prefix: "", misplaced: Vec::new() };
@@ -154,14 +154,17 @@ impl<'a> MisplacedValueSearch<'a> {
         };
         let class = class.map(|name| format!("{own_map}.{name}"));
         let existing = existing.map(|name| format!("{own_map}.{name}"));
-        if self.is_chart_value_set_to_false(switch) || self.get_value_under_chart_prefix(existing.as_deref()).is_some()
+        if self.is_chart_value_set_to_false(switch)
+            || self.get_non_empty_value_under_chart_prefix(existing.as_deref()).is_some()
         {
             return;
         }
         for map in CLAIM_MAPS {
             let key = |name: &str| format!("{section_prefix}{map}.{name}");
-            if let Some(is_on) = self.get_value_under_searched_prefix(&key("enabled")).and_then(Value::as_bool) {
-                self.add_unless_correct_key_is_set(
+            if let Some(is_on) =
+                self.get_non_empty_value_under_searched_prefix(&key("enabled")).and_then(Value::as_bool)
+            {
+                self.add_misplaced_value_unless_correct_key_is_set(
                     &key("enabled"),
                     switch.or(server.claim_size),
                     IntendedEffect::Claim(is_on),
@@ -193,7 +196,7 @@ impl<'a> MisplacedValueSearch<'a> {
         if self.is_chart_value_set_to_false(password_keys.switch) {
             return;
         }
-        if self.get_value_under_chart_prefix(password_keys.secret).is_some() {
+        if self.get_non_empty_value_under_chart_prefix(password_keys.secret).is_some() {
             return self.add_misplaced_string_values_at_keys(
                 &SECRET_KEYS,
                 password_keys.secret_key,
@@ -203,15 +206,15 @@ impl<'a> MisplacedValueSearch<'a> {
         let product = self.chart.chart.name.split('-').next().unwrap_or_default();
         let global = format!("global.{product}.password");
         let has_global = self.get_non_empty_value("", &global).is_some()
-            || self.get_value_under_chart_prefix(Some(&global)).is_some();
-        if self.get_value_under_chart_prefix(password_keys.literal).is_some()
+            || self.get_non_empty_value_under_chart_prefix(Some(&global)).is_some();
+        if self.get_non_empty_value_under_chart_prefix(password_keys.literal).is_some()
             || (has_global && self.chart.chart.publisher == Some("bitnami"))
         {
             return;
         }
         for key in PASSWORD_SWITCHES {
-            if let Some(is_on) = self.get_value_under_searched_prefix(key).and_then(Value::as_bool) {
-                self.add_unless_correct_key_is_set(
+            if let Some(is_on) = self.get_non_empty_value_under_searched_prefix(key).and_then(Value::as_bool) {
+                self.add_misplaced_value_unless_correct_key_is_set(
                     key,
                     password_keys.switch.or(password_keys.secret),
                     IntendedEffect::Login(is_on),
@@ -238,22 +241,30 @@ impl<'a> MisplacedValueSearch<'a> {
         if has_presets && sets_non_default_resources_preset(values, &format!("{prefix}{correct_key}")) {
             return;
         }
-        if let Some(resources) = self.get_value_under_searched_prefix(&key)
+        if let Some(resources) = self.get_non_empty_value_under_searched_prefix(&key)
             && sets_memory_limit_or_request(values, &full_key)
         {
-            self.add_unless_correct_key_is_set(&key, Some(correct_key), IntendedEffect::Resources(resources.clone()));
+            self.add_misplaced_value_unless_correct_key_is_set(
+                &key,
+                Some(correct_key),
+                IntendedEffect::Resources(resources.clone()),
+            );
         } else if sets_non_default_resources_preset(values, &full_key)
-            && self.get_value_under_chart_prefix(Some(correct_key)).is_none()
+            && self.get_non_empty_value_under_chart_prefix(Some(correct_key)).is_none()
         {
             let correct_key = if has_presets { format!("{correct_key}Preset") } else { correct_key.to_owned() };
-            self.add_unless_correct_key_is_set(&format!("{key}Preset"), Some(&correct_key), IntendedEffect::Preset);
+            self.add_misplaced_value_unless_correct_key_is_set(
+                &format!("{key}Preset"),
+                Some(&correct_key),
+                IntendedEffect::Preset,
+            );
         }
     }
 
     fn add_misplaced_directives(&mut self, section_prefix: &str) {
         let server = self.chart.server;
         for key in DIRECTIVE_KEYS.map(|ending| format!("{section_prefix}{ending}")) {
-            let Some(lines) = self.get_value_under_searched_prefix(&key) else { continue };
+            let Some(lines) = self.get_non_empty_value_under_searched_prefix(&key) else { continue };
             if !self.is_searching_outside_chart_prefix()
                 && self
                     .chart
@@ -264,12 +275,12 @@ impl<'a> MisplacedValueSearch<'a> {
                 continue;
             }
             for name in DIRECTIVES {
-                let Some(argument) = find_directive_argument(lines, name) else { continue };
+                let Some(argument) = find_first_argument_of_directive(lines, name) else { continue };
                 let correct_key = server.directives.map(|directives| directives.values_key_for_directive(name));
                 let mut effective_values = [correct_key.as_deref(), server.shared_lines, server.options]
                     .into_iter()
-                    .filter_map(|key| self.get_value_under_chart_prefix(key));
-                if !effective_values.any(|lines| find_directive_argument(lines, name).is_some()) {
+                    .filter_map(|key| self.get_non_empty_value_under_chart_prefix(key));
+                if !effective_values.any(|lines| find_first_argument_of_directive(lines, name).is_some()) {
                     self.add_misplaced_value(
                         &key,
                         correct_key.as_deref(),
@@ -292,27 +303,39 @@ impl<'a> MisplacedValueSearch<'a> {
             SectionSelector::Kind(_) => Some("replica.enabled"),
             _ => find_switch("replication").or_else(|| find_switch("true")),
         };
-        match self.get_value_under_searched_prefix("architecture").and_then(Value::as_str) {
+        match self.get_non_empty_value_under_searched_prefix("architecture").and_then(Value::as_str) {
             Some("standalone") => {
-                return self.add_unless_correct_key_is_set(
+                return self.add_misplaced_value_unless_correct_key_is_set(
                     "architecture",
                     correct_key,
                     IntendedEffect::Replication(false),
                 );
             }
             Some("replication") => {
-                self.add_unless_correct_key_is_set("architecture", correct_key, IntendedEffect::Replication(true));
+                self.add_misplaced_value_unless_correct_key_is_set(
+                    "architecture",
+                    correct_key,
+                    IntendedEffect::Replication(true),
+                );
             }
             _ => {}
         }
         // Before version 14, Bitnami's chart enabled replicas with `cluster.enabled`.
         if correct_key == Some("architecture")
-            && self.get_value_under_searched_prefix("cluster.enabled") == Some(&Value::Bool(false))
+            && self.get_non_empty_value_under_searched_prefix("cluster.enabled") == Some(&Value::Bool(false))
         {
-            self.add_unless_correct_key_is_set("cluster.enabled", correct_key, IntendedEffect::Replication(false));
+            self.add_misplaced_value_unless_correct_key_is_set(
+                "cluster.enabled",
+                correct_key,
+                IntendedEffect::Replication(false),
+            );
         }
-        if self.get_value_under_searched_prefix("sentinel.enabled") == Some(&Value::Bool(true)) {
-            self.add_unless_correct_key_is_set("sentinel.enabled", find_switch("true"), IntendedEffect::Sentinels);
+        if self.get_non_empty_value_under_searched_prefix("sentinel.enabled") == Some(&Value::Bool(true)) {
+            self.add_misplaced_value_unless_correct_key_is_set(
+                "sentinel.enabled",
+                find_switch("true"),
+                IntendedEffect::Sentinels,
+            );
         }
     }
 
@@ -324,18 +347,27 @@ impl<'a> MisplacedValueSearch<'a> {
     ) {
         for key in keys.iter().map(AsRef::as_ref) {
             // A value that contains a Helm template can't be compared with the rendered manifest.
-            if let Some(text) = self.get_value_under_searched_prefix(key).and_then(Value::as_str)
+            if let Some(text) = self.get_non_empty_value_under_searched_prefix(key).and_then(Value::as_str)
                 && !text.contains("{{")
             {
-                self.add_unless_correct_key_is_set(key, correct_key, to_intended_effect(text.to_owned()));
+                self.add_misplaced_value_unless_correct_key_is_set(
+                    key,
+                    correct_key,
+                    to_intended_effect(text.to_owned()),
+                );
             }
         }
     }
 
     /// Records the Helm key `key` as ignored by the chart, unless the user also set `correct_key`, the key that the
     /// chart reads. So nothing is recorded if both are the same key.
-    fn add_unless_correct_key_is_set(&mut self, key: &str, correct_key: Option<&str>, intent: IntendedEffect) {
-        if self.get_value_under_chart_prefix(correct_key).is_none() {
+    fn add_misplaced_value_unless_correct_key_is_set(
+        &mut self,
+        key: &str,
+        correct_key: Option<&str>,
+        intent: IntendedEffect,
+    ) {
+        if self.get_non_empty_value_under_chart_prefix(correct_key).is_none() {
             self.add_misplaced_value(key, correct_key, intent);
         }
     }
@@ -354,16 +386,16 @@ impl<'a> MisplacedValueSearch<'a> {
     }
 
     fn is_chart_value_set_to_false(&self, switch_key: Option<&str>) -> bool {
-        self.get_value_under_chart_prefix(switch_key) == Some(&Value::Bool(false))
+        self.get_non_empty_value_under_chart_prefix(switch_key) == Some(&Value::Bool(false))
     }
 
     /// Returns the user's Helm value at `key` under the chart's prefix, such as `valkey.`; `None` if there is no key,
     /// or the value is unset or empty.
-    fn get_value_under_chart_prefix(&self, key: Option<&str>) -> Option<&'a Value> {
+    fn get_non_empty_value_under_chart_prefix(&self, key: Option<&str>) -> Option<&'a Value> {
         self.get_non_empty_value(&self.release.prefix, key?)
     }
 
-    fn get_value_under_searched_prefix(&self, key: &str) -> Option<&'a Value> {
+    fn get_non_empty_value_under_searched_prefix(&self, key: &str) -> Option<&'a Value> {
         self.get_non_empty_value(self.searched_prefix, key)
     }
 

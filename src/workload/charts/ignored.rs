@@ -43,7 +43,7 @@ impl ChartRelease {
         chart_prefix: &str,
         top_keys_rendering_no_workload: &[&str],
     ) -> Option<IgnoredResources> {
-        if !self.is_dedicated_redis_chart()
+        if !self.is_redis_chart_rather_than_application_chart()
             || sets_memory_limit_or_request(values, &format!("{chart_prefix}{}", self.server.resources))
         {
             return None;
@@ -88,14 +88,15 @@ impl ChartRelease {
     /// Returns a key in `values` under which the user set `directive`, but which the chart ignores; `None` if none is
     /// found.
     pub(crate) fn find_ignored_key_setting_directive(self, values: &Value, directive: &str) -> Option<String> {
-        if !self.is_dedicated_redis_chart() {
+        if !self.is_redis_chart_rather_than_application_chart() {
             return None;
         }
         for section in SECTION_PREFIXES {
             for ending in DIRECTIVE_KEYS.into_iter().chain([directive]) {
                 let key = format!("{section}{ending}");
-                let is_set = find_by_dotted_key(values, &key)
-                    .is_some_and(|value| ending == directive || find_directive_argument(value, directive).is_some());
+                let is_set = find_by_dotted_key(values, &key).is_some_and(|value| {
+                    ending == directive || find_first_argument_of_directive(value, directive).is_some()
+                });
                 if is_set
                     && !self
                         .list_values_sections_the_release_reads()
@@ -111,7 +112,7 @@ impl ChartRelease {
 
     /// Returns true if the chart installs only Redis, Valkey or `KeyDB`. In an application's chart, keys such as
     /// `resources` configure the application.
-    pub(crate) fn is_dedicated_redis_chart(self) -> bool {
+    pub(crate) fn is_redis_chart_rather_than_application_chart(self) -> bool {
         ["redis", "valkey", "keydb"].iter().any(|product| self.chart.name.starts_with(product))
     }
 
@@ -141,10 +142,10 @@ pub(super) fn sets_non_default_resources_preset(values: &Value, resources_key: &
 
 /// Returns the first argument of a directive in a Helm value, which may be a map, redis.conf lines or command-line
 /// options.
-pub(super) fn find_directive_argument(helm_value: &Value, directive: &str) -> Option<String> {
+pub(super) fn find_first_argument_of_directive(helm_value: &Value, directive: &str) -> Option<String> {
     match helm_value {
         Value::Object(map) => map.get(directive).map(|argument| scalar_to_string(argument).trim().to_owned()),
-        Value::Array(items) => items.iter().rev().find_map(|item| find_directive_argument(item, directive)),
+        Value::Array(items) => items.iter().rev().find_map(|item| find_first_argument_of_directive(item, directive)),
         _ => scalar_to_string(helm_value).lines().rev().find_map(|line| {
             let mut words = line.trim().trim_start_matches("--").split_whitespace();
             if words.next() == Some(directive) { Some(words.next().unwrap_or_default().to_owned()) } else { None }

@@ -194,7 +194,7 @@ impl ChartSection {
 
     /// Returns the Helm values keys under which to add a directive; `None` if the chart has none, or sets the directive
     /// itself.
-    pub(crate) fn find_keys_for_new_directive(&self, directive: &str) -> Option<HelmDirectiveKeys> {
+    pub(crate) fn find_helm_keys_unless_chart_fixes_directive(&self, directive: &str) -> Option<HelmDirectiveKeys> {
         if self.fixed_directives.contains(&directive) { None } else { self.directives }
     }
 
@@ -259,7 +259,7 @@ pub(crate) enum HelmValueEdit {
 }
 
 impl HelmValueEdit {
-    pub(crate) fn key(&self) -> &str {
+    pub(crate) fn dotted_values_key(&self) -> &str {
         match self {
             Self::Set { key, .. } | Self::AtLeast { key, .. } | Self::Directive(DirectiveEdit { key, .. }) => key,
         }

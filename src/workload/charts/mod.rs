@@ -16,7 +16,7 @@ pub(crate) use self::directives::{DirectiveEdit, DirectiveForm, HelmDirectiveKey
 pub(crate) use self::foreign::{IntendedEffect, MisplacedValue, UserReleaseValues};
 use self::keys::SectionSelector;
 pub(crate) use self::keys::{ChartMode, ChartSection, HelmValueEdit, KnownChart, ParentChart, RequiredHelmValue};
-pub(crate) use self::presets::find_matching_resources_preset;
+pub(crate) use self::presets::find_name_of_matching_bitnami_resources_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{json, string_in_map, text_at};
 
@@ -52,7 +52,7 @@ impl ChartRelease {
             if subchart_alias.is_some() && (chart.spec_substrings.is_empty() || !json::mentions(spec, product)) {
                 continue;
             }
-            let is_in_range = parse_chart_version_from_label(chart_label, subchart_alias.unwrap_or(chart.name))
+            let is_in_range = parse_major_and_minor_from_chart_label(chart_label, subchart_alias.unwrap_or(chart.name))
                 .is_some_and(|version| version >= chart.since);
             if !is_in_range || !chart.spec_substrings.iter().all(|substring| json::mentions(spec, substring)) {
                 continue;
@@ -75,7 +75,7 @@ impl ChartRelease {
 
     /// Returns true if a ConfigMap is the chart's own. False means that the user supplied a replacement, so that the
     /// chart's keys for directives have no effect.
-    pub(crate) fn is_config_map_rendered_by_chart(self, workload_name: &str, config_map_name: &str) -> bool {
+    pub(crate) fn is_config_map_presumably_rendered_by_chart(self, workload_name: &str, config_map_name: &str) -> bool {
         let Some(ending) = self.chart.config_map else { return true };
         config_map_name.strip_suffix(ending).is_some_and(|release| workload_name.starts_with(release))
     }
@@ -83,7 +83,7 @@ impl ChartRelease {
 
 /// Returns the section of the Helm values, such as `master`, that accepts a container's resources and complete probes
 /// (`customLivenessProbe`); `None` if the chart is unknown or has no such section.
-pub(super) fn find_values_section_for_resources_and_probes(
+pub(super) fn find_values_section_name_if_chart_takes_custom_probes(
     object: &Value,
     container_name: &str,
 ) -> Option<&'static str> {
@@ -98,7 +98,7 @@ fn get_label<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
 
 /// Parses the major and minor version from a label such as `redis-23.1.1`; `None` if the label names another chart. A
 /// label without a version, such as Harbor's, gives `(0, 0)`.
-fn parse_chart_version_from_label(label: &str, chart_name: &str) -> Option<(u32, u32)> {
+fn parse_major_and_minor_from_chart_label(label: &str, chart_name: &str) -> Option<(u32, u32)> {
     let rest = label.strip_prefix(chart_name)?;
     if rest.is_empty() {
         return Some((0, 0));

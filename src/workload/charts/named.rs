@@ -9,7 +9,7 @@ use crate::workload::topology::Topology;
 
 impl KnownChart {
     /// Lists the newest version of each chart.
-    pub(crate) fn list_newest_versions() -> Vec<&'static Self> {
+    pub(crate) fn list_newest_version_of_each_chart() -> Vec<&'static Self> {
         let mut charts: Vec<&Self> = CHARTS.iter().collect();
         charts.dedup_by_key(|chart| chart.id);
         charts
@@ -35,7 +35,7 @@ impl KnownChart {
 
     /// Lists the charts that `plimsoll init` offers, with those of the most common publishers first.
     pub(crate) fn list_offered_by_init_command() -> Vec<&'static Self> {
-        let mut charts = Self::list_newest_versions();
+        let mut charts = Self::list_newest_version_of_each_chart();
         charts.retain(|chart| !chart.distinguishing_keys.is_empty());
         let rank = |chart: &Self| USUAL_PUBLISHERS.iter().position(|usual| chart.publisher == Some(usual));
         charts.sort_by_key(|chart| rank(chart).unwrap_or(usize::MAX));

@@ -19,17 +19,25 @@ const PRESETS: [(&str, [&str; 4]); 7] = [
 
 /// Returns the name of Bitnami's `resourcesPreset` that equals a container's resources; `None` if none does. The memory
 /// request is not compared if Plimsoll owns it.
-pub(crate) fn find_matching_resources_preset(resources: &Value, is_memory_request_owned: bool) -> Option<&'static str> {
+pub(crate) fn find_name_of_matching_bitnami_resources_preset(
+    resources: &Value,
+    is_memory_request_owned: bool,
+) -> Option<&'static str> {
     let compared = FIELDS.len() - usize::from(is_memory_request_owned);
     for (name, amounts) in PRESETS {
-        if FIELDS.iter().zip(amounts).take(compared).all(|(field, amount)| has_quantity_at(resources, field, amount)) {
+        if FIELDS
+            .iter()
+            .zip(amounts)
+            .take(compared)
+            .all(|(field, amount)| has_equal_quantity_at(resources, field, amount))
+        {
             return Some(name);
         }
     }
     None
 }
 
-fn has_quantity_at(resources: &Value, pointer: &str, quantity: &str) -> bool {
+fn has_equal_quantity_at(resources: &Value, pointer: &str, quantity: &str) -> bool {
     json::at(resources, pointer)
         .is_some_and(|written| Quantity::parse(&scalar_to_string(written)) == Quantity::parse(quantity))
 }

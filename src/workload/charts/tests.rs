@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::table::CHARTS;
-use super::{ChartRelease, ChartSection, KnownChart, RequiredHelmValue, parse_chart_version_from_label};
+use super::{ChartRelease, ChartSection, KnownChart, RequiredHelmValue, parse_major_and_minor_from_chart_label};
 
 const PAGE: &str = include_str!("../../../docs/reference/helm-values.md");
 
@@ -47,9 +47,9 @@ fn detects_a_config_map_that_replaces_the_charts_own() {
     let release =
         ChartRelease::recognise_from_workload(&build_workload("redis-23.1.1", "master", "bitnami/redis:8"), "redis")
             .unwrap();
-    assert!(release.is_config_map_rendered_by_chart("cart-redis-master", "cart-redis-configuration"));
-    assert!(!release.is_config_map_rendered_by_chart("cart-redis-master", "cart-redis-custom"));
-    assert!(!release.is_config_map_rendered_by_chart("cart-redis-master", "our-configuration"));
+    assert!(release.is_config_map_presumably_rendered_by_chart("cart-redis-master", "cart-redis-configuration"));
+    assert!(!release.is_config_map_presumably_rendered_by_chart("cart-redis-master", "cart-redis-custom"));
+    assert!(!release.is_config_map_presumably_rendered_by_chart("cart-redis-master", "our-configuration"));
 }
 
 fn cells(row: &str) -> Vec<&str> {
@@ -104,7 +104,7 @@ fn the_manual_matches_the_table_of_charts() {
         assert_eq!(title.to_lowercase().replace(' ', "-"), chart.id, "row {index} of docs/reference/helm-values.md");
         for version in read_manual_cell(index, "versions tried").split(", ") {
             assert!(
-                parse_chart_version_from_label(&format!("-{version}"), "") >= Some(chart.since),
+                parse_major_and_minor_from_chart_label(&format!("-{version}"), "") >= Some(chart.since),
                 "{title} {version}"
             );
         }

@@ -28,7 +28,7 @@ impl Config {
 
     /// Copies maxmemory and maxmemory-policy from `source`, each only if it is unknown in `self`. Returns true if
     /// maxmemory was unknown.
-    pub(crate) fn fill_maxmemory_and_policy_if_unknown(&mut self, source: &Self) -> bool {
+    pub(crate) fn fill_unknown_maxmemory_and_policy_reporting_if_maxmemory_filled(&mut self, source: &Self) -> bool {
         const POLICY: &str = "maxmemory-policy";
         if self.maxmemory_policy.is_unknown() {
             self.maxmemory_policy = source.maxmemory_policy.clone();

@@ -31,7 +31,7 @@ impl ServerArguments {
         let programs = usize::from(is_program);
         let mut command = Self {
             words: argv.iter().skip(programs).cloned().collect(),
-            manifest_position: advance_manifest_position(process.argv_position, programs),
+            manifest_position: advance_argv_position(process.argv_position, programs),
             unknown_rest: None,
             is_config_generated: false,
             starts_with_image_arguments: false,
@@ -64,7 +64,7 @@ impl ServerArguments {
         if let Some(name) = flavours::find_flags_variable_the_image_may_ignore(start)
             && start
                 .environment
-                .get_known_value(name)
+                .get_value_if_declared_and_fully_known(name)
                 .map_or(start.environment.may_declare_variable(name), |flags| !flags.trim().is_empty())
         {
             command.unknown_rest = Some(Needs::answer("how this version of the image takes {}").with(name));
@@ -75,6 +75,6 @@ impl ServerArguments {
 }
 
 /// Returns the position of a command line in the manifest, advanced by `word_count` arguments.
-fn advance_manifest_position(position: Option<ArgvPosition>, word_count: usize) -> Option<ArgvPosition> {
+fn advance_argv_position(position: Option<ArgvPosition>, word_count: usize) -> Option<ArgvPosition> {
     position.map(|position| ArgvPosition { skipped: position.skipped + word_count, ..position })
 }

@@ -28,7 +28,7 @@ impl EffectiveDirectives {
         if let Some((_, value)) = self.overrides.iter().find(|(assumed, _)| assumed == directive_name) {
             return value.clone();
         }
-        self.find_value_common_to_all_paths(directive_name, |path_config| {
+        self.find_value_common_to_all_execution_paths(directive_name, |path_config| {
             let (value, origin) = path_config.loaded.setting(directive_name)?;
             Some(Setting { value, origin: path_config.places.place_of_directive(origin) })
         })
@@ -36,7 +36,7 @@ impl EffectiveDirectives {
 
     /// Returns the setting that `read_setting` gives on all execution paths, with the first path's origin. The result
     /// is unknown if the paths disagree or the directive can't be read.
-    pub(crate) fn find_value_common_to_all_paths<T: PartialEq>(
+    pub(crate) fn find_value_common_to_all_execution_paths<T: PartialEq>(
         &self,
         directive: &str,
         read_setting: impl Fn(&ExecutionPathConfig) -> Option<Setting<T>>,
@@ -91,7 +91,8 @@ fn is_directive_set_on_command_line(path_config: &ExecutionPathConfig, directive
 
 impl ExecutionPathConfig {
     fn find_missing_input_for_directive(&self, name: &str) -> Option<Needs> {
-        let hidden = self.missing_input.clone().or_else(|| self.find_unreadable_file_affecting_directive(name));
+        let hidden =
+            self.missing_input.clone().or_else(|| self.missing_input_if_unreadable_file_may_set_directive(name));
         if hidden.is_some() {
             return hidden;
         }
@@ -101,7 +102,7 @@ impl ExecutionPathConfig {
         let mut words =
             self.loaded.all(redis::strip_client_class_from_buffer_limit_name(name)).flat_map(|line| &line.words);
         let may_have_placeholder =
-            name == "dir" || words.any(|word| !word.bytes().iter().all(u8::is_ascii_alphanumeric));
+            name == "dir" || words.any(|word| !word.unredacted_bytes().iter().all(u8::is_ascii_alphanumeric));
         let setting = if may_have_placeholder { self.loaded.setting(name) } else { None };
         let has_placeholder = setting.is_some_and(|(value, _)| redis::has_placeholder(value.as_bytes()));
         (has_placeholder || is_refused).then(|| Needs::directive(name))

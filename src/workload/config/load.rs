@@ -43,7 +43,7 @@ pub(crate) struct ExecutionPathConfig {
 }
 
 impl ExecutionPathConfig {
-    pub(crate) fn load(start: &Startup, command: &StartCommand, is_sentinel: bool) -> Self {
+    pub(crate) fn load_for_start_command(start: &Startup, command: &StartCommand, is_sentinel: bool) -> Self {
         let world = start.to_container_context();
         let files = FilesAtStart { world: &world, start_command: command };
         let ServerArguments {
@@ -77,7 +77,7 @@ impl ExecutionPathConfig {
         let baked = is_baked.then(|| Needs::thing("the configuration inside the image"));
         let hidden = hidden.or(baked);
         let unread = loaded.unseen.first().map(|unseen| files.describe_missing_input(unseen));
-        let takes_options = loaded.takes_options || server.newest_releases_parse_appended_option_as_new(&args);
+        let takes_options = loaded.takes_options || server.newest_parser_reads_appended_option_as_own_directive(&args);
         let (loaded, places) = (Arc::new(loaded), Arc::new(places));
         Self {
             loaded,
@@ -133,7 +133,7 @@ impl ExecutionPathConfig {
 
     /// Returns the missing input for an unreadable file that could change the directive `directive_name`; `None` if
     /// there is no such file.
-    pub(crate) fn find_unreadable_file_affecting_directive(&self, directive_name: &str) -> Option<Needs> {
+    pub(crate) fn missing_input_if_unreadable_file_may_set_directive(&self, directive_name: &str) -> Option<Needs> {
         let needs = self.first_unreadable_file.as_ref()?;
         if self.loaded.is_certain(directive_name) { None } else { Some(needs.clone()) }
     }

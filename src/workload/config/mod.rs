@@ -102,7 +102,7 @@ impl Config {
     /// if there is none, or unless the server exits at that line on every execution path.
     pub(crate) fn find_intended_directive_for_fatal_typo(&self, problem: &ConfigProblem) -> Option<&'static str> {
         let name = problem.directive.as_deref().filter(|_| problem.is_unknown && !problem.certain)?;
-        let meant = crate::redis::correct_misspelled_directive(name)?;
+        let meant = crate::redis::find_intended_directive_for_typo(name)?;
         self.directives
             .path_configs
             .iter()
@@ -111,16 +111,16 @@ impl Config {
     }
 
     /// Estimates the memory of the configuration in bytes, including the findings that its problems will produce.
-    pub(crate) fn estimate_memory_bytes(&self) -> usize {
+    pub(crate) fn estimate_bytes_this_struct_occupies(&self) -> usize {
         const WORD: usize = 128;
         const PROBLEM: usize = 2 << 10;
         let lines = self.directives.path_configs.iter().flat_map(|path_config| &path_config.loaded.applied);
-        let words: usize = lines.flat_map(|line| &line.words).map(|word| WORD + word.bytes().len()).sum();
+        let words: usize = lines.flat_map(|line| &line.words).map(|word| WORD + word.unredacted_bytes().len()).sum();
         let hidden = self
             .with_secret_volumes_unknown
             .as_ref()
             .and_then(|hidden| hidden.config.as_ref())
-            .map_or(0, Self::estimate_memory_bytes);
+            .map_or(0, Self::estimate_bytes_this_struct_occupies);
         hidden + words + self.problems.iter().map(|problem| PROBLEM + problem.message.len()).sum::<usize>()
     }
 
@@ -141,7 +141,7 @@ impl Config {
             .path_configs
             .iter()
             .filter_map(|path_config| path_config.loaded.last("maxmemory")?.words.first());
-        let word = words.find(|word| Bytes::parse(word.bytes()) == Ok(Bytes(bytes)))?;
+        let word = words.find(|word| Bytes::parse(word.unredacted_bytes()) == Ok(Bytes(bytes)))?;
         word.text().filter(|text| text.len() <= LONGEST)
     }
 

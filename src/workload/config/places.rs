@@ -74,7 +74,7 @@ impl ConfigPlaces {
     }
 
     /// Returns true if a directive comes from a command-line argument or from a line that a script writes.
-    pub(crate) fn is_from_argument_or_script(&self, origin: &Origin) -> bool {
+    pub(crate) fn is_from_argument_or_script_written_line(&self, origin: &Origin) -> bool {
         match origin {
             Origin::File { path, line } => self.files.get(&**path).is_none_or(|file| *line > file.lines),
             Origin::Stdin { .. } => false,

@@ -10,20 +10,20 @@ use crate::redis::{self, Loaded};
 use crate::shell::AfterServerStart;
 use crate::workload::assumption::ModelAssumption;
 use crate::workload::fact::{Fact, Setting};
-use crate::workload::flags::takes_directives_through_script;
+use crate::workload::flags::is_started_by_script_without_flags_variable;
 use crate::workload::flavours;
 use crate::workload::resources::read_cpu_limit_millicores;
 use crate::workload::start::Startup;
 use crate::workload::start::way::StartCommand;
 
 /// The effective configuration of a server, together with the configuration of each execution path of its startup.
-pub(crate) struct ServerConfigWithPaths {
+pub(crate) struct ServerConfigWithExecutionPaths {
     pub(crate) config: Config,
     /// The configuration that the server loads on each execution path. The list is never empty.
     pub(crate) path_configs: Vec<ExecutionPathConfig>,
 }
 
-impl ServerConfigWithPaths {
+impl ServerConfigWithExecutionPaths {
     /// Returns the configuration that the server loads on the first execution path.
     pub(crate) fn config_of_first_execution_path(&self) -> Option<&Loaded> {
         self.path_configs.first().map(|path_config| &*path_config.loaded)
@@ -39,7 +39,7 @@ impl ServerConfigWithPaths {
     }
 
     /// Returns true if `read_value` gives the same result on all execution paths.
-    pub(crate) fn is_same_on_all_paths<T: PartialEq>(&self, read_value: impl Fn(&Loaded) -> T) -> bool {
+    pub(crate) fn is_same_on_all_execution_paths<T: PartialEq>(&self, read_value: impl Fn(&Loaded) -> T) -> bool {
         let mut values = self.path_configs.iter().map(|path_config| read_value(&path_config.loaded));
         let first = values.next();
         values.all(|other| Some(&other) == first.as_ref())
@@ -47,12 +47,14 @@ impl ServerConfigWithPaths {
 }
 
 /// Reads the configuration that a server or Sentinel container loads at startup.
-pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerConfigWithPaths {
+pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerConfigWithExecutionPaths {
     let process = &start.process;
     let unfollowed = [StartCommand::default()];
     let commands = if process.start_commands.is_empty() { &unfollowed } else { process.start_commands.as_slice() };
-    let path_configs: Vec<ExecutionPathConfig> =
-        commands.iter().map(|command| ExecutionPathConfig::load(start, command, is_sentinel)).collect();
+    let path_configs: Vec<ExecutionPathConfig> = commands
+        .iter()
+        .map(|command| ExecutionPathConfig::load_for_start_command(start, command, is_sentinel))
+        .collect();
     let is_unfollowed = process.start_commands.is_empty()
         && process.is_scripted
         && !flavours::image_script_builds_command_line(process);
@@ -70,28 +72,28 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
             .or_else(|| missing_input_if_config_is_rejected(&problems))
             .or_else(|| missing_input_if_config_file_is_absent(start, &path_configs)),
         path_configs: path_configs.clone(),
-        is_scripted: takes_directives_through_script(start),
+        is_scripted: is_started_by_script_without_flags_variable(start),
         overrides: Vec::new(),
     };
     let needs_newest = path_configs
         .iter()
         .any(|path_config| path_config.accepts_appended_options && !path_config.loaded.takes_options);
     let config = Config {
-        maxmemory: directives.find_value_common_to_all_paths("maxmemory", |path_config| {
+        maxmemory: directives.find_value_common_to_all_execution_paths("maxmemory", |path_config| {
             let (value, origin) = path_config.loaded.maxmemory()?;
             Some(Setting { value: value.0, origin: path_config.places.place_of_directive(origin) })
         }),
-        maxmemory_policy: directives.find_value_common_to_all_paths("maxmemory-policy", |path_config| {
+        maxmemory_policy: directives.find_value_common_to_all_execution_paths("maxmemory-policy", |path_config| {
             let (value, origin) = path_config.loaded.maxmemory_policy()?;
             Some(Setting { value, origin: path_config.places.place_of_directive(origin) })
         }),
-        persistence: find_persistence_common_to_all_paths(&directives, |path_config| {
-            derive_persistence(path_config, start)
+        persistence: find_persistence_common_to_all_execution_paths(&directives, |path_config| {
+            find_persistence_including_image_defaults(path_config, start)
         }),
-        persistence_chosen: path_configs.iter().any(configures_persistence_explicitly),
+        persistence_chosen: path_configs.iter().any(enables_aof_or_has_save_directive),
         image_command: flavours::find_image_command_unless_overridden(start),
         files: list_config_file_places(&path_configs),
-        replica_buffer_bytes: find_replica_buffer_limit_bytes(&directives),
+        replica_buffer_bytes: find_replica_output_buffer_hard_limit_bytes(&directives),
         master_from_environment: flavours::find_master_host_in_env(start),
         problems,
         unseen,
@@ -104,10 +106,10 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
         with_secret_volumes_unknown: None,
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(ModelAssumption::NewestVersion)),
     };
-    ServerConfigWithPaths { config, path_configs }
+    ServerConfigWithExecutionPaths { config, path_configs }
 }
 
-fn configures_persistence_explicitly(path_config: &ExecutionPathConfig) -> bool {
+fn enables_aof_or_has_save_directive(path_config: &ExecutionPathConfig) -> bool {
     path_config.loaded.persistence().aof || path_config.loaded.all("save").next().is_some()
 }
 
@@ -124,7 +126,7 @@ fn list_config_file_places(path_configs: &[ExecutionPathConfig]) -> Vec<Place> {
     files
 }
 
-fn find_replica_buffer_limit_bytes(directives: &EffectiveDirectives) -> Option<u64> {
+fn find_replica_output_buffer_hard_limit_bytes(directives: &EffectiveDirectives) -> Option<u64> {
     let mut buffers = directives.path_configs.iter().map(|path_config| path_config.loaded.replica_output_buffer().0);
     let first = buffers.next()?;
     let is_seen = directives.missing_input.is_none()
@@ -132,7 +134,7 @@ fn find_replica_buffer_limit_bytes(directives: &EffectiveDirectives) -> Option<u
     (is_seen && buffers.all(|other| other == first)).then_some(first)
 }
 
-fn find_persistence_common_to_all_paths(
+fn find_persistence_common_to_all_execution_paths(
     directives: &EffectiveDirectives,
     persistence_of_path: impl Fn(&ExecutionPathConfig) -> Persistence,
 ) -> Fact<Persistence> {
@@ -175,7 +177,7 @@ fn is_missing_config_file_error(problem: &redis::Problem) -> bool {
     problem.stage == redis::Stage::Open && problem.origin.is_none()
 }
 
-fn derive_persistence(path_config: &ExecutionPathConfig, start: &Startup) -> Persistence {
+fn find_persistence_including_image_defaults(path_config: &ExecutionPathConfig, start: &Startup) -> Persistence {
     let configured = path_config.loaded.persistence();
     let is_default = path_config.is_config_generated && path_config.loaded.last("appendonly").is_none();
     let aof = configured.aof || (is_default && flavours::enables_aof_by_default(start));
@@ -198,7 +200,8 @@ fn collect_fatal_config_problems(path_configs: &[ExecutionPathConfig]) -> Vec<Co
     for path_config in path_configs {
         for problem in path_config.loaded.problems.iter().filter(|problem| is_fatal_problem(problem)) {
             let origin = problem.origin.as_ref();
-            let is_made = origin.is_some_and(|origin| path_config.places.is_from_argument_or_script(origin));
+            let is_made =
+                origin.is_some_and(|origin| path_config.places.is_from_argument_or_script_written_line(origin));
             // An unresolved placeholder such as `${X}` in an argument or a script's output is no configuration error:
             // the affected fact is reported as unknown instead.
             if problem.placeholder && is_made {
@@ -210,7 +213,7 @@ fn collect_fatal_config_problems(path_configs: &[ExecutionPathConfig]) -> Vec<Co
             );
             let is_unknown = problem.kind == redis::ProblemKind::UnknownDirective;
             let unknown = problem.directive.as_deref().filter(|_| is_unknown);
-            let message = match unknown.and_then(redis::correct_misspelled_directive) {
+            let message = match unknown.and_then(redis::find_intended_directive_for_typo) {
                 Some(meant) => format!("{} (did you mean `{meant}`?)", problem.message),
                 None => problem.message.clone(),
             };

@@ -36,7 +36,9 @@ pub(super) fn infer_maxmemory_settings_by_text_search(pod: &PodContext, workload
     let meter = Meter::new(pod.inventory.budget());
     let mut texts = None;
     for server in &mut workload.containers {
-        let Some(container) = server.at.find(pod.object).filter(|_| should_search_texts_for_maxmemory(server)) else {
+        let Some(container) =
+            server.at.find(pod.object).filter(|_| should_search_texts_for_maxmemory_or_policy(server))
+        else {
             continue;
         };
         let Some(texts) = texts.get_or_insert_with(|| collect_pod_and_config_map_texts(pod, &meter)) else { break };
@@ -57,7 +59,7 @@ pub(super) fn infer_maxmemory_settings_by_text_search(pod: &PodContext, workload
     }
 }
 
-fn should_search_texts_for_maxmemory(container: &Container) -> bool {
+fn should_search_texts_for_maxmemory_or_policy(container: &Container) -> bool {
     let config = container.config.as_ref().filter(|_| container.role == Role::Server);
     let Some(config) = config.filter(|config| config.option_append_target.is_some() && config.problems.is_empty())
     else {
@@ -92,7 +94,7 @@ fn read_server_command_line_texts(container: &Value, option_place: &OptionAppend
             let entry = array_at(container, "/env").iter().rfind(|entry| text_at(entry, "/name") == name);
             vec![entry.map_or("", |entry| text_at(entry, "/value")).to_owned()]
         }
-        OptionAppendTarget::Script => InlineScript::find_server_script_in_container(container)
+        OptionAppendTarget::Script => InlineScript::find_sh_c_script_that_starts_server(container)
             .iter()
             .flat_map(InlineScript::list_server_command_texts)
             .map(str::to_owned)
@@ -130,7 +132,7 @@ fn assume_maxmemory_settings_from_texts(
         server.delivery = match option_place {
             OptionAppendTarget::Args => Delivery::Args,
             OptionAppendTarget::Env(name) => Delivery::Env(name),
-            OptionAppendTarget::Script => Delivery::for_inline_script(),
+            OptionAppendTarget::Script => Delivery::display_advice_to_edit_inline_script(),
         };
         server.record_assumed_facts(unknown, &[ModelAssumption::UnnamedDirectiveIsUnset]);
     }

@@ -30,7 +30,9 @@ pub(super) fn has_no_config_source_outside_pod_texts(
     pod_texts: &[String],
     meter: &Meter,
 ) -> bool {
-    if pod.has_non_mesh_injection_annotation() || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>()) {
+    if pod.has_injector_annotation_other_than_service_mesh()
+        || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>())
+    {
         return false;
     }
     let argument_files: Vec<&str> = command_line_texts
@@ -59,13 +61,13 @@ pub(super) fn has_no_config_source_outside_pod_texts(
         return false;
     }
     files.retain(|file| !argument_files.contains(file) && !STATE_FILES.contains(&base_name(file)));
-    let visibility = HiddenConfigCheck { pod, meter, texts: pod_texts, other_files: &files };
+    let visibility = UnreadableConfigSourceCheck { pod, meter, texts: pod_texts, other_files: &files };
     let others =
         array_at(pod.template, "/spec/initContainers").iter().chain(array_at(pod.template, "/spec/containers"));
     let mut writers =
         others.filter(|other| !std::ptr::eq(*other, server) && visibility.may_write_to_server_volume(other, server));
-    visibility.are_image_env_and_mounts_free_of_hidden_config(server)
-        && writers.all(|writer| visibility.are_image_env_and_mounts_free_of_hidden_config(writer))
+    visibility.are_image_env_and_mounts_free_of_unreadable_config(server)
+        && writers.all(|writer| visibility.are_image_env_and_mounts_free_of_unreadable_config(writer))
         && !meter.is_spent()
 }
 
@@ -82,7 +84,7 @@ fn looks_like_config_file_path(word: &str) -> bool {
     word.ends_with(".conf") || (word.starts_with('/') && word.ends_with('*'))
 }
 
-struct HiddenConfigCheck<'a> {
+struct UnreadableConfigSourceCheck<'a> {
     pod: &'a PodContext<'a>,
     meter: &'a Meter,
     texts: &'a [String],
@@ -91,7 +93,7 @@ struct HiddenConfigCheck<'a> {
     other_files: &'a [&'a str],
 }
 
-impl HiddenConfigCheck<'_> {
+impl UnreadableConfigSourceCheck<'_> {
     /// Returns true if a container shares a writable volume with the server. A sidecar counts only if it has a
     /// `command`, since other sidecars are exporters and agents.
     fn may_write_to_server_volume(&self, container: &Value, server: &Value) -> bool {
@@ -110,7 +112,7 @@ impl HiddenConfigCheck<'_> {
         (is_init || !array_at(container, "/command").is_empty()) && mounts.iter().any(is_shared)
     }
 
-    fn are_image_env_and_mounts_free_of_hidden_config(&self, container: &Value) -> bool {
+    fn are_image_env_and_mounts_free_of_unreadable_config(&self, container: &Value) -> bool {
         let has_secret_source =
             array_at(container, "/envFrom").iter().any(|from| json_member(from, "secretRef").is_some());
         AllFlavours.knows_all_config_and_variables_of_image(container)
@@ -118,7 +120,9 @@ impl HiddenConfigCheck<'_> {
             && array_at(container, "/env")
                 .iter()
                 .all(|variable| self.is_variable_non_secret_or_only_a_credential(variable))
-            && array_at(container, "/volumeMounts").iter().all(|mount| self.is_mount_free_of_hidden_config(mount))
+            && array_at(container, "/volumeMounts")
+                .iter()
+                .all(|mount| self.is_mount_presumably_free_of_unreadable_config(mount))
     }
 
     /// Returns true if a variable does not come from a Secret, or is named and used like a credential.
@@ -133,7 +137,7 @@ impl HiddenConfigCheck<'_> {
             && !texts.any(|text| text.lines().any(|line| may_use_variable_as_config(line, name)))
     }
 
-    fn is_mount_free_of_hidden_config(&self, mount: &Value) -> bool {
+    fn is_mount_presumably_free_of_unreadable_config(&self, mount: &Value) -> bool {
         let (name, folder) = (text_at(mount, "/name"), text_at(mount, "/mountPath"));
         let sources = self.pod.volume_by_name(name).map_or(&[][..], |volume| array_at(volume, "/projected/sources"));
         if !self.meter.work(WORK_OF_NAME * (1 + self.other_files.len() + sources.len())) {

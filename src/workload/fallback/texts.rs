@@ -19,7 +19,7 @@ const WORK_OF_TEXT: usize = 200;
 /// exceed the budget.
 pub(super) fn collect_pod_and_config_map_texts(pod: &PodContext, meter: &Meter) -> Option<Vec<String>> {
     let mut collector = TextCollector { meter, texts: Vec::new(), config_maps: BTreeMap::new() };
-    collector.add_strings_of_json_tree(json_member(pod.template, "spec")?);
+    collector.add_strings_and_config_map_references_of_json(json_member(pod.template, "spec")?);
     // Search the Pod's annotations too, since the downward API can mount them as files. Skip those of kubectl and
     // Plimsoll, which only repeat the spec.
     let annotations = json::at(pod.template, "/metadata/annotations").and_then(Value::as_object);
@@ -36,7 +36,7 @@ pub(super) fn collect_pod_and_config_map_texts(pod: &PodContext, meter: &Meter) 
     let mut is_complete = true;
     for (name, is_optional) in config_maps {
         is_complete &= match pod.look_up_config_map(name) {
-            Seen::Found(config_map) => collector.add_config_map_texts_and_check_complete(config_map),
+            Seen::Found(config_map) => collector.try_add_all_texts_of_config_map(config_map),
             Seen::Absent => is_optional,
             Seen::Unknown(_) => false,
         };
@@ -58,7 +58,7 @@ impl<'a> TextCollector<'a> {
         }
     }
 
-    fn add_strings_of_json_tree(&mut self, tree: &'a Value) {
+    fn add_strings_and_config_map_references_of_json(&mut self, tree: &'a Value) {
         match tree {
             _ if !self.meter.work(WORK_OF_TEXT) => {}
             Value::String(text) => self.add_text_within_budget(text),
@@ -66,14 +66,18 @@ impl<'a> TextCollector<'a> {
             Value::Array(words) if words.first().is_some_and(Value::is_string) => {
                 self.add_text_within_budget(&words.iter().map(scalar_to_string).collect::<Vec<_>>().join(" "));
             }
-            Value::Array(list) => list.iter().for_each(|value| self.add_strings_of_json_tree(value)),
+            Value::Array(list) => {
+                for value in list {
+                    self.add_strings_and_config_map_references_of_json(value);
+                }
+            }
             Value::Object(fields) => {
                 for (key, value) in fields {
                     if matches!(key.as_str(), "configMap" | "configMapRef" | "configMapKeyRef") && value.is_object() {
                         let is_optional = json_member(value, "optional") == Some(&Value::Bool(true));
                         *self.config_maps.entry(text_at(value, "/name")).or_insert(true) &= is_optional;
                     }
-                    self.add_strings_of_json_tree(value);
+                    self.add_strings_and_config_map_references_of_json(value);
                 }
             }
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
@@ -83,7 +87,7 @@ impl<'a> TextCollector<'a> {
     /// Collects the keys and values of a ConfigMap for the text search. Returns false if the search would be
     /// incomplete: the ConfigMap has binary data or a `.conf` line that begins with a placeholder, or exceeds the
     /// budget.
-    fn add_config_map_texts_and_check_complete(&mut self, config_map: &Value) -> bool {
+    fn try_add_all_texts_of_config_map(&mut self, config_map: &Value) -> bool {
         for (key, value) in json_member(config_map, "data").and_then(Value::as_object).into_iter().flatten() {
             self.add_text_within_budget(key);
             let file = value.as_str().unwrap_or_default();

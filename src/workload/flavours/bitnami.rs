@@ -5,7 +5,7 @@
 use serde_json::Value;
 
 use super::bitnami_start::{
-    entrypoint_generates_config, is_bitnami_container, is_bitnami_image, parse_product_from_start_script_path,
+    entrypoint_generates_config, is_bitnami_container, is_bitnami_image, parse_product_name_from_run_sh_path,
     runs_bitnami_start_script,
 };
 use super::facts::FlavourFacts;
@@ -62,7 +62,7 @@ impl FlavourFacts for Bitnami {
         "bitnami"
     }
 
-    fn summary(&self) -> &'static str {
+    fn one_sentence_description(&self) -> &'static str {
         "The chart bitnami/redis or bitnami/valkey."
     }
 
@@ -80,7 +80,7 @@ impl FlavourFacts for Bitnami {
     }
 
     fn role_started_by_image_script(&self, path: &str) -> Option<Role> {
-        self.default_role_of_image(parse_product_from_start_script_path(path)?)
+        self.default_role_of_image(parse_product_name_from_run_sh_path(path)?)
     }
 
     fn image_script_builds_command_line(&self, process: &ContainerProcess) -> bool {
@@ -101,7 +101,7 @@ impl FlavourFacts for Bitnami {
 
     /// Returns the missing input to report if `args` replace the start script of a Bitnami image; `None` for other
     /// images. Bitnami's entrypoint runs `args` as a command, so options alone don't start the server.
-    fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str> {
+    fn describe_needs_if_args_replace_start_script(&self, image: &str) -> Option<&'static str> {
         if !is_bitnami_image(image) {
             return None;
         }
@@ -122,14 +122,14 @@ impl FlavourFacts for Bitnami {
         files: &FilesAtStart,
         is_sentinel: bool,
     ) -> Option<Vec<String>> {
-        bitnami_start::list_arguments_from_start_script(start, files, is_sentinel)
+        bitnami_start::list_server_arguments_equivalent_to_start_script(start, files, is_sentinel)
     }
 
     fn is_path_absent_until_startup_writes_it(&self, container: &Value, path: &str) -> bool {
         is_bitnami_container(container) && STARTUP_ONLY_FOLDERS.iter().any(|folder| path.starts_with(folder))
     }
 
-    fn find_value_shape_of_variable(&self, container: &Value, name: &str) -> Option<TextShape> {
+    fn find_possible_characters_of_script_variable(&self, container: &Value, name: &str) -> Option<TextShape> {
         if !is_bitnami_container(container) {
             return None;
         }
@@ -152,7 +152,7 @@ impl FlavourFacts for Bitnami {
         name: &str,
         arguments: &[PartialText],
     ) -> Option<ImageCommandBehaviour> {
-        bitnami_start::find_effect_of_root_run_or_entrypoint_script(container, name).or_else(|| {
+        bitnami_start::find_effect_of_top_level_run_sh_or_entrypoint_sh(container, name).or_else(|| {
             bitnami_library::find_effect_of_bitnami_script_or_function(is_bitnami_container(container), name, arguments)
         })
     }
@@ -183,9 +183,9 @@ impl FlavourFacts for Bitnami {
     /// `REDIS_SENTINEL_HOST` is set, since the start script then gets the address from a Sentinel.
     fn find_master_host_in_env(&self, start: &Startup) -> Option<String> {
         let read = |name: &str| {
-            ["REDIS", "VALKEY"]
-                .iter()
-                .find_map(|product| start.environment.get_known_value(&format!("{product}_{name}")))
+            ["REDIS", "VALKEY"].iter().find_map(|product| {
+                start.environment.get_value_if_declared_and_fully_known(&format!("{product}_{name}"))
+            })
         };
         let is_replica = entrypoint_generates_config(start.container, &start.process)
             && matches!(read("REPLICATION_MODE"), Some("replica" | "slave"))
@@ -200,9 +200,9 @@ impl FlavourFacts for Bitnami {
             return Some(Topology::Replication);
         }
         let variables = ["REDIS_REPLICATION_MODE", "VALKEY_REPLICATION_MODE", "KEYDB_REPLICATION_MODE"];
-        let mode = variables.iter().find_map(|name| start.environment.get_known_value(name))?;
+        let mode = variables.iter().find_map(|name| start.environment.get_value_if_declared_and_fully_known(name))?;
         let is_replica = matches!(mode, "replica" | "slave");
-        Some(if is_replica || has_replica_script_in_config_map(start) {
+        Some(if is_replica || has_start_replica_script_in_scripts_config_map(start) {
             Topology::Replication
         } else {
             Topology::Standalone
@@ -215,7 +215,7 @@ fn is_keydb_release_with_replicas(start: &Startup) -> bool {
         && matches!(start.mounts.look_up_path(KEYDB_REPLICA_PROBE), MountedPathContent::File(_))
 }
 
-fn has_replica_script_in_config_map(start: &Startup) -> bool {
+fn has_start_replica_script_in_scripts_config_map(start: &Startup) -> bool {
     let script_at = start.process.script_at.as_ref();
     let Some(place) = script_at.filter(|place| place.object.kind == "ConfigMap") else { return false };
     match start.pod.inventory.object(&place.object) {

@@ -28,13 +28,13 @@ impl FlavourFacts for BitnamiCluster {
         "bitnami-cluster"
     }
 
-    fn summary(&self) -> &'static str {
+    fn one_sentence_description(&self) -> &'static str {
         "The chart bitnami/redis-cluster or bitnami/valkey-cluster."
     }
 
     fn matches_container(&self, container: &Value, _process: &ContainerProcess) -> bool {
         let image = text_at(container, "/image");
-        bitnami_start::is_bitnami_image(image) && is_cluster_image(image)
+        bitnami_start::is_bitnami_image(image) && has_image_name_ending_in_cluster(image)
     }
 
     fn default_role_of_image(&self, image: &str) -> Option<Role> {
@@ -42,7 +42,7 @@ impl FlavourFacts for BitnamiCluster {
     }
 
     fn role_started_by_image_script(&self, path: &str) -> Option<Role> {
-        self.default_role_of_image(bitnami_start::parse_product_from_start_script_path(path)?)
+        self.default_role_of_image(bitnami_start::parse_product_name_from_run_sh_path(path)?)
     }
 
     fn find_extra_flags_env_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
@@ -61,8 +61,8 @@ impl FlavourFacts for BitnamiCluster {
     }
 
     fn infer_topology_from_image_and_env(&self, start: &Startup) -> Option<Topology> {
-        let is_cluster =
-            is_cluster_image(text_at(start.container, "/image")) || start.environment.declares_variable("REDIS_NODES");
+        let is_cluster = has_image_name_ending_in_cluster(text_at(start.container, "/image"))
+            || start.environment.declares_variable("REDIS_NODES");
         is_cluster.then_some(Topology::Cluster)
     }
 }
@@ -81,6 +81,6 @@ fn find_flags_variable_and_whether_image_reads_it(
     Some((variable, parse_tag_version_numbers(image).ge(since)))
 }
 
-fn is_cluster_image(image: &str) -> bool {
+fn has_image_name_ending_in_cluster(image: &str) -> bool {
     image_name(image).ends_with("-cluster")
 }

@@ -54,13 +54,13 @@ fn has_mount_below(container: &Value, folder: &str) -> bool {
 }
 
 /// Returns the product that a Bitnami start script runs, such as `redis` for `/opt/bitnami/scripts/redis/run.sh`.
-pub(super) fn parse_product_from_start_script_path(path: &str) -> Option<&str> {
+pub(super) fn parse_product_name_from_run_sh_path(path: &str) -> Option<&str> {
     path.strip_suffix(START_SCRIPT).map(base_name)
 }
 
 /// Returns the effect of running `/run.sh` (it starts the server) or `/entrypoint.sh` (it runs its arguments) in a
 /// Bitnami image; otherwise `None`. Old images had the scripts at these paths, and later images keep symbolic links.
-pub(super) fn find_effect_of_root_run_or_entrypoint_script(
+pub(super) fn find_effect_of_top_level_run_sh_or_entrypoint_sh(
     container: &Value,
     path: &str,
 ) -> Option<ImageCommandBehaviour> {
@@ -106,7 +106,7 @@ pub(super) fn find_default_data_directory(start: &Startup, product: &str) -> Opt
 /// Returns the configuration that Bitnami's start script gives a server or Sentinel, as command-line arguments: the
 /// file, followed by the directives that the script writes into it. `None` if the container does not run a Bitnami
 /// image.
-pub(super) fn list_arguments_from_start_script(
+pub(super) fn list_server_arguments_equivalent_to_start_script(
     start: &Startup,
     files: &FilesAtStart,
     is_sentinel: bool,
@@ -115,7 +115,7 @@ pub(super) fn list_arguments_from_start_script(
         return None;
     }
     let find = |paths: &[&str]| {
-        paths.iter().find(|path| files.has_file_or_unknown_path_on_read_only_mount(path)).map(|path| (*path).to_owned())
+        paths.iter().find(|path| files.is_known_file_or_unknown_on_read_only_mount(path)).map(|path| (*path).to_owned())
     };
     if is_sentinel {
         return Some(find(&SENTINEL_FILES).into_iter().collect());
@@ -194,7 +194,7 @@ impl<'v> BitnamiEnvVariables<'v> {
         let is_there = match &named {
             // If a variable names the file and the path can't be inspected, the file may exist.
             Some(path) => !matches!(self.files.look_up_path(path), PathEntry::Missing | PathEntry::Folder),
-            None => self.files.has_file_or_unknown_path_on_read_only_mount(&self.default_overrides_file_path()),
+            None => self.files.is_known_file_or_unknown_on_read_only_mount(&self.default_overrides_file_path()),
         };
         let path = named.unwrap_or_else(|| self.default_overrides_file_path());
         if is_there { vec!["--include".to_owned(), path] } else { Vec::new() }

@@ -30,7 +30,7 @@ impl FlavourFacts for DragonflyFlavour {
         NAME
     }
 
-    fn summary(&self) -> &'static str {
+    fn one_sentence_description(&self) -> &'static str {
         "Dragonfly, which only the rules of the group `dragonfly` judge."
     }
 
@@ -43,7 +43,7 @@ impl FlavourFacts for DragonflyFlavour {
 /// and unrelated projects share its name.
 pub(in crate::workload) fn runs_dragonfly(container: &Value, process: &ContainerProcess) -> bool {
     if find_first_flag_index(container).is_some() {
-        return has_dragonfly_image(container) || has_any_flag(container, &DRAGONFLY_ONLY_FLAGS);
+        return has_dragonfly_image(container) || has_any_flag_in_command_or_args(container, &DRAGONFLY_ONLY_FLAGS);
     }
     let is_started = iter_strings_at(container, "/command")
         .chain(iter_strings_at(container, "/args"))
@@ -87,12 +87,13 @@ fn has_dragonfly_image(container: &Value) -> bool {
         return false;
     }
     image.contains("dragonflydb")
-        || (name == NAME && (declares_redis_port(container) || has_any_flag(container, &SERVER_FLAGS)))
+        || (name == NAME
+            && (declares_redis_port(container) || has_any_flag_in_command_or_args(container, &SERVER_FLAGS)))
         || (name == NAME
             && array_at(container, "/env").iter().any(|entry| text_at(entry, "/name") == "DFLY_requirepass"))
 }
 
-fn has_any_flag(container: &Value, flags: &[&str]) -> bool {
+fn has_any_flag_in_command_or_args(container: &Value, flags: &[&str]) -> bool {
     let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
     words.any(|word| flags.contains(&word.split('=').next().unwrap_or_default()))
 }

@@ -17,7 +17,7 @@ pub(crate) trait FlavourFacts: Sync {
     fn name(&self) -> &'static str;
 
     /// Returns a one-sentence description of the flavour, for the schema of policies.
-    fn summary(&self) -> &'static str;
+    fn one_sentence_description(&self) -> &'static str;
 
     /// Returns true if a workload has this flavour when its server or Sentinel runs in `container`.
     fn matches_container(&self, container: &Value, process: &ContainerProcess) -> bool;
@@ -46,7 +46,7 @@ pub(crate) trait FlavourFacts: Sync {
 
     /// If `args` in the manifest would replace this image's start script, as in Redis Stack, returns a phrase for the
     /// user that names what the analysis then lacks; otherwise `None`.
-    fn missing_input_if_args_replace_start_script(&self, _image: &str) -> Option<&'static str> {
+    fn describe_needs_if_args_replace_start_script(&self, _image: &str) -> Option<&'static str> {
         None
     }
 
@@ -63,19 +63,19 @@ pub(crate) trait FlavourFacts: Sync {
 
     /// Returns the path of the configuration file that an image's default command passes to the server; `None` if no
     /// such file is known. Setting `args` would drop that file.
-    fn find_default_config_file(&self, _image: &str) -> Option<&'static str> {
+    fn find_config_path_in_image_default_command(&self, _image: &str) -> Option<&'static str> {
         None
     }
 
     /// Returns the image's default command, if `args` in the manifest replace it and so have to repeat it; otherwise
     /// `None`.
-    fn find_image_default_command(&self, _image: &str) -> Option<&'static [&'static str]> {
+    fn find_default_command_that_args_must_repeat(&self, _image: &str) -> Option<&'static [&'static str]> {
         None
     }
 
     /// Returns the directives that rules need from the configuration file built into the image at `path`; `None` if no
     /// such file is known.
-    fn find_directives_of_config_built_into_image(&self, _image: &str, _path: &str) -> Option<&'static str> {
+    fn find_redis_conf_excerpt_of_file_in_image(&self, _image: &str, _path: &str) -> Option<&'static str> {
         None
     }
 
@@ -101,7 +101,11 @@ pub(crate) trait FlavourFacts: Sync {
     }
 
     /// Returns the form that the value of a variable in the image's scripts is known to have, such as a single word.
-    fn find_value_shape_of_variable(&self, _container: &Value, _variable_name: &str) -> Option<TextShape> {
+    fn find_possible_characters_of_script_variable(
+        &self,
+        _container: &Value,
+        _variable_name: &str,
+    ) -> Option<TextShape> {
         None
     }
 

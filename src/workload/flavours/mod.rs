@@ -100,14 +100,14 @@ impl Flavour {
     /// Returns a one-sentence description of the flavour.
     #[must_use]
     pub fn summary(self) -> &'static str {
-        self.0.summary()
+        self.0.one_sentence_description()
     }
 
     /// Returns the section of the Helm values, such as `master`, that configures a container of the workload `object`;
     /// `None` unless a known chart with such a section rendered the workload.
     #[must_use]
     pub fn values_section(self, object: &Value, container_name: &str) -> Option<&'static str> {
-        charts::find_values_section_for_resources_and_probes(object, container_name)
+        charts::find_values_section_name_if_chart_takes_custom_probes(object, container_name)
     }
 }
 
@@ -135,7 +135,7 @@ pub(crate) fn default_role_of_image(image: &str) -> Option<Role> {
 pub(crate) fn is_known_server_or_sentinel_image(image: &str) -> bool {
     let has_known_publisher = is_official_image(image)
         || bitnami_start::is_bitnami_image(image)
-        || find_image_default_command(image).is_some();
+        || find_default_command_that_args_must_repeat(image).is_some();
     has_known_publisher && default_role_of_image(image).is_some()
 }
 
@@ -143,11 +143,11 @@ pub(crate) fn is_known_server_or_sentinel_image(image: &str) -> bool {
 /// option, `args` must first repeat that command.
 pub(crate) fn find_image_command_unless_overridden(start: &Startup) -> Option<&'static [&'static str]> {
     let is_bare = ["/command", "/args"].iter().all(|field| array_at(start.container, field).is_empty());
-    if is_bare { find_image_default_command(text_at(start.container, "/image")) } else { None }
+    if is_bare { find_default_command_that_args_must_repeat(text_at(start.container, "/image")) } else { None }
 }
 
-fn find_image_default_command(image: &str) -> Option<&'static [&'static str]> {
-    FLAVOURS.iter().find_map(|flavour| flavour.find_image_default_command(image))
+fn find_default_command_that_args_must_repeat(image: &str) -> Option<&'static [&'static str]> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_default_command_that_args_must_repeat(image))
 }
 
 /// Returns the container role, server or Sentinel, of the process that an image's start script runs; `None` for an
@@ -182,8 +182,8 @@ pub(crate) fn list_image_default_arguments(start: &Startup, files: &FilesAtStart
 
 /// Returns the path of the configuration file that an image's default command passes to the server; `None` if no such
 /// file is known. Setting `args` would drop that file.
-pub(crate) fn find_default_config_file(image: &str) -> Option<&'static str> {
-    FLAVOURS.iter().find_map(|flavour| flavour.find_default_config_file(image))
+pub(crate) fn find_config_path_in_image_default_command(image: &str) -> Option<&'static str> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_config_path_in_image_default_command(image))
 }
 
 /// Returns true if the image's entrypoint enables the append-only file, and no variable overrides that.
@@ -205,12 +205,12 @@ impl ImageKnowledge for AllFlavours {
         FLAVOURS.iter().find_map(|flavour| flavour.default_working_directory(image))
     }
 
-    fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str> {
-        FLAVOURS.iter().find_map(|flavour| flavour.missing_input_if_args_replace_start_script(image))
+    fn describe_missing_input_if_args_skip_start_script(&self, image: &str) -> Option<&'static str> {
+        FLAVOURS.iter().find_map(|flavour| flavour.describe_needs_if_args_replace_start_script(image))
     }
 
-    fn directives_of_bundled_config(&self, image: &str, path: &str) -> Option<&'static str> {
-        FLAVOURS.iter().find_map(|flavour| flavour.find_directives_of_config_built_into_image(image, path))
+    fn redis_conf_text_bundled_in_image(&self, image: &str, path: &str) -> Option<&'static str> {
+        FLAVOURS.iter().find_map(|flavour| flavour.find_redis_conf_excerpt_of_file_in_image(image, path))
     }
 
     fn knows_all_config_and_variables_of_image(&self, container: &Value) -> bool {
@@ -235,7 +235,7 @@ impl ImageKnowledge for AllFlavours {
     fn possible_characters_of_variable(&self, container: &Value, name: &str) -> TextShape {
         FLAVOURS
             .iter()
-            .find_map(|flavour| flavour.find_value_shape_of_variable(container, name))
+            .find_map(|flavour| flavour.find_possible_characters_of_script_variable(container, name))
             .unwrap_or(TextShape::Any)
     }
 

@@ -63,7 +63,7 @@ impl FlavourFacts for Official {
         "official"
     }
 
-    fn summary(&self) -> &'static str {
+    fn one_sentence_description(&self) -> &'static str {
         "An official image, with or without arguments."
     }
 
@@ -103,7 +103,7 @@ impl FlavourFacts for Official {
     /// few programs.
     fn image_lacks_path(&self, image: &str, path: &str) -> bool {
         if let Some(program) = path.strip_prefix("/usr/bin/") {
-            return image_lacks_program(image, program);
+            return is_known_to_lack_bash_or_optional_tool(image, program);
         }
         let top = path.trim_start_matches('/').split('/').next().unwrap_or_default();
         let is_outside_root_folders = !top.is_empty() && !ROOT_FOLDERS.contains(&top);
@@ -135,7 +135,7 @@ impl FlavourFacts for Official {
                 format!("/usr/local/bin/{}-server\n", image_name(image)).into(),
             ));
         }
-        if !is_entrypoint_script(name) {
+        if !is_docker_entrypoint_script(name) {
             return None;
         }
         let is_for_server = arguments.first().is_some_and(|first| {
@@ -212,7 +212,7 @@ pub(crate) fn entrypoint_drops_root_without_capability_check(container: &Value) 
     };
     let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
     if !array_at(container, "/command").is_empty()
-        && !words.next().is_some_and(|program| is_entrypoint_script(&program))
+        && !words.next().is_some_and(|program| is_docker_entrypoint_script(&program))
     {
         return false;
     }
@@ -220,7 +220,7 @@ pub(crate) fn entrypoint_drops_root_without_capability_check(container: &Value) 
 }
 
 /// Returns true if an official Redis, Valkey, Alpine or `BusyBox` image is known to lack `program`.
-fn image_lacks_program(image: &str, program: &str) -> bool {
+fn is_known_to_lack_bash_or_optional_tool(image: &str, program: &str) -> bool {
     let is_small = ["", "library/", "docker.io/", "docker.io/library/"].iter().any(|folder| {
         let name = image.strip_prefix(folder).and_then(|rest| rest.split([':', '@']).next());
         matches!(name, Some("alpine" | "busybox"))
@@ -258,10 +258,10 @@ fn version_supports_valkey_extra_flags(image: &str) -> bool {
 /// Returns true if the image's entrypoint runs: the container has no `command`, or its `command` names the entrypoint.
 fn runs_image_entrypoint(container: &Value) -> bool {
     array_at(container, "/command").is_empty()
-        || iter_strings_at(container, "/command").any(|word| is_entrypoint_script(&word))
+        || iter_strings_at(container, "/command").any(|word| is_docker_entrypoint_script(&word))
 }
 
-fn is_entrypoint_script(path: &str) -> bool {
+fn is_docker_entrypoint_script(path: &str) -> bool {
     matches!(base_name(path), "docker-entrypoint.sh" | "bundle-docker-entrypoint.sh")
 }
 

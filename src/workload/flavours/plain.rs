@@ -28,7 +28,7 @@ impl FlavourFacts for Plain {
         "plain"
     }
 
-    fn summary(&self) -> &'static str {
+    fn one_sentence_description(&self) -> &'static str {
         "Anything else that runs a Redis server."
     }
 
@@ -54,11 +54,11 @@ impl FlavourFacts for Plain {
         is_read.then_some(FlagsVariable::appended_last_with_word_splitting("REDIS_ARGS"))
     }
 
-    fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str> {
+    fn describe_needs_if_args_replace_start_script(&self, image: &str) -> Option<&'static str> {
         if stack::is_redis_stack_image(image) {
             Some("the image's start script, which `args` replace (it takes options from REDIS_ARGS)")
         } else {
-            self.find_image_default_command(image)
+            self.find_default_command_that_args_must_repeat(image)
                 .map(|_| "a program at the start of `args`, which replace the image's command")
         }
     }
@@ -76,9 +76,9 @@ impl FlavourFacts for Plain {
         }
         if stack::is_redis_stack_image(image) {
             Some(if is_bare {
-                stack::list_arguments_from_start_script(start, files)
+                stack::list_server_arguments_added_by_start_script(start, files)
             } else {
-                stack::list_arguments_from_wrapper_script(start)
+                stack::list_dir_arguments_added_by_wrapper_script(start)
             })
         } else if sclorg::is_sclorg_image(image) {
             Some(vec![sclorg::find_config_file_path(start, image)])
@@ -87,7 +87,7 @@ impl FlavourFacts for Plain {
         } else {
             is_official_keydb_image(image).then(|| {
                 files
-                    .has_file_or_unknown_path_on_read_only_mount(KEYDB_FILE)
+                    .is_known_file_or_unknown_on_read_only_mount(KEYDB_FILE)
                     .then(|| KEYDB_FILE.to_owned())
                     .into_iter()
                     .collect()
@@ -95,15 +95,15 @@ impl FlavourFacts for Plain {
         }
     }
 
-    fn find_default_config_file(&self, image: &str) -> Option<&'static str> {
+    fn find_config_path_in_image_default_command(&self, image: &str) -> Option<&'static str> {
         is_official_keydb_image(image).then_some(KEYDB_FILE)
     }
 
-    fn find_image_default_command(&self, image: &str) -> Option<&'static [&'static str]> {
+    fn find_default_command_that_args_must_repeat(&self, image: &str) -> Option<&'static [&'static str]> {
         harbor::find_image_default_command(image).or_else(|| sclorg::find_image_default_command(image))
     }
 
-    fn find_directives_of_config_built_into_image(&self, image: &str, path: &str) -> Option<&'static str> {
+    fn find_redis_conf_excerpt_of_file_in_image(&self, image: &str, path: &str) -> Option<&'static str> {
         (path == harbor::CONFIG_FILE && harbor::is_harbor_image(image)).then_some(harbor::DIRECTIVES)
     }
 
@@ -117,7 +117,7 @@ impl FlavourFacts for Plain {
             return stack::is_redis_stack_image(text_at(container, "/image"))
                 .then_some(ImageCommandBehaviour::StartsServer);
         }
-        sclorg::find_effect_of_command(text_at(container, "/image"), name)
+        sclorg::find_behaviour_of_entrypoint_or_start_script(text_at(container, "/image"), name)
     }
 
     /// `KeyDB`'s Dockerfile sets `WORKDIR /data`, and its keydb.conf uses the same directory.
@@ -135,7 +135,7 @@ impl FlavourFacts for Plain {
         if !text_at(start.container, "/image").contains("opstree/") || !uses_image_default_command(&start.process) {
             return None;
         }
-        match start.environment.get_known_value("SETUP_MODE")? {
+        match start.environment.get_value_if_declared_and_fully_known("SETUP_MODE")? {
             "cluster" => Some(Topology::Cluster),
             "replication" => Some(Topology::Replication),
             _ => None,

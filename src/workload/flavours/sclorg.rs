@@ -30,15 +30,20 @@ pub(super) fn is_sclorg_image(image: &str) -> bool {
     match (words.next(), words.next(), words.next()) {
         // OpenShift's image streams are called just `openshift/redis` or `openshift/valkey`.
         (None, _, _) => folder == "openshift",
-        (Some(version), None, _) => is_number(version) && is_linux_distribution_name(folder),
-        (Some(version), Some(distribution), None) => is_number(version) && is_linux_distribution_name(distribution),
+        (Some(version), None, _) => is_nonempty_and_all_digits(version) && is_linux_distribution_name(folder),
+        (Some(version), Some(distribution), None) => {
+            is_nonempty_and_all_digits(version) && is_linux_distribution_name(distribution)
+        }
         _ => false,
     }
 }
 
 /// Returns how the shell interpreter simulates a command of a sclorg image: the entrypoint runs its arguments, and a
 /// start script starts the server. Returns `None` for any other command or image.
-pub(super) fn find_effect_of_command(image: &str, command_name: &str) -> Option<ImageCommandBehaviour> {
+pub(super) fn find_behaviour_of_entrypoint_or_start_script(
+    image: &str,
+    command_name: &str,
+) -> Option<ImageCommandBehaviour> {
     let known = match base_name(command_name) {
         "container-entrypoint" => ImageCommandBehaviour::RunsArguments(1),
         script if START_SCRIPTS.contains(&script) => ImageCommandBehaviour::StartsServer,
@@ -51,7 +56,7 @@ pub(super) fn find_effect_of_command(image: &str, command_name: &str) -> Option<
 pub(super) fn find_config_file_path(start: &Startup, image: &str) -> String {
     const BEFORE_9: [&str; 7] = ["rhel7", "rhel8", "centos7", "centos8", "c8s", "-el7", "-el8"];
     let variable = if is_valkey_image(image) { "VALKEY_CONF" } else { "REDIS_CONF" };
-    let file = match start.environment.get_known_value(variable) {
+    let file = match start.environment.get_value_if_declared_and_fully_known(variable) {
         Some(file) => file,
         None if is_valkey_image(image) => "/etc/valkey/valkey.conf",
         None if BEFORE_9.iter().any(|name| image.contains(name)) => "/etc/redis.conf",
@@ -68,9 +73,9 @@ fn is_valkey_image(image: &str) -> bool {
 fn is_linux_distribution_name(word: &str) -> bool {
     let stream = word.strip_prefix('c').and_then(|rest| rest.strip_suffix('s'));
     let versions = [word.strip_prefix("rhel"), word.strip_prefix("centos"), stream];
-    word == "fedora" || versions.into_iter().flatten().any(is_number)
+    word == "fedora" || versions.into_iter().flatten().any(is_nonempty_and_all_digits)
 }
 
-fn is_number(word: &str) -> bool {
+fn is_nonempty_and_all_digits(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
 }

@@ -13,7 +13,7 @@ impl FlavourFacts for ScriptFlavour {
         "script"
     }
 
-    fn summary(&self) -> &'static str {
+    fn one_sentence_description(&self) -> &'static str {
         "A shell command or start script of somebody's own."
     }
 

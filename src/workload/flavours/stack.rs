@@ -22,9 +22,9 @@ pub(super) fn is_redis_stack_image(image: &str) -> bool {
 }
 
 /// Returns the arguments that Redis Stack's start script passes to the server.
-pub(super) fn list_arguments_from_start_script(start: &Startup, files: &FilesAtStart) -> Vec<String> {
+pub(super) fn list_server_arguments_added_by_start_script(start: &Startup, files: &FilesAtStart) -> Vec<String> {
     let mut words: Vec<String> = files
-        .has_file_or_unknown_path_on_read_only_mount(CONFIG_FILE)
+        .is_known_file_or_unknown_on_read_only_mount(CONFIG_FILE)
         .then(|| CONFIG_FILE.to_owned())
         .into_iter()
         .collect();
@@ -37,8 +37,8 @@ pub(super) fn list_arguments_from_start_script(start: &Startup, files: &FilesAtS
 
 /// Returns the `--dir` option that Redis Stack's wrapper script adds, which overrides the configuration file. Its value
 /// is unknown unless `WRAPPER_DIRECTORY` is known to be writable.
-pub(super) fn list_arguments_from_wrapper_script(start: &Startup) -> Vec<String> {
-    let is_writable = start.can_write_to_path(&format!("{WRAPPER_DIRECTORY}/.testfile")) == Some(true);
+pub(super) fn list_dir_arguments_added_by_wrapper_script(start: &Startup) -> Vec<String> {
+    let is_writable = start.can_write_to_path_if_known(&format!("{WRAPPER_DIRECTORY}/.testfile")) == Some(true);
     let directory = if is_writable { WRAPPER_DIRECTORY } else { "${unknown}" };
     vec!["--dir".to_owned(), directory.to_owned()]
 }

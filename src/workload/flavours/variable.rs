@@ -63,7 +63,7 @@ fn read_value_from_file_or_env(
     let Some(file_variable) = file_variable.filter(|file_variable| environment.declares_variable(file_variable)) else {
         return environment.value_from_manifest(value_variable);
     };
-    let Some(path) = environment.get_known_value(file_variable) else {
+    let Some(path) = environment.get_value_if_declared_and_fully_known(file_variable) else {
         return Some(PartialText::fully_unknown(Needs::variable(file_variable)));
     };
     if path.is_empty() {

@@ -36,7 +36,7 @@ const ABSENT_PATH_PREFIXES: [&str; 19] = [
 ];
 
 /// Returns true for the images `redis` and `valkey/valkey` with an official tag.
-pub(super) fn is_official_server_image(image: &str) -> bool {
+pub(super) fn is_official_server_image_with_official_tag(image: &str) -> bool {
     let tag_parts = split_repository_and_tag(image).1.unwrap_or_default().split(['-', '.']);
     let mut tag_parts = tag_parts.map(|tag_part| tag_part.trim_end_matches(|letter: char| letter.is_ascii_digit()));
     matches!(image_name(image), "redis" | "valkey")
@@ -52,7 +52,7 @@ pub(crate) fn is_busybox_or_alpine_image(image: &str) -> bool {
 }
 
 pub(super) fn image_lacks_path(image: &str, path: &str) -> bool {
-    if !is_official_server_image(image) {
+    if !is_official_server_image_with_official_tag(image) {
         return false;
     }
     if path.starts_with("/usr/local/lib/redis/") {
@@ -71,7 +71,7 @@ pub(super) fn image_lacks_program(image: &str, program: &str) -> bool {
         return matches!(name, "bash" | "curl" | "redis-cli" | "valkey-cli");
     }
     let is_alpine = split_repository_and_tag(image).1.is_some_and(|tag| tag.contains("alpine"));
-    is_official_server_image(image)
+    is_official_server_image_with_official_tag(image)
         && match name {
             "bash" => is_alpine,
             "curl" | "envsubst" | "keydb-server" | "keydb-cli" | "redis-stack-server" => true,

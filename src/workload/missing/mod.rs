@@ -8,12 +8,12 @@ mod programs;
 use serde_json::Value;
 
 pub(crate) use self::image::is_busybox_or_alpine_image;
-use self::image::is_official_server_image;
+use self::image::is_official_server_image_with_official_tag;
 pub(crate) use self::paths::AbsenceReason;
 use self::paths::prove_path_absent;
 use self::programs::{
-    MissingProgram, find_missing_bitnami_script, find_missing_program_in_command, find_missing_program_in_entrypoint,
-    prove_file_missing, prove_program_cannot_run,
+    MissingProgram, find_called_bitnami_script_that_image_lacks, find_missing_program_in_command,
+    find_unrunnable_program_in_command_or_args, prove_program_cannot_run, to_missing_program_if_path_provably_absent,
 };
 use super::config::load::ExecutionPathConfig;
 use super::flavours::AllFlavours;
@@ -58,7 +58,7 @@ pub(crate) fn find_first_missing_file_per_container(
 ) -> Vec<MissingFile> {
     let recorder = LookupRecorder::new(inventory);
     let Some(pod) = PodContext::from_workload_object(object, &recorder, None)
-        .filter(|pod| !pod.has_non_mesh_injection_annotation())
+        .filter(|pod| !pod.has_injector_annotation_other_than_service_mesh())
     else {
         return Vec::new();
     };
@@ -82,18 +82,18 @@ pub(crate) fn find_first_missing_file_per_container(
 /// Returns the first program, file or folder that a container provably lacks; `None` if there is none. `model` is
 /// `None` for an init container.
 fn find_missing_file_in_container(startup: &Startup, model: Option<&Container>) -> Option<MissingFile> {
-    if let Some(program) = find_missing_program_in_entrypoint(startup) {
+    if let Some(program) = find_unrunnable_program_in_command_or_args(startup) {
         return Some(MissingFile::from_missing_program(startup, NeededBy::Command, program));
     }
     let model = model.filter(|model| model.role.is_redis() || model.role == Role::Unknown)?;
-    if let Some(script) = find_missing_bitnami_script(startup) {
+    if let Some(script) = find_called_bitnami_script_that_image_lacks(startup) {
         return Some(MissingFile::from_missing_program(startup, NeededBy::BitnamiScript, script));
     }
     if let Some(path) = &startup.process.missing_script {
         return Some(MissingFile::from_missing_program(
             startup,
             NeededBy::Command,
-            prove_file_missing(startup, &[], path)?,
+            to_missing_program_if_path_provably_absent(startup, &[], path)?,
         ));
     }
     let start_commands = &startup.process.start_commands;
@@ -129,7 +129,8 @@ fn find_missing_file_for_start_command(
     // No file can be proved missing if an image's own script, or the entrypoint of an unofficial image, may change the
     // server's command line.
     if start_command.uses_image_script
-        || !(startup.process.has_command || is_official_server_image(text_at(startup.container, "/image")))
+        || !(startup.process.has_command
+            || is_official_server_image_with_official_tag(text_at(startup.container, "/image")))
     {
         return None;
     }
@@ -139,7 +140,7 @@ fn find_missing_file_for_start_command(
     {
         return Some(MissingFile::from_missing_program(startup, NeededBy::Command, program));
     }
-    let config = ExecutionPathConfig::load(startup, start_command, role == Role::Sentinel);
+    let config = ExecutionPathConfig::load_for_start_command(startup, start_command, role == Role::Sentinel);
     let container = text_at(startup.container, "/name").to_owned();
     for path in &config.loaded.files {
         let Some(absence) = prove_path_absent(startup, commands, path) else { continue };

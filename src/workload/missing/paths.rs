@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::image::{image_lacks_path, is_official_server_image};
+use super::image::{image_lacks_path, is_official_server_image_with_official_tag};
 use crate::kubernetes::{ConfigMapOrSecretKeys, array_at, text_at};
 use crate::redis::has_placeholder;
 use crate::shell::normalise_path;
@@ -43,7 +43,7 @@ pub(super) fn prove_path_absent(
         return None;
     }
     let image = text_at(startup.container, "/image");
-    let Some((_, mount, rest)) = startup.mounts.find_mount_index_entry_and_path_below(&path) else {
+    let Some((_, mount, rest)) = startup.mounts.find_mount_index_json_and_relative_path(&path) else {
         return (image_lacks_path(image, &path) && !may_startup_create_path(startup, start_commands, &path))
             .then_some(AbsenceReason::NotInImage);
     };
@@ -53,7 +53,7 @@ pub(super) fn prove_path_absent(
     }
     if startup.mounts.is_in_unshared_empty_dir(&path) {
         let is_empty = !rest.is_empty()
-            && is_official_server_image(image)
+            && is_official_server_image_with_official_tag(image)
             && !may_startup_create_path(startup, start_commands, &path);
         return is_empty.then_some(AbsenceReason::NotInVolume(name.to_owned()));
     }

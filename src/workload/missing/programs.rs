@@ -1,6 +1,6 @@
 //! Proves that a command can't be run.
 
-use super::image::{image_lacks_program, is_official_server_image};
+use super::image::{image_lacks_program, is_official_server_image_with_official_tag};
 use super::paths::{AbsenceReason, may_startup_create_path, prove_path_absent};
 use crate::kubernetes::{array_at, strings_at, text_at};
 use crate::redis::has_placeholder;
@@ -22,13 +22,13 @@ pub(super) struct MissingProgram {
 
 /// Returns the program or script that a container's `command` or `args` runs but that provably can't run; `None` if
 /// there is none.
-pub(super) fn find_missing_program_in_entrypoint(startup: &Startup) -> Option<MissingProgram> {
+pub(super) fn find_unrunnable_program_in_command_or_args(startup: &Startup) -> Option<MissingProgram> {
     let command = [strings_at(startup.container, "/command"), strings_at(startup.container, "/args")].concat();
     let first = command.first()?;
     if array_at(startup.container, "/command").is_empty() {
         // The image's entrypoint passes options and `.conf` files to the server, and executes any other first argument.
         let is_for_server = first.starts_with('-') || (first.ends_with(".conf") && !first.contains(' '));
-        if is_for_server || !is_official_server_image(text_at(startup.container, "/image")) {
+        if is_for_server || !is_official_server_image_with_official_tag(text_at(startup.container, "/image")) {
             return None;
         }
     }
@@ -61,7 +61,9 @@ pub(super) fn find_missing_program_in_command(
         [option, script, ..] if is_shell && matches!(option.as_str(), "-c" | "-ec" | "-ce") => {
             find_missing_program_in_command(startup, start_commands, &first_two_words_of_single_command_script(script))
         }
-        [file, ..] if is_shell || base_name(program) == "cp" => prove_file_missing(startup, start_commands, file),
+        [file, ..] if is_shell || base_name(program) == "cp" => {
+            to_missing_program_if_path_provably_absent(startup, start_commands, file)
+        }
         _ => None,
     }
 }
@@ -98,12 +100,12 @@ pub(super) fn prove_program_cannot_run(
         interpreter.find(|word| base_name(word) != "env")?.clone_into(&mut name);
     }
     let may_be_mounted = if name.contains('/') {
-        !name.starts_with('/') || startup.mounts.find_mount_index_entry_and_path_below(&name).is_some()
+        !name.starts_with('/') || startup.mounts.find_mount_index_json_and_relative_path(&name).is_some()
     } else {
         let folders = ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin"];
         startup.environment.declares_variable("PATH")
             || folders.iter().any(|folder| {
-                startup.mounts.find_mount_index_entry_and_path_below(&format!("{folder}/{name}")).is_some()
+                startup.mounts.find_mount_index_json_and_relative_path(&format!("{folder}/{name}")).is_some()
             })
     };
     if !may_be_mounted && image_lacks_program(text_at(startup.container, "/image"), &name) {
@@ -111,7 +113,7 @@ pub(super) fn prove_program_cannot_run(
             may_startup_create_path(startup, start_commands, &format!("/usr/local/bin/{}", base_name(&name)));
         return (!is_installed).then_some(MissingProgram { name, absence: AbsenceReason::NotInImage });
     }
-    prove_file_missing(startup, start_commands, &name)
+    to_missing_program_if_path_provably_absent(startup, start_commands, &name)
 }
 
 /// Returns true if the volume that contains `path` may set a file mode other than the default 0644. YAML 1.1 and 1.2
@@ -119,7 +121,7 @@ pub(super) fn prove_program_cannot_run(
 fn volume_may_set_custom_file_mode(startup: &Startup, path: &str) -> bool {
     let volume = startup
         .mounts
-        .find_mount_index_entry_and_path_below(path)
+        .find_mount_index_json_and_relative_path(path)
         .and_then(|(_, mount, _)| startup.pod.volume_by_name(text_at(mount, "/name")));
     volume.is_none_or(|volume| {
         let mode = &volume["configMap"]["defaultMode"];
@@ -129,7 +131,7 @@ fn volume_may_set_custom_file_mode(startup: &Startup, path: &str) -> bool {
     })
 }
 
-pub(super) fn prove_file_missing(
+pub(super) fn to_missing_program_if_path_provably_absent(
     startup: &Startup,
     start_commands: &[StartCommand],
     path: &str,
@@ -138,7 +140,7 @@ pub(super) fn prove_file_missing(
 }
 
 /// Finds a Bitnami script that a chart's start script calls although the container's image lacks it.
-pub(super) fn find_missing_bitnami_script(startup: &Startup) -> Option<MissingProgram> {
+pub(super) fn find_called_bitnami_script_that_image_lacks(startup: &Startup) -> Option<MissingProgram> {
     for word in read_command_and_args(startup.pod, startup.container) {
         let script = match startup.mounts.look_up_path(word.trim()) {
             MountedPathContent::File(source) => source.text.into_owned(),
@@ -150,7 +152,7 @@ pub(super) fn find_missing_bitnami_script(startup: &Startup) -> Option<MissingPr
             let command = line.trim_start_matches(". ").trim_start_matches("source ").trim_start_matches("exec ");
             let path = command.split([' ', ';']).next().unwrap_or_default();
             if path.starts_with(BITNAMI_SCRIPTS)
-                && let Some(missing) = prove_file_missing(startup, &[], path)
+                && let Some(missing) = to_missing_program_if_path_provably_absent(startup, &[], path)
             {
                 return Some(missing);
             }

@@ -18,7 +18,7 @@ const ENTERPRISE: &str = "app.redislabs.com";
 
 /// Lists the API groups of the known Redis operators. Every kind in these groups counts, since a new kind may own
 /// workloads too.
-fn list_operator_api_groups() -> impl Iterator<Item = &'static str> {
+fn list_redis_operator_api_groups() -> impl Iterator<Item = &'static str> {
     Kind::all().iter().filter(|kind| kind.is_redis_operator_custom_resource()).map(Kind::group).chain([HYPERSPIKE])
 }
 
@@ -28,7 +28,7 @@ fn is_redis_operator_kind(group: &str, kind: &str) -> bool {
     let lower = kind.to_ascii_lowercase();
     let is_called_redis = ["redis", "valkey", "keydb"].iter().any(|name| lower.contains(name));
     let is_custom = group.contains('.') && !group.ends_with(".k8s.io") && group != ENTERPRISE;
-    list_operator_api_groups().any(|known| known == group)
+    list_redis_operator_api_groups().any(|known| known == group)
         || (is_custom && is_called_redis && !CLIENT_KIND_SUFFIXES.iter().any(|end| kind.ends_with(end)))
 }
 
@@ -77,11 +77,11 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::kubernetes::ObjectRef;
-    use crate::workload::operators::{CustomResourceOwner, list_operator_api_groups};
+    use crate::workload::operators::{CustomResourceOwner, list_redis_operator_api_groups};
 
     #[test]
     fn finds_an_owner_in_an_operators_group() {
-        for group in list_operator_api_groups() {
+        for group in list_redis_operator_api_groups() {
             let owner = json!({"apiVersion": format!("{group}/v1"), "kind": "Cache"});
             let object = json!({"metadata": {"ownerReferences": [{"apiVersion": "v1", "kind": "Node"}, owner]}});
             assert_eq!(

@@ -13,9 +13,9 @@ use super::images::resolve_working_directory;
 use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use super::pod_scripts::{
     BYTES_SEARCHED_PER_WORK, any_word_contains, collect_words_within_budget, list_name_and_text_of_called_scripts,
-    list_name_and_text_of_config_map_scripts, mentions_config_set_of_checked_directive, read_command_and_args,
+    list_name_and_text_of_non_conf_config_map_files, may_config_set_directive_that_rules_read, read_command_and_args,
 };
-use super::reinitializer::only_reruns_init_script;
+use super::reinitializer::is_sidecar_that_only_reruns_init_container_script;
 use super::way::ConcurrentWrite;
 use crate::budget::{Meter, estimate_bytes_in_memory};
 use crate::kubernetes::{array_at, iter_strings_at, scalar_to_string, text_at};
@@ -49,14 +49,16 @@ pub(super) fn record_changes_by_hooks_probes_and_sidecars(
         .take()
         .or(outcome.runtime_config_change)
         .or_else(|| find_config_change_by_probes_or_sidecars(server_context, is_sentinel));
-    for other in list_concurrent_containers(server_context) {
+    for other in list_other_containers_and_native_sidecars(server_context) {
         record_files_written_by_sidecar(other, server_context, process);
     }
 }
 
 /// Lists the Pod's other containers and native sidecars. Stops when the budget is spent, since the configuration is
 /// unknown then anyway.
-fn list_concurrent_containers<'a>(server_context: &ContainerContext<'_, 'a>) -> impl Iterator<Item = &'a Value> {
+fn list_other_containers_and_native_sidecars<'a>(
+    server_context: &ContainerContext<'_, 'a>,
+) -> impl Iterator<Item = &'a Value> {
     let template = server_context.mounts.pod.template;
     let sidecars = array_at(template, "/spec/initContainers").iter();
     let sidecars = sidecars.filter(|container| text_at(container, "/restartPolicy") == "Always");
@@ -80,15 +82,15 @@ fn simulate_post_start_hook(server_context: &ContainerContext) -> CommandEffects
 /// a missing input; `None` if there is none.
 fn find_config_change_by_probes_or_sidecars(server_context: &ContainerContext, is_sentinel: bool) -> Option<Needs> {
     let (pod, container) = (server_context.mounts.pod, server_context.mounts.container);
-    let has_reconfiguring_script = list_name_and_text_of_config_map_scripts(pod)
-        .any(|(_, script)| script_reconfigures_server(&pod.meter, script, is_sentinel));
+    let has_reconfiguring_script = list_name_and_text_of_non_conf_config_map_files(pod)
+        .any(|(_, script)| mentions_runtime_change_of_config_or_quorum(&pod.meter, script, is_sentinel));
     let sets = |words: &[String]| command_reconfigures_server(pod, words, is_sentinel, has_reconfiguring_script);
     for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
         if sets(&collect_words_within_budget(pod, iter_strings_at(container, &format!("/{probe}/exec/command")))) {
             return Some(Needs::answer("what its {} sets while the server runs").with(probe));
         }
     }
-    let other = list_concurrent_containers(server_context).find(|other| {
+    let other = list_other_containers_and_native_sidecars(server_context).find(|other| {
         sets(&read_command_and_args(pod, other)) || may_sidecar_reconfigure_server(server_context, other)
     })?;
     Some(Needs::answer("what container {} sets while the server runs").with(text_at(other, "/name")))
@@ -102,14 +104,14 @@ fn command_reconfigures_server(
     is_sentinel: bool,
     pod_has_reconfiguring_script: bool,
 ) -> bool {
-    let sets = |script: &str| script_reconfigures_server(&pod.meter, script, is_sentinel);
+    let sets = |script: &str| mentions_runtime_change_of_config_or_quorum(&pod.meter, script, is_sentinel);
     sets(&command_words.join(" "))
         || (pod_has_reconfiguring_script
             && list_name_and_text_of_called_scripts(pod, command_words).iter().any(|(_, script)| sets(script)))
 }
 
-fn script_reconfigures_server(meter: &Meter, script: &str, is_sentinel: bool) -> bool {
-    mentions_config_set_of_checked_directive(script, meter) || (is_sentinel && mentions_sentinel_set_quorum(script))
+fn mentions_runtime_change_of_config_or_quorum(meter: &Meter, script: &str, is_sentinel: bool) -> bool {
+    may_config_set_directive_that_rules_read(script, meter) || (is_sentinel && mentions_sentinel_set_quorum(script))
 }
 
 /// Returns true if simulating another container shows that it may reconfigure the server. Only a container that calls a
@@ -123,7 +125,7 @@ fn may_sidecar_reconfigure_server(server_context: &ContainerContext, sidecar: &V
     let is_client = has_redis_image || command_or_scripts_contain(&command_words, &named_scripts, "-cli");
     if mentions_server_or_sentinel(&command_words, &named_scripts)
         || !is_client
-        || only_reruns_init_script(pod, sidecar)
+        || is_sidecar_that_only_reruns_init_container_script(pod, sidecar)
     {
         return false;
     }
@@ -256,7 +258,7 @@ fn record_files_written_by_sidecar(sidecar: &Value, server_context: &ContainerCo
     {
         return;
     }
-    if only_reruns_init_script(pod, sidecar) {
+    if is_sidecar_that_only_reruns_init_container_script(pod, sidecar) {
         return;
     }
     let environment = ContainerEnvironment::from_container(pod, sidecar);

@@ -47,11 +47,11 @@ fn may_be_set_outside_manifest(variable_name: &str) -> bool {
         ["_", "BASH", "COMP_", "EPOCH", "FUNC", "HIST", "PIPE", "PS", "SHELL", "SRANDOM", "AWS_", "AZURE_", "OTEL_"];
     SHELL.contains(&variable_name)
         || BEGINNINGS.iter().any(|prefix| variable_name.starts_with(prefix))
-        || looks_like_service_variable(variable_name)
+        || looks_like_service_link_variable(variable_name)
 }
 
 /// Returns true if a variable is named like those that the kubelet sets for Services.
-fn looks_like_service_variable(variable_name: &str) -> bool {
+fn looks_like_service_link_variable(variable_name: &str) -> bool {
     variable_name.contains("_SERVICE_") || variable_name.contains("_PORT")
 }
 
@@ -98,15 +98,15 @@ impl ContainerContext<'_, '_> {
     }
 
     fn may_get_injected_files_or_variables(&self) -> bool {
-        self.budget_meter().is_spent() || self.mounts.pod.has_non_mesh_injection_annotation()
+        self.budget_meter().is_spent() || self.mounts.pod.has_injector_annotation_other_than_service_mesh()
     }
 
     /// Returns true if `path` is a password file in a mounted Secret, and the password may be assumed to be one shell
     /// word.
-    fn try_assume_file_is_password(&self, path: &str) -> bool {
+    fn try_assume_secret_file_is_one_word_password(&self, path: &str) -> bool {
         let volume = self
             .mounts
-            .find_mount_index_entry_and_path_below(path)
+            .find_mount_index_json_and_relative_path(path)
             .and_then(|(_, mount, _)| self.mounts.volume_by_name(text_at(mount, "/name")));
         let is_secret = volume.is_some_and(|volume| json_member(volume, "secret").is_some());
         is_secret
@@ -116,7 +116,7 @@ impl ContainerContext<'_, '_> {
     }
 
     pub(super) fn record_assumption_if_allowed(&self, assumption: ModelAssumption) -> bool {
-        self.mounts.pod.assumptions.record_assumption_if_allowed(assumption)
+        self.mounts.pod.assumptions.try_record_assumption_if_allowed(assumption)
     }
 }
 
@@ -147,11 +147,11 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
                 line.push_str("\n");
                 PathEntry::File(FileContent::from(line))
             }
-            MountedPathContent::Unknown(needs) if self.try_assume_file_is_password(&path) => {
+            MountedPathContent::Unknown(needs) if self.try_assume_secret_file_is_one_word_password(&path) => {
                 PathEntry::File(FileContent::from(PartialText::from(UnknownPiece::new(TextShape::Token, needs))))
             }
             MountedPathContent::Unknown(_)
-                if self.mounts.is_unmounted_or_in_empty_dir_unused_by_init(&path)
+                if self.mounts.is_unmounted_or_in_empty_dir_unused_by_init_containers(&path)
                     && self.images.is_in_initially_empty_folder(self.mounts.container, &path) =>
             {
                 PathEntry::Missing
@@ -160,7 +160,7 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
                 PathEntry::Missing
             }
             MountedPathContent::Unknown(_)
-                if self.mounts.find_mount_index_entry_and_path_below(&path).is_none()
+                if self.mounts.find_mount_index_json_and_relative_path(&path).is_none()
                     && self.is_path_neither_in_image_nor_injected(&path) =>
             {
                 PathEntry::Missing
@@ -187,7 +187,7 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
     }
 
     fn is_writable(&self, path: &str) -> Option<bool> {
-        self.mounts.is_writable(&normalise_path(path), self.images)
+        self.mounts.is_path_writable_if_known(&normalise_path(path), self.images)
     }
 
     fn is_executable(&self, path: &str) -> bool {
@@ -237,7 +237,7 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
     }
 
     fn treats_symlink_as_copy(&self) -> bool {
-        self.mounts.pod.assumptions.try_assume_symlink_is_copy()
+        self.mounts.pod.assumptions.record_symlink_and_try_to_assume_it_is_copy()
     }
 
     fn assumes_grep_of_redis_cli_reply_is_one_address(&self) -> bool {
@@ -252,7 +252,7 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
     fn shape_implied_by_variable_name(&self, name: &str) -> TextShape {
         let shape = self.images.possible_characters_of_variable(self.mounts.container, name);
         // A variable that only the kubelet may set contains an address, a number or a name, and so no whitespace.
-        let is_of_service = looks_like_service_variable(name) && !self.environment.may_declare_variable(name);
+        let is_of_service = looks_like_service_link_variable(name) && !self.environment.may_declare_variable(name);
         let image = text_at(self.mounts.container, "/image");
         if is_of_service
             && !self.may_get_injected_files_or_variables()

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::container::ContainerContext;
 use super::environment::{MAX_TOTAL_BYTES, unknown_text_for_oversized_value};
-use super::first_start::{VolumesAfterInit, try_resimulate_with_created_files_absent};
+use super::first_start::{VolumesAfterInit, try_replace_outcome_with_first_start_simulation};
 use super::way::{FilesAtStart, StartCommand};
 use crate::budget::estimate_bytes_in_memory;
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, json, text_at};
@@ -171,8 +171,9 @@ pub(crate) fn simulate_entrypoint(
         let written = Some(ArgvPosition { skipped: 0, command_len: 0 });
         let mut command = StartCommand::from_image_entrypoint_args(&command_line.words, files, directory);
         let argv = command.argv.clone();
-        let replaced =
-            context.images.missing_input_if_args_replace_start_script(text_at(context.mounts.container, "/image"));
+        let replaced = context
+            .images
+            .describe_missing_input_if_args_skip_start_script(text_at(context.mounts.container, "/image"));
         if let Some(needs) = replaced
             && !command_line.words.is_empty()
         {
@@ -193,11 +194,11 @@ pub(crate) fn simulate_entrypoint(
     let mut invocation =
         ContainerCommand { mode: RunMode::Entrypoint, words: command_line.words.clone(), directory, files, has_stdin };
     let mut outcome = context.simulate_command(&invocation).outcome;
-    let may_be_kept = try_resimulate_with_created_files_absent(context, volumes, &mut invocation, &mut outcome);
+    let may_be_kept = try_replace_outcome_with_first_start_simulation(context, volumes, &mut invocation, &mut outcome);
     let mut commands = outcome.starts.iter().map(StartCommand::from_server_start_in_script);
-    if commands
-        .any(|command| FilesAtStart { world: context, start_command: &command }.is_config_unknown_due_to_branches())
-    {
+    if commands.any(|command| {
+        FilesAtStart { world: context, start_command: &command }.is_argv_or_config_unknown_due_to_script_branches()
+    }) {
         invocation.mode = RunMode::EntrypointWithSeparatePaths;
         outcome =
             context.budget_meter().run_within_part(|| context.simulate_command(&invocation).outcome).unwrap_or(outcome);
@@ -207,7 +208,10 @@ pub(crate) fn simulate_entrypoint(
         // Marking every file as read by the script rules an overlay out.
         outcome.inspected_files.insert(ANY_FILE.to_owned());
     }
-    ContainerProcess { has_command, ..build_process_from_outcome(context, &command_line, outcome, container_at) }
+    ContainerProcess {
+        has_command,
+        ..build_process_from_simulation_outcome(context, &command_line, outcome, container_at)
+    }
 }
 
 /// Guesses the program that a sidecar runs, when simulating its script would exceed the share of the budget that
@@ -254,7 +258,7 @@ fn guess_process_without_simulation(command_line: &CommandLine, directory: Optio
 }
 
 /// Converts the outcome of simulating a command line into the container's process.
-fn build_process_from_outcome(
+fn build_process_from_simulation_outcome(
     context: &ContainerContext,
     command_line: &CommandLine,
     outcome: ScriptOutcome,

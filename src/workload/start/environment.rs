@@ -58,7 +58,7 @@ impl ContainerEnvironment {
                 break;
             }
             let name = text_at(entry, "/name").to_owned();
-            let Some(value) = environment.resolve_env_entry(pod, container, entry) else {
+            let Some(value) = environment.resolve_env_value_unless_optional_and_absent(pod, container, entry) else {
                 environment.values.remove(&name);
                 continue;
             };
@@ -72,7 +72,7 @@ impl ContainerEnvironment {
     }
 
     /// Returns the value of a variable; `None` if it is not declared or not fully known.
-    pub(crate) fn get_known_value(&self, variable_name: &str) -> Option<&str> {
+    pub(crate) fn get_value_if_declared_and_fully_known(&self, variable_name: &str) -> Option<&str> {
         self.values.get(variable_name)?.as_known_str()
     }
 
@@ -128,13 +128,13 @@ impl ContainerEnvironment {
                     .with_custom_reason_for_unknown_fact("a value is an unquoted boolean; put it in quotes"),
             )
             .into(),
-            value => self.expand_variable_references(&scalar_to_string(value)),
+            value => self.expand_kubernetes_env_references(&scalar_to_string(value)),
         }
     }
 
     /// Expands `$(NAME)` as Kubernetes does in `command`, `args` and `env`. A reference to an undeclared variable stays
     /// as written.
-    pub(crate) fn expand_variable_references(&self, unexpanded: &str) -> PartialText {
+    pub(crate) fn expand_kubernetes_env_references(&self, unexpanded: &str) -> PartialText {
         let mut expanded = PartialText::default();
         let mut bytes = unexpanded.len();
         let mut rest = unexpanded;
@@ -157,7 +157,7 @@ impl ContainerEnvironment {
                 rest = after_dollar;
                 continue;
             };
-            let value = self.resolve_variable_reference(name);
+            let value = self.resolve_kubernetes_env_reference(name);
             bytes += value.size_in_bytes();
             if bytes > MAX_VALUE_BYTES {
                 return unknown_text_for_oversized_value();
@@ -169,12 +169,12 @@ impl ContainerEnvironment {
         expanded
     }
 
-    fn resolve_variable_reference(&self, name: &str) -> PartialText {
+    fn resolve_kubernetes_env_reference(&self, name: &str) -> PartialText {
         let is_password = match self.values.get(name) {
             Some(value) => value.as_known_str().is_none() && value.overall_shape() == TextShape::Token,
             None => self.unreadable_source.is_some() && has_password_like_name(name),
         };
-        if is_password && self.assumptions.record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord) {
+        if is_password && self.assumptions.try_record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord) {
             return PartialText::from(ANY_PASSWORD);
         }
         if let Some(value) = self.values.get(name) {
@@ -239,11 +239,16 @@ impl ContainerEnvironment {
             return true;
         }
         looks_like_credential_variable(variable_name, text_at(secret_key_ref, "/key"))
-            && self.assumptions.record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord)
+            && self.assumptions.try_record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord)
     }
 
     /// Resolves the value of an `env` entry; `None` if the entry refers to an optional key that is absent.
-    fn resolve_env_entry(&self, pod: &PodContext, container: &Value, entry: &Value) -> Option<PartialText> {
+    fn resolve_env_value_unless_optional_and_absent(
+        &self,
+        pod: &PodContext,
+        container: &Value,
+        entry: &Value,
+    ) -> Option<PartialText> {
         if let Some(value) = json_member(entry, "value").filter(|value| !value.is_null()) {
             return Some(self.expand_env_references_in_manifest_value(value));
         }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::environment::ContainerEnvironment;
 use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
-use super::user::ContainerUser;
+use super::user::UserAndReadOnlyRoot;
 use crate::kubernetes::{ObjectRef, Place, Pointer, Seen, array_at, json, json_member, string_in_map, text_at};
 use crate::needs::Needs;
 use crate::shell::normalise_path;
@@ -49,7 +49,7 @@ pub(crate) struct ContainerMounts<'a> {
     pub(crate) pod: &'a PodContext<'a>,
     pub(crate) container: &'a Value,
     /// The user that runs the container's commands.
-    pub(super) user: ContainerUser,
+    pub(super) user: UserAndReadOnlyRoot,
     /// The container's volume mounts, in the order of `volumeMounts`.
     entries: Vec<MountEntry<'a>>,
 }
@@ -81,7 +81,7 @@ impl<'a> ContainerMounts<'a> {
                 None
             } else {
                 environment
-                    .expand_variable_references(expression)
+                    .expand_kubernetes_env_references(expression)
                     .as_known_str()
                     .filter(|path| pod.meter.keep(path.len()))
                     .map(str::to_owned)
@@ -93,7 +93,7 @@ impl<'a> ContainerMounts<'a> {
                 sub_path,
             });
         }
-        Self { pod, container, user: ContainerUser::from_security_context(pod.template, container), entries }
+        Self { pod, container, user: UserAndReadOnlyRoot::from_security_context(pod.template, container), entries }
     }
 
     /// Returns true if a volume is mounted at or below `folder`.
@@ -107,7 +107,7 @@ impl<'a> ContainerMounts<'a> {
     /// Returns the mount that contains `path`, and the corresponding path within the volume. `None` if the path is on
     /// no volume, or if the mount's `subPathExpr` is unknown.
     pub(crate) fn find_mount_and_path_in_volume(&self, path: &str) -> Option<(&'a Value, String)> {
-        let (index, mount, rest) = self.find_mount_index_entry_and_path_below(path)?;
+        let (index, mount, rest) = self.find_mount_index_json_and_relative_path(path)?;
         let sub_path = &self.entries.get(index)?.sub_path;
         let inner = match (sub_path.as_deref()?, rest) {
             ("", rest) => rest.to_owned(),
@@ -120,7 +120,7 @@ impl<'a> ContainerMounts<'a> {
     /// Returns true if `path` is a top-level entry of a ConfigMap, Secret, projected or downward API volume that is
     /// mounted without a `subPath`. The kubelet creates such an entry as a symlink into the volume's `..data` folder.
     pub(crate) fn is_kubelet_symlink_in_api_object_volume(&self, path: &str) -> bool {
-        let Some((index, mount, rest)) = self.find_mount_index_entry_and_path_below(path) else { return false };
+        let Some((index, mount, rest)) = self.find_mount_index_json_and_relative_path(path) else { return false };
         let is_whole = self.entries.get(index).is_some_and(|entry| entry.sub_path.as_deref() == Some(""));
         is_whole
             && !rest.is_empty()
@@ -130,7 +130,7 @@ impl<'a> ContainerMounts<'a> {
 
     /// Returns the innermost mount that contains `path`: its index, its `volumeMounts` entry, and the rest of the path
     /// below it. `None` if `path` is on no volume.
-    pub(crate) fn find_mount_index_entry_and_path_below<'p>(
+    pub(crate) fn find_mount_index_json_and_relative_path<'p>(
         &self,
         path: &'p str,
     ) -> Option<(usize, &'a Value, &'p str)> {
@@ -161,7 +161,7 @@ impl<'a> ContainerMounts<'a> {
         }
         let path = normalise_path(path);
         let Some((mount, inner)) = self.find_mount_and_path_in_volume(&path) else {
-            let is_mounted = self.find_mount_index_entry_and_path_below(&path).is_some();
+            let is_mounted = self.find_mount_index_json_and_relative_path(&path).is_some();
             let needs = if is_mounted {
                 Needs::thing("{}, whose subPathExpr is not known")
             } else {
@@ -251,8 +251,8 @@ impl<'a> ContainerMounts<'a> {
 
     /// Returns true if `path` is on no volume, or in an emptyDir that no init container mounts. No earlier container
     /// can have written there.
-    pub(crate) fn is_unmounted_or_in_empty_dir_unused_by_init(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.find_mount_index_entry_and_path_below(path) else { return true };
+    pub(crate) fn is_unmounted_or_in_empty_dir_unused_by_init_containers(&self, path: &str) -> bool {
+        let Some((_, mount, _)) = self.find_mount_index_json_and_relative_path(path) else { return true };
         let name = text_at(mount, "/name");
         self.charge_budget_for_mount_scan();
         let is_empty_dir = self.volume_by_name(name).is_some_and(|volume| json_member(volume, "emptyDir").is_some());
@@ -266,14 +266,14 @@ impl<'a> ContainerMounts<'a> {
     /// Returns true if `path` is in an emptyDir.
     pub(crate) fn is_in_empty_dir_volume(&self, path: &str) -> bool {
         let volume = self
-            .find_mount_index_entry_and_path_below(path)
+            .find_mount_index_json_and_relative_path(path)
             .and_then(|(_, mount, _)| self.volume_by_name(text_at(mount, "/name")));
         volume.is_some_and(|volume| json_member(volume, "emptyDir").is_some())
     }
 
     /// Returns true if `path` is in an emptyDir that no other container mounts.
     pub(crate) fn is_in_unshared_empty_dir(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.find_mount_index_entry_and_path_below(path) else { return false };
+        let Some((_, mount, _)) = self.find_mount_index_json_and_relative_path(path) else { return false };
         let name = text_at(mount, "/name");
         self.charge_budget_for_mount_scan();
         let mut users = 0;
@@ -397,7 +397,7 @@ impl<'a> ContainerMounts<'a> {
             }
             if let Some(secret) = json_member(source, "secret").filter(|secret| !text_at(secret, "/name").is_empty()) {
                 self.pod.meter.work(WORK_OF_FIELD * array_at(secret, "/items").len());
-                if self.pod.secrets_hide_volumes || may_secret_provide_path(secret, path_in_volume) {
+                if self.pod.secrets_hide_volumes || may_projected_secret_provide_path(secret, path_in_volume) {
                     let needs = Needs::thing("Secret {}, which Plimsoll does not read");
                     return MountedPathContent::Unknown(needs.with(text_at(secret, "/name")));
                 }
@@ -429,7 +429,7 @@ impl<'a> ContainerMounts<'a> {
 
 /// Returns true if a Secret in a projected volume may provide a file or folder at `path_in_volume`. Without `items`,
 /// the Secret may have any key, and so any top-level file.
-fn may_secret_provide_path(secret: &Value, path_in_volume: &str) -> bool {
+fn may_projected_secret_provide_path(secret: &Value, path_in_volume: &str) -> bool {
     let items = array_at(secret, "/items");
     // The kubelet's own folders in a projected volume, such as `..data`, contain the files of all sources.
     let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);

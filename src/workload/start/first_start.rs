@@ -23,7 +23,7 @@ pub(crate) struct VolumesAfterInit {
 /// Simulates a script again as on the Pod's first start, when the files that it creates don't exist yet. If that
 /// reveals the content of a configuration file that was unknown, overwrites `invocation` and `outcome` with the second
 /// simulation's command and result, and returns true.
-pub(super) fn try_resimulate_with_created_files_absent(
+pub(super) fn try_replace_outcome_with_first_start_simulation(
     context: &ContainerContext,
     volumes: &VolumesAfterInit,
     invocation: &mut ContainerCommand,
@@ -81,7 +81,7 @@ fn is_file_content_known_at_server_start_or_exit(
 /// Returns true if `path` may be assumed absent on the Pod's first start: it is on a writable volume, and only an
 /// earlier start of the Pod could have created it.
 fn may_be_absent_on_first_start(context: &ContainerContext, volumes: &VolumesAfterInit, path: &str) -> bool {
-    let Some((_, mount, _)) = context.mounts.find_mount_index_entry_and_path_below(path) else { return false };
+    let Some((_, mount, _)) = context.mounts.find_mount_index_json_and_relative_path(path) else { return false };
     // If a server's script looks for a file in an emptyDir that no other container mounts, the file must come from
     // outside the manifest, such as from a container that a webhook injects. So that file can't be assumed absent.
     !context.is_in_read_only_mount(path)

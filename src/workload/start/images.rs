@@ -13,11 +13,11 @@ pub(crate) trait ImageKnowledge: Sync {
 
     /// Some images skip their own start script if the container sets `args`. For such an image, returns a description,
     /// for messages, of the input that Plimsoll then lacks to know the server's configuration; `None` for other images.
-    fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str>;
+    fn describe_missing_input_if_args_skip_start_script(&self, image: &str) -> Option<&'static str>;
 
     /// Returns the redis.conf text of a file that ships in the image, limited to the directives that rules read; `None`
     /// if the file is unknown.
-    fn directives_of_bundled_config(&self, image: &str, path: &str) -> Option<&'static str>;
+    fn redis_conf_text_bundled_in_image(&self, image: &str, path: &str) -> Option<&'static str>;
 
     /// Returns true if Plimsoll knows every configuration file and environment variable that the container's image
     /// itself supplies; false if the image may bring others.

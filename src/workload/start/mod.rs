@@ -11,7 +11,7 @@ use self::filesystem::{ContainerMounts, MountedFileText, MountedPathContent};
 use self::images::{ImageKnowledge, resolve_working_directory};
 use self::pod::PodContext;
 use self::prepared::PodAfterInit;
-use self::sidecar::looks_like_sentinel_container;
+use self::sidecar::name_or_command_mentions_sentinel;
 use self::way::{FilesAtStart, StartCommand};
 use crate::kubernetes::Pointer;
 use crate::shell::PathEntry;
@@ -54,8 +54,8 @@ pub(crate) struct Startup<'a> {
 
 impl<'a> Startup<'a> {
     /// Returns true if the server can write to `path`; `None` if that depends on the permissions in the image.
-    pub(crate) fn can_write_to_path(&self, path: &str) -> Option<bool> {
-        self.mounts.is_writable(path, self.images)
+    pub(crate) fn can_write_to_path_if_known(&self, path: &str) -> Option<bool> {
+        self.mounts.is_path_writable_if_known(path, self.images)
     }
 
     /// Simulates the startup of the container at the JSON pointer `at`. `after_init` contains the files that init
@@ -69,7 +69,7 @@ impl<'a> Startup<'a> {
         let images = after_init.images;
         let environment = ContainerEnvironment::from_container(pod, container);
         let mounts = ContainerMounts::from_manifest(pod, container, &environment);
-        if reinitializer::only_reruns_init_script(pod, container) {
+        if reinitializer::is_sidecar_that_only_reruns_init_container_script(pod, container) {
             let process = ContainerProcess { is_scripted: true, has_command: true, ..ContainerProcess::default() };
             return Self { pod, container, at, environment, process, mounts, images };
         }
@@ -77,7 +77,7 @@ impl<'a> Startup<'a> {
             mounts: &mounts,
             environment: &environment,
             directory: resolve_working_directory(container, images),
-            ignores_files_of_earlier_starts: looks_like_sentinel_container(container),
+            ignores_files_of_earlier_starts: name_or_command_mentions_sentinel(container),
             is_init: false,
             images,
         };

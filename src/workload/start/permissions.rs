@@ -16,20 +16,20 @@ impl ContainerMounts<'_> {
     /// Returns true if `path` is on a mount that the container can't change: a ConfigMap, Secret, projected, downward
     /// API or image volume, or a mount or volume with `readOnly: true`.
     pub(crate) fn is_on_read_only_mount(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.find_mount_index_entry_and_path_below(path) else { return false };
+        let Some((_, mount, _)) = self.find_mount_index_json_and_relative_path(path) else { return false };
         has_read_only_flag(mount)
             || self.mounts_config_map_secret_downward_or_projected(mount)
-            || self.is_read_only_volume(mount)
+            || self.is_volume_source_of_mount_read_only(mount)
     }
 
     /// Returns true if a mount's volume is read-only in itself, regardless of the mount's `readOnly`.
-    fn is_read_only_volume(&self, mount: &Value) -> bool {
+    fn is_volume_source_of_mount_read_only(&self, mount: &Value) -> bool {
         let volume = self.volume_by_name(text_at(mount, "/name")).and_then(Value::as_object);
         volume.into_iter().flatten().any(|(kind, source)| kind == "image" || has_read_only_flag(source))
     }
 
     /// Returns the container's `runAsUser`; `None` if it is unset or root.
-    pub(crate) fn non_root_uid(&self) -> Option<i64> {
+    pub(crate) fn run_as_user_if_set_and_not_root(&self) -> Option<i64> {
         self.user.non_root_uid
     }
 
@@ -40,8 +40,8 @@ impl ContainerMounts<'_> {
 
     /// Returns true if the container's commands can write to `path`; `None` if that depends on the permissions in the
     /// image.
-    pub(crate) fn is_writable(&self, path: &str, images: &dyn ImageKnowledge) -> Option<bool> {
-        if self.find_mount_index_entry_and_path_below(path).is_some() {
+    pub(crate) fn is_path_writable_if_known(&self, path: &str, images: &dyn ImageKnowledge) -> Option<bool> {
+        if self.find_mount_index_json_and_relative_path(path).is_some() {
             // File ownership on a volume is ignored: a server that can't write to its volume does not start anyway.
             return Some(!self.is_on_read_only_mount(path));
         }

@@ -108,7 +108,7 @@ impl<'a> PodContext<'a> {
     /// Returns a copy of this context with the behaviour of rulesets before 0.7: a Secret in a projected volume makes
     /// the files of all sources listed before it unknown. `None` if the Pod projects no Secret, or if this context
     /// already behaves so.
-    pub(crate) fn clone_with_legacy_secret_projection_if_used(&self) -> Option<Self> {
+    pub(crate) fn clone_so_projected_secrets_hide_earlier_sources(&self) -> Option<Self> {
         let mut sources = self.volumes.values().flat_map(|volume| array_at(volume, "/projected/sources"));
         let has_secret = !self.secrets_hide_volumes && sources.any(|source| source["secret"].is_object());
         has_secret.then(|| Self {
@@ -136,7 +136,7 @@ impl<'a> PodContext<'a> {
 
     /// Returns true if an annotation asks a webhook to inject files or variables into the Pod, such as
     /// `vault.hashicorp.com/agent-inject`. Service meshes don't count, since their proxies add neither.
-    pub(crate) fn has_non_mesh_injection_annotation(&self) -> bool {
+    pub(crate) fn has_injector_annotation_other_than_service_mesh(&self) -> bool {
         const MESHES: [&str; 3] = ["istio.io/", "linkerd.io/", "kuma.io/"];
         let annotations = json::at(self.template, "/metadata/annotations").and_then(Value::as_object);
         for key in annotations.into_iter().flat_map(|annotations| annotations.keys()) {

@@ -33,7 +33,7 @@ pub(super) fn any_word_contains(command_words: &[String], needle: &str) -> bool 
 
 /// Returns true if a script contains `config set`, in any case and quoting, or a client library's `config_set(` or
 /// `configSet(`. A call that sets only a directive which no rule checks is ignored.
-pub(super) fn mentions_config_set_of_checked_directive(script: &str, meter: &Meter) -> bool {
+pub(super) fn may_config_set_directive_that_rules_read(script: &str, meter: &Meter) -> bool {
     let text = script.as_bytes();
     let positions = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));
     // Only the text after each occurrence of "config" is examined, because most scripts don't contain that word at all.
@@ -50,7 +50,7 @@ pub(super) fn mentions_config_set_of_checked_directive(script: &str, meter: &Met
 
 /// Lists the name and text of each file, other than `*.conf`, in the Pod's ConfigMap volumes. Only ConfigMaps that the
 /// inventory already has are used; this causes no look-up.
-pub(super) fn list_name_and_text_of_config_map_scripts<'a>(
+pub(super) fn list_name_and_text_of_non_conf_config_map_files<'a>(
     pod: &PodContext<'a>,
 ) -> impl Iterator<Item = (&'a str, &'a str)> {
     let volumes = pod.volumes.values().take_while(|_| pod.meter.work(WORK_OF_FIELD));
@@ -70,7 +70,7 @@ pub(crate) fn list_name_and_text_of_called_scripts<'a>(
 ) -> Vec<(&'a str, &'a str)> {
     let search: usize = command_words.iter().map(|word| WORK_OF_FIELD + word.len() / BYTES_SEARCHED_PER_WORK).sum();
     let mut remaining: Vec<(&str, &str)> =
-        list_name_and_text_of_config_map_scripts(pod).take_while(|_| pod.meter.work(search)).collect();
+        list_name_and_text_of_non_conf_config_map_files(pod).take_while(|_| pod.meter.work(search)).collect();
     let mut called: Vec<(&str, &str)> =
         remaining.extract_if(.., |(name, _)| any_word_contains(command_words, name)).collect();
     let mut next_index = 0;
@@ -99,7 +99,7 @@ mod tests {
             "c.ConfigSet(ctx, a)",
             "$redis->config('SET', 'a', 1)",
         ] {
-            assert!(mentions_config_set_of_checked_directive(script, &Meter::default()), "{script}");
+            assert!(may_config_set_directive_that_rules_read(script, &Meter::default()), "{script}");
         }
         for script in [
             "redis-cli config get save",
@@ -111,7 +111,7 @@ mod tests {
             "redis-cli config set notify-keyspace-events Ex",
             "r.config_set('timeout', 0)",
         ] {
-            assert!(!mentions_config_set_of_checked_directive(script, &Meter::default()), "{script}");
+            assert!(!may_config_set_directive_that_rules_read(script, &Meter::default()), "{script}");
         }
     }
 }

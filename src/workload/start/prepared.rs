@@ -7,7 +7,7 @@ use super::entrypoint::CommandLine;
 use super::environment::ContainerEnvironment;
 use super::filesystem::ContainerMounts;
 use super::first_start::{
-    VolumesAfterInit, list_config_files_created_if_absent, try_resimulate_with_created_files_absent,
+    VolumesAfterInit, list_config_files_created_if_absent, try_replace_outcome_with_first_start_simulation,
 };
 use super::images::{ImageKnowledge, resolve_working_directory};
 use super::pod::PodContext;
@@ -65,19 +65,19 @@ fn simulate_volumes_after_init(pod: &PodContext, images: &dyn ImageKnowledge) ->
             is_init: true,
             images,
         };
-        apply_init_container_to_volumes(&world, &mut volumes);
+        apply_init_container_writes_to_volumes(&world, &mut volumes);
     }
     volumes
 }
 
 /// Applies one init container's writes to `volumes`. If it can't be simulated, every volume that it can write becomes
 /// unknown.
-fn apply_init_container_to_volumes(context: &ContainerContext, volumes: &mut VolumesAfterInit) {
+fn apply_init_container_writes_to_volumes(context: &ContainerContext, volumes: &mut VolumesAfterInit) {
     let after = simulate_files_after_init_container(context, volumes);
     let is_unseen = after.as_ref().is_none_or(|files| files.reason_why_any_file_may_have_changed().is_some());
     if is_unseen
         && has_conf_file_written_to_volume(&volumes.files)
-        && looks_like_backup_restore(context)
+        && looks_like_backup_restore_without_config_change(context)
         && context.record_assumption_if_allowed(ModelAssumption::RestoreKeepsConfig)
     {
         return;
@@ -109,7 +109,7 @@ fn simulate_files_after_init_container(
     let mut invocation =
         ContainerCommand { files, ..ContainerCommand::new(RunMode::Entrypoint, line.words, context.directory) };
     let mut outcome = context.simulate_command(&invocation).outcome;
-    try_resimulate_with_created_files_absent(context, volumes, &mut invocation, &mut outcome);
+    try_replace_outcome_with_first_start_simulation(context, volumes, &mut invocation, &mut outcome);
     if is_created_config_unknown_due_to_script_branches(context, &outcome) {
         invocation.mode = RunMode::EntrypointWithSeparatePaths;
         let by_paths = context.budget_meter().run_within_part(|| context.simulate_command(&invocation).outcome);
@@ -127,8 +127,9 @@ fn simulate_files_after_init_container(
 fn is_created_config_unknown_due_to_script_branches(context: &ContainerContext, outcome: &ScriptOutcome) -> bool {
     let Some(files) = &outcome.files else { return false };
     let command = StartCommand { files: files.clone(), ..StartCommand::default() };
-    list_config_files_created_if_absent(outcome)
-        .any(|path| FilesAtStart { world: context, start_command: &command }.is_file_unknown_due_to_branches(path))
+    list_config_files_created_if_absent(outcome).any(|path| {
+        FilesAtStart { world: context, start_command: &command }.is_file_unknown_due_to_script_branches(path)
+    })
 }
 
 fn has_conf_file_written_to_volume(files: &ContainerFiles) -> bool {
@@ -137,7 +138,7 @@ fn has_conf_file_written_to_volume(files: &ContainerFiles) -> bool {
 
 /// Returns true if an init container seems to only restore a backup: its command and scripts mention an RDB or
 /// append-only file, but neither `.conf` nor `maxmemory`.
-fn looks_like_backup_restore(context: &ContainerContext) -> bool {
+fn looks_like_backup_restore_without_config_change(context: &ContainerContext) -> bool {
     let pod = context.mounts.pod;
     let command_words = read_command_and_args(pod, context.mounts.container);
     let mut texts: Vec<&str> = command_words.iter().map(String::as_str).collect();

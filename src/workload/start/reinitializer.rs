@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use super::pod::PodContext;
 use super::pod_scripts::{
-    list_name_and_text_of_called_scripts, mentions_config_set_of_checked_directive, read_command_and_args,
+    list_name_and_text_of_called_scripts, may_config_set_directive_that_rules_read, read_command_and_args,
 };
 use crate::kubernetes::array_at;
 use crate::shell::mentions_server_program;
 
 /// Returns true if a container calls an init container's script, and otherwise neither starts nor configures a server.
-pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bool {
+pub(super) fn is_sidecar_that_only_reruns_init_container_script(pod: &PodContext, container: &Value) -> bool {
     let init_containers = array_at(pod.template, "/spec/initContainers");
     if init_containers.is_empty() {
         return false;
@@ -47,5 +47,5 @@ pub(super) fn only_reruns_init_script(pod: &PodContext, container: &Value) -> bo
 fn may_start_or_configure_server(pod: &PodContext, script: &str) -> bool {
     mentions_server_program(script)
         || script.to_ascii_lowercase().contains("maxmemory")
-        || mentions_config_set_of_checked_directive(script, &pod.meter)
+        || may_config_set_directive_that_rules_read(script, &pod.meter)
 }

@@ -49,7 +49,7 @@ impl ScriptCache {
         let meter = container.budget_meter();
         for run in self.find_cached_runs(namespace, invocation) {
             if meter.reuse(run.cost, || run.transcript.replay_gives_same_results_in(container)) {
-                self.insert_as_most_recent(&run);
+                self.insert_as_most_recent_and_evict_if_full(&run);
                 return run.effects.clone();
             }
         }
@@ -62,7 +62,7 @@ impl ScriptCache {
         let bytes = transcript.bytes + estimate_bytes_in_memory(&(namespace, invocation, &effects));
         if bytes <= MAX_RUN_BYTES {
             let (namespace, invocation, effects) = (namespace.to_owned(), invocation.clone(), effects.clone());
-            self.insert_as_most_recent(&Arc::new(CachedRun {
+            self.insert_as_most_recent_and_evict_if_full(&Arc::new(CachedRun {
                 namespace,
                 invocation,
                 transcript,
@@ -75,15 +75,15 @@ impl ScriptCache {
     }
 
     fn find_cached_runs(&self, namespace: &str, invocation: &ContainerCommand) -> Vec<Arc<CachedRun>> {
-        let runs = self.lock();
+        let runs = self.lock_cached_runs();
         let matching = runs.iter().filter(|run| run.namespace == namespace && run.invocation == *invocation);
         matching.take(MAX_TRIED).cloned().collect()
     }
 
     /// Puts a script simulation at the front of the cache, and evicts the least recently used simulations if the cache
     /// is full.
-    fn insert_as_most_recent(&self, run: &Arc<CachedRun>) {
-        let mut runs = self.lock();
+    fn insert_as_most_recent_and_evict_if_full(&self, run: &Arc<CachedRun>) {
+        let mut runs = self.lock_cached_runs();
         runs.retain(|other| !Arc::ptr_eq(other, run));
         runs.push_front(Arc::clone(run));
         while runs.len() > MAX_RUNS || runs.iter().map(|run| run.bytes).sum::<usize>() > MAX_BYTES {
@@ -91,7 +91,7 @@ impl ScriptCache {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Arc<CachedRun>>> {
+    fn lock_cached_runs(&self) -> MutexGuard<'_, VecDeque<Arc<CachedRun>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -162,11 +162,11 @@ mod tests {
         ] {
             let (scripts, mut object) = (ScriptCache::default(), pod_running(script));
             read_pod(&object, Some(&scripts));
-            let runs = scripts.lock().len();
+            let runs = scripts.lock_cached_runs().len();
             assert!(runs > 0, "{script}");
             *object.pointer_mut(at).unwrap() = value;
             assert_eq!(read_pod(&object, Some(&scripts)), read_pod(&object, None), "{script}: {at}");
-            assert_eq!(scripts.lock().len() > runs, runs_again, "{script}: {at}");
+            assert_eq!(scripts.lock_cached_runs().len() > runs, runs_again, "{script}: {at}");
         }
     }
 
@@ -174,7 +174,7 @@ mod tests {
     fn does_not_cache_a_run_that_exceeded_the_budget() {
         let scripts = ScriptCache::default();
         read_pod(&pod_running(&format!("f() {{ {} }}; {}true", "true; ".repeat(60), "f; ".repeat(60))), Some(&scripts));
-        assert!(scripts.lock().is_empty());
+        assert!(scripts.lock_cached_runs().is_empty());
     }
 
     #[test]
@@ -184,7 +184,7 @@ mod tests {
             let script = format!("F={number}; {}for N in $(seq 8); do echo \"$F\" >/d/$N; done", "F=$F$F; ".repeat(11));
             read_pod(&pod_running(&script), Some(&scripts));
         }
-        let runs = scripts.lock().len();
+        let runs = scripts.lock_cached_runs().len();
         assert!((10..=MAX_BYTES / (3 << 14)).contains(&runs), "{runs}");
     }
 }

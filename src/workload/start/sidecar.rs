@@ -37,7 +37,7 @@ fn looks_like_server_container(pod: &PodContext, container: &Value) -> bool {
 
 /// Returns true if a container's name or command mentions Sentinel. The container is then first simulated as a
 /// Sentinel.
-pub(super) fn looks_like_sentinel_container(container: &Value) -> bool {
+pub(super) fn name_or_command_mentions_sentinel(container: &Value) -> bool {
     let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
     text_at(container, "/name").contains("sentinel") || words.any(|word| word.contains("sentinel"))
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::kubernetes::json;
 
 /// The user that runs a container's commands, according to the `securityContext`.
-pub(super) struct ContainerUser {
+pub(super) struct UserAndReadOnlyRoot {
     /// The UID from the container's or else the Pod's `runAsUser`; `None` if that is root, or if it is unset and the
     /// image's default user applies.
     pub(super) non_root_uid: Option<i64>,
@@ -13,7 +13,7 @@ pub(super) struct ContainerUser {
     pub(super) has_read_only_root: bool,
 }
 
-impl ContainerUser {
+impl UserAndReadOnlyRoot {
     pub(super) fn from_security_context(pod_template: &Value, container: &Value) -> Self {
         let own = json::at(container, "/securityContext/runAsUser").and_then(Value::as_i64);
         let user = own.or_else(|| json::at(pod_template, "/spec/securityContext/runAsUser").and_then(Value::as_i64));

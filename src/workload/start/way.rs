@@ -99,7 +99,7 @@ fn render_argv_until_word_may_be_unknown_option(
     for index in 0..=words.len() {
         let word = words.get(index);
         for (_, group) in branch_only_words_by_index.iter().filter(|(before, _)| *before == index) {
-            if let Some(value) = find_conditional_word_needed_as_option_value(group, word, &argv) {
+            if let Some(value) = find_branch_only_word_needed_as_last_option_value(group, word, &argv) {
                 argv.push(format_with_placeholders(value));
             } else if !try_append_branch_options_with_unknown_values(group, word, &mut argv) {
                 let needs =
@@ -129,7 +129,7 @@ fn render_argv_until_word_may_be_unknown_option(
 /// Returns the single unknown word that a script passes only on some branches, if the last option in `argv`, such as
 /// `--replicaof`, would lack a value without it. No server would start without the value, so the word counts as always
 /// present. `None` otherwise.
-fn find_conditional_word_needed_as_option_value<'t>(
+fn find_branch_only_word_needed_as_last_option_value<'t>(
     branch_only_words: &'t [PartialText],
     next_word: Option<&PartialText>,
     argv: &[String],
@@ -219,30 +219,30 @@ impl FilesAtStart<'_, '_, '_> {
             }
             PathEntry::Missing => Ok(FileSeen::Missing),
             PathEntry::Folder => Ok(FileSeen::Folder),
-            PathEntry::Unknown(needs) => self.read_config_bundled_in_image(path).ok_or(needs),
+            PathEntry::Unknown(needs) => self.read_config_bundled_in_image_if_unchanged(path).ok_or(needs),
         }
     }
 
     /// Returns the known directives of a configuration file that ships in the image; `None` if it is unknown, hidden by
     /// a mount or changed by a script. Only the redis.conf parser gets this text, never a simulated script.
-    fn read_config_bundled_in_image(&self, path: &str) -> Option<FileSeen> {
+    fn read_config_bundled_in_image_if_unchanged(&self, path: &str) -> Option<FileSeen> {
         let ContainerContext { images, mounts, .. } = self.world;
-        let directives = images.directives_of_bundled_config(text_at(mounts.container, "/image"), path)?;
-        let is_untouched = mounts.find_mount_index_entry_and_path_below(path).is_none()
+        let directives = images.redis_conf_text_bundled_in_image(text_at(mounts.container, "/image"), path)?;
+        let is_untouched = mounts.find_mount_index_json_and_relative_path(path).is_none()
             && self.look_up_path(path) == self.world.look_up_path(path);
         is_untouched.then(|| FileSeen::Text(directives.as_bytes().to_vec()))
     }
 
     /// Returns true if the server's options or its configuration file are unknown because of branches in the start
     /// script.
-    pub(crate) fn is_config_unknown_due_to_branches(&self) -> bool {
+    pub(crate) fn is_argv_or_config_unknown_due_to_script_branches(&self) -> bool {
         let file = self.start_command.argv.get(1).filter(|word| word.starts_with('/'));
         matches!(self.start_command.unknown_arguments, Some(Needs::Branch(_)))
-            || file.is_some_and(|path| self.is_file_unknown_due_to_branches(path))
+            || file.is_some_and(|path| self.is_file_unknown_due_to_script_branches(path))
     }
 
     /// Returns true if a configuration file can't be read because of branches in the start script.
-    pub(super) fn is_file_unknown_due_to_branches(&self, path: &str) -> bool {
+    pub(super) fn is_file_unknown_due_to_script_branches(&self, path: &str) -> bool {
         matches!(self.read_config_file(path), Err(Needs::Branch(_)))
     }
 
@@ -263,7 +263,7 @@ impl FilesAtStart<'_, '_, '_> {
 
     /// Returns true if a file exists at `path`. An unreadable path on a read-only mount, such as a Secret, counts as
     /// existing.
-    pub(crate) fn has_file_or_unknown_path_on_read_only_mount(&self, path: &str) -> bool {
+    pub(crate) fn is_known_file_or_unknown_on_read_only_mount(&self, path: &str) -> bool {
         match self.look_up_path(path) {
             PathEntry::File(_) => true,
             PathEntry::Unknown(_) => self.world.is_in_read_only_mount(path),

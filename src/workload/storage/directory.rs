@@ -6,18 +6,18 @@ use crate::needs::Needs;
 use crate::redis::has_placeholder;
 use crate::shell::normalise_path;
 use crate::workload::config::load::missing_input_when_execution_paths_differ;
-use crate::workload::config::read::ServerConfigWithPaths;
+use crate::workload::config::read::ServerConfigWithExecutionPaths;
 use crate::workload::fact::Fact;
 use crate::workload::flavours;
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 
 /// Reads the data directory of one server. `server_config` is the configuration that the server loads.
-pub(super) fn read_data_directory(startup: &Startup, server_config: &ServerConfigWithPaths) -> Fact<String> {
+pub(super) fn read_data_directory(startup: &Startup, server_config: &ServerConfigWithExecutionPaths) -> Fact<String> {
     if let Some(needs) = &server_config.config.unseen {
         return Fact::Unknown(needs.clone());
     }
-    if !server_config.is_same_on_all_paths(|loaded| loaded.directory.clone()) {
+    if !server_config.is_same_on_all_execution_paths(|loaded| loaded.directory.clone()) {
         return Fact::Unknown(missing_input_when_execution_paths_differ(&server_config.path_configs));
     }
     let Some(loaded) = server_config.config_of_first_execution_path() else { return Fact::Unset };

@@ -34,13 +34,13 @@ pub(super) fn find_why_directory_is_unwritable(
     if volume.is_unknown() {
         return None;
     }
-    if startup.can_write_to_path(directory) == Some(false) {
+    if startup.can_write_to_path_if_known(directory) == Some(false) {
         return Some(if volume.is_unset() { Obstacle::ReadOnlyRoot } else { Obstacle::ReadOnlyMount });
     }
     let user = startup
         .mounts
-        .non_root_uid()
-        .or_else(|| server_uid_if_entrypoint_leaves_volume_root_owned(startup, directory))?;
+        .run_as_user_if_set_and_not_root()
+        .or_else(|| server_uid_if_entrypoint_skips_chown_of_volume(startup, directory))?;
     let volume = volume.value()?;
     let is_claim = matches!(
         volume.source,
@@ -52,8 +52,8 @@ pub(super) fn find_why_directory_is_unwritable(
 
 /// Returns the non-root UID that the image's entrypoint switches to, if the entrypoint leaves the data directory owned
 /// by root; `None` otherwise. That happens only if the directory is the top of a volume, which contains `lost+found`.
-fn server_uid_if_entrypoint_leaves_volume_root_owned(startup: &Startup, directory: &str) -> Option<i64> {
-    let (_, mount, rest) = startup.mounts.find_mount_index_entry_and_path_below(directory)?;
+fn server_uid_if_entrypoint_skips_chown_of_volume(startup: &Startup, directory: &str) -> Option<i64> {
+    let (_, mount, rest) = startup.mounts.find_mount_index_json_and_relative_path(directory)?;
     let is_root_of_volume = [rest, text_at(mount, "/subPath"), text_at(mount, "/subPathExpr")] == [""; 3];
     if is_root_of_volume { flavours::find_uid_if_entrypoint_skips_volume_chown(startup) } else { None }
 }

@@ -9,20 +9,22 @@ use super::{Storage, Volume, VolumeSource};
 use crate::kubernetes::{Pointer, array_at, text_at};
 use crate::needs::Needs;
 use crate::workload::config::Persistence;
-use crate::workload::config::read::ServerConfigWithPaths;
+use crate::workload::config::read::ServerConfigWithExecutionPaths;
 use crate::workload::fact::Fact;
 use crate::workload::model::Workload;
 use crate::workload::start::Startup;
 
 /// Reads the storage of one server container. `server_config` is the configuration that the server loads.
-pub(crate) fn read_data_storage(startup: &Startup, server_config: &ServerConfigWithPaths) -> Storage {
+pub(crate) fn read_data_storage(startup: &Startup, server_config: &ServerConfigWithExecutionPaths) -> Storage {
     let volumes = VolumeReader { startup };
     let mounts = list_pointer_and_volume_name_of_writable_mounts(startup, &volumes);
     let directory = read_data_directory(startup, server_config);
     // Read-only mounts also count as possible data volumes, because a data directory on a read-only claim is not in the
     // container's root file system.
     let mounted = array_at(startup.container, "/volumeMounts").iter();
-    let has_volumes = mounted.map(|mount| text_at(mount, "/name")).any(|name| volumes.is_writable_volume_type(name));
+    let has_volumes = mounted
+        .map(|mount| text_at(mount, "/name"))
+        .any(|name| volumes.is_not_config_map_secret_downward_or_projected(name));
     let volume = match &directory {
         _ if !has_volumes => Fact::Unset,
         Fact::Set(directory) => {
@@ -59,7 +61,11 @@ pub(crate) fn read_data_storage(startup: &Startup, server_config: &ServerConfigW
 }
 
 /// Returns the volume from which a server loads its data at startup, given its data directory.
-fn find_data_volume(volumes: &VolumeReader, directory: &str, server_config: &ServerConfigWithPaths) -> Fact<Volume> {
+fn find_data_volume(
+    volumes: &VolumeReader,
+    directory: &str,
+    server_config: &ServerConfigWithExecutionPaths,
+) -> Fact<Volume> {
     let has_aof = matches!(server_config.config.persistence.value(), Some(Persistence::Aof | Persistence::Both));
     let candidates = [
         // Since Redis 7, append-only files have their own folder, and the server ignores an RDB snapshot beside that
@@ -87,7 +93,9 @@ fn list_pointer_and_volume_name_of_writable_mounts<'a>(
     let mut mounts = Vec::new();
     for (index, mount) in array_at(startup.container, "/volumeMounts").iter().enumerate() {
         let name = text_at(mount, "/name");
-        if mount.get("readOnly") != Some(&Value::Bool(true)) && volumes.is_writable_volume_type(name) {
+        if mount.get("readOnly") != Some(&Value::Bool(true))
+            && volumes.is_not_config_map_secret_downward_or_projected(name)
+        {
             mounts.push((startup.at.join("volumeMounts").key(index), name));
         }
     }

@@ -21,16 +21,16 @@ pub(super) struct VolumeReader<'a> {
 
 impl VolumeReader<'_> {
     /// Returns true unless the volume is a ConfigMap, Secret, projected or downward API volume, which are read-only.
-    pub(super) fn is_writable_volume_type(&self, volume_name: &str) -> bool {
+    pub(super) fn is_not_config_map_secret_downward_or_projected(&self, volume_name: &str) -> bool {
         const READ_ONLY: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
         let volume = self.startup.pod.volume_by_name(volume_name);
         let is_read_only =
             READ_ONLY.iter().any(|kind| volume.and_then(|volume| get_volume_source(volume, kind)).is_some());
-        self.find_claim_template(volume_name).is_some() || !is_read_only
+        self.find_pointer_and_json_of_claim_template(volume_name).is_some() || !is_read_only
     }
 
     pub(super) fn find_volume_containing(&self, directory: &str) -> Fact<Volume> {
-        let Some((index, mount, rest)) = self.startup.mounts.find_mount_index_entry_and_path_below(directory) else {
+        let Some((index, mount, rest)) = self.startup.mounts.find_mount_index_json_and_relative_path(directory) else {
             return Fact::Unset;
         };
         let name = text_at(mount, "/name");
@@ -52,7 +52,7 @@ impl VolumeReader<'_> {
 
     /// Returns the JSON pointer and value of the StatefulSet's claim template with this name, which overrides a volume
     /// of the same name; `None` if there is none.
-    fn find_claim_template(&self, template_name: &str) -> Option<(Pointer, &Value)> {
+    fn find_pointer_and_json_of_claim_template(&self, template_name: &str) -> Option<(Pointer, &Value)> {
         let templates = array_at(self.startup.pod.object, "/spec/volumeClaimTemplates");
         let index = *self.startup.pod.claim_templates.get(template_name)?;
         Some((Pointer::new("/spec/volumeClaimTemplates").key(index), templates.get(index)?))
@@ -61,7 +61,7 @@ impl VolumeReader<'_> {
     /// Reads the type and claim of the named volume; `None` if the Pod template has no such volume.
     pub(super) fn read_volume_source(&self, name: &str) -> Option<VolumeSource> {
         let own_ref = || ObjectRef::of(self.startup.pod.object);
-        if let Some((at, template)) = self.find_claim_template(name) {
+        if let Some((at, template)) = self.find_pointer_and_json_of_claim_template(name) {
             let spec = template.get("spec").unwrap_or(&Value::Null);
             let written = Claim::from_spec(own_ref(), &at.join("spec"), spec, None);
             return Some(VolumeSource::ClaimTemplate(

@@ -4,14 +4,14 @@ use super::{Sentinels, Topology, WatchedMaster};
 use crate::needs::Needs;
 use crate::redis::{Applied, has_placeholder};
 use crate::workload::config::load::{ExecutionPathConfig, missing_input_when_execution_paths_differ};
-use crate::workload::config::read::ServerConfigWithPaths;
+use crate::workload::config::read::ServerConfigWithExecutionPaths;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flavours;
 use crate::workload::start::Startup;
 
 /// Returns the topology (standalone, replication, Sentinel or Cluster) that one server container's configuration, image
 /// and variables imply. `server_config` is the configuration that the server loads.
-pub(crate) fn read_server_topology(startup: &Startup, server_config: &ServerConfigWithPaths) -> Topology {
+pub(crate) fn read_server_topology(startup: &Startup, server_config: &ServerConfigWithExecutionPaths) -> Topology {
     let from_flavour = flavours::infer_topology_from_image_and_env(startup);
     if server_config.path_configs.iter().any(enables_cluster_mode) || from_flavour == Some(Topology::Cluster) {
         return Topology::Cluster;
@@ -19,7 +19,7 @@ pub(crate) fn read_server_topology(startup: &Startup, server_config: &ServerConf
     let is_replica = server_config
         .path_configs
         .iter()
-        .any(|config| config.loaded.last("replicaof").is_some_and(replicaof_names_master))
+        .any(|config| config.loaded.last("replicaof").is_some_and(is_replicaof_with_master_host))
         || startup.process.start_commands.iter().any(|command| has_replicaof_option_with_master(&command.argv));
     match from_flavour {
         _ if is_replica => Topology::Replication,
@@ -29,7 +29,7 @@ pub(crate) fn read_server_topology(startup: &Startup, server_config: &ServerConf
     }
 }
 
-fn replicaof_names_master(replicaof_directive: &Applied) -> bool {
+fn is_replicaof_with_master_host(replicaof_directive: &Applied) -> bool {
     !is_replicaof_no_one(replicaof_directive.words.iter().map(|word| word.text().unwrap_or_default()))
 }
 
@@ -62,14 +62,14 @@ const MAX_MASTERS: usize = 256;
 pub(crate) fn read_sentinels(
     workload_name: &str,
     sentinel_count: Option<u64>,
-    server_config: &ServerConfigWithPaths,
+    server_config: &ServerConfigWithExecutionPaths,
 ) -> Sentinels {
     let masters = server_config
         .path_configs
         .first()
         .map(|first| read_monitored_masters(workload_name, first))
         .unwrap_or_default();
-    let is_alike = server_config.is_same_on_all_paths(|loaded| {
+    let is_alike = server_config.is_same_on_all_execution_paths(|loaded| {
         let monitors = loaded.sentinel_monitors().into_iter();
         monitors.map(|monitor| (monitor.name, monitor.quorum)).collect::<Vec<_>>()
     });
@@ -91,7 +91,9 @@ fn read_monitored_masters(workload_name: &str, config: &ExecutionPathConfig) -> 
         let origin = config.places.place_of_directive(&monitor.origin);
         let hosts = known.get(&monitor.name).into_iter().flatten();
         let others = hosts
-            .filter(|host| !has_placeholder(host.as_bytes()) && !is_host_a_pod_of_workload(workload_name, host))
+            .filter(|host| {
+                !has_placeholder(host.as_bytes()) && !starts_with_workload_name_and_dash(workload_name, host)
+            })
             .count();
         masters.push(WatchedMaster {
             name: monitor.name,
@@ -105,7 +107,7 @@ fn read_monitored_masters(workload_name: &str, config: &ExecutionPathConfig) -> 
 }
 
 /// Returns true if a host is named like a Pod of the workload: `cart-0` or `cart-0.cart.shop.svc` for `cart`.
-fn is_host_a_pod_of_workload(workload_name: &str, host: &str) -> bool {
+fn starts_with_workload_name_and_dash(workload_name: &str, host: &str) -> bool {
     host.strip_prefix(workload_name).is_some_and(|rest| rest.starts_with('-'))
 }
 

@@ -10,7 +10,7 @@ use super::Topology;
 impl Config {
     /// Lists the master's host for each possible start command; `None` for a command that starts the server as a
     /// master.
-    pub(crate) fn master_host_per_start_command(&self) -> impl Iterator<Item = Option<&str>> {
+    pub(crate) fn replicaof_host_per_start_command(&self) -> impl Iterator<Item = Option<&str>> {
         self.directives
             .path_configs
             .iter()
@@ -29,7 +29,7 @@ impl Workload {
         let follows = server
             .config
             .as_ref()
-            .is_some_and(|config| config.master_host_per_start_command().any(|host| host.is_some()));
+            .is_some_and(|config| config.replicaof_host_per_start_command().any(|host| host.is_some()));
         follows || self.sentinels.is_some() || self.topology == Topology::Cluster
     }
 
@@ -40,7 +40,7 @@ impl Workload {
         }
         let Some(config) = &server.config else { return false };
         config
-            .master_host_per_start_command()
+            .replicaof_host_per_start_command()
             .all(|host| host.is_some_and(|host| !self.is_hostname_of_own_stateful_set_pod(host)))
     }
 
@@ -50,12 +50,13 @@ impl Workload {
         let mut follows = false;
         for config in self.servers().filter_map(|server| server.config.as_ref()) {
             let announced = config.directive("replica-announce-ip");
-            if announced.is_unknown() || announced.value().is_some_and(|host| may_be_pod_dns_name(&host.value, service))
+            if announced.is_unknown()
+                || announced.value().is_some_and(|host| may_be_pod_dns_name_under_service(&host.value, service))
             {
                 return false;
             }
-            for host in config.master_host_per_start_command().flatten() {
-                if may_be_pod_dns_name(host, service) {
+            for host in config.replicaof_host_per_start_command().flatten() {
+                if may_be_pod_dns_name_under_service(host, service) {
                     return false;
                 }
                 follows = true;
@@ -78,7 +79,7 @@ pub(super) fn stateful_set_name_of_pod(pod_name: &str) -> Option<&str> {
 }
 
 /// Returns true if a host may be `<pod>.<service>` once its placeholders are filled in.
-fn may_be_pod_dns_name(host: &str, service: &str) -> bool {
+fn may_be_pod_dns_name_under_service(host: &str, service: &str) -> bool {
     let mut labels = host.split('.');
     let first = labels.next().unwrap_or_default();
     let is_under_service = labels.next().is_some_and(|second| second == service || may_contain_placeholder(second));

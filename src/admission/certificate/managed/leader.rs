@@ -10,7 +10,7 @@ use super::issue::{build_change_replacing_ca_bundle, generate_certificate_author
 use super::objects::{CertificateWatch, RequestError};
 use super::plan::{CA_BUNDLE_PROPAGATION_DELAY, LeaderTask, RenewalInputs, decide_next_renewal_step};
 use super::state::Webhook;
-use crate::cluster::{ApiError, Lease, replica_identity};
+use crate::cluster::{ApiError, Lease, format_replica_id_from_hostname_and_pid};
 
 /// The interval between checks while no object changes. Polling is needed because a renewal also becomes necessary as
 /// time passes.
@@ -31,7 +31,12 @@ pub(crate) struct CertificateLeader {
 impl CertificateLeader {
     pub(crate) fn new(watch: CertificateWatch) -> Self {
         let names = &watch.api.names;
-        let lease = Lease::new(watch.api.client.clone(), &names.namespace, &names.secret, &replica_identity());
+        let lease = Lease::new(
+            watch.api.client.clone(),
+            &names.namespace,
+            &names.secret,
+            &format_replica_id_from_hostname_and_pid(),
+        );
         Self { watch, lease }
     }
 
@@ -66,7 +71,7 @@ impl CertificateLeader {
 
 /// Acquires the Lease, and then maintains the certificate until the Lease is lost.
 async fn acquire_lease_and_maintain_certificate(lease: &mut Lease, term: LeaderTerm) {
-    lease.acquire().await;
+    lease.wait_until_acquired().await;
     tokio::select! {
         () = term.run() => {}
         () = lease.renew_until_lost() => {}

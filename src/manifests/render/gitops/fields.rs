@@ -137,7 +137,7 @@ pub(crate) fn list_fields_that_rendering_does_not_apply(object: &Value) -> Vec<S
     let mut fields = Vec::new();
     match (name.group(), name.kind.as_str()) {
         ("helm.toolkit.fluxcd.io", "HelmRelease") => {
-            add_paths_of_fields_absent_from_schema(&mut fields, object, "spec", HELM_RELEASE)
+            add_paths_of_fields_absent_from_schema(&mut fields, object, "spec", HELM_RELEASE);
         }
         ("kustomize.toolkit.fluxcd.io", "Kustomization") => {
             add_paths_of_fields_absent_from_schema(&mut fields, object, "spec", KUSTOMIZATION);

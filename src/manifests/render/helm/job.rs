@@ -258,7 +258,9 @@ pub(crate) fn read_helm_jobs_for_charts_that_object_installs(
         release.installer = Some(installer.object.clone());
         release.has_hidden_variables = set.facts.has_hidden_variables;
         release.minimum_ruleset = release.minimum_ruleset.max(set.since);
-        for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_used_in(&document.name)) {
+        for variable in
+            set.facts.undefined_variables.iter().filter(|variable| variable.is_referenced_in_object(&document.name))
+        {
             release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
         }
         // One template may render the releases of many charts. A finding without a precise location is reported at its

@@ -19,8 +19,8 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::files::KUSTOMIZATIONS;
 use crate::manifests::parallel::map_in_parallel_batches;
-use crate::manifests::read::{Manifests, ObjectRetention};
 use crate::manifests::read_bounded::read_file_unless_too_large;
+use crate::manifests::read_result::{Manifests, ObjectRetention};
 use crate::manifests::render::caveats::RenderCaveats;
 use crate::manifests::render::gitops::deployer::{
     FolderDeployer, may_contain_flux_kustomization_or_application, read_folder_deployers,

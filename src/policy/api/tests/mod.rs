@@ -4,7 +4,7 @@ mod diagnostics;
 mod exceptions;
 mod reading;
 
-use super::files::{LoadedPolicyFiles, load_policy_files};
+use super::files::{LoadedPolicyFiles, parse_policies_and_exceptions_from_file_texts};
 use crate::policy::model::Policy;
 use crate::yaml::Diagnostics;
 
@@ -13,7 +13,10 @@ fn policy_yaml_with_spec(spec_yaml: &str) -> String {
 }
 
 fn load_policy_text(text: &str) -> Result<LoadedPolicyFiles, Diagnostics> {
-    load_policy_files(&crate::policy::InstallationDefaults::default(), &[("mine.yaml".to_owned(), text.to_owned())])
+    parse_policies_and_exceptions_from_file_texts(
+        &crate::policy::InstallationDefaults::default(),
+        &[("mine.yaml".to_owned(), text.to_owned())],
+    )
 }
 
 #[track_caller]

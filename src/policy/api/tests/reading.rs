@@ -2,8 +2,8 @@
 
 use super::load_policy_with_spec;
 use crate::policy::action::{Action, Mode};
-use crate::policy::api::files::load_policy_files;
-use crate::policy::api::load::load_profile;
+use crate::policy::api::files::parse_policies_and_exceptions_from_file_texts;
+use crate::policy::api::load::load_profile_capping_rules_newer_than_ruleset;
 use crate::policy::api::schema::{DeliveryMode, OnError, Replaces};
 use crate::policy::model::Policy;
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
@@ -12,7 +12,7 @@ use crate::rules::{self, Door, Doors, Severity};
 #[test]
 fn every_profile_has_a_setting_for_every_rule() {
     for name in PROFILE_NAMES {
-        let policy = load_profile(name, None).unwrap();
+        let policy = load_profile_capping_rules_newer_than_ruleset(name, None).unwrap();
         assert_eq!(policy.rules.len(), rules::entries().count(), "{name}");
     }
 }
@@ -22,7 +22,10 @@ fn the_shipped_policies_can_be_applied_together() {
     let shipped: Vec<(String, String)> =
         PROFILES.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect();
     assert_eq!(
-        load_policy_files(&crate::policy::InstallationDefaults::default(), &shipped).unwrap().policies.len(),
+        parse_policies_and_exceptions_from_file_texts(&crate::policy::InstallationDefaults::default(), &shipped)
+            .unwrap()
+            .policies
+            .len(),
         PROFILES.len()
     );
 }
@@ -105,17 +108,20 @@ fn a_new_rule_denies_only_if_the_policy_names_it_or_its_ruleset() {
         let actions = new_rules.iter().map(|info| policy.action(info.id, info.severity));
         actions.map(|(action, otherwise)| action.max(otherwise)).max().unwrap()
     };
-    assert_eq!(strongest(&load_profile("production", None).unwrap()), Action::Warn);
+    assert_eq!(strongest(&load_profile_capping_rules_newer_than_ruleset("production", None).unwrap()), Action::Warn);
     assert_eq!(strongest(&load_policy_with_spec("  extends: production")), Action::Warn);
     let named = "  extends: production\n  rules: {cpu-request-low: deny}";
     assert_eq!(strongest(&load_policy_with_spec(named)), Action::Deny);
     assert_eq!(strongest(&load_policy_with_spec(&format!("{named}\n  ruleset: \"0.1\""))), Action::Audit);
-    assert_eq!(strongest(&load_profile("production", "0.1".parse().ok()).unwrap()), Action::Audit);
+    assert_eq!(
+        strongest(&load_profile_capping_rules_newer_than_ruleset("production", "0.1".parse().ok()).unwrap()),
+        Action::Audit
+    );
 }
 
 #[test]
 fn a_rule_is_active_only_at_its_doors() {
-    let policy = load_profile("baseline", None).unwrap();
+    let policy = load_profile_capping_rules_newer_than_ruleset("baseline", None).unwrap();
     for door in [Door::Admission, Door::Files, Door::Cluster] {
         assert!(policy.list_rules_active_at(door).all(|setting| setting.info.doors.include(door)), "{door:?}");
     }

@@ -152,12 +152,12 @@ fn render_namespace_request_table(namespaces: &[SavedNamespace]) -> Markup {
 /// Renders the allocatable memory of the nodes, and how much of it remains after the next rollouts.
 fn render_node_memory_after_rollouts(report: &SavedReport) -> Markup {
     let Some(nodes) = report.sections.nodes else { return html! {} };
-    let remaining_bytes = nodes.free_bytes_after_adding_requests(sum_added_request_bytes(report));
+    let remaining_bytes = nodes.unrequested_cluster_bytes_after_adding_requests(sum_added_request_bytes(report));
     html! {
         p {
             "The schedulable nodes have " (format_bytes(nodes.allocatable)) " of memory, of which " (format_bytes(nodes.requested))
             " is requested now"
-            @if nodes.free_bytes_after_adding_requests(0) < 0 { ", so " (format_bytes(nodes.free_bytes_after_adding_requests(0).unsigned_abs())) " is missing already" }
+            @if nodes.unrequested_cluster_bytes_after_adding_requests(0) < 0 { ", so " (format_bytes(nodes.unrequested_cluster_bytes_after_adding_requests(0).unsigned_abs())) " is missing already" }
             ". After these rollouts "
             @if remaining_bytes < 0 { strong { (format_bytes(remaining_bytes.unsigned_abs())) " will be missing" } }
             @else { (format_bytes(remaining_bytes.unsigned_abs())) " will be left" }

@@ -22,7 +22,7 @@ use sha2::{Digest, Sha256};
 
 use self::filters::{group_name_or_placeholder, render_filter_controls};
 use self::row::{WorkloadRow, build_rows_worst_first, render_column_headings};
-use crate::kubernetes::{ObjectRef, to_printable_lines};
+use crate::kubernetes::{ObjectRef, to_printable_text_keeping_line_feeds};
 use crate::report::forecast::WebhookForecast;
 use crate::report::page::format_count_with_noun;
 use crate::report::saved::{SavedReport, format_time};
@@ -47,7 +47,7 @@ pub(super) fn write_html_page(
     forecast: &WebhookForecast,
     options: &PageOptions,
 ) -> io::Result<()> {
-    writeln!(out, "{}", to_printable_lines(&render_page(report, forecast, options).into_string()))
+    writeln!(out, "{}", to_printable_text_keeping_line_feeds(&render_page(report, forecast, options).into_string()))
 }
 
 fn render_page(report: &SavedReport, forecast: &WebhookForecast, options: &PageOptions) -> Markup {

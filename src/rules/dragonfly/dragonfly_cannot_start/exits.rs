@@ -193,7 +193,7 @@ fn find_unknown_variable(server: &DragonflyServer) -> Option<DragonflyStartupErr
     // `DFLY_PASSWORD` is skipped, because a separate check reports that variable.
     let name = server
         .flags
-        .list_flags_set_by_env()
+        .list_names_of_flags_set_by_env()
         .find(|name| !matches!(*name, "DEV_ENV" | "PASSWORD") && !may_be_valid_flag(server, name))?;
     let lowercase = name.to_ascii_lowercase();
     let mut exit = DragonflyStartupError {

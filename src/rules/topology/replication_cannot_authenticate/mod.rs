@@ -188,7 +188,7 @@ fn format_refusal_message_and_advice(refusal: LoginRefusal, role: Role) -> Optio
 fn find_masterauth_problem(scene: &Scene, server: &Container) -> Option<PasswordProblem> {
     let master_password = OnceCell::new();
     for (variant, host) in
-        StartVariant::list_for_container(server).zip(server.config.as_ref()?.master_host_per_start_command())
+        StartVariant::list_for_container(server).zip(server.config.as_ref()?.replicaof_host_per_start_command())
     {
         let auth = scene.read_ports_and_auth_of_variant(server, variant);
         // A server with both `masterauth` and a password usually shares the master's settings, so it is skipped without
@@ -325,7 +325,7 @@ fn does_master_in_workload_require_password(scene: &Scene) -> Tristate {
     let mut answers = Vec::new();
     for server in scene.workload().servers() {
         for (variant, host) in StartVariant::list_for_container(server)
-            .zip(server.config.iter().flat_map(Config::master_host_per_start_command))
+            .zip(server.config.iter().flat_map(Config::replicaof_host_per_start_command))
         {
             answers.push((host.is_none(), scene.read_ports_and_auth_of_variant(server, variant).password));
         }

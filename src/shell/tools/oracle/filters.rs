@@ -293,6 +293,10 @@ fn expr_agrees_with_real_tools() {
             assert_real_tools_agree_and_report_if_known("expr", &arguments, &PartialTextWithRealValue::default())
         },
     );
+}
+
+#[test]
+fn expr_computes_and_matches_as_real_tools_do() {
     let numbers = || prop::sample::select(&["1", "2", "10", "0", "-3", "64"][..]);
     let operators = || prop::sample::select(&["+", "-", "*", "/", "%", "=", "<", ">=", "|", "&", "!="][..]);
     check_samples_and_assert_enough_results_known(

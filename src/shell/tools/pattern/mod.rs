@@ -84,7 +84,7 @@ fn list_pattern_chars_with_quoting(word_parts: &[ExpandedWordPart]) -> Option<Ve
         for piece in word_part.text.pieces() {
             match piece {
                 TextPiece::Known(known) if word_part.is_quoted => {
-                    pattern_chars.extend(known.chars().map(PatternChar::Quoted))
+                    pattern_chars.extend(known.chars().map(PatternChar::Quoted));
                 }
                 TextPiece::Known(known) => pattern_chars.extend(known.chars().map(PatternChar::Bare)),
                 TextPiece::Unknown(unknown) if word_part.is_quoted || unknown.shape == TextShape::Word => {

@@ -57,8 +57,8 @@ impl Workload {
     }
 
     /// Returns true if the workload has too few Sentinels by itself, so that Sentinels of other workloads matter.
-    pub(crate) fn has_own_sentinels_but_too_few_for_failover(&self) -> bool {
-        self.sentinels.is_some() && self.peer().has_own_sentinels_but_too_few_even_with(0)
+    pub(crate) fn has_sentinels_but_too_few_to_survive_losing_one(&self) -> bool {
+        self.sentinels.is_some() && self.peer().has_sentinels_but_too_few_to_lose_one_even_with(0)
     }
 
     /// Returns this model with the facts about other workloads' Sentinels (which monitor it, and how many share its
@@ -160,12 +160,12 @@ pub fn find_ties(
     }
     let mut watching: HashMap<MasterKey, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate() {
-        for key in peer.keys_of_masters_with_routable_known_host() {
+        for key in peer.keys_of_masters_with_known_non_loopback_host() {
             watching.entry(key).or_default().push((index, peer));
         }
     }
     for (index, (peer, ties)) in peers.iter().zip(&mut ties).enumerate() {
-        for key in peer.keys_of_masters_with_routable_known_host() {
+        for key in peer.keys_of_masters_with_known_non_loopback_host() {
             let watchers = watching.get(&key).into_iter().flatten().take(MAX_WORKLOADS_PER_MASTER);
             let others =
                 watchers.filter(|(other, fellow)| fellow.object != peer.object && is_same_application(index, *other));
@@ -189,15 +189,19 @@ fn mark_low_counts_unknown_if_more_sentinels_may_exist(
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.may_have_sentinels) {
         by_namespace.entry(&peer.object.namespace).or_default().push((index, peer));
     }
-    for (index, (peer, ties)) in
-        peers.iter().zip(ties).enumerate().filter(|(_, (peer, _))| peer.has_own_sentinels_but_too_few_even_with(0))
+    for (index, (peer, ties)) in peers
+        .iter()
+        .zip(ties)
+        .enumerate()
+        .filter(|(_, (peer, _))| peer.has_sentinels_but_too_few_to_lose_one_even_with(0))
     {
         let in_namespace =
             by_namespace.get(peer.object.namespace.as_str()).into_iter().flatten().take(MAX_COMPARED_WORKLOADS);
         let mut others = in_namespace.filter(|(_, other)| other.object != peer.object);
         if peer.is_sentinel_only_with_master_in_other_namespace()
             || others.any(|(other_index, other)| {
-                peer.may_monitor_same_master_under_unmatched_host(other) && is_same_application(index, *other_index)
+                peer.may_monitor_same_master_under_other_or_unknown_host(other)
+                    && is_same_application(index, *other_index)
             })
         {
             peer.mark_low_sentinel_counts_unknown(ties);
@@ -244,19 +248,19 @@ fn list_namespaces_host_may_resolve_in<'a>(host: &'a str, client_namespace: &'a 
 
 impl Peer {
     /// Returns true if the workload has Sentinels, but too few even with `other_sentinels` from other workloads.
-    fn has_own_sentinels_but_too_few_even_with(&self, other_sentinels: u64) -> bool {
+    fn has_sentinels_but_too_few_to_lose_one_even_with(&self, other_sentinels: u64) -> bool {
         self.sentinel_count.is_some_and(|own| own > 0 && own.saturating_add(other_sentinels) < self.required_sentinels)
     }
 
     /// For each monitored master that has too few known Sentinels to survive the loss of one, records in `ties` that
     /// the number of Sentinels in other workloads is unknown.
     pub(crate) fn mark_low_sentinel_counts_unknown(&self, ties: &mut Ties) {
-        if self.masters.is_empty() && self.has_own_sentinels_but_too_few_even_with(0) {
+        if self.masters.is_empty() && self.has_sentinels_but_too_few_to_lose_one_even_with(0) {
             ties.fellows.push((UNSEEN_MASTER.to_owned(), None));
         }
         for (name, _) in &self.masters {
             let known = ties.fellows.iter().find(|(known, _)| known == name).and_then(|(_, count)| *count);
-            if self.has_own_sentinels_but_too_few_even_with(known.unwrap_or(0)) {
+            if self.has_sentinels_but_too_few_to_lose_one_even_with(known.unwrap_or(0)) {
                 ties.fellows.retain(|(known, _)| known != name);
                 ties.fellows.push((name.clone(), None));
             }
@@ -273,7 +277,7 @@ impl Peer {
 
     /// Returns true if the Sentinels of both workloads may monitor the same master under hosts that can't be matched
     /// exactly: an unknown or loopback host, or different names of one Service.
-    fn may_monitor_same_master_under_unmatched_host(&self, other_peer: &Self) -> bool {
+    fn may_monitor_same_master_under_other_or_unknown_host(&self, other_peer: &Self) -> bool {
         if self.masters.is_empty() || other_peer.masters.is_empty() {
             return true;
         }
@@ -302,7 +306,7 @@ impl Peer {
     /// Returns the identity (name, host and namespace) of each monitored master whose host is neither loopback nor a
     /// placeholder. Sentinels whose masters have the same identity discover each other, because they use the same
     /// address and master name.
-    fn keys_of_masters_with_routable_known_host(&self) -> impl Iterator<Item = MasterKey<'_>> {
+    fn keys_of_masters_with_known_non_loopback_host(&self) -> impl Iterator<Item = MasterKey<'_>> {
         self.masters.iter().filter(|(_, host)| !is_loopback_or_placeholder_host(host)).map(|(name, host)| {
             let is_address = host.parse::<IpAddr>().is_ok();
             let namespace = if is_address { "" } else { self.object.namespace.as_str() };
@@ -331,7 +335,7 @@ impl Peer {
         match parts.as_slice() {
             [service, rest @ ..]
                 if self.dns_suffix_matches_own_namespace(rest, namespace)
-                    && self.is_selected_by_service_or_governed_if_not_found(object, service, inventory) =>
+                    && self.is_behind_service_by_selector_or_service_name_field(object, service, inventory) =>
             {
                 true
             }
@@ -363,7 +367,7 @@ impl Peer {
         ordinal.is_some_and(|ordinal| !ordinal.is_empty() && ordinal.bytes().all(|byte| byte.is_ascii_digit()))
     }
 
-    fn is_selected_by_service_or_governed_if_not_found(
+    fn is_behind_service_by_selector_or_service_name_field(
         &self,
         workload_object: &Value,
         service_name: &str,
