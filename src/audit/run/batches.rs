@@ -114,8 +114,8 @@ impl AuditResults {
         set: &ManifestSet,
         workloads: Vec<ManifestWorkload>,
     ) {
-        let policies = inputs.policies;
-        add_forecast_to_report(&mut self.report, inputs, set, &workloads);
+        let AuditRun { policies, forecast_policies, reach, nodes, .. } = *inputs;
+        add_forecast_to_report(&mut self.report, forecast_policies, reach, nodes, set, &workloads);
         let is_fleet = workloads.iter().filter(|workload| workload.is_plain_or_first_component()).count()
             > MAX_WORKLOADS_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use super::batches::AuditRun;
 use crate::engine::{Outcome, OwnerRelation};
 use crate::impact::{
     CreationOutcome, NamespaceMemoryImpact, NamespaceMode, OwnedValueSideEffects, SimulatedRollout, UnderBothPolicies,
@@ -13,7 +12,7 @@ use crate::impact::{
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
-use crate::policy::{InstalledWebhookSettings, Policies};
+use crate::policy::{InstalledWebhookSettings, Policies, WebhookNamespaceSelectors};
 use crate::report::{DeniedCreation, NextRollout, RunReport};
 
 /// The predicted results of admission for the next rollouts of a batch of workloads.
@@ -29,14 +28,14 @@ struct RolloutPredictions {
 /// Adds to a report the predicted next rollout and creation of each workload.
 pub(super) fn add_forecast_to_report(
     report: &mut RunReport,
-    inputs: &AuditRun,
+    policies: &Policies,
+    reach: &WebhookNamespaceSelectors,
+    nodes: Option<NodeMemory>,
     set: &ManifestSet,
     workloads: &[ManifestWorkload],
 ) {
-    let AuditRun { forecast_policies, reach, nodes, .. } = *inputs;
-    let forecasts = map_in_parallel(workloads, |workload| {
-        forecast_admission_of_rollout_and_recreation(forecast_policies, reach, workload)
-    });
+    let forecasts =
+        map_in_parallel(workloads, |workload| forecast_admission_of_rollout_and_recreation(policies, reach, workload));
     let (rollouts, creations) = forecasts.into_iter().map(|forecast| (forecast.rollout, forecast.creation)).unzip();
     RolloutMemoryForecast::new(collect_rollouts(workloads, rollouts), set, nodes).add_to_report(report);
     add_creations_to_report(report, workloads, creations);
