@@ -19,13 +19,15 @@ const STEPS: [(&str, &str); 4] = [
     ("immutable-field-changed", "volumeClaimTemplates"),
 ];
 
+/// The rule that fails every restart of a Cluster without a volume, whichever advice causes the restart.
+const FAILS_ANY_RESTART: &str = "cluster-loses-slots";
+
 /// The rules whose example under *Fixed* fails the gate for another reason than their advice.
-const EXCUSED: [(&str, &str); 8] = [
+const EXCUSED: [(&str, &str); 7] = [
     ("config-not-accepted", "the old server never starts, so its other faults show for the first time"),
     ("pod-cannot-start", "the old Pod never starts, so its volume is judged for the first time"),
     ("purpose-not-readable", "the example declares a queue, and keeps no files"),
     ("exporter-missing", "the example is a bare Pod"),
-    ("governing-service-missing", "the example corrects serviceName, and the advice creates the Service"),
     ("no-failover", "the example is another workload, reduced to its topology"),
     ("operator-field-ignored", "the example is a Cluster without volumes, which no restart keeps"),
     ("replication-cannot-authenticate", "the example is a Cluster without volumes, which no restart keeps"),
@@ -81,7 +83,8 @@ impl Tally {
                     }
                     let Some(objects) = apply(&workloads, workload, &advised, alternative, policies) else { continue };
                     for failure in list_failures(&before, &State::of(objects, policies), policies) {
-                        if !averts(alternative, &failure.rule) && !names(&before, &advised, &failure) {
+                        let is_expected = failure.rule == FAILS_ANY_RESTART || averts(alternative, &failure.rule);
+                        if !is_expected && !names(&before, &advised, &failure) {
                             let place = format!("{} under {}: {}", input.name, setting.name, alternative.description);
                             self.add_fault(&advised, &failure, &place);
                         }
