@@ -97,12 +97,10 @@ fn memory_option_writes_limit_and_maxmemory_in_one_run() {
 #[test]
 fn too_small_memory_option_writes_nothing_and_suggests_no_partial_fix() {
     let replicated = input("no-limit").replace("\"yes\"]", "\"yes\", --replicaof, other, \"6379\"]");
-    let fixed = Fixed::new(
-        &replicated,
-        "--profile production --memory 128Mi --rule memory-limit-missing,maxmemory-policy-missing",
-    );
+    let options = "--profile production --memory 128Mi --rule memory-limit-missing,maxmemory-policy-missing";
+    let fixed = Fixed::new(&replicated, options);
     assert_eq!(fixed.text(), replicated, "{}", fixed.said);
-    fixed.says("or pass a larger size to --memory");
+    fixed.says("its first memory limit 128Mi is small");
     assert!(!fixed.said.contains("--rule maxmemory-policy-missing`"), "{}", fixed.said);
 }
 
@@ -159,12 +157,12 @@ fn fixes_that_restart_a_cluster_without_a_claim_are_held_back() {
 fn sentinels_restart_in_another_run_than_their_servers() {
     let unknown = input("sentinels-apart");
     let known = unknown.replace("main $LEADER", "main store-0.store");
-    for (manifest, promises) in [(unknown, false), (known, true)] {
+    for (manifest, doubt) in [(unknown, "whether a master is left"), (known, "fits the first memory limit")] {
         let fixed = Fixed::new(&manifest, "--memory 512Mi");
         let (written, _) = fixed.said.split_once("Held back").unwrap();
         assert!(written.contains("shop/store in ./redis.yaml: applying this restarts it"), "{}", fixed.said);
         assert_eq!(written.matches("restarts it").count(), 1, "{}", fixed.said);
-        assert_eq!(written.contains("comes back"), promises, "{}", fixed.said);
+        assert!(written.contains(doubt) && !written.contains("comes back"), "{}", fixed.said);
         fixed.says("Sentinels would restart together with StatefulSet shop/store");
 
         let commands = list_commands(&fixed.said);
