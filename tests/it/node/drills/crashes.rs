@@ -90,9 +90,8 @@ fn start_oom_loop(site: &Site, replicas: u64) {
     set["spec"]["updateStrategy"] = json!({"type": "RollingUpdate"});
     site.start_with_keys(&set, "");
     let command = r"*4\r\n$8\r\nsetrange\r\n$3\r\nbig\r\n$8\r\n40000000\r\n$1\r\nx\r\n";
-    let append = "cat >> /data/appendonlydir/appendonly.aof.1.incr.aof";
-    site.shell(&format!("printf '{command}' | kubectl -n {} exec -i cart-0 -- sh -c '{append}'", site.namespace))
-        .done();
+    let append = r#"printf "$0" >> /data/appendonlydir/appendonly.aof.1.incr.aof"#;
+    site.shell(&format!("kubectl -n {} exec cart-0 -- sh -c '{append}' '{command}'", site.namespace)).done();
     site.kubectl("delete pod cart-0");
 }
 
