@@ -106,7 +106,7 @@ fn suggested_helmfile_exclusion_includes_its_values_files() {
 
 #[test]
 fn render_command_for_an_old_revision_uses_repository_paths() {
-    let Some(repository) = open("helmfile").map(super::revisions::commit) else { return };
+    let Some(repository) = open("helmfile").map(Repository::committed) else { return };
     repository.write("helmfile.yaml", "releases: []");
     repository.write("config/redis.yaml", "{}");
     let said = repository.check(". --before HEAD --ruleset 0.6").out;

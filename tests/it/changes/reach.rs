@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
-use super::revisions::commit;
 use super::{Compared, QUEUE, edited};
 use crate::support::control_plane::tool;
 use crate::support::random::Random;
@@ -230,7 +229,9 @@ fn unevaluable_input_fails_only_if_the_change_affects_it() {
         (".gitignore", ".env\n"),
         (".env", "password=a\n"),
     ];
-    let Some(repository) = Repository::with_tools("changes::reach::unjudged", &files).map(commit) else { return };
+    let Some(repository) = Repository::with_tools("changes::reach::unjudged", &files).map(Repository::committed) else {
+        return;
+    };
     repository.write("infra/notes.txt", "A note.\n");
     repository.write("web.yaml", &WEB.replace("nginx:1", "nginx:2"));
     let arguments = ". --before HEAD --ruleset 0.4";
@@ -254,7 +255,9 @@ fn helmfile_release_is_unaffected_by_files_of_other_releases() {
     let codes = [("a.yaml", 1), ("both.yaml", 1), ("b.yaml", 0), ("web/package.json", 0)];
     let mut files = Vec::from(codes.map(|(name, _)| (name, r#"{"a": 1}"#)));
     files.push(("helmfile.yaml", helmfile));
-    let Some(repository) = Repository::with_tools("changes::reach::helmfile", &files).map(commit) else { return };
+    let Some(repository) = Repository::with_tools("changes::reach::helmfile", &files).map(Repository::committed) else {
+        return;
+    };
     for (name, code) in codes {
         repository.write(name, r#"{"a": 2}"#);
         assert_eq!(repository.check(". --before HEAD --ruleset 0.4").code, code, "{name}");
@@ -271,7 +274,10 @@ fn changed_flag_follows_flux_substitution_variables() {
         ("tags.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: tags}, data: {TAG: 7.4.11}}"),
         ("apps/redis.yaml", &QUEUE.replace("7.4.11", "${TAG}")),
     ];
-    let Some(repository) = Repository::with_tools("changes::reach::variables", &files).map(commit) else { return };
+    let Some(repository) = Repository::with_tools("changes::reach::variables", &files).map(Repository::committed)
+    else {
+        return;
+    };
     let report = repository.check("--ruleset 0.4 -o json --changed tags.yaml").json();
     assert_eq!(report["workloads"][0]["object"]["name"], "queue");
 }

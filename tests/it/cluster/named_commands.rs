@@ -50,7 +50,7 @@ fn commands_quoted_in_messages_run_without_error() {
         if line == "exception create" {
             line += " sts/cart -n shop --rule maxmemory-missing --for 7d --reason test";
         }
-        let repository = Repository::new(&[("cart.yaml", &manifest)]);
+        let repository = Repository::new(&[("cart.yaml", &manifest)]).committed();
         let mut plimsoll = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
         let input = fs::File::open(repository.root().join("cart.yaml")).unwrap();
         let ran = answer(plimsoll.args(line.split(' ')).env("KUBECONFIG", cluster.kubeconfig()).stdin(input));

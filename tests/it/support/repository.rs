@@ -53,6 +53,23 @@ impl Repository {
         Some(Self { path: folders.join(":"), ..Self::new(files) })
     }
 
+    /// Commits the files on `main`, and checks out the branch `change`. The machine's programs are then on `PATH`.
+    pub(crate) fn committed(mut self) -> Self {
+        let programs = Path::new(env!("CARGO_BIN_EXE_plimsoll")).parent().unwrap().display();
+        self.path = format!("{programs}:{}:{}", self.path, std::env::var("PATH").unwrap());
+        self.shell("git config --global user.name a && git config --global user.email a@a.example");
+        self.shell("git init -q -b main && git add . && git commit -qm first && git checkout -qb change");
+        self
+    }
+
+    /// Runs a script that must succeed, and returns its output.
+    #[track_caller]
+    pub(crate) fn shell(&self, script: &str) -> String {
+        let done = answer(self.command("sh").args(["-c", script]));
+        assert_eq!(done.code, 0, "{script}: {}", done.err);
+        done.out
+    }
+
     pub(crate) fn root(&self) -> PathBuf {
         self.folder.path().join("repository")
     }
