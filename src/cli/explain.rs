@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::failure::CliError;
 use super::output::print_text;
-use super::rules::load_profile;
+use super::rules::{load_profile, load_shipped_profiles};
 use crate::policy::ALL_PROFILE_NAMES;
 use crate::report::{ExplainPage, RulePage};
 use crate::rules::{self, NOTICES, Ruleset};
@@ -45,11 +45,7 @@ impl ExplainCommand {
                 self.name
             )));
         };
-        let mut profiles = Vec::new();
-        for name in ALL_PROFILE_NAMES {
-            profiles.push((name, load_profile(name)?));
-        }
-        print_text(&RulePage { rule: entry.info, profiles })?;
+        print_text(&RulePage { rule: entry.info, profiles: load_shipped_profiles()? })?;
         Ok(ExitCode::SUCCESS)
     }
 }

@@ -59,10 +59,11 @@ pub(crate) struct CheckedFinding {
     pub(crate) is_unrelated_to_incident: bool,
 }
 
-/// The action that a finding would get under the newer ruleset that its rule belongs to.
+/// The action that a finding would get under the newest ruleset.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct NewerRulesetAction {
     pub(crate) action: Action,
+    /// The first ruleset in which the finding's rule acts in full.
     pub(crate) ruleset: Ruleset,
     pub(crate) source: RulesetSource,
     /// True if the user has explicitly selected an older ruleset, and so has chosen to do without the rule.

@@ -18,7 +18,7 @@ use crate::report::repeats::RepeatedFindings;
 use crate::report::saved::{choose_fix_label, describe_unreadable_redis_inputs};
 use crate::report::summary::{ConcernTotals, list_undercount_warnings};
 use crate::report::{CheckedFinding, CheckedWorkload, Gate, NewerRulesetAction, RunReport};
-use crate::rules::{self, Finding, Severity};
+use crate::rules::{self, Finding, Ruleset, Severity};
 
 /// The indentation of a finding's message and advice, which aligns them with the rule id.
 const INDENT: usize = 10;
@@ -473,11 +473,13 @@ fn describe_action(action: Action) -> &'static str {
     }
 }
 
-fn describe_action_under_newer_ruleset(
-    NewerRulesetAction { action, ruleset, source, .. }: NewerRulesetAction,
-) -> String {
-    let setting = if source == RulesetSource::Flag { "--ruleset" } else { "spec.ruleset" };
-    format!("; {} with {setting} {ruleset}", describe_action(action))
+fn describe_action_under_newer_ruleset(newer: NewerRulesetAction) -> String {
+    let action = describe_action(newer.action);
+    if newer.source == RulesetSource::Flag {
+        format!("; {action} with --ruleset latest")
+    } else {
+        format!("; {action} with spec.ruleset {}", Ruleset::CURRENT)
+    }
 }
 
 /// Formats a suppressed finding or an unknown fact as one line.

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use anstyle::{AnsiColor, Style};
 
 use super::examples::expand_yaml_examples_in_page;
-use super::rules::describe_full_action;
+use super::rules::describe_profile_action;
 use crate::engine::IGNORE;
 use crate::policy::Policies;
 use crate::report::format::ToText;
@@ -71,7 +71,7 @@ pub fn page(
     profiles: &[(&str, Policies)],
     width: Option<usize>,
 ) -> io::Result<()> {
-    let actions = profiles.iter().map(|(name, policies)| format!("{name} {}", describe_full_action(rule, policies)));
+    let actions = profiles.iter().map(|(name, policies)| format!("{name} {}", describe_profile_action(rule, policies)));
     let facts = format!(
         "severity {}; {}; checked {}; actions under the newest ruleset: {}",
         rule.severity,

@@ -6,19 +6,18 @@ use crate::policy::{Action, Policies, Target};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RuleTable;
-use crate::rules::{FixSafety, RuleInfo, Ruleset};
+use crate::rules::{FixSafety, RuleInfo};
 
 const INDENT: usize = 4;
-const FOOTER: &str =
-    "`plimsoll explain RULE` says more about one rule, and `plimsoll explain rulesets` when it is enforced.";
+const FOOTER: &str = "These are the actions under `--ruleset latest`, which `plimsoll init` sets up. \
+    `plimsoll explain RULE` says more about one rule, and `plimsoll explain rulesets` about other rulesets.";
 
 impl ToText for RuleTable {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         for group in self.rules.chunk_by(|first, other| first.group == other.group) {
             writeln!(page.out, "{BOLD}{}{BOLD:#}", group.first().map_or("", |rule| rule.group))?;
             for rule in group {
-                let (major, minor) = rule.since;
-                let facts = format!("{}, {}, ruleset {major}.{minor}", rule.severity, describe_fix_safety(rule.fix));
+                let facts = format!("{}, {}", rule.severity, describe_fix_safety(rule.fix));
                 writeln!(page.out, "  {BOLD}{}{BOLD:#}  {DIM}{facts}{DIM:#}", rule.id)?;
                 page.write_wrapped(rule.summary.trim(), INDENT)?;
                 page.write_wrapped(&describe_action_of_each_profile(rule, &self.profiles), INDENT)?;
@@ -48,20 +47,7 @@ fn describe_action_of_each_profile(rule: &RuleInfo, profiles: &[(&str, Policies)
 }
 
 /// Describes a profile's action for a rule, under the ruleset with which the profile was loaded.
-pub(super) fn describe_full_action(rule: &RuleInfo, profile: &Policies) -> String {
+pub(super) fn describe_profile_action(rule: &RuleInfo, profile: &Policies) -> String {
     let (action, otherwise) = profile.of(&Target::namespace("")).action(rule.id, rule.severity);
     if action == Action::Mutate { format!("mutate or {}", otherwise.name()) } else { action.name().to_owned() }
-}
-
-/// Describes a profile's action for a rule if no ruleset is named, and any stronger action under the rule's ruleset.
-fn describe_profile_action(rule: &RuleInfo, profile: &Policies) -> String {
-    let (action, _) = profile.of(&Target::namespace("")).action(rule.id, rule.severity);
-    let full = describe_full_action(rule, profile);
-    let ruleset = Ruleset(rule.since);
-    if ruleset > Ruleset::FIRST && action > Action::Warn {
-        let until_then = if rule.adds_directive.is_some() { "off" } else { "warn" };
-        format!("{until_then} ({full} with --ruleset {ruleset})")
-    } else {
-        full
-    }
 }

@@ -51,6 +51,7 @@ fn rules_as_json_have_the_actions_of_each_profile() {
     assert_eq!(rule["severity"], "high");
     assert_eq!(rule["actions"]["baseline"], json!({"action": "mutate", "otherwise": "warn"}));
     assert_eq!(rule["actions"]["production"], json!({"action": "mutate", "otherwise": "deny"}));
+    assert_eq!(rule["actions"]["bounded"], json!({"action": "mutate", "otherwise": "deny"}));
 }
 
 #[test]

@@ -74,8 +74,11 @@ fn custom_rules_read_images_labels_and_directives_but_no_password() {
 #[test]
 fn rules_list_filters_by_group_and_shows_profile_actions() {
     let listed = plimsoll(&["rules", "--group", "cpu"]).out;
-    assert!(listed.contains("cpu-request-low  low, unsafe fix, ruleset 0.2"), "{listed}");
-    assert!(listed.contains("baseline: audit; production: warn; cache: audit"), "{listed}");
+    assert!(listed.contains("cpu-request-low  low, unsafe fix\n"), "{listed}");
+    assert!(
+        listed.contains("baseline: audit; production: warn; cache: audit; resilient: warn; bounded: warn"),
+        "{listed}"
+    );
     assert!(!listed.contains("maxmemory-missing"), "{listed}");
     assert_eq!(plimsoll(&["rules", "--group", "cpus"]).code, 2);
 }
@@ -123,10 +126,10 @@ fn policy_for(namespace: &str) -> String {
 fn finding_shows_its_action_under_a_newer_ruleset() {
     let policy = policy_for("shop");
     for (options, action) in [
-        (&[][..], "warns; denies with --ruleset 0.2"),
-        (&["--ruleset", "0.1"], "allows; denies with --ruleset 0.2"),
+        (&[][..], "warns; denies with --ruleset latest"),
+        (&["--ruleset", "0.1"], "allows; denies with --ruleset latest"),
         (&["--ruleset", "0.2"], "denies"),
-        (&["--policy", &policy], "warns; denies with spec.ruleset 0.2"),
+        (&["--policy", &policy], "warns; denies with spec.ruleset 0.7"),
         (&["--mode", "warn"], "warns"),
     ] {
         let text = plimsoll(&[&["check", DAEMONIZED], options].concat()).out;
@@ -136,19 +139,11 @@ fn finding_shows_its_action_under_a_newer_ruleset() {
 }
 
 #[test]
-fn rules_shows_the_ruleset_that_an_action_needs() {
+fn rules_shows_the_actions_of_the_newest_ruleset_and_names_no_other() {
     let listed = plimsoll(&["rules"]).out;
-    let full = plimsoll(&["rules", "-o", "json"]).json();
-    for rule in plimsoll::rules::all() {
-        let row = full["rules"].as_array().unwrap().iter().find(|row| row["id"] == rule.id).unwrap();
-        let acts = |profile: &serde_json::Value| profile["action"] == "deny" || profile["action"] == "mutate";
-        let waits = rule.since > (0, 1) && row["actions"].as_object().unwrap().values().any(acts);
-        let hint = format!(" with --ruleset {}.{})", rule.since.0, rule.since.1);
-        let line = listed.lines().skip_while(|line| line.split_whitespace().next() != Some(rule.id)).nth(2).unwrap();
-        assert_eq!(line.contains(&hint), waits, "{}: {line}", rule.id);
-        assert!(!plimsoll(&["explain", rule.id]).out.contains(&hint), "{}", rule.id);
-    }
-    assert!(listed.contains("production: warn (deny with --ruleset 0.2)"), "{listed}");
+    let actions = listed.lines().skip_while(|line| !line.starts_with("  auth-missing ")).nth(2).unwrap();
+    assert_eq!(actions.trim(), "baseline: warn; production: deny; cache: warn; resilient: deny; bounded: warn");
+    assert!(listed.contains("under `--ruleset latest`") && !listed.contains("ruleset 0."), "{listed}");
 }
 
 #[test]
