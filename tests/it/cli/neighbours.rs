@@ -6,7 +6,8 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::check::{check, check_files, exits, good, rules, service_with_address, stream};
-use crate::support::statefulset::{headless_service, in_namespace};
+use crate::support::command::piped;
+use crate::support::statefulset::{headless_service, in_namespace, statefulset};
 
 fn write(folder: &Path, path: &str, objects: &[Value]) {
     let path = folder.join(path);
@@ -63,4 +64,23 @@ fn pod_is_not_counted_separately_if_its_owner_is_present() {
     let deployment = good("b").build_as("Deployment");
     pod["metadata"]["ownerReferences"][0] = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "b-7d9f"});
     assert_eq!(check(&[deployment, pod], &["-o", "json"]).json()["summary"]["workloads"], 1);
+}
+
+#[test]
+fn a_replica_with_an_unrelated_name_is_found_by_every_address_of_its_master() {
+    let mut writer = service_with_address("cart");
+    writer["metadata"]["name"] = json!("writer");
+    writer["spec"]["clusterIP"] = json!("10.0.0.7");
+    for (host, is_replica) in [
+        ("cart-0.cart", true),
+        ("writer", true),
+        ("10.0.0.7", true),
+        ("$(WRITER_SERVICE_HOST)", true),
+        ("ledger", false),
+    ] {
+        let mirror = statefulset("mirror").args(&["--replicaof", host, "6379"]).build();
+        let objects = [statefulset("cart").build(), headless_service("cart"), writer.clone(), mirror];
+        let out = piped(&["check", "-", "-o", "json"], stream(&objects)).out;
+        assert_eq!(out.contains("give its replicas `masterauth`"), is_replica, "{host}: {out}");
+    }
 }

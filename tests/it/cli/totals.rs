@@ -104,3 +104,17 @@ fn audit_details_and_forecast_agree_on_denying_rules() {
     let mut findings = saved["findings"].as_array().unwrap().iter();
     assert_eq!(findings.find(|finding| finding["rule"] == "maxmemory-missing").unwrap()["action"], "deny");
 }
+
+/// An audit that only prints the table of many workloads skips the simulations that its JSON needs.
+#[test]
+fn the_table_of_many_workloads_is_the_same_with_and_without_a_saved_report() {
+    let mut fleet = vec![other_limit_range()];
+    for number in 0..6 {
+        fleet.push(without_limit(&format!("cart{number}")));
+        fleet.push(statefulset(&format!("queue{number}")).namespace("mail").build());
+    }
+    let json = format!("json={}", run_folder("totals-table").join("saved.json").display());
+    let alone = run(AUDIT, &fleet, &[]);
+    assert!(alone.contains("RISK") && alone.contains("would be refused"), "{alone}");
+    assert_eq!(alone, run(AUDIT, &fleet, &["-o", "text", "-o", &json]));
+}
