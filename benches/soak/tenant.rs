@@ -79,8 +79,8 @@ pub(crate) struct Tenant {
     server: Option<String>,
     /// The server's index in `SIZES`.
     size: usize,
-    /// The server's Pod template, as it was last stored.
-    template: Value,
+    /// The server's stored Pod template for each size that it has had.
+    templates: [Option<Value>; SIZES.len()],
     /// The write that brings the namespace back to a known state, after one that went wrong.
     repair: Option<Action>,
 }
@@ -89,7 +89,7 @@ impl Tenant {
     /// Creates the namespace and its ConfigMap.
     pub(crate) fn create(api_server: &ApiServer, number: usize) -> Self {
         let namespace = format!("team-{number}");
-        let tenant = Self { namespace, writes: 0, server: None, size: 0, template: Value::Null, repair: None };
+        let tenant = Self { namespace, writes: 0, server: None, size: 0, templates: Default::default(), repair: None };
         let object = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": tenant.namespace}});
         for (path, manifest) in [
             (format!("/api/v1/namespaces/{}", tenant.namespace), object.to_string()),
@@ -153,6 +153,7 @@ impl Tenant {
         if action == Action::Create {
             self.server = Some(format!("cache-{}", self.writes));
             self.size = random.below(SIZES.len());
+            self.templates = Default::default();
         } else if action == Action::ChangeLimit {
             self.size = (self.size + 1 + random.below(SIZES.len() - 1)) % SIZES.len();
         }
@@ -178,10 +179,14 @@ impl Tenant {
 
     fn is_right(&self, action: Action, answer: &Answer, policies: &[Policy]) -> bool {
         match (action, answer) {
-            (Action::Create | Action::ChangeLimit, Answer::Admitted(set)) => {
-                policies.iter().any(|&policy| is_sized(&set["spec"]["template"], SIZES[self.size], policy))
+            (Action::Create | Action::ChangeLimit | Action::UnchangedApply, Answer::Admitted(set)) => {
+                let template = &set["spec"]["template"];
+                match &self.templates[self.size] {
+                    // An earlier manifest is a rollback. It gets that revision's values, whatever the policy is now.
+                    Some(earlier) => template == earlier,
+                    None => policies.iter().any(|&policy| is_sized(template, SIZES[self.size], policy)),
+                }
             }
-            (Action::UnchangedApply, Answer::Admitted(set)) => set["spec"]["template"] == self.template,
             (Action::BadCreate, Answer::Denied(message)) => message.contains("maxmemory-above-ratio"),
             (Action::HarmfulEdit, Answer::Denied(message)) => message.contains("server-leaves-container"),
             (Action::HarmlessEdit | Action::Delete, Answer::Admitted(_)) => true,
@@ -194,7 +199,7 @@ impl Tenant {
         self.repair = None;
         match (action, answer) {
             (Action::Create | Action::ChangeLimit, Answer::Admitted(set)) => {
-                self.template = set["spec"]["template"].clone();
+                self.templates[self.size] = Some(set["spec"]["template"].clone());
             }
             (Action::Delete, _) => self.server = None,
             _ => {}
