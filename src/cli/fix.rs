@@ -132,6 +132,7 @@ impl FixCommand {
         };
         outcome.next_runs.add_withheld_findings(&outcome.unfixed);
         outcome.command = self.format_rerun_command(&input);
+        outcome.assumes_nothing_is_deployed = self.new;
         self.output_fixes_and_summary(&mut outcome, stdin.as_deref(), &settings_summary)?;
         print_note_if_newer_ruleset_exists(ruleset);
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());

@@ -65,6 +65,8 @@ pub(crate) struct FixRunOutcome {
     pub(crate) next_runs: FollowUpRuns,
     /// The common start of the follow-up commands: the program, and the paths and options of this run.
     pub(crate) command: String,
+    /// True if the user passed `--new`.
+    pub(crate) assumes_nothing_is_deployed: bool,
     /// True if some input that may contain Redis was not read or not judged.
     pub(crate) is_partial: bool,
 }

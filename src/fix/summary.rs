@@ -98,10 +98,11 @@ pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &FixRunOutcome, 
     outcome.over_quota.iter().try_for_each(|sentence| page.write_wrapped(sentence, 0))?;
     write_totals(page, outcome, tense)?;
     if has_changes || !outcome.unfixed.is_empty() {
-        page.write_wrapped(
-            "--details shows costs, and the lines for decisions. If nothing is deployed, --new holds nothing back.",
-            0,
-        )?;
+        let mut hint = "--details shows costs, and the lines for decisions.".to_owned();
+        if !outcome.assumes_nothing_is_deployed {
+            hint.push_str(" If nothing is deployed, --new holds nothing back.");
+        }
+        page.write_wrapped(&hint, 0)?;
     }
     write_unfixed_grouped_by_advice(page, &outcome.unfixed)?;
     outcome.next_runs.print_commands(page, &outcome.command)

@@ -179,3 +179,11 @@ fn renamed_argo_cd_redis_is_still_classified_as_a_cache() {
     let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("redis.yaml", &manifest)]);
     assert_eq!(repository.check(". -o json").json()["workloads"][0]["purpose"]["value"], "cache");
 }
+
+#[test]
+fn the_summary_offers_new_only_if_it_was_not_passed() {
+    let manifest = crate::support::repository::REDIS.replace("requests: {memory: 256Mi}", "requests: {memory: 64Mi}");
+    assert!(fix(&manifest, "--suggested").0.contains("If nothing is deployed"));
+    let (said, _) = fix(&manifest, "--suggested --new");
+    assert!(said.contains("--details shows") && !said.contains("If nothing is deployed"), "{said}");
+}
