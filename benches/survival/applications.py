@@ -46,12 +46,12 @@ class Case:
 CASES = [
     Case("Django's cache", None, "baseline"),
     Case("Django's cache", "cache", "baseline"),
-    Case("Django's cache", "cache", "resilient"),
+    Case("Django's cache", "cache", "bounded"),
     Case("Celery", None, "cache"),
     Case("Celery", "queue", "cache"),
-    Case("Celery", "queue", "resilient"),
+    Case("Celery", "queue", "bounded"),
     Case("BullMQ", "queue", "cache"),
-    Case("BullMQ", "queue", "resilient"),
+    Case("BullMQ", "queue", "bounded"),
 ]
 
 
@@ -127,7 +127,7 @@ def fix_arguments(binary: Path, case: Case, limit: int) -> list[str]:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "redis.json")
         file.write_text(json.dumps(workload, indent=2))
-        table.plimsoll(binary, "fix", "--no-config", "--profile", case.profile, "--ruleset", "0.4", file)
+        table.plimsoll(binary, "fix", "--no-config", "--profile", case.profile, "--ruleset", table.RULESET, file)
         arguments: list[str] = json.loads(file.read_text())["spec"]["template"]["spec"]["containers"][0]["args"]
     return arguments
 

@@ -24,7 +24,8 @@ import survive
 
 Json = dict[str, Any]
 UNPATCHED = "unpatched"
-PROFILES = [UNPATCHED, "production", "resilient"]
+PROFILES = [UNPATCHED, "production", "bounded"]
+RULESET = "0.7"
 LIMITS_MIB = [64, 128, 256]
 LARGE_MIB = 1024
 # The rule that names a server's weakest point.
@@ -128,7 +129,7 @@ def set_up(binary: Path, profile: str, load: Load, limit_mib: int) -> Setup:
     objects = workload("master", load, limit_mib, own)
     if load.has_replica:
         objects += workload("replica", load, limit_mib, ["--replicaof", "master-0.master", "6379"])
-    policy = ["--no-config", "--profile", profile, "--ruleset", "0.4"]
+    policy = ["--no-config", "--profile", profile, "--ruleset", RULESET]
     with tempfile.TemporaryDirectory() as folder:
         for number, one in enumerate(objects):
             Path(folder, f"{number}.json").write_text(json.dumps(one, indent=2))
@@ -215,9 +216,9 @@ def check_rates(options: argparse.Namespace, servers: list[Path]) -> list[str]:
 def find_faults(outcomes: list[Outcome], allowed_deaths: int) -> list[str]:
     faults = []
     deaths = [one for one in outcomes if one.is_killed]
-    lost = sum(one.profile == "resilient" for one in deaths)
+    lost = sum(one.profile == "bounded" for one in deaths)
     if lost > allowed_deaths:
-        faults.append(f"resilient lost {lost} servers")
+        faults.append(f"bounded lost {lost} servers")
     for one in deaths:
         if one.profile == "production" and not one.is_foretold and one.load != FRAGMENTATION:
             faults.append(f"production did not foretell the death under {one.load.title} at {one.limit_mib}Mi")
