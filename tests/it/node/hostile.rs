@@ -34,8 +34,6 @@ const HONEST: u32 = if cfg!(debug_assertions) { 20 } else { 200 };
 const MAX_WAITING: usize = 50;
 /// How long an API server keeps an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
-/// The memory of the Pod: as shipped, but for a build that takes more itself.
-const LIMIT: &str = if cfg!(debug_assertions) { "256Mi" } else { "128Mi" };
 /// What reviews take of the limit that is shipped.
 const BUDGET: &str = "--memory-budget=64Mi";
 /// How often each object of a tenant is sent at once.
@@ -45,9 +43,15 @@ const TENANTS: usize = 4;
 /// The most requests that one of those has in flight. Together they reach the webhook's limit for one address.
 const MAX_PER_TENANT: usize = 50;
 /// The pair of growths whose review takes the most memory in `make bench-hostile`.
-const LARGEST_PAIR: &str = "a long container name and a long probe";
+const LARGEST_PAIR: &str = "a probe with timeouts and plain servers";
 
 type Http1 = SendRequest<Full<Bytes>>;
+
+/// Returns the shipped memory limit, unless the Pod runs a debug build, which takes more itself.
+fn memory_limit() -> &'static str {
+    let has_shipped_image = std::env::var_os("PLIMSOLL_TEST_IMAGE").is_some_and(|path| !path.is_empty());
+    if has_shipped_image || !cfg!(debug_assertions) { "128Mi" } else { "256Mi" }
+}
 
 /// A Pod like those of the shipped Deployment, which no Service leads to.
 fn start_pod(node: &Node, name: &str, limit: &str, options: &[&str]) -> Value {
@@ -246,7 +250,7 @@ fn webhook_pod_survives_floods_and_hostile_requests() {
     let Some(node) = shared("webhook_pod_survives_floods_and_hostile_requests") else { return };
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
     let certificate: &Path = install(&node.cluster);
-    let pod = start_pod(node, "attacked", LIMIT, &[BUDGET]);
+    let pod = start_pod(node, "attacked", memory_limit(), &[BUDGET]);
     let mut bodies = floods();
     bodies.extend(
         attacks()
@@ -280,10 +284,10 @@ fn a_pod_survives_floods_from_several_namespaces_at_once() {
     let Some(node) = shared("a_pod_survives_floods_from_several_namespaces_at_once") else { return };
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
     let certificate: &Path = install(&node.cluster);
-    let pod = start_pod(node, "flooded", LIMIT, &[BUDGET]);
+    let pod = start_pod(node, "flooded", memory_limit(), &[BUDGET]);
     let client = Arc::new(client_of(&pod, certificate));
     let lines = in_network(node, send_floods(client, prepare_joint_floods(node), &pod));
-    println!("floods from {TENANTS} namespaces: the Pod peaks at {} MiB of {LIMIT}", peak(&pod));
+    println!("floods from {TENANTS} namespaces: the Pod peaks at {} MiB of {}", peak(&pod), memory_limit());
 
     let pod = node.cluster.try_get("pod", SYSTEM, "flooded").unwrap();
     node.cluster.kubectl(&["delete", "pod", "flooded", "-n", SYSTEM, "--wait=false"], "").done();
