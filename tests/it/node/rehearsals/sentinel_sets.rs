@@ -24,6 +24,7 @@ const PASSWORD: &str = "a-password-of-the-tests";
 const MOST_ROLLOUTS: usize = 8;
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn suggested_fixes_and_steps_preserve_the_keys_of_a_sentinel_set() {
     let programs = match find_programs() {
         Ok(programs) => programs,
