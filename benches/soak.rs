@@ -46,7 +46,13 @@ const PACE: Duration = Duration::from_millis(200);
 const WRITES_PER_CONNECTION: usize = 150;
 
 fn main() -> io::Result<ExitCode> {
-    let length = read_length()?;
+    let length = match read_length() {
+        Ok(length) => length,
+        Err(message) => {
+            writeln!(io::stderr(), "{message}")?;
+            return Ok(ExitCode::FAILURE);
+        }
+    };
     let cluster = ControlPlane::start("soak", &Place::here()).map_err(io::Error::other)?;
     let folder = cluster.folder().parent().ok_or(io::ErrorKind::NotFound)?.to_owned();
     let api_server = ApiServer::connect(&cluster);
@@ -93,10 +99,10 @@ fn main() -> io::Result<ExitCode> {
     Ok(ExitCode::FAILURE)
 }
 
-fn read_length() -> io::Result<Duration> {
+fn read_length() -> Result<Duration, String> {
     let text = env::var("MINUTES").unwrap_or_else(|_| "60".to_owned());
     match text.parse::<u16>() {
         Ok(minutes) if minutes > 0 => Ok(Duration::from_mins(minutes.into())),
-        _ => Err(io::Error::other(format!("MINUTES is `{text}`: give a whole number above 0, such as MINUTES=60"))),
+        _ => Err(format!("MINUTES is `{text}`: give a whole number above 0, such as MINUTES=60")),
     }
 }
