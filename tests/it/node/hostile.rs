@@ -22,7 +22,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use super::in_cluster::{SYSTEM, install};
 use super::{BUSY, Node, shared};
 use crate::support::attacks::{Attack, attacks};
-use crate::support::client::{Client, post, read};
+use crate::support::client::{Client, Retry, post, read};
 use crate::support::control_plane::run;
 use crate::support::floods::{floods, floods_in, honest, review};
 use crate::support::growths::grown_pairs;
@@ -129,7 +129,7 @@ async fn attack(client: Arc<Client>, bodies: Vec<(&'static str, usize, Bytes)>, 
     let mut phases = Vec::new();
     for (name, count, body) in bodies {
         let began = Instant::now();
-        send_at_once(&client, name, vec![body; count]).await;
+        send_at_once(&client, name, vec![body; count], Retry::AtOnce).await;
         phases.push(Phase { name, peak: peak(pod), time: began..Instant::now() });
     }
     for stall in stalls() {
@@ -142,11 +142,11 @@ async fn attack(client: Arc<Client>, bodies: Vec<(&'static str, usize, Bytes)>, 
 }
 
 /// Sends the reviews at once, and waits until each has its answer.
-async fn send_at_once(client: &Arc<Client>, name: &str, reviews: Vec<Bytes>) {
+async fn send_at_once(client: &Arc<Client>, name: &str, reviews: Vec<Bytes>, retry: Retry) {
     let mut sent = JoinSet::new();
     for review in reviews {
         let client = Arc::clone(client);
-        sent.spawn(async move { client.validate(review).await });
+        sent.spawn(async move { client.validate_with_retry(review, retry).await });
     }
     for answer in sent.join_all().await {
         assert!(answer["response"]["uid"] == "u", "{name}: {answer}");
@@ -183,17 +183,16 @@ fn prepare_joint_floods(node: &Node) -> Vec<Flood> {
     joint
 }
 
-/// Sends the floods one after the other, and an honest review after each. Returns a line for each flood.
-async fn send_floods(client: Arc<Client>, floods: Vec<Flood>, pod: &Value) -> Vec<String> {
-    let mut lines = Vec::new();
+/// Sends the floods one after the other, and an honest review after each. Prints a line for each flood.
+async fn send_floods(client: Arc<Client>, floods: Vec<Flood>, pod: &Value) {
     for Flood { name, reviews } in floods {
         let began = Instant::now();
-        send_at_once(&client, name, reviews).await;
+        // Tenants reach the webhook through the API server.
+        send_at_once(&client, name, reviews, Retry::AsTold).await;
         let answer = client.validate(honest()).await;
         assert!(answer.to_string().contains("refuses port"), "after {name}: {answer}");
-        lines.push(format!("{name}, from {TENANTS} namespaces: {:.1?}; {} MiB", began.elapsed(), peak(pod)));
+        println!("{name}, from {TENANTS} namespaces: {:.1?}; {} MiB", began.elapsed(), peak(pod));
     }
-    lines
 }
 
 fn client_of(pod: &Value, certificate: &Path) -> Client {
@@ -286,14 +285,14 @@ fn a_pod_survives_floods_from_several_namespaces_at_once() {
     let certificate: &Path = install(&node.cluster);
     let pod = start_pod(node, "flooded", memory_limit(), &[BUDGET]);
     let client = Arc::new(client_of(&pod, certificate));
-    let lines = in_network(node, send_floods(client, prepare_joint_floods(node), &pod));
+    let sent = in_network(node, send_floods(client, prepare_joint_floods(node), &pod));
     println!("floods from {TENANTS} namespaces: the Pod peaks at {} MiB of {}", peak(&pod), memory_limit());
 
     let pod = node.cluster.try_get("pod", SYSTEM, "flooded").unwrap();
     node.cluster.kubectl(&["delete", "pod", "flooded", "-n", SYSTEM, "--wait=false"], "").done();
     let status = &pod["status"]["containerStatuses"][0];
     assert!(status["restartCount"] == 0 && status["state"]["running"].is_object(), "{status}");
-    println!("{}", lines.unwrap().join("\n"));
+    sent.unwrap();
 }
 
 #[test]

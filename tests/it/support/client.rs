@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::{http1, http2};
+use hyper::header::RETRY_AFTER;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use plimsoll::admission::Handle;
@@ -20,6 +21,14 @@ use tokio_rustls::client::TlsStream;
 
 /// Bound for what a healthy server answers in milliseconds.
 const BOUND: Duration = Duration::from_mins(2);
+
+/// The time at which a client sends a refused review again.
+#[derive(Clone, Copy)]
+pub(crate) enum Retry {
+    AtOnce,
+    /// After `Retry-After`, as an API server does.
+    AsTold,
+}
 
 /// A client of a webhook that trusts one authority.
 pub(crate) struct Client {
@@ -74,22 +83,28 @@ impl Client {
         read(self.h2().await.send_request(request).await.unwrap()).await
     }
 
-    /// Has an object validated, however often that takes: the API server asks again after `Retry-After`, and so does this
-    /// where a body took too long on a busy machine.
+    /// Has an object validated. Asks again at once if the webhook is busy, or if the body took too long.
     pub(crate) async fn validate(&self, review: Bytes) -> Value {
+        self.validate_with_retry(review, Retry::AtOnce).await
+    }
+
+    pub(crate) async fn validate_with_retry(&self, review: Bytes, retry: Retry) -> Value {
         let mut sender = self.h2().await;
         let asking = async {
             loop {
                 let answer = sender.send_request(post("/validate?timeout=30s", review.clone())).await;
                 match answer {
                     Ok(answer) => {
-                        let (status, _, answer) = read(answer).await;
+                        let (status, headers, answer) = read(answer).await;
                         if status == StatusCode::OK {
                             return serde_json::from_slice(&answer).unwrap();
                         }
                         let is_for_later =
                             [StatusCode::SERVICE_UNAVAILABLE, StatusCode::REQUEST_TIMEOUT].contains(&status);
                         assert!(is_for_later, "{status}: {}", String::from_utf8_lossy(&answer));
+                        if let (Retry::AsTold, Some(seconds)) = (retry, headers.get(RETRY_AFTER)) {
+                            tokio::time::sleep(Duration::from_secs(seconds.to_str().unwrap().parse().unwrap())).await;
+                        }
                     }
                     Err(_) => sender = self.h2().await,
                 }
