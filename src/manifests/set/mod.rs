@@ -27,7 +27,7 @@ use crate::kubernetes::{ClientIndex, Kind, ObjectRef};
 use crate::policy::Labels;
 use crate::rules::Ruleset;
 use crate::workload::RenderingFacts;
-use crate::yaml::Diagnostic;
+use crate::yaml::{self, Diagnostic};
 
 /// A note on how a rendering may differ from the objects that are really deployed.
 pub(crate) struct Caveat {
@@ -180,6 +180,10 @@ impl ManifestSet {
         manifests.unjudged.iter_mut().for_each(|unjudged| unjudged.line = anchor.span.start.line);
         for diagnostic in manifests.diagnostics.iter_mut().chain(&mut manifests.notes).chain(&mut manifests.skipped) {
             diagnostic.span = Some(anchor.span);
+        }
+        // An error that names no field would read as a syntax error in the file that it points at.
+        for error in manifests.diagnostics.iter_mut().filter(|error| error.path == yaml::Path::default()) {
+            error.message = format!("in the rendered output: {}", error.message);
         }
         Self { origin: Some(Arc::new(origin)), ..Self::new(manifests, default_namespace) }
     }
