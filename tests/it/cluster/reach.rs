@@ -217,13 +217,15 @@ fn scale_that_adds_no_pods_is_not_sent_to_the_webhook() {
     let namespace = webhook.namespace("scales");
     let mut web = Release::new("web").set();
     web["spec"]["template"]["spec"]["containers"] = json!([{"name": "web", "image": "nginx:1.27"}]);
+    web["spec"]["replicas"] = json!(0);
     cluster.apply(&namespace, &list(&[Release::new("cart").service(), Release::new("cart").set(), web]));
-    let asked = || webhook.reviews(&[r#"operation="UPDATE""#]);
+    let asked = || webhook.reviews(&[r#"kind="Scale""#]);
     let before = asked();
     // The last two start Pods. A review is counted once its answer was sent.
     for (name, replicas) in [("cart", 1), ("cart", 0), ("web", 0), ("web", 1), ("cart", 2)] {
         let replicas = format!("--replicas={replicas}");
-        let ran = cluster.kubectl(&["scale", "statefulset", name, "-n", &namespace, &replicas], "");
+        // A real write can conflict with the controller's update of the status, and is then reviewed again.
+        let ran = cluster.kubectl(&["scale", "statefulset", name, "-n", &namespace, &replicas, "--dry-run=server"], "");
         assert!(ran.ok && ran.stderr.is_empty(), "{}", ran.stderr);
     }
     wait_until("two reviews", PATIENCE, || match asked() - before {
