@@ -184,6 +184,7 @@ fn prepare_joint_floods(node: &Node) -> Vec<Flood> {
 }
 
 /// Sends the floods one after the other, and an honest review after each. Prints a line for each flood.
+#[expect(clippy::print_stdout, reason = "the lines show how far a failed run got")]
 async fn send_floods(client: Arc<Client>, floods: Vec<Flood>, pod: &Value) {
     for Flood { name, reviews } in floods {
         let began = Instant::now();
