@@ -2,13 +2,11 @@
 
 use crate::engine::{DetailedFinding, Judged};
 use crate::policy::Action;
-use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Ruleset, Severity, Urgency};
-use crate::workload::{Container, Fact, Obstacle, Storage, Workload};
+use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Ruleset, Severity, Urgency, is_made_worse};
+use crate::workload::{Fact, Obstacle, Storage, Workload};
 
 /// The UID that the official images run the server as.
 const IMAGE_USER: i64 = 999;
-/// The tolerance for comparing `Finding::gap`, the distance of a value from its threshold.
-const GAP_TOLERANCE: f64 = 1e-7;
 
 /// Drops the findings that the old workload already had, in the same or a worse form. Returns how many of them `check`
 /// would show.
@@ -18,11 +16,6 @@ pub(super) fn drop_and_count_preexisting_findings(
     old: &Workload,
     new: &Workload,
 ) -> usize {
-    let compares_gaps = !is_only_memory_increase(old, new);
-    let is_no_worse = |finding: &Finding, earlier: &Finding| {
-        let is_further = compares_gaps && finding.gap > earlier.gap + GAP_TOLERANCE * earlier.gap.max(1.0);
-        finding.severity < earlier.severity || (finding.severity == earlier.severity && !is_further)
-    };
     let mut earlier: Vec<&Finding> = old_decisions.iter().map(|decision| &decision.judged.finding).collect();
     let mut count = decisions
         .extract_if(.., |decision| is_revealed_by_pinning_image_tag(&decision.judged.finding, old, new))
@@ -34,7 +27,7 @@ pub(super) fn drop_and_count_preexisting_findings(
             let matching_index = earlier.iter().position(|earlier| {
                 earlier.rule == finding.rule
                     && (earlier.subject == finding.subject || !needs_same_subject)
-                    && is_no_worse(finding, earlier)
+                    && !is_made_worse(earlier, finding, old, new)
             });
             let Some(matching_index) = matching_index else { return true };
             earlier.remove(matching_index);
@@ -113,18 +106,6 @@ pub(super) fn drop_fresh_volume_ownership_findings(
 
 fn find_harm_of_rule(finding: &Finding) -> Option<Harm> {
     rules::entry(&finding.rule)?.traits.harm
-}
-
-/// Returns true if a memory limit rises, while the request does not fall and maxmemory is unchanged. The gaps between
-/// these values and the limit then grow, but the risk does not.
-fn is_only_memory_increase(old: &Workload, new: &Workload) -> bool {
-    let maxmemory = |server: &Container| Some(server.config.as_ref()?.maxmemory.value()?.value);
-    let request = |server: &Container| server.memory.request.as_ref().map(|request| request.bytes);
-    old.servers().zip(new.servers()).any(|(old, new)| {
-        old.memory.limit_bytes().is_some_and(|limit| Some(limit) < new.memory.limit_bytes())
-            && request(old) <= request(new)
-            && maxmemory(old) == maxmemory(new)
-    })
 }
 
 /// Adds `harms`, the findings about the change itself, ahead of the other findings of the same urgency. Findings of the

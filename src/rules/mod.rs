@@ -84,6 +84,7 @@ pub(crate) use self::existing_data::has_no_maxmemory;
 pub(crate) use self::fault::OutageCause;
 pub(crate) use self::finding::ALSO_HERE;
 pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Related, Severity};
+pub(crate) use self::gap::is_made_worse;
 pub(crate) use self::harm::Harm;
 pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};
 pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;

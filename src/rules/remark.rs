@@ -47,6 +47,8 @@ pub(crate) enum ViolationRemark {
     Risk(String),
     /// The rules that may report new findings once the user has followed the advice.
     FollowUpRules(Vec<RuleId>),
+    /// The rules whose present findings may get worse once the user has followed the advice.
+    WorsenedRules(Vec<RuleId>),
 }
 
 /// The position at which a remark is printed, relative to a finding's message and advice.
@@ -66,9 +68,11 @@ impl ViolationRemark {
                 RemarkPosition::Parenthesis
             }
             Self::Risk(_) => RemarkPosition::BeforeAdvice,
-            Self::FixAssumption(_) | Self::Condition { .. } | Self::Caveat(_) | Self::FollowUpRules(_) => {
-                RemarkPosition::AfterAdvice
-            }
+            Self::FixAssumption(_)
+            | Self::Condition { .. }
+            | Self::Caveat(_)
+            | Self::FollowUpRules(_)
+            | Self::WorsenedRules(_) => RemarkPosition::AfterAdvice,
         }
     }
 
@@ -112,10 +116,8 @@ impl fmt::Display for ViolationRemark {
             },
             Self::WriteRate(rate) => rate.fmt(formatter),
             Self::Cost(cost) => cost.fmt(formatter),
-            Self::FollowUpRules(rules) => {
-                let ids: Vec<&str> = rules.iter().map(RuleId::as_str).collect();
-                write!(formatter, "{} may follow", ids.join(" and "))
-            }
+            Self::FollowUpRules(rules) => write!(formatter, "{} may follow", join_rule_ids(rules)),
+            Self::WorsenedRules(rules) => write!(formatter, "{} may get worse", join_rule_ids(rules)),
             Self::Condition { condition, .. } => write!(formatter, "but {condition}"),
             Self::Assumption(text)
             | Self::Detail(text)
@@ -125,6 +127,11 @@ impl fmt::Display for ViolationRemark {
             | Self::Caveat(text) => formatter.write_str(text),
         }
     }
+}
+
+fn join_rule_ids(rules: &[RuleId]) -> String {
+    let ids: Vec<&str> = rules.iter().map(RuleId::as_str).collect();
+    ids.join(" and ")
 }
 
 /// The punctuation with which reasons and costs are appended to a piece of advice.
@@ -166,7 +173,9 @@ pub(super) fn format_advice_with_remarks(
         advice = match remark {
             ViolationRemark::FixAssumption(_) | ViolationRemark::Condition { .. } => format!("{advice}, {remark}"),
             ViolationRemark::Risk(_) => format!("note that {remark}; {advice}"),
-            ViolationRemark::Caveat(_) | ViolationRemark::FollowUpRules(_) => format!("{advice}; {remark}"),
+            ViolationRemark::Caveat(_) | ViolationRemark::FollowUpRules(_) | ViolationRemark::WorsenedRules(_) => {
+                format!("{advice}; {remark}")
+            }
             _ => advice,
         };
     }

@@ -234,7 +234,10 @@ impl Violation {
             !remark.is_about_fix()
                 || matches!(
                     remark,
-                    ViolationRemark::Cost(_) | ViolationRemark::FollowUpRules(_) | ViolationRemark::Risk(_)
+                    ViolationRemark::Cost(_)
+                        | ViolationRemark::FollowUpRules(_)
+                        | ViolationRemark::WorsenedRules(_)
+                        | ViolationRemark::Risk(_)
                 )
         });
     }

@@ -12,9 +12,10 @@ use crate::purpose::Purpose;
 use crate::rules::{self, Finding, Ruleset, Severity};
 
 /// The words with which advice names the step for a rule that fails the gate.
-const STEPS: [(&str, &str); 4] = [
+const STEPS: [(&str, &str); 5] = [
     ("memory-limit-below-data", "used_memory"),
     ("data-left-behind", "starts empty"),
+    ("data-left-behind", "any rollout loses the keys"),
     ("auth-missing", "set a password"),
     ("immutable-field-changed", "volumeClaimTemplates"),
 ];
@@ -52,7 +53,9 @@ fn list_failures(before: &State, after: &State, policies: &Policies) -> Vec<Find
 fn names(before: &State, advised: &FixableFinding, failure: &Finding) -> bool {
     let fix = before.find(&advised.finding).and_then(|printed| printed.finding.fix.as_ref());
     let has_step = |words: &str| fix.is_some_and(|fix| fix.description.contains(words));
+    let mut clauses = fix.iter().flat_map(|fix| fix.description.split("; "));
     advised.possible_follow_up_rules.contains(&failure.rule)
+        || clauses.any(|clause| clause.ends_with(" may get worse") && clause.contains(failure.rule.as_str()))
         || STEPS.iter().any(|(rule, words)| failure.rule == *rule && has_step(words))
 }
 

@@ -25,7 +25,7 @@ use super::resource::{ComponentModel, Resource};
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::policy::Policy;
 use crate::purpose::KnownPurpose;
-use crate::rules::{Context, Door, Scene};
+use crate::rules::{Context, Door, Scene, ViolationRemark};
 use crate::workload::Workload;
 
 /// A component with the facts that the steps of its assessment share.
@@ -175,6 +175,12 @@ impl<'p> Assessor<'p, '_> {
         if self.door == Door::Admission {
             return;
         }
+        if updated.is_some() {
+            let scene = Scene::new(context, &component_model.model, resource, self.surroundings.inventory);
+            if scene.any_rollout_loses_keys() {
+                add_rollout_risk_to_advice_about_pods(assessments, &component_model.model);
+            }
+        }
         let run_rules = |resource: &Value, component_model: &ComponentModel| {
             let purpose = self.find_component_purpose(assessed.policy, context, resource, component_model);
             let changed = AssessedComponent {
@@ -194,5 +200,17 @@ impl<'p> Assessor<'p, '_> {
             self.surroundings,
             run_rules,
         );
+    }
+}
+
+/// Warns that a rollout loses the keys, in each piece of advice about a container or the Pod template.
+fn add_rollout_risk_to_advice_about_pods(assessments: &mut [Assessment], workload: &Workload) {
+    const RISK: &str = "any rollout loses the keys, because all Pods stop at once and none keeps files";
+    for Assessment { violation, .. } in assessments {
+        let is_about_pods =
+            violation.container.is_some() || violation.at.at.as_str().starts_with(workload.template.as_str());
+        if is_about_pods && violation.fix.is_some() {
+            violation.remarks.push(ViolationRemark::Risk(RISK.to_owned()));
+        }
     }
 }

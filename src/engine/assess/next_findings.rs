@@ -1,6 +1,7 @@
-//! Applies each piece of advice to a copy of its workload, so that the advice can name the new findings that it would
-//! cause.
+//! Applies each piece of advice to a copy of its workload, so that the advice can name the findings that it would
+//! cause or make worse.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -10,7 +11,7 @@ use crate::engine::resource::ComponentModel;
 use crate::patch::suggested::apply_edit;
 use crate::policy::{Action, ShownAdvice};
 use crate::rules::{
-    self, AdviceOption, Edit, RuleId, Severity, SuggestionTarget, Violation, ViolationRemark,
+    self, AdviceOption, Edit, RuleId, Severity, SuggestionTarget, Violation, ViolationRemark, is_made_worse,
     rule_id_if_master_outgrows_replicas,
 };
 use crate::workload::Surroundings;
@@ -19,8 +20,8 @@ use crate::workload::Surroundings;
 const SETTINGS_WITHOUT_EFFECT_ON_OTHER_RULES: [&str; 5] =
     ["/requests/", "/affinity/", "Probe", "client-output-buffer-limit", "/spec/strategy"];
 
-/// Adds a remark to each shown finding that names the rules that would newly report if the user followed its advice.
-/// `run_rules` returns the findings on a changed resource and its component.
+/// Adds remarks to each shown finding. They name the rules that would newly report, or report something worse, if the
+/// user followed its advice. `run_rules` returns the findings on a changed resource and its component.
 pub(super) fn remark_on_findings_advice_would_cause<'p>(
     assessments: &mut [Assessment],
     shown: ShownAdvice,
@@ -34,14 +35,15 @@ pub(super) fn remark_on_findings_advice_would_cause<'p>(
         if !is_advice_shown(&assessment.violation, shown) {
             continue;
         }
-        let mut rules: Vec<RuleId> = Vec::new();
+        let mut new_rules: BTreeSet<RuleId> = BTreeSet::new();
+        let mut worsened_rules: BTreeSet<RuleId> = BTreeSet::new();
         for edits in list_edits_affecting_other_rules(
             &assessment.violation,
             component_model.object(resource),
             component_model,
             surroundings,
         ) {
-            rules.extend(rule_id_if_master_outgrows_replicas(
+            new_rules.extend(rule_id_if_master_outgrows_replicas(
                 &component_model.model,
                 assessment.has_replicas_in_other_workload,
                 &edits,
@@ -55,17 +57,25 @@ pub(super) fn remark_on_findings_advice_would_cause<'p>(
             for next in
                 run_rules(resource, &changed).iter().filter(|next| is_enabled_with_medium_or_high_severity(next))
             {
-                if !assessments.iter().any(|known| {
-                    is_enabled_with_medium_or_high_severity(known) && known.violation.is_same(&next.violation)
-                }) {
-                    rules.push(next.violation.rule.clone());
+                let next = &next.violation;
+                let known: Vec<&Assessment> = assessments
+                    .iter()
+                    .filter(|known| is_enabled_with_medium_or_high_severity(known) && known.violation.is_same(next))
+                    .collect();
+                let (old, new) = (&component_model.model, &changed.model);
+                if known.is_empty() {
+                    new_rules.insert(next.rule.clone());
+                } else if known.iter().all(|known| is_made_worse(&known.violation, next, old, new)) {
+                    worsened_rules.insert(next.rule.clone());
                 }
             }
         }
-        rules.sort();
-        rules.dedup();
-        if !rules.is_empty() {
-            assessments[index].violation.remarks.push(ViolationRemark::FollowUpRules(rules));
+        let remarks = &mut assessments[index].violation.remarks;
+        if !new_rules.is_empty() {
+            remarks.push(ViolationRemark::FollowUpRules(new_rules.into_iter().collect()));
+        }
+        if !worsened_rules.is_empty() {
+            remarks.push(ViolationRemark::WorsenedRules(worsened_rules.into_iter().collect()));
         }
     }
 }

@@ -56,6 +56,11 @@ impl<'a> Scene<'a> {
         successions
     }
 
+    /// Returns true if a server stores no data that outlives its Pod.
+    pub(super) fn keeps_no_files(&self, server: &Container) -> bool {
+        configured_persistence(server) == Some(Persistence::None) || self.list_data_locations(server).is_empty()
+    }
+
     fn predict_data_outcome(
         &self,
         old_scene: &Scene,

@@ -44,6 +44,16 @@ impl Scene<'_> {
         }
     }
 
+    /// Returns true if each rollout loses the keys that a failover would keep: all Pods stop at once, and none keeps
+    /// files.
+    pub(crate) fn any_rollout_loses_keys(&self) -> bool {
+        let Some(&pods) = self.workload().replicas.value() else { return false };
+        pods >= 2
+            && self.can_fail_over_within_workload()
+            && find_all_pods_stop_in_strategy(&self.object()["spec"], pods).is_some()
+            && self.workload().servers().any(|server| self.keeps_no_files(server))
+    }
+
     /// Returns true if a change replaces the Pods of a Redis Cluster, and each Pod loses its `nodes.conf`.
     pub(crate) fn rollout_loses_cluster_membership(&self) -> bool {
         let rolls_out = self.is_workload_updated_in_place()

@@ -85,3 +85,39 @@ fn a_long_warning_loses_its_reasons_and_keeps_its_advice_and_cost() {
     );
     assert!(!said.contains("leaves room for a fork"), "{said}");
 }
+
+fn read_fixture(path: &str) -> String {
+    fs::read_to_string(root().join("tests/fixtures").join(path)).unwrap()
+}
+
+/// Returns the advice that `check` gives for a rule under ruleset 0.7.
+fn find_advice(manifest: &str, profile: &str, rule: &str) -> String {
+    let report = piped(&["check", "-", "--ruleset", "0.7", "--profile", profile, "-o", "json"], manifest).json();
+    let finding = report["findings"].as_array().unwrap().iter().find(|finding| finding["rule"] == rule).unwrap();
+    finding["fix"]["description"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn advice_names_a_present_finding_that_it_makes_worse() {
+    let never_forks = read_fixture("advice/11-limit-advice.yaml");
+    let advice = find_advice(&never_forks, "resilient", "persistence-off");
+    assert!(advice.ends_with("; maxmemory-above-ratio may get worse"), "{advice}");
+    let advice = find_advice(&never_forks, "resilient", "maxmemory-above-ratio");
+    assert!(!advice.contains("may get worse"), "{advice}");
+
+    let advice = find_advice(&read_fixture("crashes/disk-full.yaml"), "bounded", "maxmemory-far-below-limit");
+    assert!(advice.ends_with("; volume-too-small may get worse"), "{advice}");
+}
+
+#[test]
+fn advice_about_pods_warns_if_any_rollout_loses_the_keys() {
+    const RISK: &str = "note that any rollout loses the keys";
+    let all_at_once = read_fixture("changes/all-at-once.yaml");
+    for rule in ["cpu-request-low", "maxmemory-policy-missing", "spread-missing"] {
+        assert!(find_advice(&all_at_once, "baseline", rule).starts_with(RISK), "{rule}");
+    }
+    assert!(!find_advice(&all_at_once, "baseline", "pdb-missing").contains(RISK));
+
+    let one_by_one = all_at_once.replace("maxUnavailable: 100%", "maxUnavailable: 1");
+    assert!(!find_advice(&one_by_one, "baseline", "spread-missing").contains(RISK));
+}
