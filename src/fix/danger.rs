@@ -59,8 +59,10 @@ pub(super) enum Danger {
 /// The effect of deploying a workload's fixes on its running servers. A more severe effect compares as greater.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RolloutEffect {
+    /// The effect on the data; `None` if the data is untouched or there is none, as in a Sentinel.
     data: Option<DataOutcome>,
     pub(super) memory_check: Option<MemoryUsageCheck>,
+    restarts: bool,
     pub(super) description: String,
 }
 
@@ -197,8 +199,9 @@ pub(super) fn judge_changed_workloads(
             owner: *owner,
             workload: new_workload.workload.object.clone(),
             effect: RolloutEffect {
-                data: edit.change.data,
+                data: edit.change.data.filter(|data| *data != DataOutcome::Untouched),
                 memory_check: edited.find_required_memory_check(),
+                restarts: edit.change.restarts,
                 description: edit.change.describe_effect_of_applying(),
             },
             restarted: edit.change.restarts.then(|| new_workload.workload.clone()),

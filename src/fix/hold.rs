@@ -88,8 +88,11 @@ impl PlannedFixes {
             if !verdict.dangers.is_empty() {
                 continue;
             }
+            // An operator's resource can have both Sentinels and servers. Only its Sentinels wait for the servers.
+            let is_for_sentinels = matches!(danger, Danger::RestartsWithServers(_));
             let is_judged = |workload: &&ManifestWorkload| {
                 set.find_document_id_for_workload(workload, workload.name()) == Some(verdict.owner)
+                    && (!is_for_sentinels || workload.workload.object == verdict.workload)
             };
             for change in self.list_changes_affecting_workload(verdict) {
                 let Some(name) = set.document(change.document).map(|document| &document.name) else { continue };
