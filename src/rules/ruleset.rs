@@ -286,6 +286,11 @@ pub(crate) fn should_render_helmfiles(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
+/// Returns true if `fix --suggested` writes a missing readinessProbe of Dragonfly.
+pub(crate) fn should_write_dragonfly_readiness_probe(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_7)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

@@ -7,6 +7,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::should_write_dragonfly_readiness_probe;
 use crate::rules::scene::{DragonflyServer, Scene};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -76,8 +77,16 @@ impl SceneRule for DragonflyProbeUnfit {
                     &server.container.name,
                     "has no readinessProbe: it gets clients before it can answer them",
                 );
-                let fix =
-                    server.build_manual_fix(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"));
+                let fix = if server.keys.are_helm_values || !should_write_dragonfly_readiness_probe(scene.ruleset()) {
+                    server
+                        .build_manual_fix(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"))
+                        .into()
+                } else {
+                    let at = server.container.at.key("readinessProbe");
+                    server.build_manual_advice(vec![
+                        AdviceStep::ReadinessProbe { at, port: Some(port), ping_port: None }.into(),
+                    ])
+                };
                 findings.push(
                     build_probe_finding(scene, &server, "readiness", &server.container.at, message).with_fix(fix),
                 );
