@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::Arc;
 
 use super::danger::{Danger, EditVerdict, RolloutEffect, judge_changed_workloads};
 use super::left::UnfixedFinding;
@@ -11,11 +12,12 @@ use super::plan::{AppliedFileFix, PlannedFixes};
 use super::selection::{FixSelection, format_workload_argument};
 use crate::change::RandomFieldDetector;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
-use crate::manifests::ManifestSet;
+use crate::manifests::{DocumentId, ManifestSet};
 use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules::Stage;
+use crate::yaml::Diagnostic;
 
 /// The memory limit proposed for a server that has none, as in the rules' advice. The printed check explains when to
 /// choose another size.
@@ -23,6 +25,9 @@ const FIRST_LIMIT: u64 = 1 << 30;
 
 const HEADING: &str = "These commands write what waits. For one workload at a time, deploy the earlier changes, take its \
                        steps, and run its command without the rules whose steps you skip:";
+
+/// A function that edits the files of a plan in memory, and returns the errors of those that can't be edited.
+pub(super) type FileCheck<'a> = &'a dyn Fn(&ManifestSet, &PlannedFixes) -> Vec<Diagnostic>;
 
 /// A later `plimsoll fix` command that writes the withheld changes of one workload.
 #[derive(Default)]
@@ -35,6 +40,10 @@ pub(crate) struct FollowUpRun {
     manual_step: Option<String>,
     /// The effects of deploying the run's changes. Same-named workloads in several overlays may each have their own.
     effects: BTreeSet<RolloutEffect>,
+    /// The withheld rules whose suggestions have no place in the manifests, so that the command omits them.
+    unwritable_rules: BTreeSet<String>,
+    /// The error with which the command would fail to edit a file. It is printed instead of the command.
+    file_refusal: Option<Diagnostic>,
 }
 
 #[derive(Default)]
@@ -47,6 +56,7 @@ impl PlannedFixes {
         set: &ManifestSet,
         policies: &Policies,
         selection: &FixSelection,
+        check_files: FileCheck,
     ) -> FollowUpRuns {
         let mut runs = FollowUpRuns::default();
         if !selection.protects_running_servers() || selection.only_counts_fixes {
@@ -57,7 +67,7 @@ impl PlannedFixes {
         let workloads = withheld.iter().map(|unfixed| format_workload_argument(&unfixed.workload)).collect();
         let after_steps = FixSelection { workloads, precautions_done: released, ..selection.clone() };
         let mut unlimited: Vec<&UnfixedFinding> = self.unfixed.iter().filter(|unfixed| unfixed.lacks_limit).collect();
-        for (workload, planned) in self.simulate_follow_up_runs(set, policies, &after_steps) {
+        for (workload, planned) in self.simulate_follow_up_runs(set, policies, &after_steps, check_files) {
             unlimited.retain(|unfixed| unfixed.workload != workload || !planned.sets_limit);
             runs.0.insert(workload, planned.run);
         }
@@ -66,9 +76,8 @@ impl PlannedFixes {
         }
         let workloads = unlimited.iter().map(|unfixed| format_workload_argument(&unfixed.workload)).collect();
         let with_size = FixSelection { memory: Some(FIRST_LIMIT), workloads, ..after_steps };
-        for (workload, planned) in
-            self.simulate_follow_up_runs(set, &policies.with_fix_for_missing_memory_limit(FIRST_LIMIT), &with_size)
-        {
+        let policies = &policies.with_fix_for_missing_memory_limit(FIRST_LIMIT);
+        for (workload, planned) in self.simulate_follow_up_runs(set, policies, &with_size, check_files) {
             if !planned.sets_limit {
                 continue;
             }
@@ -91,13 +100,13 @@ impl PlannedFixes {
         set: &ManifestSet,
         policies: &Policies,
         selection: &FixSelection,
+        check_files: FileCheck,
     ) -> BTreeMap<ObjectRef, SimulatedRun> {
         let mut runs: BTreeMap<ObjectRef, SimulatedRun> = BTreeMap::new();
         if selection.workloads.is_empty() {
             return runs;
         }
-        let mut plan =
-            Self { locked_files: self.locked_files.clone(), blocked: self.blocked.clone(), ..Self::default() };
+        let mut plan = Self { blocked: self.blocked.clone(), ..Self::default() };
         let without_step = self
             .withheld_as_harmful
             .iter()
@@ -106,6 +115,7 @@ impl PlannedFixes {
         // An object that a fix creates is not in the manifest set yet, so the finding that it resolves is still
         // reported.
         plan.blocked.extend(self.applied.iter().filter(|(_, fix)| fix.creates_objects()).map(|(key, _)| key.clone()));
+        let blocked_from_start = plan.blocked.clone();
         let mut next = set.clone_documents_and_origin();
         plan.apply_fixes_until_stable(&mut next, policies, selection);
         let verdicts = judge_changed_workloads([set, &next], &RandomFieldDetector::default(), policies, |edited| {
@@ -122,7 +132,46 @@ impl PlannedFixes {
                 planned.run.rules.insert(later.rule.clone());
             }
         }
+        for (owner, rule, _) in plan.blocked.difference(&blocked_from_start) {
+            let Some(workload) = next.document(*owner).map(|document| document.name.clone()) else { continue };
+            if selection.precautions_done.contains(&(workload.clone(), rule.clone())) {
+                runs.entry(workload).or_default().run.unwritable_rules.insert(rule.clone());
+            }
+        }
+        for (owner, refusal) in self.find_file_refusals_by_owner(&plan, &next, check_files) {
+            if let Some(planned) = next.document(owner).and_then(|document| runs.get_mut(&document.name)) {
+                planned.run.file_refusal = Some(refusal);
+            }
+        }
         runs
+    }
+
+    /// Returns the error of each workload whose changes in the later plan can't be written into its files.
+    fn find_file_refusals_by_owner(
+        &self,
+        later: &Self,
+        set: &ManifestSet,
+        check_files: FileCheck,
+    ) -> BTreeMap<DocumentId, Diagnostic> {
+        // The files don't have this run's fixes yet, so an edit starts from the object that was read.
+        let check_changes_of = |owner: Option<DocumentId>| {
+            let mut originals = BTreeMap::new();
+            for change in later.changes.iter().filter(|change| owner.is_none_or(|owner| owner == change.key.0)) {
+                let original = self.originals.get(&change.document).or(later.originals.get(&change.document));
+                originals.extend(original.map(|object| (change.document, Arc::clone(object))));
+            }
+            check_files(set, &Self { originals, ..Self::default() })
+        };
+        let mut refusals = BTreeMap::new();
+        if check_changes_of(None).is_empty() {
+            return refusals;
+        }
+        // Each workload has its own command, which an error in another workload of the file does not stop.
+        let owners: BTreeSet<DocumentId> = later.applied.values().map(|applied| applied.owner).collect();
+        for owner in owners {
+            refusals.extend(check_changes_of(Some(owner)).into_iter().next().map(|error| (owner, error)));
+        }
+        refusals
     }
 }
 
@@ -157,6 +206,8 @@ impl FollowUpRuns {
             run.passes_memory_option |= added.passes_memory_option;
             run.manual_step = run.manual_step.take().or(added.manual_step);
             run.effects.extend(added.effects);
+            run.unwritable_rules.extend(added.unwritable_rules);
+            run.file_refusal = run.file_refusal.take().or(added.file_refusal);
         }
     }
 
@@ -164,7 +215,9 @@ impl FollowUpRuns {
     pub(crate) fn add_withheld_findings(&mut self, unfixed: &[UnfixedFinding]) {
         for withheld in unfixed.iter().filter(|finding| finding.has_manual_step) {
             let run = self.0.entry(withheld.workload.clone()).or_default();
-            run.rules.insert(withheld.rule.clone());
+            if !run.unwritable_rules.contains(&withheld.rule) {
+                run.rules.insert(withheld.rule.clone());
+            }
             run.needs_new_flag |= !run.passes_memory_option || !withheld.is_postponed;
         }
         for withheld in unfixed.iter().filter(|finding| finding.is_postponed && !finding.has_manual_step) {
@@ -201,8 +254,18 @@ impl FollowUpRuns {
             if let Some(step) = &run.manual_step {
                 page.write_wrapped(step, 4)?;
             }
-            // The command is not wrapped, so that it can be pasted into a shell.
-            writeln!(page.out, "    run `{base_command}{}`", run.format_command_options(workload))?;
+            for rule in &run.unwritable_rules {
+                page.write_wrapped(
+                    &format!("follow the advice of {rule} by hand, because no command can write it"),
+                    4,
+                )?;
+            }
+            if let Some(refusal) = &run.file_refusal {
+                page.write_wrapped(&refusal.to_string(), 4)?;
+            } else if run.passes_memory_option || !run.rules.is_empty() {
+                // The command is not wrapped, so that it can be pasted into a shell.
+                writeln!(page.out, "    run `{base_command}{}`", run.format_command_options(workload))?;
+            }
         }
         Ok(())
     }

@@ -53,7 +53,8 @@ fn fix_manifests_and_overlays(
         outcome.is_partial |= rendering.unread_redis_count > 0 || !rendering.list_unjudged_objects().is_empty();
         let mut plan = PlannedFixes::default();
         plan.apply_harmless_fixes(rendering, policies, selection);
-        outcome.next_runs.merge(plan.plan_follow_up_runs(rendering, policies, selection));
+        // A rendering is no file, so there is no text to check.
+        outcome.next_runs.merge(plan.plan_follow_up_runs(rendering, policies, selection, &|_, _| Vec::new()));
         for sentence in std::mem::take(&mut plan.over_quota) {
             if !outcome.over_quota.contains(&sentence) {
                 outcome.over_quota.push(sentence);

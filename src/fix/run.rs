@@ -134,7 +134,8 @@ pub(crate) fn fix_manifests(
         refused.push(cause.to_diagnostic(&fix.file));
     }
     plan.record_rollout_effects(set, policies, selection);
-    let next_runs = plan.plan_follow_up_runs(set, policies, selection);
+    let check_files = |set: &ManifestSet, later: &PlannedFixes| compute_edited_files(set, later, selection, stdin).1;
+    let next_runs = plan.plan_follow_up_runs(set, policies, selection, &check_files);
     let PlannedFixes {
         applied,
         skipped_unsafe_count: unsafe_left,

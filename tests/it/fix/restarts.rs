@@ -1,9 +1,11 @@
 //! A restart by `fix --suggested` has to gain something, and a maxmemory takes two runs at most.
 
+use std::fs;
+
 use super::commands_law::{list_commands, run_printed};
 use super::deployed::{input, read};
 use super::suggested::release;
-use crate::support::command::piped;
+use crate::support::command::{piped, root};
 use crate::support::repository::{REDIS, Repository};
 
 const SETTINGS: &str = "ruleset = \"0.7\"\nprofile = \"bounded\"\n";
@@ -169,6 +171,48 @@ fn sentinels_restart_in_another_run_than_their_servers() {
         let command = commands.iter().find(|command| command.contains("shop/watchers")).expect(&fixed.said);
         let said = run_printed(&fixed.repository, command).out;
         assert!(said.starts_with("StatefulSet shop/watchers in ./redis.yaml: applying this restarts it"), "{said}");
+    }
+}
+
+fn read_fixture(path: &str) -> String {
+    fs::read_to_string(root().join("tests/fixtures").join(path)).unwrap()
+}
+
+#[test]
+fn servers_of_an_operators_resource_restart_before_its_sentinels() {
+    let fixed = Fixed::new(&read_fixture("outages/opstree-tls-and-own-sentinels.yaml"), "");
+    assert!(fixed.text().contains("livenessProbe") && !fixed.text().contains("128Mi"), "{}", fixed.said);
+    fixed.says("memory-request-missing: Sentinels would restart together with StatefulSet shop/jobs");
+    let said = fixed.run_next();
+    assert!(fixed.text().contains("128Mi") && said.contains("applying this restarts it"), "{said}");
+}
+
+#[test]
+fn workload_whose_text_cannot_be_edited_gets_the_reason_instead_of_a_command() {
+    let other = input("emptied-for-cpu").replace("shop", "web");
+    let fixed = Fixed::new(&format!("{}---\n{other}", read_fixture("reading/merge-key-last.yaml")), "");
+    fixed.says("`requests` is shared through a YAML anchor");
+    assert!(!fixed.said.contains("--workload shop/cart"), "{}", fixed.said);
+    let said = fixed.run_next();
+    assert!(fixed.text().contains("--maxmemory,"), "{said}");
+}
+
+#[test]
+fn printed_command_omits_a_rule_that_it_could_not_write() {
+    let queue = "namespace: shop, annotations: {plimsoll.dev/purpose: queue}}";
+    let manifest = read_fixture("starts/server-gets-args.yaml").replace("namespace: shop}", queue);
+    let fixed = Fixed::new(&manifest, "--profile production");
+    fixed.says("follow the advice of queue-not-durable by hand");
+    let said = fixed.run_next();
+    assert!(said.contains("Fixed ") && !said.contains("Not written"), "{said}");
+}
+
+#[test]
+fn readiness_probe_of_dragonfly_is_written_only_from_ruleset_0_7() {
+    for (ruleset, is_written) in [("0.6", false), ("0.7", true)] {
+        let options = format!("--new --profile production --ruleset {ruleset}");
+        let fixed = Fixed::new(&read_fixture("advice/dragonfly.yaml"), &options);
+        assert_eq!(fixed.text().contains("readinessProbe"), is_written, "{}", fixed.said);
     }
 }
 
