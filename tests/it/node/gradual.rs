@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::installation::{REDIS, REDIS_POD, Redis, assert_helm_test_proves, await_replicas, exclusive, uninstall};
+use super::installation::{
+    MAXMEMORY, REDIS, REDIS_POD, Redis, assert_helm_test_proves, await_replicas, exclusive, uninstall,
+};
 use super::{Node, PATIENCE};
 use crate::support::chart::{CHART, CONFIGURATIONS, ChartRelease, RELEASED_CHART, SYSTEM, delete_definitions, helms};
 use crate::support::control_plane::{ControlPlane, Ran, run, wait_until};
@@ -39,7 +41,7 @@ fn upgrade_from_release<'a>(node: &'a Node, release: &ChartRelease) -> Redis<'a>
     let values = format!("mode=enforce,ruleset=0.3,replicas=1,image.tag={tag}");
     release.run("install", &[RELEASED_CHART, "--create-namespace", "--set", &values]).done();
     plimsoll(&node.cluster, &["self-test", "--mode=enforce", "--wait=180"]).done();
-    let redis = Redis::start(node, "upgraded");
+    let redis = Redis::start(node, "upgraded", MAXMEMORY);
     let before = failure_policies(&node.cluster);
     release.run("upgrade", &[CHART, "--reuse-values"]).done();
     await_replicas(release);

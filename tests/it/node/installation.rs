@@ -20,7 +20,9 @@ use crate::support::statefulset::statefulset;
 pub(super) const REDIS: &str = include_str!("../../fixtures/node/bitnami-shaped.yaml");
 pub(super) const REDIS_POD: &str = "ledger-master-0";
 /// 0.75 of its limit of 256Mi.
-const MAXMEMORY: &str = "201326592";
+pub(super) const MAXMEMORY: &str = "201326592";
+/// 116mb, which leaves room for a fork under the profile `bounded`.
+const BOUNDED_MAXMEMORY: &str = "121634816";
 const WEBHOOK_PODS: &str = "app.kubernetes.io/name=plimsoll";
 /// The least number of creates around each disturbance.
 const CREATES: usize = 300;
@@ -66,16 +68,17 @@ pub(super) struct Redis<'a> {
     node: &'a Node,
     namespace: String,
     uid: Value,
+    maxmemory: &'static str,
 }
 
 impl<'a> Redis<'a> {
     #[track_caller]
-    pub(super) fn start(node: &'a Node, namespace: &str) -> Self {
+    pub(super) fn start(node: &'a Node, namespace: &str, maxmemory: &'static str) -> Self {
         let namespace = node.cluster.namespace(namespace);
         node.cluster.apply(&namespace, REDIS);
         let uid = node.await_pod_ready(&namespace, REDIS_POD)["metadata"]["uid"].clone();
-        assert_eq!(node.config_get(&namespace, REDIS_POD, "maxmemory"), MAXMEMORY);
-        Self { node, namespace, uid }
+        assert_eq!(node.config_get(&namespace, REDIS_POD, "maxmemory"), maxmemory);
+        Self { node, namespace, uid, maxmemory }
     }
 
     /// Applies the same manifest, as a GitOps sync does.
@@ -91,7 +94,7 @@ impl<'a> Redis<'a> {
         let pod = cluster.get("pod", &self.namespace, REDIS_POD);
         assert_eq!(pod["metadata"]["uid"], self.uid);
         assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0);
-        assert_eq!(self.node.config_get(&self.namespace, REDIS_POD, "maxmemory"), MAXMEMORY);
+        assert_eq!(self.node.config_get(&self.namespace, REDIS_POD, "maxmemory"), self.maxmemory);
     }
 }
 
@@ -131,8 +134,8 @@ impl Proxy {
     }
 }
 
-/// Creates sets one after the other, until `disturb` has returned.
-fn create_during(cluster: &ControlPlane, namespace: &str, disturb: impl FnOnce() + Send) -> Losses {
+/// Creates sets with a limit of 128Mi one after the other, until `disturb` has returned. Each should get `maxmemory`.
+fn create_during(cluster: &ControlPlane, namespace: &str, maxmemory: &str, disturb: impl FnOnce() + Send) -> Losses {
     let path = format!("/apis/apps/v1/namespaces/{}/statefulsets", cluster.namespace(namespace));
     let proxy = Proxy::start(cluster);
     let mut losses = Losses::default();
@@ -144,7 +147,7 @@ fn create_during(cluster: &ControlPlane, namespace: &str, disturb: impl FnOnce()
             let answer = proxy.post(&path, &set.build());
             if !answer.starts_with("HTTP/1.0 201") {
                 losses.refused.push(answer);
-            } else if !answer.contains(r#""--maxmemory","96mb""#) {
+            } else if !answer.contains(&format!(r#""--maxmemory","{maxmemory}""#)) {
                 losses.unpatched += 1;
             }
             // Leaves processor time to the Pods that start meanwhile.
@@ -209,17 +212,17 @@ fn chart_admits_no_unpatched_redis_during_upgrade_cert_renewal_or_pod_kill() {
     release.install_as_documented();
     assert_helm_test_proves(&release, "ok, mode observe");
     release.set("mode=enforce");
-    assert_helm_test_proves(&release, "--maxmemory 768mb");
-    let redis = Redis::start(node, "shop");
+    assert_helm_test_proves(&release, "--maxmemory 632mb");
+    let redis = Redis::start(node, "shop", BOUNDED_MAXMEMORY);
 
-    let upgrade = create_during(&node.cluster, "upgrade", || {
+    let upgrade = create_during(&node.cluster, "upgrade", "55mb", || {
         release.set("podAnnotations.upgraded=yes");
         await_replicas(&release);
     });
     assert!(upgrade.refused.is_empty() && upgrade.unpatched == 0, "upgrade: {upgrade:?}");
-    let renewal = create_during(&node.cluster, "renewal", || renew(&release));
+    let renewal = create_during(&node.cluster, "renewal", "55mb", || renew(&release));
     assert!(renewal.refused.is_empty() && renewal.unpatched == 0, "renewal: {renewal:?}");
-    let kill = create_during(&node.cluster, "kill", || kill_replica(node, &release));
+    let kill = create_during(&node.cluster, "kill", "55mb", || kill_replica(node, &release));
     assert_eq!(kill.unpatched, 0, "kill: {kill:?}");
     let creates = [upgrade.attempts, renewal.attempts, kill.attempts];
     eprintln!("creates: {creates:?}; refused while a replica was dead: {}", kill.refused.len());
@@ -245,9 +248,9 @@ fn chart_takes_over_a_running_installation_without_downtime() {
     let kubeconfig = node.cluster.kubeconfig();
     let mut self_test = node.cluster.place.command(env!("CARGO_BIN_EXE_plimsoll"));
     run(self_test.args(["self-test", "--mode=enforce", "--wait=60", "--kubeconfig"]).arg(kubeconfig), "").done();
-    let redis = Redis::start(node, "before");
+    let redis = Redis::start(node, "before", MAXMEMORY);
 
-    let takeover = create_during(&node.cluster, "takeover", || {
+    let takeover = create_during(&node.cluster, "takeover", "96mb", || {
         release.take_over();
         renew(&release);
     });
@@ -302,7 +305,7 @@ fn chart_runs_on_host_network_as_any_uid_and_removes_reports_with_the_audit() {
     let release = ChartRelease { cluster: &node.cluster, helm, name: "guard", namespace: "platform" };
     release.run("install", &[CHART, "--create-namespace", "--set", VALUES]).done();
     assert_helm_test_proves(&release, "--maxmemory 768mb");
-    let redis = Redis::start(node, "audited");
+    let redis = Redis::start(node, "audited", MAXMEMORY);
     let foreign = json!({"apiVersion": "openreports.io/v1alpha1", "kind": "Report", "metadata": {"name": "foreign"}});
     node.cluster.apply(&redis.namespace, &foreign.to_string());
     let reports = || node.cluster.kubectl(&["get", "reports", "-n", &redis.namespace, "-o", "name"], "").done();
