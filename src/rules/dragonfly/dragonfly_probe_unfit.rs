@@ -5,6 +5,7 @@ use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::should_write_dragonfly_readiness_probe;
@@ -77,16 +78,7 @@ impl SceneRule for DragonflyProbeUnfit {
                     &server.container.name,
                     "has no readinessProbe: it gets clients before it can answer them",
                 );
-                let fix = if server.keys.are_helm_values || !should_write_dragonfly_readiness_probe(scene.ruleset()) {
-                    server
-                        .build_manual_fix(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"))
-                        .into()
-                } else {
-                    let at = server.container.at.key("readinessProbe");
-                    server.build_manual_advice(vec![
-                        AdviceStep::ReadinessProbe { at, port: Some(port), ping_port: None }.into(),
-                    ])
-                };
+                let fix = propose_readiness_probe(scene, &server, port);
                 findings.push(
                     build_probe_finding(scene, &server, "readiness", &server.container.at, message).with_fix(fix),
                 );
@@ -130,6 +122,15 @@ impl SceneRule for DragonflyProbeUnfit {
             }
         }
     }
+}
+
+fn propose_readiness_probe(scene: &Scene, server: &DragonflyServer, port: u16) -> ProposedFix {
+    if server.keys.are_helm_values || !should_write_dragonfly_readiness_probe(scene.ruleset()) {
+        let prefix = server.keys.probes_prefix;
+        return server.build_manual_fix(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}")).into();
+    }
+    let at = server.container.at.key("readinessProbe");
+    server.build_manual_advice(vec![AdviceStep::ReadinessProbe { at, port: Some(port), ping_port: None }.into()])
 }
 
 fn build_probe_finding(
