@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The stages of `make test-all`: all.sh [STAGE...] runs all of them, or those that are named. A stage that fails does not stop
-# the others.
+# the others. Each module of `node` is a stage too, such as `node::installation`.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 if [ -z "${PLIMSOLL_LEFT_OUT:-}" ]; then
@@ -17,7 +17,7 @@ on_kubernetes() {
     KUBEBUILDER_ASSETS=$folder cargo test --profile long --test it -- --include-ignored cluster:: node::proof::through_plimsoll_a_full_redis
 }
 
-# Runs the selected tests in their long form on the newest Kubernetes, or without Go on that of `make test`.
+# Runs `cargo test ARGUMENT...` in the long form on the newest Kubernetes, or without Go on that of `make test`.
 long_tests() {
     local folder image='' binary=''
     folder=$(tests/programs/install.sh kubernetes-newest) || return
@@ -27,14 +27,34 @@ long_tests() {
         binary=$(realpath "$(deploy/dist/static.sh)")
     fi
     KUBEBUILDER_ASSETS=${folder:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 PLIMSOLL_TEST_IMAGE=$image PLIMSOLL_TEST_BINARY=$binary \
-        cargo test --profile long --no-fail-fast -- --include-ignored "$@"
+        cargo test --profile long --no-fail-fast "$@"
+}
+
+list_tests() { cargo test --quiet --profile long --tests -- --list "$1" | grep ': test$'; }
+
+node_tests() {
+    if ! list_tests "$1" >/dev/null; then
+        echo "all.sh: found no test named '$1'; the modules are in tests/it/node" >&2
+        return 2
+    fi
+    long_tests --tests -- --include-ignored "$1"
+}
+
+# Runs each module in its own process. A shared node lives until its process ends, and its Pods would slow later tests.
+run_node_stages() {
+    local modules module
+    modules=$(list_tests node:: | grep -oE 'node::[a-z0-9_]+' | sort -u) || return
+    for module in $modules; do
+        run_stage "$module"
+    done
 }
 
 stage() {
     case $1 in
-        newest) long_tests --skip node:: ;;
+        newest) long_tests -- --include-ignored --skip node:: ;;
+        node) run_node_stages ;;
         # These tests keep the processors busy, so no more of them run at once than there are processors.
-        node) (unset RUST_TEST_THREADS && long_tests node::) ;;
+        node::*) (unset RUST_TEST_THREADS && node_tests "$1") ;;
         pinned) on_kubernetes kubernetes ;;
         oldest) on_kubernetes kubernetes-oldest ;;
         oracles)
@@ -58,12 +78,16 @@ stage() {
     esac
 }
 
+run_stage() {
+    echo "== test-all: $1 (at $SECONDS s)" >&2
+    stage "$1" || failed+=("$1")
+}
+
 stages=(newest node pinned oldest oracles survival fuzz)
 [ $# -gt 0 ] || set -- "${stages[@]}"
 failed=()
 for name in "$@"; do
-    echo "== test-all: $name" >&2
-    stage "$name" || failed+=("$name")
+    run_stage "$name"
 done
 tests/left-out.sh
 if [ ${#failed[@]} -gt 0 ]; then
