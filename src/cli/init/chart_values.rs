@@ -45,8 +45,10 @@ pub(super) fn write_helm_values(file: &NewFile, settings: &Settings, repository_
         "\
 # Values for Plimsoll's Helm chart.
 
-# observe only logs. Change it to enforce once you agree with the forecast of `plimsoll audit -A`.
+# observe only logs, and enforce acts in all namespaces. `plimsoll audit -A` forecasts what it would refuse.
 mode: observe
+# To enforce one namespace at a time, keep observe, set this value, and give each namespace the label.
+# enforceLabel: plimsoll.dev/mode=enforce
 
 # Keep these as in plimsoll.toml, so that the webhook and `plimsoll check` agree.
 ruleset: \"{}\"
