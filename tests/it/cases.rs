@@ -92,7 +92,7 @@ fn first_limit_is_sized_for_the_users_maxmemory() {
     finds(
         "limit-below-maxmemory",
         "memory-limit-missing",
-        "set the memory limit and the request to 2731Mi (maxmemory 2gb needs 2731Mi)",
+        "set the memory limit and the request to 2731Mi (maxmemory 2gb needs 2731Mi; 2475Mi more to schedule)",
     );
     let (stored, _) = created("baseline", "limit-below-maxmemory");
     assert_eq!(container(&stored)["resources"]["limits"]["memory"], "2731Mi");

@@ -329,6 +329,14 @@ impl MemoryLimitMissing {
         };
         if is_short {
             advice = advice.with_remark(ViolationRemark::Reason(needed_reason));
+            // A missing request defaults to the limit, unless a LimitRange gives one.
+            let request = server.memory.request.as_ref().map(|request| request.bytes).or(server.memory.default_request);
+            if sets_request || request.is_none() {
+                advice = advice.with_remark(ViolationRemark::AddedMemoryRequest {
+                    bytes: needed.saturating_sub(request.unwrap_or(0)),
+                    pods: workload.replicas.value().copied(),
+                });
+            }
         }
         if server.memory.request.is_some() && !context.owned.contains(&server.name, LIMIT_PATH) {
             advice = advice.with_remark(ViolationRemark::Cost(FixSideEffect::CapsMemory));

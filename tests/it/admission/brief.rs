@@ -98,6 +98,28 @@ fn standalone_server_warnings_list_changes_and_costs_without_replica_advice() {
 }
 
 #[test]
+fn first_limit_for_a_large_maxmemory_names_the_added_request_once() {
+    let (mut namespace, pages) = fixture("pages");
+    let pages = with_server(&edited(&pages, "spec: {replicas: 2}"), "args: [--maxmemory, 1gb]");
+    let created = ask(&mut namespace, &pages, None);
+    assert_eq!(created.stored.pointer(SERVER).unwrap()["resources"]["requests"]["memory"], "2163Mi");
+    // Each of the two Pods asked for 1024Mi.
+    assert!(created.warnings.concat().contains("its Pods request 2278Mi more memory"), "{:#?}", created.warnings);
+    let reapplied = ask(&mut namespace, &pages, Some(&created.stored));
+    assert!(!reapplied.warnings.concat().contains("more memory"), "{:#?}", reapplied.warnings);
+}
+
+#[test]
+fn default_limit_raised_for_a_large_maxmemory_names_the_whole_request() {
+    let (mut namespace, pages) = fixture("pages");
+    let rules = json!({"memory-limit-missing": {"action": "mutate", "params": {"default": "512Mi"}}});
+    namespace.policies = policies_of(&json!({"extends": "bounded", "ruleset": "0.7", "rules": rules}));
+    let pages = with_server(&edited(&pages, "spec: {replicas: 1}"), "{args: [--maxmemory, 1gb], resources: null}");
+    let warnings = ask(&mut namespace, &pages, None).warnings;
+    assert!(warnings.concat().contains("its Pods request 2163Mi more memory"), "{warnings:#?}");
+}
+
+#[test]
 fn missing_limit_denial_has_one_cause_and_a_working_exception_command() {
     let (mut namespace, pages) = fixture("pages");
     let denial = ask(&mut namespace, &with_server(&pages, "resources: null"), None).denial;
