@@ -26,17 +26,6 @@ pub(super) fn write_helm_values(file: &NewFile, settings: &Settings, repository_
     let ruleset = settings.file.ruleset.map(|ruleset| ruleset.round_down_to_known_ruleset().to_string());
     let application = find_argo_application_file(settings, repository_root);
     let write_to = if application.is_some() { "pods" } else { "workload" };
-    let mut images = Vec::new();
-    for alias in &settings.file.images {
-        images.push(format!(
-            "  - {{match: {}, like: {}}}\n",
-            quote_toml_string(&alias.pattern),
-            quote_toml_string(&alias.like)
-        ));
-    }
-    if !images.is_empty() {
-        images.insert(0, "\n# The copies of public images, as in plimsoll.toml.\nimages:\n".to_owned());
-    }
     let default_memory = match settings.file.default_memory {
         Some(size) => format!("defaultMemory: {size}"),
         None => format!("# defaultMemory: {OFFERED_MEMORY}"),
@@ -66,7 +55,7 @@ exceptions:
 # which `plimsoll fix` writes into your manifests (with --unsafe where that restarts Pods).
 ",
         ruleset.as_deref().unwrap_or_default(),
-        images.concat()
+        format_images_section(settings)
     );
     let ruleset = ruleset.map_or("no ruleset".to_owned(), |ruleset| format!("ruleset {ruleset}"));
     let mut summary = format!("mode observe, {ruleset}, profile {profile}, writeTo {write_to}");
@@ -87,6 +76,22 @@ exceptions:
         print_indented("The webhook does not follow [[ignore]]; it needs exceptions (`plimsoll exception`).")?;
     }
     print_indented("The CHART to install is the folder deploy/chart of Plimsoll's source.")
+}
+
+/// Formats the value `images`; empty if plimsoll.toml names no copy of an image.
+fn format_images_section(settings: &Settings) -> String {
+    let mut images = Vec::new();
+    for alias in &settings.file.images {
+        images.push(format!(
+            "  - {{match: {}, like: {}}}\n",
+            quote_toml_string(&alias.pattern),
+            quote_toml_string(&alias.like)
+        ));
+    }
+    if !images.is_empty() {
+        images.insert(0, "\n# The copies of public images, as in plimsoll.toml.\nimages:\n".to_owned());
+    }
+    images.concat()
 }
 
 /// Finds a file that defines an Argo CD `Application` or `ApplicationSet`. The search is textual, because many such
