@@ -4,4 +4,4 @@ kind: RedisPolicy
 metadata: {name: benchmarks}
 spec:
   extends: bounded
-  ruleset: "0.7"
+  ruleset: "0.8"

@@ -1,4 +1,4 @@
-# The image of `make image`, for those who have Docker: `docker build -f deploy/Dockerfile -t plimsoll:0.7.0 .` in the project's folder.
+# The image of `make image`, for those who have Docker: `docker build -f deploy/Dockerfile -t plimsoll:0.8.0 .` in the project's folder.
 FROM rust:1.95-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends musl-tools
 WORKDIR /source

@@ -1,8 +1,8 @@
 //! Rulesets, which are the numbered versions of Plimsoll's behaviour that a user opts into.
 //!
-//! A rule declares the ruleset that introduced it, and so does a finding that is newer than its rule. Every other new
-//! behaviour has a gate here: a function that takes the ruleset which the user has configured, and returns true if the
-//! behaviour is on.
+//! A rule declares the ruleset that introduced it, and so does a finding that is newer than its rule. Whatever else
+//! can newly deny, patch or fail a run has a gate here: a function that takes the ruleset which the user has configured,
+//! and returns true if the behaviour is on. Wording needs no gate.
 
 use std::fmt;
 use std::str::FromStr;
@@ -25,9 +25,10 @@ impl Ruleset {
     /// Ruleset 0.6 follows 0.4, because version 0.5 introduced no ruleset.
     pub(crate) const V0_6: Self = Self((0, 6));
     pub(crate) const V0_7: Self = Self((0, 7));
+    pub(crate) const V0_8: Self = Self((0, 8));
     /// The newest ruleset. No behaviour may depend on this constant, or a new release would change what an older
     /// ruleset does.
-    pub(crate) const CURRENT: Self = Self::V0_7;
+    pub(crate) const CURRENT: Self = Self::V0_8;
     /// The ruleset with which Plimsoll's Helm chart installs the webhook by default.
     pub(crate) const HELM_CHART_DEFAULT: Self = Self::V0_2;
     /// The ruleset under which `check --before` judges a change, as if the user had configured it.
@@ -36,7 +37,7 @@ impl Ruleset {
     pub(crate) const NEWEST_COUNTED_BY_DEFAULT: Self = Self::V0_2;
 
     /// The rulesets that a user must opt into before their rules deny or patch, oldest first.
-    pub(crate) const AFTER_FIRST: [Self; 5] = [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6, Self::V0_7];
+    pub(crate) const AFTER_FIRST: [Self; 6] = [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6, Self::V0_7, Self::V0_8];
 
     /// Parses the `since` field of an entry in the built-in data on images, such as a known vulnerability. An invalid
     /// value counts as the newest ruleset, so that the entry causes no unexpected denial.

@@ -40,7 +40,7 @@ fn misspelt_purpose_error_lists_the_valid_values() {
 
 #[test]
 fn a_declaration_without_effect_is_reported() {
-    assert!(run("check - --ruleset 0.3", &[declared("queue", server(""))]).err.contains("name ruleset 0.7"));
+    assert!(run("check - --ruleset 0.3", &[declared("queue", server(""))]).err.contains("name ruleset 0.8"));
     let settings = format!("{QUEUES}workloads = ['rdis']\n");
     let repository = Repository::new(&[("plimsoll.toml", &settings), ("redis.yaml", &to_yaml(&[server("")]))]);
     assert!(repository.check(".").err.contains("rdis"));
@@ -136,7 +136,7 @@ fn the_purpose_of_one_overlay_stays_out_of_its_base() {
 
 #[test]
 fn fix_warns_when_the_ruleset_ignores_a_purpose() {
-    const NOTE: &str = "declared purposes change no value yet; name ruleset 0.7";
+    const NOTE: &str = "declared purposes change no value yet; name ruleset 0.8";
     let queue = [declared("queue", server(""))];
     assert!(run("fix -", &queue).err.contains(NOTE));
     assert!(!run("fix - --ruleset 0.4", &queue).err.contains(NOTE));
