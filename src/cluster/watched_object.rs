@@ -11,7 +11,8 @@ use serde::de::{Deserialize, Deserializer, Error as _};
 use crate::kubernetes::deserialize_object_without_managed_fields;
 
 /// An object of any kind from a watch. With `Text = ()`, the first field is the whole object, decoded by
-/// [`deserialize_object`]. Otherwise the first field has only the metadata, and the second has the raw JSON.
+/// [`deserialize_object_without_managed_fields`]. Otherwise the first field has only the metadata, and the second has
+/// the raw JSON.
 #[derive(Debug, Clone)]
 pub(crate) struct WatchedObject<Text = ()>(pub(crate) DynamicObject, pub(crate) Text);
 

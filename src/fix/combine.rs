@@ -10,7 +10,7 @@ use super::run::FixRunOutcome;
 use crate::yaml::{self, split_documents};
 
 impl FixRunOutcome {
-    /// Adds the outcome of [`fix_releases`](super::fix_releases).
+    /// Adds the outcome of [`fix_releases`](super::helm::fix_releases).
     pub(crate) fn merge_helm_outcome(mut self, releases: Self) -> Self {
         self.applied.extend(releases.applied);
         self.manual_fixes.retain(|fix| {

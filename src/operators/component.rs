@@ -29,7 +29,7 @@ pub(crate) struct Component {
     /// The names of the workloads that differ from this component only in name: the other nodes of a ValkeyCluster.
     pub(crate) twins: Vec<String>,
     /// True if this component is a copy of another one under a different name. Only
-    /// [`expand_including_identical_workloads`](super::expand_with_twins) returns such copies.
+    /// [`expand_including_identical_workloads`](super::table::expand_including_identical_workloads) returns such copies.
     pub(crate) is_twin: bool,
     /// The resource's field that accepts redis.conf directives; `None` for Sentinels.
     pub(crate) directives: Option<Pointer>,

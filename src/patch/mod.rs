@@ -1,7 +1,7 @@
 //! Turns fixes into minimal, idempotent JSON patches (RFC 6902).
 //!
 //! Fixes change a working copy of the received object ([`apply_to_fixpoint`]), and the patch is the difference between
-//! the two ([`diff`]). The [`Mark`] records the values that Plimsoll wrote, so that later updates neither lose them nor
+//! the two ([`diff()`]). The [`Mark`] records the values that Plimsoll wrote, so that later updates neither lose them nor
 //! cause a rollout ([`ownership`]). Objects are never decoded into typed structs, so unknown fields survive.
 
 mod container_path;

@@ -221,8 +221,9 @@ pub(crate) fn should_record_denied_findings_in_mark(ruleset: Option<Ruleset>) ->
     ruleset >= Some(Ruleset::V0_7)
 }
 
-/// Returns true if the webhook's denial includes the lines that fix the problem, and comes without separate warnings.
-pub(crate) fn should_omit_warnings_from_denials(ruleset: Option<Ruleset>) -> bool {
+/// Returns true if each answer of the webhook can be read by itself: it names Plimsoll, puts the worst first, and shows
+/// the lines to write. A denial then comes without warnings.
+pub(crate) fn should_use_self_contained_answers(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 

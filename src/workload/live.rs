@@ -1,5 +1,5 @@
 //! The replies of a workload's running servers, as data. The caller that queries the servers stores the replies in
-//! [`Workload::live`], which otherwise stays empty.
+//! [`super::Workload::live`], which otherwise stays empty.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -153,7 +153,7 @@ impl WebhookCall<'_> {
         let Some(stored) = answers.into_iter().find_map(|(_, seen)| seen.found()?.pop()) else { return Ok(None) };
         drop(scale_memory_permit);
         let memory_bytes = json::size(&stored).saturating_mul(OBJECT_MEMORY_FACTOR);
-        // `try_claim` does not wait, because the workload is already in memory and would be uncounted during the wait.
+        // This does not wait, because the workload is already in memory and would be uncounted during the wait.
         let _claim = self.resources.memory.try_reserve(&self.request.namespace, memory_bytes)?;
         self.evaluate_request(scale.into_workload_request(stored)).await.map(Some)
     }

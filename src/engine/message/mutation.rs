@@ -13,7 +13,7 @@ use crate::engine::verdict::{Judged, Verdict};
 use crate::patch;
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::should_omit_warnings_from_denials;
+use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::{self, Edit, FixSideEffect, MAXMEMORY_POLICY, Violation, ViolationRemark};
 
 /// The warnings of a mutation about its findings.
@@ -67,7 +67,7 @@ fn format_brief_warnings(
     unfixed_to_report: &[Violation],
 ) -> FindingWarnings {
     let target = &review.request.target;
-    let opening = if should_omit_warnings_from_denials(review.policy_for_message_style(policies).ruleset) {
+    let opening = if should_use_self_contained_answers(review.policy_for_message_style(policies).ruleset) {
         "Plimsoll changed"
     } else {
         "changed:"

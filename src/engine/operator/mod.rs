@@ -1,6 +1,6 @@
 //! Patches an operator's custom resource. Unlike in a plain workload, fixes are written to the resource's fields.
 //! Several components may share a field, and the operator may apply a field to running servers without a rollout (a
-//! live field). All operator-specific code is behind [`Operator`](crate::operators::Operator).
+//! live field). All operator-specific code is behind [`ResourceOperator`](crate::operators::ResourceOperator).
 //!
 //! | file | job |
 //! |---|---|

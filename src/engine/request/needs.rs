@@ -142,7 +142,7 @@ impl LookupNeeds {
 /// warnings for a request that will be denied.
 pub(crate) fn runs_denying_rules_at_mutation(policy: &Policy) -> bool {
     ruleset::should_record_denied_findings_in_mark(policy.ruleset)
-        || ruleset::should_omit_warnings_from_denials(policy.ruleset)
+        || ruleset::should_use_self_contained_answers(policy.ruleset)
 }
 
 /// Returns true if the mutation may change the object under review. Otherwise the mutation needs no look-ups.

@@ -14,7 +14,7 @@ use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::ruleset::should_omit_warnings_from_denials;
+use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
 
 /// The maximum number of findings that a denial lists.
@@ -30,7 +30,7 @@ pub(super) fn build_verdict(
 ) -> Verdict {
     let review = denial.review;
     let is_brief = review.uses_brief_messages(policies);
-    let is_self_contained = should_omit_warnings_from_denials(review.policy_for_message_style(policies).ruleset);
+    let is_self_contained = should_use_self_contained_answers(review.policy_for_message_style(policies).ruleset);
     let denied = select_findings_with_action(&judged, Action::Deny, review);
     let mut lines = format_denied_findings(&denied, is_brief, &|finding, suffix| {
         if is_self_contained {

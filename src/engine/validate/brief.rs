@@ -12,7 +12,7 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::quote_for_shell;
 use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::should_omit_warnings_from_denials;
+use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
 
 /// The usual maximum number of warnings for a request, from both webhooks together.
@@ -32,7 +32,7 @@ pub(super) fn format_brief_finding_warnings(
     let target = &review.request.target;
     let denied = select_findings_with_action(judged, Action::Deny, review);
     // Most users don't have the `plimsoll` command, so newer rulesets put the whole advice into the warning.
-    let shows_full_advice = should_omit_warnings_from_denials(review.policy_for_message_style(policies).ruleset);
+    let shows_full_advice = should_use_self_contained_answers(review.policy_for_message_style(policies).ruleset);
     let mut warned = select_findings_with_action(judged, Action::Warn, review);
     warned.sort_by_key(|finding| {
         let is_urgent = shows_full_advice && may_prevent_server_start(finding);
