@@ -30,7 +30,7 @@ else
     snapshotter=native
 fi
 
-# A node that is given CoreDNS, kube-proxy and kubectl has working Services, and its API at 127.0.0.1:8001.
+# A node that is given CoreDNS and kube-proxy has working Services.
 has_services() { [ -e "$folder/bin/coredns" ]; }
 tuning=
 # A connection to a Pod that is gone then fails in seconds, and a Sentinel looks its name up again.
@@ -113,7 +113,6 @@ until [ -f "$folder/kubeconfig" ]; do sleep 0.1; done
 "$folder/bin/kubelet" --kubeconfig "$folder/kubeconfig" --config "$folder/kubelet.yaml" \
     --root-dir "$folder/kubelet" --hostname-override=node --node-ip="$address" >"$folder/kubelet.log" 2>&1 &
 if has_services; then
-    "$folder/bin/kubectl" --kubeconfig "$folder/kubeconfig" proxy >"$folder/proxy.log" 2>&1 &
     "$folder/bin/coredns" -conf "$folder/Corefile" >"$folder/coredns.log" 2>&1 &
     # The limits of connection tracking belong to the whole machine, so kube-proxy leaves them alone.
     "$folder/bin/kube-proxy" --kubeconfig "$folder/kubeconfig" --hostname-override=node --cluster-cidr=10.244.0.0/24 \

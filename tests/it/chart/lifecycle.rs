@@ -101,8 +101,8 @@ fn unusual_release_names_install_and_disabling_the_webhook_keeps_the_audit() {
         let release = ChartRelease { cluster: &cluster, helm, name, namespace };
         release.run("install", &[CHART, "--set", "mode=enforce,audit.enabled=true,networkPolicy.enabled=true"]).done();
         wait_until("Pod Security to admit all Pods", PATIENCE, || {
-            let pods = cluster.kubectl(&["get", "pods", "-n", namespace, "-o", "name"], "").done();
-            if pods.lines().count() == 4 { Ok(()) } else { Err(pods) }
+            let count = cluster.list("pods", namespace)?.len();
+            if count == 4 { Ok(()) } else { Err(format!("{count} Pods")) }
         });
         release.set("webhook.enabled=false");
         assert_only_the_audit_remains(&cluster);

@@ -71,9 +71,7 @@ fn audit_command(cluster: &ControlPlane, arguments: &[&str]) -> Command {
 
 /// The reports of a namespace by their names.
 pub(super) fn reports(cluster: &ControlPlane, kind: &str, namespace: &str) -> BTreeMap<String, Value> {
-    let ran = cluster.kubectl(&["get", kind, "-n", namespace, "-o", "json"], "");
-    let list: Value = serde_json::from_str(&ran.stdout).unwrap_or_default();
-    let items = list["items"].as_array().cloned().unwrap_or_default();
+    let items = cluster.list(kind, namespace).unwrap_or_default();
     items.into_iter().map(|item| (item["metadata"]["name"].as_str().unwrap().to_owned(), item)).collect()
 }
 
@@ -203,9 +201,8 @@ fn reports_are_unchanged_by_a_restart_and_deleted_with_their_workload() {
 
 /// The notes of the Events on workloads of a namespace.
 pub(super) fn events(cluster: &ControlPlane, namespace: &str) -> Vec<String> {
-    let ran = cluster.kubectl(&["get", "events.events.k8s.io", "-n", namespace, "-o", "json"], "").done();
-    let list: Value = serde_json::from_str(&ran).unwrap();
-    let ours = list["items"].as_array().unwrap().iter().filter(|event| event["reason"] == "RedisAtRisk");
+    let events = cluster.list("events.events.k8s.io", namespace).unwrap();
+    let ours = events.iter().filter(|event| event["reason"] == "RedisAtRisk");
     let said = |event: &Value| {
         let name = event["regarding"]["name"].as_str().unwrap();
         format!("{name}: {}", event["note"].as_str().unwrap().split(':').next().unwrap())

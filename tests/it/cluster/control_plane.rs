@@ -28,3 +28,19 @@ fn helm_upgrade_of_the_fixture_chart_changes_nothing_by_itself() {
     }
     assert_eq!(cluster.get("statefulset", &namespace, "cache")["metadata"]["generation"], 1);
 }
+
+#[test]
+fn objects_are_read_as_kubectl_prints_them() {
+    let Some(cluster) = shared("objects_are_read_as_kubectl_prints_them") else { return };
+    let namespace = cluster.namespace("read-directly");
+    cluster.apply(&namespace, "{apiVersion: v1, kind: ConfigMap, metadata: {name: one}, data: {key: value}}");
+    for (kind, name) in
+        [("cm", "one"), ("Namespace", &*namespace), ("clusterroles.rbac.authorization.k8s.io", "cluster-admin")]
+    {
+        let printed = cluster.kubectl(&["get", kind, name, "-n", &namespace, "-o=json"], "").done();
+        let printed: serde_json::Value = serde_json::from_str(&printed).unwrap();
+        assert_eq!(cluster.get(kind, &namespace, name), printed);
+        assert!(cluster.list(kind, &namespace).unwrap().contains(&printed), "{kind}");
+    }
+    assert!(cluster.try_get("cm", &namespace, "two").unwrap_err().contains("NotFound"));
+}

@@ -20,11 +20,9 @@ fn sync(cluster: &ControlPlane, namespace: &str, more: &[&str], release: &Releas
 /// Returns the webhook's Events as `KIND/NAME REASON NOTE`, once there is one on the object `last`. They are written in order.
 fn events_up_to(cluster: &ControlPlane, namespace: &str, last: &str) -> Vec<String> {
     wait_until("an Event", PATIENCE, || {
-        let selector = "--field-selector=reportingComponent=plimsoll.dev/webhook";
-        let text = cluster.kubectl(&["get", "events", "-n", namespace, selector, "-o", "json"], "").done();
-        let events: Value = serde_json::from_str(&text).unwrap();
+        let events = cluster.list("events", namespace)?;
         let mut lines = Vec::new();
-        for event in events["items"].as_array().unwrap() {
+        for event in events.iter().filter(|event| event["reportingComponent"] == "plimsoll.dev/webhook") {
             let [kind, name, reason, note] = ["/involvedObject/kind", "/involvedObject/name", "/reason", "/message"]
                 .map(|at| event.pointer(at).unwrap().as_str().unwrap());
             lines.push(format!("{kind}/{name} {reason} {note}"));

@@ -114,10 +114,8 @@ fn rollouts(cluster: &ControlPlane, kind: &str, namespace: &str, name: &str) -> 
         if seen == is { Ok(object["metadata"]["uid"].clone()) } else { Err(format!("observed {seen} of {is}")) }
     });
     let revisions = if kind == "deployment" { "replicasets" } else { "controllerrevisions" };
-    let list = cluster.kubectl(&["get", revisions, "-n", namespace, "-o", "json"], "").done();
-    let list: Value = serde_json::from_str(&list).unwrap();
     let owned = |item: &&Value| item["metadata"]["ownerReferences"][0]["uid"] == owner;
-    list["items"].as_array().unwrap().iter().filter(owned).count()
+    cluster.list(revisions, namespace).unwrap().iter().filter(owned).count()
 }
 
 /// The `generation` of a stored object: it grows whenever its spec changes.

@@ -13,13 +13,9 @@ const MARK: &str = "plimsoll.dev/applied";
 /// The one Pod of a workload that stays, once it is there.
 #[track_caller]
 fn pod(cluster: &ControlPlane, namespace: &str) -> Value {
-    wait_until("the Pod", PATIENCE, || {
-        let pods = cluster.kubectl(&["get", "pods", "-n", namespace, "-o", "json"], "").done();
-        let pods: Value = serde_json::from_str(&pods).unwrap();
-        match pods["items"].as_array().unwrap().as_slice() {
-            [pod] if pod["metadata"]["deletionTimestamp"].is_null() => Ok(pod.clone()),
-            _ => Err(pods.to_string()),
-        }
+    wait_until("the Pod", PATIENCE, || match cluster.list("pods", namespace)?.as_slice() {
+        [pod] if pod["metadata"]["deletionTimestamp"].is_null() => Ok(pod.clone()),
+        pods => Err(format!("{pods:?}")),
     })
 }
 

@@ -68,7 +68,7 @@ fn explain_many_from_one_list(cluster: &ControlPlane) {
 }
 
 fn count_event_lists(cluster: &ControlPlane) -> u64 {
-    let metrics = cluster.kubectl(&["get", "--raw", "/metrics"], "").done();
+    let metrics = cluster.api.read_text("/metrics").unwrap();
     let parts = ["apiserver_request_total{", r#"resource="events""#, r#"scope="namespace""#, r#"verb="LIST""#];
     let lines = metrics.lines().filter(|line| parts.iter().all(|part| line.contains(part)));
     lines.map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap()).sum()

@@ -31,10 +31,8 @@ fn send(cluster: &ControlPlane, namespace: &str, verb: &[&str], objects: &[Value
 #[track_caller]
 fn await_pod(cluster: &ControlPlane, namespace: &str, words: &str) -> Value {
     wait_until(words, PATIENCE, || {
-        let pods: Value =
-            serde_json::from_str(&cluster.kubectl(&["get", "pods", "-n", namespace, "-o", "json"], "").done()).unwrap();
-        let mut found = pods["items"].as_array().unwrap().iter();
-        found.find(|pod| pod["spec"].to_string().contains(words)).cloned().ok_or_else(|| pods.to_string())
+        let pods = cluster.list("pods", namespace)?;
+        pods.iter().find(|pod| pod["spec"].to_string().contains(words)).cloned().ok_or_else(|| format!("{pods:?}"))
     })
 }
 

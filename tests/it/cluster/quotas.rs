@@ -26,9 +26,8 @@ fn bound(cluster: &ControlPlane, namespace: &str, memory: &str) {
 
 /// The images of the Pods of the release, by their order.
 fn images(cluster: &ControlPlane, namespace: &str) -> Vec<String> {
-    let pods = cluster.kubectl(&["get", "pods", "-n", namespace, "-o", "json"], "").done();
-    let pods: Value = serde_json::from_str(&pods).unwrap();
-    let images = pods["items"].as_array().unwrap().iter().map(|pod| pod["spec"]["containers"][0]["image"].clone());
+    let pods = cluster.list("pods", namespace).unwrap();
+    let images = pods.iter().map(|pod| pod["spec"]["containers"][0]["image"].clone());
     images.map(|image| image.as_str().unwrap().to_owned()).collect()
 }
 
@@ -52,7 +51,7 @@ fn request_raised_above_the_quota_loses_a_replica_without_the_webhook() {
     await_images(cluster, &namespace, &["redis:7.4.1", "redis:7.4.1"]);
     cluster.apply(&namespace, &release("256Mi", "redis:7.4.2"));
     wait_until("the quota to refuse the Pod", PATIENCE, || {
-        let events = cluster.kubectl(&["get", "events", "-n", &namespace, "-o", "json"], "").done();
+        let events = Value::from(cluster.list("events", &namespace)?).to_string();
         if events.contains("exceeded quota: team") { Ok(()) } else { Err("no event says so".to_owned()) }
     });
     assert_eq!(images(cluster, &namespace), ["redis:7.4.1"], "cache-1 is gone and can't come back");

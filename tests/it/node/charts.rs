@@ -60,10 +60,9 @@ fn adapt_workload(spec: &mut Value) {
 /// Waits for the one Pod of a namespace, and returns its uid with the maxmemory that its server reports.
 fn ask_server(node: &Node, namespace: &str) -> (Value, String) {
     wait_until(&format!("the server of {namespace}"), PATIENCE, || {
-        let pods = node.cluster.kubectl(&["get", "pods", "-n", namespace, "-o", "json"], "").done();
-        let pods: Value = serde_json::from_str(&pods).unwrap();
-        let [pod] = pods["items"].as_array().unwrap().as_slice() else {
-            return Err(node.cluster.kubectl(&["get", "pods,events", "-n", namespace], "").stdout);
+        let pods = node.cluster.list("pods", namespace)?;
+        let [pod] = pods.as_slice() else {
+            return Err(format!("{} Pods, after {:?}", pods.len(), node.cluster.list("events", namespace)?.last()));
         };
         let name = pod["metadata"]["name"].as_str().unwrap();
         let answer = node.redis_cli(namespace, name, &["-a", PASSWORD, "config", "get", "maxmemory"], "");

@@ -28,7 +28,7 @@ fn raised_requests_cost_a_replica_under_a_tight_quota() {
     let namespace = start(node, "quota-without");
     node.cluster.kubectl(&["set", "resources", "sts/cache", "--requests=memory=128Mi", "-n", &namespace], "").done();
     wait_until("the quota to refuse the new Pod", PATIENCE, || {
-        let events = node.cluster.kubectl(&["get", "events", "-n", &namespace, "-o", "json"], "").done();
+        let events = serde_json::Value::from(node.cluster.list("events", &namespace)?).to_string();
         if events.contains("exceeded quota: team") { Ok(()) } else { Err("no event says so".to_owned()) }
     });
     assert!(request(node, &namespace, "cache-1").is_err(), "it was killed, and can't come back");

@@ -13,7 +13,7 @@ pub(crate) fn get(address: SocketAddr, path: &str) -> Result<(u16, String), Stri
 }
 
 /// Likewise over any connection, which then ends. By HTTP/1.0 no answer comes in chunks.
-pub(crate) fn ask(mut stream: impl Read + Write, host: &str, path: &str) -> Result<(u16, String), String> {
+fn ask(mut stream: impl Read + Write, host: &str, path: &str) -> Result<(u16, String), String> {
     let wrong = |error: std::io::Error| error.to_string();
     write!(stream, "GET {path} HTTP/1.0\r\nhost: {host}\r\n\r\n").map_err(wrong)?;
     let mut answer = String::new();

@@ -246,8 +246,9 @@ impl Webhook {
     }
 
     pub(crate) fn label(&self, namespace: &str) {
-        let label = format!("{LABEL}={}", self.name);
-        self.cluster.kubectl(&["label", "namespace", namespace, &label, "--overwrite"], "").done();
+        let patch = json!({"metadata": {"labels": {LABEL: self.name}}}).to_string();
+        let path = format!("/api/v1/namespaces/{namespace}");
+        self.cluster.api.send("PATCH", &path, &patch).unwrap().into_result().unwrap();
     }
 
     /// Waits until the API server asks both hooks about this namespace.
@@ -275,15 +276,18 @@ impl Webhook {
         let silent = self.mode() == "observe";
         let before = if silent { HOOKS.map(|hook| self.reviews(&[hook])) } else { [0, 0] };
         let send = |probe: &str| {
-            self.cluster.kubectl(&["create", "--dry-run=server", "--validate=false", "-n", namespace, "-f", "-"], probe)
+            let path = format!("/apis/apps/v1/namespaces/{namespace}/statefulsets?dryRun=All");
+            let response = self.cluster.api.send("POST", &path, probe).unwrap();
+            // The mark of an admitted object may name rules too.
+            response.head.clone() + &response.into_result().err().unwrap_or_default()
         };
-        let mut said = send(PROBE).stderr;
+        let mut said = send(PROBE);
         if silent {
             return std::array::from_fn(|index| self.reviews(&[HOOKS[index]]) > before[index]);
         }
         // From ruleset 0.7 a denial comes alone, so only an admitted probe shows the mutation.
         if said.contains("Plimsoll refused") {
-            said += &send(&PROBE.replace("1gb", "100mb, --save, '', --requirepass, probe")).stderr;
+            said += &send(&PROBE.replace("1gb", "100mb, --save, '', --requirepass, probe"));
         }
         ["probe-delay-short", "maxmemory-above-ratio"].map(|rule| said.contains(rule))
     }
@@ -321,10 +325,10 @@ impl Drop for Webhook {
     fn drop(&mut self) {
         let name = self.configuration();
         for kind in ["mutatingwebhookconfiguration", "validatingwebhookconfiguration"] {
-            drop(self.cluster.kubectl(&["delete", kind, &name, "--ignore-not-found"], ""));
+            drop(self.cluster.delete(kind, "", &name));
         }
         let policy = format!("tests-{}", self.name);
-        drop(self.cluster.kubectl(&["delete", "redispolicy", &policy, "--ignore-not-found"], ""));
+        drop(self.cluster.delete("redispolicy", "", &policy));
     }
 }
 
@@ -399,7 +403,7 @@ fn certify(cluster: &ControlPlane, name: &str, folder: &Path) {
     let mut secret = documents(&fs::read_to_string(made.join("secret.yaml")).unwrap()).remove(0);
     let stored = format!("{}-{name}", secret["metadata"]["name"].as_str().unwrap());
     secret["metadata"]["name"] = json!(stored);
-    cluster.kubectl(&["create", "-f", "-"], &secret.to_string()).done();
+    cluster.create(SYSTEM, &secret);
     let stored = cluster.get("secret", SYSTEM, &stored);
     for file in ["tls.crt", "tls.key"] {
         fs::write(folder.join(file), decoded(stored["data"][file].as_str().unwrap())).unwrap();

@@ -1,16 +1,11 @@
 //! What is seen of a namespace once nothing moves in it any more: its servers as they run, and what is stored.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
-use std::sync::OnceLock;
 
 use serde_json::Value;
-use tempfile::TempDir;
 
 use super::super::{Node, PATIENCE};
-use crate::support::control_plane::{Server, run, wait_until};
-use crate::support::plain;
+use crate::support::control_plane::{run, wait_until};
 
 /// A running Redis container.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -70,9 +65,9 @@ impl Observed {
 
 /// The workloads and Pods of a namespace in which nothing is under way; else what is.
 fn stored_at_rest(node: &Node, namespace: &str) -> Result<Stored, String> {
-    let mut workloads = list(node, &format!("/apis/apps/v1/namespaces/{namespace}/statefulsets"))?;
-    workloads.extend(list(node, &format!("/apis/apps/v1/namespaces/{namespace}/deployments"))?);
-    let mut pods = list(node, &format!("/api/v1/namespaces/{namespace}/pods"))?;
+    let mut workloads = node.cluster.list("statefulsets", namespace)?;
+    workloads.extend(node.cluster.list("deployments", namespace)?);
+    let mut pods = node.cluster.list("pods", namespace)?;
     let crashes =
         |pod: &Value| redis(&pod["status"]["containerStatuses"])["state"]["waiting"]["reason"] == "CrashLoopBackOff";
     if pods.iter().any(crashes) {
@@ -119,34 +114,4 @@ fn maxmemory(node: &Node, address: &str) -> u64 {
         let value = ran.stdout.lines().nth(1).and_then(|line| line.parse().ok());
         value.ok_or_else(|| format!("{}{}", ran.stdout, ran.stderr))
     })
-}
-
-/// Objects as they are stored now. Dozens of namespaces are looked at many times a second: a process for each would cost
-/// more than all that happens in them.
-fn list(node: &Node, path: &str) -> Result<Vec<Value>, String> {
-    let stream = UnixStream::connect(proxy(node)).map_err(|error| error.to_string())?;
-    let (status, body) = plain::ask(stream, "localhost", path)?;
-    if status != 200 {
-        return Err(format!("{path} answers {status}: {body}"));
-    }
-    let list: Value = serde_json::from_str(&body).map_err(|error| error.to_string())?;
-    Ok(list["items"].as_array().cloned().unwrap_or_default())
-}
-
-/// The socket of a `kubectl proxy` in the node's network: files are not hidden by it.
-fn proxy(node: &Node) -> &'static PathBuf {
-    static PROXY: OnceLock<(PathBuf, TempDir, Server)> = OnceLock::new();
-    let (socket, ..) = PROXY.get_or_init(|| {
-        // The path of a socket has to be short.
-        let folder = tempfile::tempdir().unwrap();
-        let socket = folder.path().join("api");
-        let command = node.cluster.command("kubectl", &["proxy", "--unix-socket", socket.to_str().unwrap()]);
-        let mut server = Server::start("kubectl-proxy", &command, node.cluster.folder()).unwrap();
-        wait_until("kubectl proxy", PATIENCE, || {
-            server.check_alive()?;
-            UnixStream::connect(&socket).map_err(|error| error.to_string())
-        });
-        (socket, folder, server)
-    });
-    socket
 }

@@ -115,7 +115,7 @@ pub(super) fn find_programs() -> Result<Vec<PathBuf>, String> {
         return Err("redis-py or iptables is not installed; `make debian-packages` installs them".to_owned());
     }
     tool("helm4")?;
-    Ok(vec![client("coredns")?, tool("kube-proxy")?, tool("kubectl")?, tool("redis_exporter")?])
+    Ok(vec![client("coredns")?, tool("kube-proxy")?, tool("redis_exporter")?])
 }
 
 #[test]

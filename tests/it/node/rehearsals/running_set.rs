@@ -134,7 +134,7 @@ impl<'a> RunningSet<'a> {
     }
 
     pub(super) fn restart_last_server(&self) {
-        let pods = self.site.list("api/v1", "pods").unwrap();
+        let pods = self.site.list("pods").unwrap();
         let mut names = pods.iter().map(|pod| pod["metadata"]["name"].as_str().unwrap());
         let last = names.rfind(|name| name.starts_with("store")).unwrap();
         self.site.shell(&format!("kubectl delete pod {last}")).done();
@@ -174,7 +174,7 @@ impl<'a> RunningSet<'a> {
     /// Lists the addresses of the Pods whose names begin so.
     fn list_addresses(&self, prefix: &str) -> Vec<String> {
         let mut addresses = Vec::new();
-        for pod in self.site.list("api/v1", "pods").unwrap_or_default() {
+        for pod in self.site.list("pods").unwrap_or_default() {
             let is_named = pod["metadata"]["name"].as_str().is_some_and(|name| name.starts_with(prefix));
             if is_named && pod["metadata"]["deletionTimestamp"].is_null() {
                 addresses.extend(pod["status"]["podIP"].as_str().map(str::to_owned));

@@ -133,17 +133,12 @@ impl<'a> Site<'a> {
         })
     }
 
-    /// Lists objects through the node's `kubectl proxy`. Starting kubectl for each look would take most of the processor time.
-    pub(super) fn list(&self, group: &str, resource: &str) -> Result<Vec<Value>, String> {
-        let url = format!("http://127.0.0.1:8001/{group}/namespaces/{}/{resource}", self.namespace);
-        let ran =
-            run(self.node.cluster.place.command("busybox").args(["wget", "-Y", "off", "-q", "-O", "-", &url]), "");
-        let listed: Value = serde_json::from_str(&ran.stdout).map_err(|error| format!("{error}: {}", ran.stderr))?;
-        Ok(listed["items"].as_array().cloned().unwrap_or_default())
+    pub(super) fn list(&self, kind: &str) -> Result<Vec<Value>, String> {
+        self.node.cluster.list(kind, &self.namespace)
     }
 
     pub(super) fn check_rollouts(&self, resource: &str) -> Result<(), String> {
-        for workload in self.list("apis/apps/v1", resource)? {
+        for workload in self.list(resource)? {
             let (status, wanted) = (&workload["status"], &workload["spec"]["replicas"]);
             let is_complete =
                 ["replicas", "updatedReplicas", "readyReplicas"].iter().all(|count| status[count] == *wanted);
@@ -156,7 +151,7 @@ impl<'a> Site<'a> {
 
     fn list_ready_pods(&self) -> Result<Vec<Pod>, String> {
         let mut pods = Vec::new();
-        for pod in self.list("api/v1", "pods")? {
+        for pod in self.list("pods")? {
             if pod["metadata"]["labels"]["app"].as_str().is_none_or(|app| app == "web") {
                 continue;
             }

@@ -3,6 +3,7 @@
 //! Nothing here knows Redis or the webhook. No mock counts: where the binaries are absent a test is left out
 //! (`left_out.rs`). Every server is ended by its own process id, and with the test process, however that ends.
 
+mod api;
 mod identity;
 mod ports;
 pub(crate) mod programs;
@@ -17,8 +18,9 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use self::api::Api;
 pub(crate) use self::identity::Identity;
 pub(crate) use self::ports::free_port;
 pub(crate) use self::programs::{Ran, has_controllers, run, tool};
@@ -65,7 +67,7 @@ pub(crate) fn wait_until<T>(what: &str, bound: Duration, mut probe: impl FnMut()
             Err(refusal) => refusal,
         };
         assert!(started.elapsed() < bound, "waited {bound:?} for {what}: {refusal}");
-        // Most probes start kubectl, which takes the processor from what is waited for.
+        // Some probes start a process, which takes the processor from what is waited for.
         std::thread::park_timeout((started.elapsed() / 5).clamp(Duration::from_millis(50), Duration::from_millis(400)));
     }
 }
@@ -124,6 +126,7 @@ pub(crate) struct ControlPlane {
     dir: PathBuf,
     /// Where etcd answers, in plain HTTP.
     pub(crate) etcd: String,
+    pub(crate) api: Api,
     servers: Vec<Server>,
     /// How the API server was started.
     apiserver: Command,
@@ -202,7 +205,11 @@ impl ControlPlane {
         }
         let servers = vec![etcd, Server::start("kube-apiserver", &apiserver, &dir)?];
 
-        let mut started = Self { place: place.clone(), dir, etcd: etcd_url, servers, apiserver };
+        let mut kubectl = place.command(tool("kubectl")?);
+        kubectl.env("KUBECONFIG", path("kubeconfig")).env("HOME", &dir);
+        let api = Api::start(kubectl, &dir)?;
+
+        let mut started = Self { place: place.clone(), dir, etcd: etcd_url, api, servers, apiserver };
         started.await_ready()?;
         if has_controllers() {
             let controllers = started.start_controllers()?;
@@ -217,12 +224,10 @@ impl ControlPlane {
             for server in &mut self.servers {
                 server.check_alive()?;
             }
-            let seen = self.kubectl(&["get", "--raw", "/readyz"], "");
-            if seen.ok && self.kubectl(&["get", "namespace", "default"], "").ok {
-                return Ok(());
-            }
+            let seen = self.api.read_text("/readyz").and_then(|_| self.try_get("namespace", "", "default"));
+            let Err(why) = seen else { return Ok(()) };
             if started.elapsed() > PATIENCE {
-                return Err(format!("not ready after {PATIENCE:?}: {}", seen.stderr));
+                return Err(format!("not ready after {PATIENCE:?}: {why}"));
             }
             std::thread::park_timeout(Duration::from_millis(100));
         }
@@ -266,7 +271,7 @@ impl ControlPlane {
 
     /// Returns true, after having said that `test` is left out, if the API server is older than 1.`minor`.
     pub(crate) fn is_older_than(&self, minor: u32, test: &str) -> bool {
-        let version: Value = serde_json::from_str(&self.kubectl(&["get", "--raw", "/version"], "").done()).unwrap();
+        let version = self.api.read_json("/version").unwrap();
         let served: u32 = version["minor"].as_str().unwrap().trim_end_matches('+').parse().unwrap();
         if served < minor {
             left_out(test, &format!("on Kubernetes 1.{served}, since it needs 1.{minor}"));
@@ -326,17 +331,29 @@ impl ControlPlane {
     }
 
     pub(crate) fn try_get(&self, kind: &str, namespace: &str, name: &str) -> Result<Value, String> {
-        let ran = self.kubectl(&["get", kind, name, "-n", namespace, "-o", "json"], "");
-        if !ran.ok {
-            return Err(ran.stderr);
-        }
-        serde_json::from_str(&ran.stdout).map_err(|error| error.to_string())
+        self.api.get(kind, namespace, name)
+    }
+
+    pub(crate) fn list(&self, kind: &str, namespace: &str) -> Result<Vec<Value>, String> {
+        self.api.list(kind, namespace)
+    }
+
+    /// Creates an object of a test's set-up. What a user would send goes through kubectl or Helm.
+    #[track_caller]
+    pub(crate) fn create(&self, namespace: &str, object: &Value) {
+        let path = self.api.path_of(object["kind"].as_str().unwrap(), namespace).unwrap();
+        self.api.send("POST", &path, &object.to_string()).unwrap().into_result().unwrap();
+    }
+
+    /// Deletes an object of a test's set-up, and does not wait.
+    pub(crate) fn delete(&self, kind: &str, namespace: &str, name: &str) -> Result<String, String> {
+        self.api.send("DELETE", &format!("{}/{name}", self.api.path_of(kind, namespace)?), "")?.into_result()
     }
 
     /// Creates the namespace of one test. The control plane is fresh, so a test's own name is unique.
     #[track_caller]
     pub(crate) fn namespace(&self, name: &str) -> String {
-        self.kubectl(&["create", "namespace", name], "").done();
+        self.create("", &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}));
         name.to_owned()
     }
 }
@@ -371,11 +388,11 @@ pub(crate) fn run_folder(name: &str) -> PathBuf {
 
 /// Logs users' writes of sets with the webhooks' annotations, and the webhook's lists of sets and Services, to `audit.log`.
 fn audit_policy() -> Value {
-    let sets = serde_json::json!([{"group": "apps", "resources": ["statefulsets"]}]);
-    let services = serde_json::json!({"group": "", "resources": ["services"]});
-    let autoscalers = serde_json::json!({"group": "autoscaling.k8s.io"});
+    let sets = json!([{"group": "apps", "resources": ["statefulsets"]}]);
+    let services = json!({"group": "", "resources": ["services"]});
+    let autoscalers = json!({"group": "autoscaling.k8s.io"});
     let webhook = "system:serviceaccount:plimsoll-system:plimsoll";
-    serde_json::json!({
+    json!({
         "apiVersion": "audit.k8s.io/v1",
         "kind": "Policy",
         "omitStages": ["RequestReceived"],
@@ -390,13 +407,13 @@ fn audit_policy() -> Value {
 /// The API server shows webhooks a certificate, to those that ask for one: as docs/security.md says, but to all alike.
 fn admission_configuration(webhooks: &Path) -> Value {
     let plugins = ["ValidatingAdmissionWebhook", "MutatingAdmissionWebhook"].map(|name| {
-        serde_json::json!({"name": name, "configuration": {
+        json!({"name": name, "configuration": {
             "apiVersion": "apiserver.config.k8s.io/v1",
             "kind": "WebhookAdmissionConfiguration",
             "kubeConfigFile": webhooks,
         }})
     });
-    serde_json::json!({
+    json!({
         "apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConfiguration", "plugins": plugins,
     })
 }
@@ -405,7 +422,7 @@ fn write_identity(dir: &Path, port: u16) {
     let identity = Identity::for_loopback();
     let accounts = rcgen::KeyPair::generate().unwrap();
     let (clients, clients_key) = identity::authority("authority of the clients");
-    let kubeconfig = serde_json::json!({
+    let kubeconfig = json!({
         "apiVersion": "v1",
         "kind": "Config",
         "current-context": "tests",
@@ -416,7 +433,7 @@ fn write_identity(dir: &Path, port: u16) {
         "users": [{"name": "admin", "user": {"token": TOKEN}}],
         "contexts": [{"name": "tests", "context": {"cluster": "tests", "user": "admin"}}],
     });
-    let shown = serde_json::json!({
+    let shown = json!({
         "apiVersion": "v1",
         "kind": "Config",
         "users": [{"name": "*", "user": {
