@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 /// The settings that `plimsoll init` writes. `policy.yaml` has them for the benchmarks that run in process.
 const NEWEST: Settings = Settings { profile: "bounded", ruleset: "0.8" };
-/// The default profile and the newest ruleset of the last release. Both builds run under them, so that they do the same work.
-const RELEASED: Settings = Settings { profile: "baseline", ruleset: "0.6" };
+/// Those of the last release. Both builds run under them, so that they do the same work.
+const RELEASED: Settings = Settings { profile: "bounded", ruleset: "0.7" };
 
 #[derive(Clone, Copy)]
 struct Settings {

@@ -28,7 +28,7 @@ use process::Process;
 use serde_json::{Value, json};
 use support::control_plane::{self, ControlPlane};
 use support::releases::documents;
-use support::webhook::Webhook;
+use support::webhook::{Serve, Webhook};
 
 /// Every hook is measured that often, in turn: a noisy moment hits all of them.
 const ROUNDS: usize = 3;
@@ -46,8 +46,8 @@ struct Hook {
 }
 
 /// Returns the options of `serve`. The tests would switch most rules off if these began with `--profile`.
-fn options(build: &Build) -> Vec<&'static str> {
-    [["--mode=enforce"].as_slice(), build.options().as_slice()].concat()
+fn options(build: &Build) -> Serve {
+    Serve::default().flags(&build.options())
 }
 
 fn find_process(build: &Build) -> Process {
@@ -71,7 +71,7 @@ fn main() -> io::Result<()> {
     let mut webhooks = Vec::new();
     let builds = Build::all();
     for build in &builds {
-        let webhook = Webhook::start_program(cluster, &build.name, build.program.clone(), &options(build));
+        let webhook = Webhook::start_program(cluster, &build.name, build.program.clone(), options(build));
         hooks.push(Hook { namespace: webhook.namespace(&build.name), process: Some(find_process(build)) });
         webhook.await_index();
         webhooks.push(webhook);
@@ -196,7 +196,7 @@ fn measure_memory(output: &mut impl Write, plimsoll: &mut Webhook, load: &Load, 
     let build = Build::all().pop().ok_or(io::ErrorKind::NotFound)?;
     let followed = find_process(&build).peak_memory() >> 20;
     let began = Instant::now();
-    plimsoll.restart(&options(&build), &build.name);
+    plimsoll.restart(options(&build), &build.name);
     plimsoll.await_index();
     let (took, listed) = (began.elapsed(), find_process(&build).peak_memory() >> 20);
     writeln!(output, "\n10,000 workloads, 2,000 of them Redis: the hook peaks at {followed} MiB over the whole run")?;

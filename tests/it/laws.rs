@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 
 use plimsoll::engine::{Hook, Judged, Verdict};
 use plimsoll::kubernetes::{Lookup, ObjectRef, Seen, Snapshot};
-use plimsoll::policy::{Action, Policies};
+use plimsoll::policy::Action;
 use plimsoll::rules::{self, Applicability, Door, Finding};
 use plimsoll::workload::Workload;
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ use crate::support::namespace::Namespace;
 use crate::support::releases::{
     Release, chart_cases, corpus_releases, own_cases, own_releases, rendered_charts, shared_cases,
 };
-use crate::support::warning::reports_unfixed;
+use crate::support::settings::TestSettings;
 
 mod amounts;
 mod doors;
@@ -26,6 +26,13 @@ mod harm;
 mod known;
 mod quotes;
 mod sequences;
+
+const RECOMMENDED: TestSettings = TestSettings::recommended();
+/// For the laws of denials, which would prove little under a profile that denies little.
+const STRICT: TestSettings = TestSettings::newest("production");
+/// Installations from before `init` chose the settings.
+const OLDER: [TestSettings; 3] =
+    [TestSettings::legacy("production"), TestSettings::legacy("resilient"), TestSettings::chart_default()];
 
 /// Our releases and cases; in `make test-all` also the corpus and the public charts, which take ten times as long.
 fn releases() -> Vec<Release> {
@@ -40,24 +47,31 @@ fn releases() -> Vec<Release> {
 }
 
 /// Calls `test` with a fresh namespace in which everything but the workloads of the release is stored, for each workload.
-fn for_each_workload(profile: &str, test: impl FnMut(&str, &mut Namespace, &Value)) {
-    for_each_workload_of(&releases(), profile, test);
+fn for_each_workload(settings: TestSettings, test: impl FnMut(&str, &mut Namespace, &Value)) {
+    for_each_workload_of(&releases(), settings, test);
 }
 
 /// Likewise for each workload of releases and all cases, in `make test-all` those beside the corpus too.
-pub(crate) fn for_each_workload_and_case(profile: &str, test: impl FnMut(&str, &mut Namespace, &Value)) {
+pub(crate) fn for_each_workload_and_case(settings: TestSettings, test: impl FnMut(&str, &mut Namespace, &Value)) {
     let mut releases = releases();
     if is_test_all() {
         releases.extend(shared_cases("the laws over the cases beside the corpus"));
     }
-    for_each_workload_of(&releases, profile, test);
+    for_each_workload_of(&releases, settings, test);
 }
 
-fn for_each_workload_of(releases: &[Release], profile: &str, mut test: impl FnMut(&str, &mut Namespace, &Value)) {
+fn for_each_workload_of(
+    releases: &[Release],
+    settings: TestSettings,
+    mut test: impl FnMut(&str, &mut Namespace, &Value),
+) {
+    let (mut patched, mut denied) = (0, 0);
     for release in releases {
         let name = release.path.display().to_string();
-        let installed = install(release, profile);
-        let mut namespace = Namespace::with_all_rules(profile);
+        let installed = install(release, settings);
+        let mut namespace = Namespace::new(settings);
+        patched += installed.patched;
+        denied += installed.denied;
         namespace.snapshot = installed.snapshot.clone();
         for object in &installed.objects {
             if Workload::read(object, &namespace.snapshot).is_none() {
@@ -68,27 +82,33 @@ fn for_each_workload_of(releases: &[Release], profile: &str, mut test: impl FnMu
             test(&name, &mut namespace, object);
         }
     }
+    assert!(patched > 0 && denied > 0, "a law under {settings:?} met {patched} patches and {denied} denials");
 }
 
 /// The objects of a release, and a namespace's content after they were applied.
 struct Installed {
     objects: Vec<Value>,
     snapshot: Snapshot,
+    patched: usize,
+    denied: usize,
 }
 
-/// Applies a release under a profile, once for all laws.
-fn install(release: &Release, profile: &str) -> Arc<Installed> {
-    static INSTALLED: Mutex<BTreeMap<(PathBuf, String), Arc<Installed>>> = Mutex::new(BTreeMap::new());
-    let key = (release.path.clone(), profile.to_owned());
+/// Applies a release once for all laws.
+fn install(release: &Release, settings: TestSettings) -> Arc<Installed> {
+    static INSTALLED: Mutex<BTreeMap<(PathBuf, TestSettings), Arc<Installed>>> = Mutex::new(BTreeMap::new());
+    let key = (release.path.clone(), settings);
     if let Some(installed) = INSTALLED.lock().unwrap().get(&key) {
         return Arc::clone(installed);
     }
     let objects = release.objects();
-    let mut namespace = Namespace::with_all_rules(profile);
+    let mut namespace = Namespace::new(settings);
+    let (mut patched, mut denied) = (0, 0);
     for object in &objects {
-        namespace.apply(object, None);
+        let (stored, verdict) = namespace.apply(object, None);
+        patched += usize::from(stored["spec"] != object["spec"]);
+        denied += usize::from(verdict.denial.is_some());
     }
-    let installed = Arc::new(Installed { objects, snapshot: namespace.snapshot });
+    let installed = Arc::new(Installed { objects, snapshot: namespace.snapshot, patched, denied });
     INSTALLED.lock().unwrap().insert(key, Arc::clone(&installed));
     installed
 }
@@ -105,28 +125,25 @@ fn is_pod(object: &Value) -> bool {
 
 #[test]
 fn mutation_is_idempotent() {
-    for_each_workload("production", |name, namespace, object| {
-        let (stored, _) = namespace.apply(object, None);
-        let again = namespace.decide(Hook::Mutate, &Namespace::request(&stored, None));
-        assert_eq!(again.patch, [], "{name}: {}", ObjectRef::of(object));
-    });
+    assert_idempotent(RECOMMENDED);
 }
 
 #[test]
-fn mutation_is_idempotent_under_the_resilient_profile() {
-    for_each_workload("resilient", |name, namespace, object| {
+fn older_settings_mutate_idempotently() {
+    OLDER.into_iter().for_each(assert_idempotent);
+}
+
+fn assert_idempotent(settings: TestSettings) {
+    for_each_workload(settings, |name, namespace, object| {
         let (stored, _) = namespace.apply(object, None);
         let again = namespace.decide(Hook::Mutate, &Namespace::request(&stored, None));
         assert_eq!(again.patch, [], "{name}: {}", ObjectRef::of(object));
-        if !is_pod(object) {
-            assert_eq!(namespace.apply(object, Some(&stored)).0["spec"], stored["spec"], "{name}");
-        }
     });
 }
 
 #[test]
 fn mutation_leaves_no_finding_with_a_safe_fix() {
-    for_each_workload("baseline", |name, namespace, object| {
+    for_each_workload(RECOMMENDED, |name, namespace, object| {
         if is_owned(object) {
             return;
         }
@@ -143,7 +160,7 @@ fn mutation_leaves_no_finding_with_a_safe_fix() {
 
 #[test]
 fn mutation_adds_no_finding_and_worsens_none() {
-    for_each_workload("baseline", |name, namespace, object| {
+    for_each_workload(RECOMMENDED, |name, namespace, object| {
         let before = namespace.judge(object);
         let (stored, _) = namespace.apply(object, None);
         // The guide's ratio, which we derive, leaves no room for the worst peak: that is told as info.
@@ -166,11 +183,8 @@ fn is_mended(judged: &Judged) -> bool {
 
 /// What both hooks did about a finding, by what is left of it and what was said.
 fn done(finding: &Finding, mutated: &Verdict, validated: &Verdict) -> Action {
-    let told = format!("{}: ", finding.rule);
-    let mut warnings = mutated.warnings.iter().filter(|warning| reports_unfixed(warning));
-    let is_told = warnings.any(|warning| warning.starts_with(&told));
-    let left = validated.judged.iter().find(|judged| judged.finding.is_same(finding)).map(|judged| judged.action);
-    if let Some(action) = left.max(is_told.then_some(Action::Warn)) {
+    let judged = mutated.judged.iter().chain(&validated.judged);
+    if let Some(action) = judged.filter(|judged| judged.finding.is_same(finding)).map(|judged| judged.action).max() {
         return action;
     }
     // Rules after 0.1 also speak of objects that admission does not look up: without a fix of theirs, gone is not fixed.
@@ -181,19 +195,20 @@ fn done(finding: &Finding, mutated: &Verdict, validated: &Verdict) -> Action {
     if is_fixed { Action::Mutate } else { Action::Audit }
 }
 
+fn denied_rules(judged: &[Judged]) -> BTreeSet<String> {
+    let denied = judged.iter().filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
+    denied.map(|judged| judged.finding.rule.to_string()).collect()
+}
+
 /// What is said of a manifest holds when it is applied: nobody has to ask the webhook to know.
 #[test]
 fn check_actions_match_the_mutating_and_validating_webhooks() {
-    let spec = |rest: &str| {
-        let head =
-            "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: law}\nspec: {extends: production";
-        Policies::parse(&[("law.yaml".to_owned(), format!("{head}, {rest}}}\n"))]).unwrap()
-    };
+    let spec = |rest: &str| STRICT.policies_with(serde_saphyr::from_str(rest).unwrap());
     let enforced = spec("mode: enforce");
     let mut denied = BTreeSet::new();
     for rest in ["mode: enforce", "mode: warn", "delivery: configmap", "delivery: deny", "replaces: deny"] {
         let policies = spec(rest);
-        for_each_workload("production", |name, namespace, object| {
+        for_each_workload(STRICT, |name, namespace, object| {
             namespace.policies = enforced.clone();
             let is_ours = namespace.judge(object).iter().any(is_mended);
             namespace.policies = policies.clone();
@@ -212,13 +227,9 @@ fn check_actions_match_the_mutating_and_validating_webhooks() {
                 let is_left_alone = fix == Some(Applicability::Safe) && action != Action::Mutate;
                 assert!(!is_left_alone || judged.unapplied.is_some(), "{name} {rest}: {finding:#?}");
             }
-            let of = |action: Action| {
-                let rules = said.iter().filter(move |judged| judged.action == action && judged.suppressed_by.is_none());
-                rules.map(|judged| judged.finding.rule.to_string()).collect::<BTreeSet<String>>()
-            };
-            let refused = verdict.denial.iter().flat_map(|denial| denial.lines());
-            let refused: BTreeSet<String> = refused.map(|line| line.split(':').next().unwrap().to_owned()).collect();
-            assert_eq!(of(Action::Deny), refused, "{name} {rest}: {} {:?}", ObjectRef::of(object), verdict.denial);
+            let refused = denied_rules(&verdict.judged);
+            assert_eq!(denied_rules(&said), refused, "{name} {rest}: {} {:?}", ObjectRef::of(object), verdict.denial);
+            assert_eq!(verdict.denial.is_none(), refused.is_empty(), "{name} {rest}: {:?}", verdict.denial);
             // Where a human has to write it under any policy, nothing is ours to deliver.
             if is_ours {
                 denied.insert((rest, refused.contains("maxmemory-missing")));
@@ -233,7 +244,16 @@ fn check_actions_match_the_mutating_and_validating_webhooks() {
 
 #[test]
 fn reapplying_a_manifest_leaves_the_stored_object_unchanged() {
-    for_each_workload("production", |name, namespace, object| {
+    assert_reapplying_changes_nothing(RECOMMENDED);
+}
+
+#[test]
+fn older_settings_leave_a_reapplied_manifest_unchanged() {
+    OLDER.into_iter().for_each(assert_reapplying_changes_nothing);
+}
+
+fn assert_reapplying_changes_nothing(settings: TestSettings) {
+    for_each_workload(settings, |name, namespace, object| {
         if is_pod(object) {
             return;
         }
@@ -253,7 +273,7 @@ fn names_claim(object: &Value) -> bool {
 
 #[test]
 fn label_or_replica_update_is_neither_patched_nor_denied() {
-    for_each_workload("production", |name, namespace, object| {
+    for_each_workload(STRICT, |name, namespace, object| {
         // Never seen by us before: whatever is wrong with it, it runs.
         let stored = Arc::new(object.clone());
         let mut labelled = object.clone();
@@ -272,7 +292,7 @@ fn label_or_replica_update_is_neither_patched_nor_denied() {
 
 #[test]
 fn an_object_that_is_being_deleted_passes() {
-    for_each_workload("production", |_, namespace, object| {
+    for_each_workload(STRICT, |_, namespace, object| {
         let stored = Arc::new(object.clone());
         let mut going = object.clone();
         going["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
@@ -287,7 +307,7 @@ fn an_object_that_is_being_deleted_passes() {
 
 #[test]
 fn rollout_keeps_owned_values() {
-    for_each_workload("baseline", |name, namespace, object| {
+    for_each_workload(RECOMMENDED, |name, namespace, object| {
         if is_pod(object) {
             return;
         }
@@ -307,7 +327,7 @@ fn is_checked_at_admission(rule: &str) -> bool {
 
 #[test]
 fn config_map_owner_reference_does_not_change_the_verdict() {
-    for_each_workload("production", |name, namespace, object| {
+    for_each_workload(STRICT, |name, namespace, object| {
         let mut alone = object.clone();
         alone["metadata"].as_object_mut().unwrap().remove("ownerReferences");
         let mut child = alone.clone();
@@ -323,7 +343,7 @@ fn config_map_owner_reference_does_not_change_the_verdict() {
 
 #[test]
 fn operator_owned_workload_is_never_patched_or_denied() {
-    for_each_workload("production", |name, namespace, object| {
+    for_each_workload(STRICT, |name, namespace, object| {
         for (owner, controller) in [("databases.spotahome.com/v1", true), ("redis.redis.opstreelabs.in/v1beta2", false)]
         {
             let mut child = object.clone();
@@ -341,7 +361,7 @@ fn operator_owned_workload_is_never_patched_or_denied() {
 #[test]
 fn every_fixture_release_has_a_workload_for_the_invariant_tests() {
     let mut proven = BTreeSet::new();
-    for_each_workload("baseline", |name, _, _| {
+    for_each_workload(RECOMMENDED, |name, _, _| {
         proven.insert(name.to_owned());
     });
     for release in own_releases() {

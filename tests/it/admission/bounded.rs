@@ -12,6 +12,7 @@ use crate::support::namespace::{Namespace, without_record};
 use crate::support::operators::edited;
 use crate::support::plans::policies_of;
 use crate::support::releases::{Release, documents, own_cases, own_releases, rendered_charts};
+use crate::support::settings::TestSettings;
 
 /// A server without a password, a volume or a maxmemory.
 const PLAIN: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: cart, namespace: shop}, spec: {\
@@ -23,7 +24,7 @@ pub(super) fn namespace_with(profile: &str, neighbours: &[Value]) -> Namespace {
         policies: policies_of(&json!({"extends": profile, "ruleset": "0.7"}))
             .at("2026-06-01T00:00:00Z".parse().unwrap()),
         snapshot: Snapshot::complete(&neighbours.iter().cloned().map(Arc::new).collect::<Vec<_>>()),
-        ..Namespace::with_all_rules("baseline")
+        ..Namespace::new(TestSettings::legacy("baseline"))
     }
 }
 

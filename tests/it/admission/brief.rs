@@ -13,6 +13,7 @@ use crate::support::namespace::Namespace;
 use crate::support::operators::edited;
 use crate::support::plans::policies_of;
 use crate::support::releases::{Release, documents, own_releases, rendered_charts};
+use crate::support::settings::TestSettings;
 
 const SERVER: &str = "/spec/template/spec/containers/0";
 
@@ -28,7 +29,7 @@ fn resilient(objects: &[Value]) -> Namespace {
     Namespace {
         policies: policies_of(&json!({"extends": "resilient", "ruleset": "0.4"})),
         snapshot: Snapshot::complete(&neighbours.cloned().map(Arc::new).collect::<Vec<_>>()),
-        ..Namespace::with_all_rules("baseline")
+        ..Namespace::new(TestSettings::legacy("baseline"))
     }
 }
 

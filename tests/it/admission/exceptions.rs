@@ -10,6 +10,7 @@ use plimsoll::rules::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, F
 use serde_json::{Value, json};
 
 use crate::support::namespace::{Namespace, warns_of, without_record};
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::{config_map, headless_service, in_namespace, statefulset};
 
 const POLICY: &str = "
@@ -61,7 +62,7 @@ fn policies(text: &str, now: &str) -> Policies {
 }
 
 fn namespace(text: &str, now: &str) -> Namespace {
-    let mut namespace = Namespace { policies: policies(text, now), ..Namespace::with_all_rules("baseline") };
+    let mut namespace = Namespace { policies: policies(text, now), ..Namespace::new(TestSettings::legacy("baseline")) };
     for home in ["shop", "other"] {
         namespace.snapshot.insert_object(Arc::new(in_namespace(headless_service("ledger"), home)));
     }
@@ -130,7 +131,7 @@ fn exception_is_ignored_outside_its_allowed_duration_and_scope() {
     renamed["metadata"]["name"] = json!("ledger2");
     assert!(denial(&good, now, &renamed).is_some(), "another workload");
     let without_time = Policies::parse(&[("x.yaml".to_owned(), good)]).unwrap();
-    let mut namespace = Namespace { policies: without_time, ..Namespace::with_all_rules("baseline") };
+    let mut namespace = Namespace { policies: without_time, ..Namespace::new(TestSettings::legacy("baseline")) };
     assert!(namespace.apply(&over(), None).1.denial.is_some(), "without a clock none is honoured");
 }
 

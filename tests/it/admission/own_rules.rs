@@ -7,6 +7,7 @@ use crate::support::command::{piped, root};
 use crate::support::namespace::Namespace;
 use crate::support::policy::{only, policy_file};
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::{headless_service, statefulset};
 
 fn policy(expression: &str) -> String {
@@ -16,7 +17,7 @@ fn policy(expression: &str) -> String {
 
 fn is_denied(expression: &str, object: &Value) -> bool {
     let policies = Policies::parse(&[("policy.yaml".to_owned(), policy(expression))]).unwrap();
-    Namespace { policies, ..Namespace::with_all_rules("baseline") }.apply(object, None).1.denial.is_some()
+    Namespace { policies, ..Namespace::new(TestSettings::legacy("baseline")) }.apply(object, None).1.denial.is_some()
 }
 
 /// Counts the workloads for which `check` knows that they have so many servers.

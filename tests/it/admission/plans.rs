@@ -13,6 +13,7 @@ use crate::support::namespace::{Namespace, first_lookups, warns_of};
 use crate::support::plans::{PLAN, admit, as_run, bare_template, child_of, plan_of, policies_of, with_plan_of};
 use crate::support::policy::{RULES_IN_CLUSTER_TESTS, only, policies_with_only, policy_file};
 use crate::support::releases::{Release, chart_cases, own_releases, rendered_charts};
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::{StatefulSet, headless_service, in_namespace, statefulset};
 
 const CONTAINER: &str = "/spec/template/spec/containers/0";
@@ -88,7 +89,7 @@ fn compare_ways(profile: &str, releases: &[Release]) -> Vec<String> {
         ["workload", "pods"].map(|place| policies_of(&json!({"extends": profile, "writeTo": place, "ruleset": "0.3"})));
     for release in releases {
         let objects = release.objects();
-        let mut namespace = Namespace::with_all_rules("cache");
+        let mut namespace = Namespace::new(TestSettings::legacy("cache"));
         for object in objects.iter().filter(|object| object.pointer(CONTAINER).is_none()) {
             namespace.snapshot.insert_object(Arc::new(object.clone()));
         }

@@ -16,6 +16,7 @@ use crate::support::operators::{edited, resource};
 use crate::support::policy::policies_with_only;
 use crate::support::redis::Redis;
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::{StatefulSet, config_map, in_namespace, statefulset};
 
 const RULES: [&str; 4] =
@@ -27,8 +28,10 @@ const CONTAINER: &str = "/spec/template/spec/containers/0";
 const EVERYTHING: &str = "ruleset: '0.3'\nmaxmemory: {derive: resilient}";
 
 fn namespace(profile: &str, spec: &str) -> Namespace {
-    let mut namespace =
-        Namespace { policies: policies_with_only(profile, &RULES, spec), ..Namespace::with_all_rules("baseline") };
+    let mut namespace = Namespace {
+        policies: policies_with_only(profile, &RULES, spec),
+        ..Namespace::new(TestSettings::legacy("baseline"))
+    };
     namespace.snapshot.insert_object(Arc::new(in_namespace(config_map("conf", "hz 10\n"), "shop")));
     namespace
 }
@@ -405,7 +408,7 @@ fn from_ruleset_0_6_an_own_maxmemory_is_denied_only_above_the_ratio() {
     const RULE: &str = "maxmemory-above-ratio";
     let under = |ruleset: &str| Namespace {
         policies: policies_with_only("resilient", &[RULE, "maxmemory-missing"], &format!("ruleset: '{ruleset}'")),
-        ..Namespace::with_all_rules("baseline")
+        ..Namespace::new(TestSettings::legacy("baseline"))
     };
     let with = |args: &[&str]| with_claim(set("2Gi")).args(args).build();
     let guide = with(&["--maxmemory", "1536mb"]);

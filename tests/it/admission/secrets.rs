@@ -9,6 +9,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use crate::support::namespace::Namespace;
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::statefulset;
 
 /// What no output may hold.
@@ -106,7 +107,7 @@ fn release(place: &str, holding: &Value) -> [Value; 2] {
 /// Everything that is said of a release, but for the patch, which goes to the API server alone.
 fn said(release: &[Value; 2]) -> String {
     let mut said = String::new();
-    let mut namespace = Namespace::with_all_rules("production");
+    let mut namespace = Namespace::new(TestSettings::legacy("production"));
     for object in release {
         let (stored, verdict) = namespace.apply(object, None);
         let judged = namespace.judge(&stored);

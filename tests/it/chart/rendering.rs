@@ -11,8 +11,8 @@ use super::lifecycle::exclusive;
 use crate::support::chart::{CHART, ChartRelease, helms};
 use crate::support::command::{plimsoll, root};
 use crate::support::control_plane::{Ran, run, tool};
-use crate::support::policy::NEWEST_RULESET;
 use crate::support::releases::documents;
+use crate::support::settings::NEWEST_RULESET;
 
 const EVERYTHING: &str = "audit.enabled=true,audit.live.enabled=true,audit.live.credentialsSecret=passwords,\
     networkPolicy.enabled=true,metrics.serviceMonitor.enabled=true,alerts.enabled=true,dashboard.enabled=true";

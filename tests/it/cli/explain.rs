@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use crate::support::command::{piped, plimsoll};
-use crate::support::policy::NEWEST_RULESET;
 use crate::support::repository::{REDIS, Repository};
+use crate::support::settings::NEWEST_RULESET;
 
 #[test]
 fn every_rule_has_an_explain_page_and_a_list_entry() {

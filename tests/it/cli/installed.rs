@@ -8,6 +8,7 @@ use crate::support::command::{Answer, conforms, piped, plimsoll};
 use crate::support::namespace::Namespace;
 use crate::support::plans::policies_of;
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::statefulset;
 
 const UNRELATED: &str = "{rules: {exporter-missing: 'off'}}";
@@ -110,7 +111,7 @@ fn the_impact_shows_drift_and_lost_values() {
 
 #[test]
 fn the_forecast_starts_from_the_installed_settings() {
-    let mut shop = Namespace::with_all_rules("baseline");
+    let mut shop = Namespace::new(TestSettings::legacy("baseline"));
     shop.policies = policies_of(&json!({"ruleset": "0.3", "writeTo": "pods"}));
     let (planned, _) = shop.apply(&redis("shop"), None);
     let mut objects = installation(&["--ruleset=0.3", "--write-to=pods"]);

@@ -3,8 +3,8 @@
 use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
-use crate::support::policy::NEWEST_RULESET;
 use crate::support::repository::{REDIS, Repository};
+use crate::support::settings::NEWEST_RULESET;
 use crate::support::terminal::at_terminal;
 
 const CHECK: &str = "check redis.yaml --profile resilient -o json";

@@ -4,6 +4,8 @@ use std::fs;
 
 use crate::support::command::{Answer, piped, plimsoll, root};
 use crate::support::policy::{file_with_only, only, policy_file};
+use crate::support::repository::Repository;
+use crate::support::settings::TestSettings;
 
 const OPEN: &str = "{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: shop, labels: {team: web}}, spec: {containers: \
                     [{name: redis, image: 'redis:5.0.14', args: [--appendfsync, 'no', --requirepass, '']}]}}";
@@ -161,4 +163,17 @@ fn the_name_of_a_resource_does_not_change_its_verdict() {
         denied.dedup();
         assert_eq!(denied, ["cart", "conflict"], "ruleset {ruleset}");
     }
+}
+
+#[test]
+fn test_settings_are_those_of_init_and_of_the_chart() {
+    let repository = Repository::new(&[("redis.yaml", crate::support::repository::REDIS)]);
+    repository.plimsoll("init");
+    let written = std::fs::read_to_string(repository.root().join("plimsoll.toml")).unwrap();
+    for line in TestSettings::recommended().toml().lines() {
+        assert!(written.lines().any(|written| written == line), "{line} is not in {written}");
+    }
+    let values = crate::support::releases::documents(include_str!("../../../deploy/chart/values.yaml")).remove(0);
+    let TestSettings { profile, ruleset, .. } = TestSettings::chart_default();
+    assert_eq!((values["profile"].as_str(), values["ruleset"].as_str()), (Some(profile), ruleset));
 }

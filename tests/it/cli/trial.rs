@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use assert_cmd::Command;
 
 use crate::support::control_plane::shared;
-use crate::support::policy::{NEWEST_RULESET, file_with_only};
+use crate::support::policy::file_with_only;
+use crate::support::settings::NEWEST_RULESET;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))

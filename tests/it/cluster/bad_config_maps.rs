@@ -7,6 +7,7 @@ use super::release_walk::{BOUNDED, resilient};
 use super::takeover_walk::{self, Tool, send};
 use super::webhook::Webhook;
 use crate::support::control_plane::{PATIENCE, Ran, wait_until};
+use crate::support::settings::TestSettings;
 
 /// Returns the release with more lines in its ConfigMap, under a limit of 2Gi.
 fn release(lines: &str) -> Vec<Value> {
@@ -81,7 +82,7 @@ fn patch_that_leaves_the_server_unbounded_or_unstartable_is_denied() {
 #[test]
 fn ruleset_0_6_refuses_only_an_edit_to_a_maxmemory_of_zero_or_the_limit() {
     let Some(cluster) = super::webhook::with_controllers("edits under ruleset 0.6") else { return };
-    let webhook = Webhook::start(cluster, "edits-0-6", &["--profile=resilient", "--ruleset=0.6"]);
+    let webhook = Webhook::start(cluster, "edits-0-6", TestSettings::pinned("resilient", "0.6"));
     let namespace = install(&webhook, "bad-edits-before", Tool::ClientSide, &release("maxmemory 900mb"));
     for (lines, is_admitted) in
         [("maxmemory 4gb", false), ("maxmemory 0", false), ("maxmemory 2000mb", true), ("", true)]
@@ -145,7 +146,7 @@ fn an_empty_annotations_key_beside_a_plan_is_warned_of() {
 #[test]
 fn mark_copied_from_another_namespace_is_not_proof_of_mutation() {
     let Some(cluster) = super::webhook::with_controllers("a copied mark") else { return };
-    let webhook = Webhook::start(cluster, "copied-mark", &["--profile=baseline"]);
+    let webhook = Webhook::start(cluster, "copied-mark", TestSettings::legacy("baseline"));
     let [first, second] = ["mark-from", "mark-to"].map(|name| webhook.namespace(name));
     let mut objects = release("");
     for namespace in [&first, &second] {

@@ -1,23 +1,17 @@
 //! The main job with kubectl on a real API server: each new server is bounded or refused, in any order of its objects.
 
 use std::fs;
-use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
 use super::bad_config_maps::assert_answer;
 use super::release_walk::resilient;
 use super::takeover_walk::{Tool, send};
-use super::webhook::{Webhook, root, with_controllers};
+use super::webhook::{Serve, Webhook, recommended, root, with_controllers};
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 
-const SETTINGS: [&str; 2] = ["--profile=bounded", "--ruleset=0.7"];
-
-fn bounded() -> Option<&'static Webhook> {
-    static WEBHOOK: OnceLock<Webhook> = OnceLock::new();
-    let cluster = with_controllers("the profile bounded")?;
-    Some(WEBHOOK.get_or_init(|| Webhook::start(cluster, "profile-bounded", &SETTINGS)))
-}
+const SETTINGS: TestSettings = TestSettings::recommended();
 
 fn read(name: &str) -> Vec<Value> {
     documents(&fs::read_to_string(root().join(format!("tests/fixtures/applies/{name}.yaml"))).unwrap())
@@ -34,7 +28,7 @@ fn find_maxmemory(workload: &Value) -> Option<&str> {
 
 #[test]
 fn workload_before_its_config_map_is_denied_then_gets_maxmemory_on_reapply() {
-    let Some(webhook) = bounded() else { return };
+    let Some(webhook) = recommended("the profile bounded") else { return };
     for name in ["workload-first", "workload-first-zero"] {
         let namespace = webhook.namespace(name);
         let apply = || send(webhook.cluster, Tool::ClientSide, &namespace, &read(name));
@@ -46,7 +40,7 @@ fn workload_before_its_config_map_is_denied_then_gets_maxmemory_on_reapply() {
 
 #[test]
 fn valid_maxmemory_in_a_later_config_map_is_not_overridden() {
-    let Some(webhook) = bounded() else { return };
+    let Some(webhook) = recommended("the profile bounded") else { return };
     let namespace = webhook.namespace("own-maxmemory-later");
     let mut objects = read("before");
     objects.reverse();
@@ -57,7 +51,7 @@ fn valid_maxmemory_in_a_later_config_map_is_not_overridden() {
 
 #[test]
 fn a_dry_run_passes_although_it_stores_no_config_map() {
-    let Some(webhook) = bounded() else { return };
+    let Some(webhook) = recommended("the profile bounded") else { return };
     let namespace = webhook.namespace("dry-run-of-both");
     let words = ["apply", "--dry-run=server", "-n", &namespace, "-f", "-"];
     webhook.cluster.kubectl(&words, &super::manifests::list(&read("before"))).done();
@@ -97,7 +91,8 @@ fn rollout_after_removing_the_password_from_the_config_map_is_denied() {
 #[test]
 fn default_memory_applies_on_create_and_survives_changes_of_the_flag() {
     let Some(cluster) = with_controllers("the default memory") else { return };
-    let mut webhook = Webhook::start(cluster, "default-memory", &[SETTINGS[0], SETTINGS[1], "--default-memory=512Mi"]);
+    let mut webhook =
+        Webhook::start(cluster, "default-memory", Serve::from(SETTINGS).flags(&["--default-memory=512Mi"]));
     let namespace = webhook.namespace("default-memory");
     let mut manifest = read("no-limit");
     let created = send(cluster, Tool::ClientSide, &namespace, &manifest);
@@ -106,7 +101,7 @@ fn default_memory_applies_on_create_and_survives_changes_of_the_flag() {
     // Neither a lower default nor its removal takes memory from the server.
     for (step, option) in [None, Some("--default-memory=128Mi"), Some("--mode=enforce")].into_iter().enumerate() {
         if let Some(option) = option {
-            webhook.restart(&[SETTINGS[0], SETTINGS[1], option], &namespace);
+            webhook.restart(Serve::from(SETTINGS).flags(&[option]), &namespace);
         }
         manifest[0]["spec"]["template"]["metadata"]["annotations"] = json!({"step": step.to_string()});
         send(cluster, Tool::ClientSide, &namespace, &manifest).done();
@@ -125,7 +120,7 @@ fn default_memory_applies_on_create_and_survives_changes_of_the_flag() {
 #[test]
 fn default_memory_is_not_applied_with_a_limit_range_or_existing_data() {
     let Some(cluster) = with_controllers("the default memory") else { return };
-    let webhook = Webhook::start(cluster, "default-later", &[SETTINGS[0], SETTINGS[1], "--default-memory=512Mi"]);
+    let webhook = Webhook::start(cluster, "default-later", Serve::from(SETTINGS).flags(&["--default-memory=512Mi"]));
     let namespace = webhook.namespace("default-limit-range");
     let range = json!({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "memory"},
         "spec": {"limits": [{"type": "Container", "default": {"memory": "1Gi"}}]}});
@@ -146,7 +141,7 @@ fn default_memory_is_not_applied_with_a_limit_range_or_existing_data() {
 
 #[test]
 fn a_service_with_the_bus_port_is_created_headless_and_can_be_applied_again() {
-    let Some(webhook) = bounded() else { return };
+    let Some(webhook) = recommended("the profile bounded") else { return };
     let namespace = webhook.namespace("bus-service");
     let service = [json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "shards"}, "spec": {
         "selector": {"app": "shards"}, "ports": [{"name": "client", "port": 6379}, {"name": "gossip", "port": 16379}]}})];

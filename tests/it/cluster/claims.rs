@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::doors::{denied, with_policy};
 use super::manifests::{Release, list};
-use super::webhook::{Webhook, production, with_controllers};
+use super::webhook::{PRODUCTION, Webhook, production, with_controllers};
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
 
 const CLASS: &str = "claims-that-grow";
@@ -149,7 +149,7 @@ fn pvcs_created_by_a_statefulset_are_never_denied() {
 #[test]
 fn unrelated_pvcs_are_not_sent_to_the_webhook() {
     let Some(cluster) = with_controllers("unrelated_pvcs_are_not_sent_to_the_webhook") else { return };
-    let webhook = Webhook::start(cluster, "claims", &["--profile", "production"]);
+    let webhook = Webhook::start(cluster, "claims", PRODUCTION);
     let namespace = webhook.namespace("other-claims");
     let asked = || webhook.reviews(&[r#"kind="PersistentVolumeClaim""#]);
     let web = json!({

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{BASELINE, Webhook, with_controllers};
 
 /// Makes the conditions try every pattern, and matches none.
 const NEAR_MISS: &str = "-se .conf .sh sentinel/wait.sh ";
@@ -27,7 +27,7 @@ fn match_conditions_stay_within_the_cost_limit_for_large_non_redis_workloads() {
     else {
         return;
     };
-    let mut webhook = Webhook::start(cluster, "cost", &["--profile", "baseline"]);
+    let mut webhook = Webhook::start(cluster, "cost", BASELINE);
     let namespace = webhook.namespace("cost");
     let create = |object: &str| {
         cluster.kubectl(&["create", "--dry-run=server", "--validate=false", "-n", &namespace, "-f", "-"], object)

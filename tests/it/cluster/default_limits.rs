@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::generation;
 use super::manifests::{Release, list};
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{Serve, Webhook, with_controllers};
 use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
 use crate::support::policy::{RULES_IN_CLUSTER_TESTS, only, policy_file};
 
@@ -39,7 +39,7 @@ fn pod_is_recreated_after_the_limit_range_default_is_lowered() {
         let name = format!("fallen-{place}");
         let spec = format!("ruleset: '0.2'\nwriteTo: {place}");
         let policy = policy_file(&name, &only("baseline", &RULES_IN_CLUSTER_TESTS, &spec));
-        let webhook = Webhook::start(cluster, &name, &["--policy", &policy]);
+        let webhook = Webhook::start(cluster, &name, Serve::policy(&policy));
         let namespace = webhook.namespace(&name);
         set_default(cluster, &namespace, "1Gi");
         let release = Release::new("cart");

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::webhook::{Webhook, root, webhook_configurations, with_controllers};
+use super::webhook::{BASELINE, Webhook, root, webhook_configurations, with_controllers};
 use crate::support::control_plane::{PATIENCE, run, wait_until};
 use crate::support::releases::documents;
 
@@ -18,7 +18,7 @@ fn shipped(file: &str) -> Vec<Value> {
 #[test]
 fn shipped_deployment_is_admitted_and_its_arguments_parse() {
     let Some(cluster) = with_controllers("shipped_deployment_is_admitted_and_its_arguments_parse") else { return };
-    let webhook = Webhook::start(cluster, "deploy", &["--profile", "baseline"]);
+    let webhook = Webhook::start(cluster, "deploy", BASELINE);
     let path = root().join("deploy/manifests/server.yaml");
     cluster.kubectl(&["apply", "-f", path.to_str().unwrap()], "").done();
     // Pod Security refuses Pods that are not as restricted as the namespace says.
@@ -67,7 +67,7 @@ fn the_service_account_may_read_no_secrets_and_changes_only_its_statuses() {
     else {
         return;
     };
-    let webhook = Webhook::start(cluster, "rights", &["--profile", "baseline"]);
+    let webhook = Webhook::start(cluster, "rights", BASELINE);
     let may = |verb: &str, resource: &str| {
         let account = format!("system:serviceaccount:{SYSTEM}:plimsoll");
         let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));

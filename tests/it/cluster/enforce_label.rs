@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{BASELINE, Serve, Webhook, with_controllers};
 use super::{generation, plimsoll};
 use crate::support::control_plane::{PATIENCE, wait_until};
 use crate::support::statefulset::statefulset;
@@ -14,8 +14,8 @@ fn redis(name: &str) -> Value {
 #[test]
 fn only_a_labelled_namespace_is_patched_and_fails_closed() {
     let Some(cluster) = with_controllers("only_a_labelled_namespace_is_patched_and_fails_closed") else { return };
-    let options = ["--profile", "baseline", "--mode=observe", "--enforce-label=wave=1"];
-    let mut webhook = Webhook::start(cluster, "waves", &options);
+    let options = Serve::from(BASELINE).mode("observe").enforce_label("wave=1");
+    let mut webhook = Webhook::start(cluster, "waves", options);
     let other = webhook.namespace("waves-other");
     let pilot = "waves-pilot";
     let label = |namespace: &str, label: &str| cluster.kubectl(&["label", "namespace", namespace, label], "").done();

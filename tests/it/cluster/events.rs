@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::manifests::{Release, list};
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{BASELINE, Serve, Webhook, with_controllers};
 use crate::support::command::plimsoll;
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
 use crate::support::releases::documents;
@@ -57,7 +57,7 @@ fn events_are_emitted_once_per_revision_applied_by_a_service_account() {
     let Some(cluster) = with_controllers("events_are_emitted_once_per_revision_applied_by_a_service_account") else {
         return;
     };
-    let mut webhook = Webhook::start(cluster, "events", &["--profile", "baseline"]);
+    let mut webhook = Webhook::start(cluster, "events", BASELINE);
     let namespace = webhook.namespace("events");
     let tight = Release { args: json!(["--maxmemory", "1gb"]), request: "1Gi", ..Release::new("tight") };
     for release in [&Release::new("cart"), &tight, &Release::new("cart"), &tight] {
@@ -78,7 +78,7 @@ fn events_are_emitted_once_per_revision_applied_by_a_service_account() {
     assert!(described.contains(fixed), "{described}");
 
     // Another process sees the same revision with more replicas, and then new revisions.
-    webhook.restart(&["--profile", "baseline"], &namespace);
+    webhook.restart(BASELINE, &namespace);
     let mut scaled = tight.set();
     scaled["spec"]["replicas"] = json!(0);
     cluster.kubectl(&[&["apply", "-n", namespace.as_str(), "-f", "-"][..], &ARGO].concat(), &list(&[scaled])).done();
@@ -89,9 +89,9 @@ fn events_are_emitted_once_per_revision_applied_by_a_service_account() {
     assert_eq!(count(&events, "StatefulSet/tight RedisWarning maxmemory-above-ratio: "), 2, "{events:#?}");
     assert_eq!(count(&events, "StatefulSet/cart RedisFixed Plimsoll set maxmemory of redis to 1536mb"), 1);
 
-    webhook.restart(&["--profile", "baseline", "--no-events"], &namespace);
+    webhook.restart(Serve::from(BASELINE).flags(&["--no-events"]), &namespace);
     sync(cluster, &namespace, &[], &Release::new("quiet")).done();
-    webhook.restart(&["--profile", "baseline"], &namespace);
+    webhook.restart(BASELINE, &namespace);
     sync(cluster, &namespace, &[], &Release::new("third-end")).done();
     assert_eq!(count(&events_up_to(cluster, &namespace, "third-end"), "StatefulSet/quiet "), 0);
 }
@@ -114,10 +114,10 @@ fn use_role_without_events(cluster: &ControlPlane, namespace: &str, kubeconfig: 
 #[test]
 fn forbidden_events_are_logged_once_and_stop_no_request() {
     let Some(cluster) = with_controllers("forbidden_events_are_logged_once_and_stop_no_request") else { return };
-    let mut webhook = Webhook::start(cluster, "no-events", &["--profile", "baseline"]);
+    let mut webhook = Webhook::start(cluster, "no-events", BASELINE);
     let namespace = webhook.namespace("no-events");
     use_role_without_events(cluster, &namespace, &cluster.folder().join("webhook-no-events/kubeconfig"));
-    webhook.restart(&["--profile", "baseline"], &namespace);
+    webhook.restart(BASELINE, &namespace);
     for name in ["one", "two"] {
         sync(cluster, &namespace, &[], &Release::new(name)).done();
     }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::kinds::{KINDS, install, workload};
 use super::manifests::Release;
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{PRODUCTION, Webhook, with_controllers};
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
 use crate::support::operators::{edited, install_definitions, resource};
 use crate::support::statefulset::{config_map, statefulset};
@@ -40,7 +40,7 @@ fn argo_cd_dry_run_is_never_denied_but_its_sync_can_be() {
     let Some(cluster) = with_controllers("argo_cd_dry_run_is_never_denied_but_its_sync_can_be") else { return };
     install(cluster);
     install_definitions(cluster);
-    let mut webhook = Webhook::start(cluster, "argo", &["--profile", "production"]);
+    let mut webhook = Webhook::start(cluster, "argo", PRODUCTION);
     let namespace = webhook.namespace("argo");
     let send = |options: &[&str], object: &Value| apply(cluster, &namespace, options, object);
     let wrong = || statefulset("wrong").args(&REFUSED_ARGS).limit("1Gi");
@@ -89,7 +89,7 @@ fn orphaning_and_labelling_pass_with_and_without_plimsoll() {
     let Some(cluster) = with_controllers("orphaning_and_labelling_pass_with_and_without_plimsoll") else { return };
     install(cluster);
     install_definitions(cluster);
-    let mut webhook = Webhook::start(cluster, "collector", &["--profile", "production"]);
+    let mut webhook = Webhook::start(cluster, "collector", PRODUCTION);
     let namespace = cluster.namespace("collector");
     let kubectl = |words: &[&str]| cluster.kubectl(&[words, &["-n", &namespace]].concat(), "");
     let dependents = |name: &str| {
@@ -140,7 +140,7 @@ fn orphaning_and_labelling_pass_with_and_without_plimsoll() {
 fn workload_only_named_after_redis_is_validated_but_fails_open() {
     let Some(cluster) = with_controllers("workload_only_named_after_redis_is_validated_but_fails_open") else { return };
     install(cluster);
-    let mut webhook = Webhook::start(cluster, "names", &["--profile", "production"]);
+    let mut webhook = Webhook::start(cluster, "names", PRODUCTION);
     let namespace = webhook.namespace("names");
     let of_each_kind = |container: &Value| {
         let named = || statefulset("redis-sync").label("app", "redis-sync");

@@ -5,7 +5,7 @@
 use serde_json::{Value, json};
 
 use super::manifests::{Release, list, without_namespace};
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{BASELINE, Serve, Webhook, with_controllers};
 use super::{generation, rollouts, scrubbed};
 use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
 use crate::support::left_out::first_or_all;
@@ -37,7 +37,7 @@ fn drift(cluster: &ControlPlane, namespace: &str, manager: &str, objects: &[Valu
 #[test]
 fn server_side_dry_run_shows_no_drift() {
     let Some(cluster) = with_controllers("server_side_dry_run_shows_no_drift") else { return };
-    let webhook = Webhook::start(cluster, "dry-run", &["--profile", "baseline"]);
+    let webhook = Webhook::start(cluster, "dry-run", BASELINE);
     let plain = Release::new("cart");
     for manager in first_or_all(MANAGERS) {
         for (name, objects) in
@@ -65,7 +65,7 @@ fn taken_away(cluster: &ControlPlane, namespace: &str, objects: &[Value]) -> Vec
 #[test]
 fn three_way_merge_shows_drift_only_for_replaced_fields() {
     let Some(cluster) = with_controllers("three_way_merge_shows_drift_only_for_replaced_fields") else { return };
-    let webhook = Webhook::start(cluster, "three-way", &["--profile", "baseline"]);
+    let webhook = Webhook::start(cluster, "three-way", BASELINE);
     let namespace = webhook.namespace("three-way");
     let named = Release::new("named");
     let mut unnamed = Release { request: "1Gi", ..Release::new("unnamed") }.set();
@@ -96,7 +96,7 @@ fn three_way_merge_shows_no_drift_under_the_documented_gitops_policy() {
     let text = page.split("```yaml\n").find(|block| block.contains("kind: RedisPolicy")).unwrap();
     std::fs::write(&policy, text.split("```").next().unwrap().replace("extends: production", "extends: baseline"))
         .unwrap();
-    let webhook = Webhook::start(cluster, "replaces-nothing", &["--policy", policy.to_str().unwrap()]);
+    let webhook = Webhook::start(cluster, "replaces-nothing", Serve::policy(policy.to_str().unwrap()));
     let namespace = cluster.namespace("storefront");
     webhook.label(&namespace);
     let wrong = Release::new("cart").set();

@@ -5,7 +5,7 @@ use kube::config::{Config, KubeConfigOptions, Kubeconfig};
 use plimsoll::cluster::ClusterLookups;
 use plimsoll::kubernetes::{Kind, Lookup, Lookups as _, ObjectRef, Seen};
 
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{BASELINE, Webhook, with_controllers};
 use crate::support::control_plane::{ControlPlane, PATIENCE, shared, wait_until};
 
 async fn lookups(cluster: &ControlPlane, user: Option<&str>) -> ClusterLookups {
@@ -112,7 +112,7 @@ fn list_of_a_missing_kind_is_shared_by_creates_but_repeated_for_each_denial() {
         template: {metadata: {labels: {a: b}}, spec: {containers: [{name: redis, image: 'redis:7.4', \
         args: [--maxmemory, 512mb], resources: {requests: {memory: 64Mi}, limits: {memory: 1Gi}}}]}}}}\n---\n";
     let Some(cluster) = with_controllers("a_burst_of_creates_shares_one_list") else { return };
-    let webhook = Webhook::start(cluster, "missing-kinds", &["--profile", "baseline"]);
+    let webhook = Webhook::start(cluster, "missing-kinds", BASELINE);
     let namespace = webhook.namespace("missing-kinds");
     let create = |text: &str| {
         cluster.kubectl(&["create", "--dry-run=server", "-n", &namespace, "-f", "-"], &format!("---\n{text}"))

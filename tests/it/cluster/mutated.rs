@@ -9,6 +9,7 @@ use super::manifests::list;
 use super::webhook::{Webhook, with_controllers};
 use crate::support::control_plane::ControlPlane;
 use crate::support::releases::own_releases;
+use crate::support::settings::TestSettings;
 
 const OBJECTS: usize = 120;
 /// What stands in place of a text.
@@ -82,7 +83,7 @@ fn fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors() {
         return;
     };
     // All rules, unlike the other tests here.
-    let webhook = Webhook::start(cluster, "mutated", &["--mode=enforce", "--profile", "production"]);
+    let webhook = Webhook::start(cluster, "mutated", TestSettings::legacy("production"));
     let (with, without) = (webhook.namespace("mutated"), cluster.namespace("mutated-without"));
     let mut stored = Vec::new();
     for object in own_releases().iter().flat_map(crate::support::releases::Release::objects) {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::support::control_plane::{PATIENCE, wait_until};
 use crate::support::policy::{file_with_only, only, policy_file};
 use crate::support::statefulset::{StatefulSet, statefulset};
-use crate::support::webhook::{Webhook, root, with_controllers};
+use crate::support::webhook::{Serve, Webhook, root, with_controllers};
 
 const RULE: &str = "memory-request-below-limit";
 
@@ -31,7 +31,7 @@ fn steady(mut line: Value) -> Value {
 fn observe_mode_log_metrics_and_audit_log_match_the_docs() {
     let Some(cluster) = with_controllers("observe_mode_log_metrics_and_audit_log_match_the_docs") else { return };
     let policy = file_with_only("baseline", &[RULE]);
-    let webhook = Webhook::start(cluster, "observing", &["--policy", &policy, "--mode", "observe"]);
+    let webhook = Webhook::start(cluster, "observing", Serve::policy(&policy).flags(&["--mode", "observe"]));
     let namespace = cluster.namespace("shop");
     webhook.label(&namespace);
     let set = |name: &str| statefulset(name).replicas(0).request("256Mi").build().to_string();
@@ -96,12 +96,12 @@ fn preview_matches_enforce_and_counts_a_create_once() {
     let enforcing = file_with_only("production", &rules);
     let warning = policy_file("production-warning", &only("production", &rules, "mode: warn"));
     let runs = [
-        ("previewed-by-flag", [enforcing.as_str(), "--mode=observe"]),
-        ("previewed-by-policy", [warning.as_str(), "--mode=enforce"]),
-        ("not-previewed", [enforcing.as_str(), "--mode=enforce"]),
+        ("previewed-by-flag", enforcing.as_str(), "observe"),
+        ("previewed-by-policy", warning.as_str(), "enforce"),
+        ("not-previewed", enforcing.as_str(), "enforce"),
     ];
-    for (name, [policy, mode]) in runs {
-        let webhook = Webhook::start(cluster, name, &["--policy", policy, mode]);
+    for (name, policy, mode) in runs {
+        let webhook = Webhook::start(cluster, name, Serve::policy(policy).mode(mode));
         let namespace = cluster.namespace(name);
         webhook.label(&namespace);
         wait_until("the API server to ask both hooks", PATIENCE, || {

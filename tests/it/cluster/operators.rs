@@ -10,6 +10,7 @@ use crate::support::control_plane::{ControlPlane, shared_with_helm};
 use crate::support::operators::{
     FINALIZED, copied_annotations, edited, install_definitions, resource, resources_to_fix,
 };
+use crate::support::settings::TestSettings;
 
 const KINDS: &str = "redis,redisreplications,redisclusters,redisfailovers,valkeyclusters";
 
@@ -150,7 +151,7 @@ fn the_printed_patch_raises_maxmemory_after_the_rollout() {
 fn opstree_low_limit_is_denied_after_finalizer_and_annotations_restart_no_pods() {
     let Some(cluster) = with_controllers("opstrees_finalizer_excuses_no_low_limit") else { return };
     install_definitions(cluster);
-    let webhook = Webhook::start(cluster, "opstree", &["--profile=resilient", "--ruleset=0.7"]);
+    let webhook = Webhook::start(cluster, "opstree", TestSettings::pinned("resilient", "0.7"));
     let namespace = webhook.namespace("operators-finalized");
     let kubectl = |args: &[&str], stdin: &str| cluster.kubectl(&[args, &["-n", &namespace]].concat(), stdin);
     let get = |name: &str| cluster.get("redis", &namespace, name);

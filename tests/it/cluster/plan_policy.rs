@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::manifests::{Release, list, without_namespace};
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{Serve, Webhook, with_controllers};
 use crate::support::chart::CHART;
 use crate::support::control_plane::{ControlPlane, PATIENCE, shared_with_helm, wait_until};
 use crate::support::plans::child_of;
@@ -79,7 +79,7 @@ fn mutating_admission_policy_applies_the_plan_without_the_webhook() {
     }
     install_policy(cluster);
     let policy = policy_file("plan-policy", &only("baseline", &RULES_IN_CLUSTER_TESTS, "writeTo: pods"));
-    let mut webhook = Webhook::start(cluster, "plan-policy", &["--policy", &policy]);
+    let mut webhook = Webhook::start(cluster, "plan-policy", Serve::policy(&policy));
     let (namespace, uncovered) = (webhook.namespace("plan-policy"), cluster.namespace("plan-policy-alone"));
     cluster.apply(&namespace, &list(&sets()));
     let args = cluster.get("statefulset", &namespace, "args");

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::manifests::{Release, list, without_namespace};
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{Serve, Webhook, with_controllers};
 use super::{generation, plimsoll, rollouts};
 use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
 use crate::support::plans::plan_of;
@@ -39,7 +39,7 @@ fn await_pod(cluster: &ControlPlane, namespace: &str, words: &str) -> Value {
 #[test]
 fn no_sync_changes_a_planned_template_with_plimsoll_switched_off_or_gone() {
     let Some(cluster) = with_controllers("no_sync_changes_a_planned_template") else { return };
-    let webhook = Webhook::start(cluster, "planned", &["--policy", &policy("pods")]);
+    let webhook = Webhook::start(cluster, "planned", Serve::policy(&policy("pods")));
     let cart = Release::new("cart");
     let objects = [vec![cart.service(), cart.set()], without_namespace(OVERLAID)].concat();
     let namespaces = [0, 1, 2].map(|index| webhook.namespace(&format!("planned-{index}")));
@@ -74,12 +74,12 @@ fn no_sync_changes_a_planned_template_with_plimsoll_switched_off_or_gone() {
 #[test]
 fn write_to_change_takes_effect_only_at_the_next_rollout() {
     let Some(cluster) = with_controllers("write_to_change_takes_effect_only_at_the_next_rollout") else { return };
-    let mut webhook = Webhook::start(cluster, "two-ways", &["--policy", &policy("workload")]);
+    let mut webhook = Webhook::start(cluster, "two-ways", Serve::policy(&policy("workload")));
     let namespace = webhook.namespace("two-ways");
     let objects = [Release::new("cart").service(), Release::new("cart").set()];
     send(cluster, &namespace, SYNCS[0], &objects);
     for (before, place) in [(1, "pods"), (2, "workload")] {
-        webhook.restart(&["--policy", &policy(place)], &namespace);
+        webhook.restart(Serve::policy(&policy(place)), &namespace);
         send(cluster, &namespace, SYNCS[0], &objects);
         cluster.kubectl(&["label", "statefulset", "cart", "-n", &namespace, &format!("{place}=yes")], "").done();
         assert_eq!(rollouts(cluster, "statefulset", &namespace, "cart"), before, "{place}");
@@ -95,7 +95,7 @@ fn write_to_change_takes_effect_only_at_the_next_rollout() {
 #[test]
 fn plan_is_unchanged_after_rollout_undo_and_orphan_adoption() {
     let Some(cluster) = with_controllers("each_revision_of_a_deployment_keeps_its_plan") else { return };
-    let webhook = Webhook::start(cluster, "revisions", &["--policy", &policy("pods")]);
+    let webhook = Webhook::start(cluster, "revisions", Serve::policy(&policy("pods")));
     let namespace = webhook.namespace("planned-revisions");
     let [small, large] = ["1Gi", "2Gi"].map(|limit| {
         let mut deployment = Release { limit, ..Release::new("cart") }.set();
@@ -124,7 +124,7 @@ fn plan_is_unchanged_after_rollout_undo_and_orphan_adoption() {
 #[test]
 fn planned_request_overrides_the_limit_range_default_request() {
     let Some(cluster) = with_controllers("planned_request_overrides_the_limit_range_default_request") else { return };
-    let webhook = Webhook::start(cluster, "ranged", &["--policy", &policy("pods")]);
+    let webhook = Webhook::start(cluster, "ranged", Serve::policy(&policy("pods")));
     let namespace = webhook.namespace("planned-ranged");
     let limits = json!([{"type": "Container", "default": {"memory": "512Mi"}, "defaultRequest": {"memory": "64Mi"}}]);
     let range =

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::manifests::{Release, list, sentinels, without_namespace};
-use super::webhook::{Webhook, baseline, root, with_controllers};
+use super::webhook::{BASELINE, PRODUCTION, Serve, Webhook, baseline, root, with_controllers};
 use crate::support::control_plane::{PATIENCE, wait_until};
 use crate::support::left_out::left_out;
 
@@ -19,7 +19,7 @@ fn non_redis_objects_are_not_patched_warned_or_denied() {
         return left_out(TEST, "../shared/corpus is absent");
     };
     let Some(cluster) = with_controllers(TEST) else { return };
-    let webhook = Webhook::start(cluster, "not-redis", &["--profile", "production"]);
+    let webhook = Webhook::start(cluster, "not-redis", PRODUCTION);
     let namespace = webhook.namespace("not-redis");
     let mut texts: Vec<String> = files.map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap()).collect();
     texts.sort();
@@ -99,7 +99,7 @@ fn webhook_skips_kube_system_and_namespaces_with_mode_off() {
 fn observe_and_warn_modes_fail_open_while_the_webhook_is_down() {
     let Some(cluster) = with_controllers("observe_and_warn_modes_fail_open_while_the_webhook_is_down") else { return };
     for mode in ["observe", "warn"] {
-        let mut webhook = Webhook::start(cluster, mode, &["--profile", "production", &format!("--mode={mode}")]);
+        let mut webhook = Webhook::start(cluster, mode, Serve::from(PRODUCTION).mode(mode));
         let namespace = webhook.namespace(&format!("trial-{mode}"));
         let release = Release::new("cart");
         cluster.apply(&namespace, &release.manifest());
@@ -118,7 +118,7 @@ fn webhook_outage_blocks_new_redis_workloads_but_not_other_requests() {
     let Some(cluster) = with_controllers("webhook_outage_blocks_new_redis_workloads_but_not_other_requests") else {
         return;
     };
-    let mut webhook = Webhook::start(cluster, "killed", &["--profile", "production"]);
+    let mut webhook = Webhook::start(cluster, "killed", PRODUCTION);
     let namespace = webhook.namespace("killed");
     let objects = sentinels(|_| ());
     cluster.apply(&namespace, &list(&objects));
@@ -161,7 +161,7 @@ fn webhook_outage_blocks_new_redis_workloads_but_not_other_requests() {
 fn client_ca_accepts_the_api_server_certificate() {
     let Some(cluster) = with_controllers("client_ca_accepts_the_api_server_certificate") else { return };
     let authority = format!("--client-ca={}", cluster.folder().join("authority.pem").display());
-    let webhook = Webhook::start(cluster, "callers", &["--profile", "baseline", &authority]);
+    let webhook = Webhook::start(cluster, "callers", Serve::from(BASELINE).flags(&[&authority]));
     let namespace = webhook.namespace("callers");
     cluster.apply(&namespace, &Release::new("cart").manifest());
     let stored = cluster.get("statefulset", &namespace, "cart");
@@ -173,7 +173,7 @@ fn client_ca_accepts_the_api_server_certificate() {
 #[ignore = "long: `make test-all` runs it"]
 fn match_conditions_reject_no_object_for_its_size() {
     let Some(cluster) = with_controllers("match_conditions_reject_no_object_for_its_size") else { return };
-    let webhook = Webhook::start(cluster, "large", &["--profile", "baseline"]);
+    let webhook = Webhook::start(cluster, "large", BASELINE);
     let namespace = webhook.namespace("large");
     let variables: Vec<_> =
         (0..14_000).map(|at| json!({"name": format!("A_VARIABLE_{at:0>9}"), "value": ""})).collect();
@@ -213,7 +213,7 @@ fn match_conditions_reject_no_object_for_its_size() {
 #[test]
 fn scale_that_adds_no_pods_is_not_sent_to_the_webhook() {
     let Some(cluster) = with_controllers("scale_that_adds_no_pods_is_not_sent_to_the_webhook") else { return };
-    let webhook = Webhook::start(cluster, "scales", &["--profile", "production"]);
+    let webhook = Webhook::start(cluster, "scales", PRODUCTION);
     let namespace = webhook.namespace("scales");
     let mut web = Release::new("web").set();
     web["spec"]["template"]["spec"]["containers"] = json!([{"name": "web", "image": "nginx:1.27"}]);

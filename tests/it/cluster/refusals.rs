@@ -8,10 +8,11 @@ use serde_json::{Value, json};
 use super::policy_objects::{self, policy};
 use crate::support::command::{piped, plimsoll};
 use crate::support::control_plane::{PATIENCE, wait_until};
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::{StatefulSet, headless_service, statefulset};
-use crate::support::webhook::{Webhook, root};
+use crate::support::webhook::{Serve, Webhook, root};
 
-const SETTINGS: [&str; 2] = ["--profile=resilient", "--ruleset=0.6"];
+const SETTINGS: TestSettings = TestSettings::pinned("resilient", "0.6");
 
 /// Returns 30 servers, each with another mix of password, storage and memory.
 fn fleet() -> Vec<Value> {
@@ -54,11 +55,12 @@ fn audit_forecast_matches_the_workloads_that_the_webhook_denies() {
     // A kind that a dump lacks is unknown, and a LimitRange could give the missing limits.
     let range = json!({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "any", "namespace": "other"}});
     let dump = format!("{dump}\n---\n{range}");
-    let report = piped(&["audit", SETTINGS[0], SETTINGS[1], "-o", "json", "--from-dump", "-"], dump).json();
+    let flags = SETTINGS.flags();
+    let report = piped(&["audit", &flags[0], &flags[1], "-o", "json", "--from-dump", "-"], dump).json();
     let refusals = report["refusedIfCreated"].as_array().unwrap();
     let forecast: BTreeSet<&str> = refusals.iter().map(|one| one["workload"]["name"].as_str().unwrap()).collect();
 
-    let webhook = Webhook::start(cluster, "refusals", &SETTINGS);
+    let webhook = Webhook::start(cluster, "refusals", SETTINGS);
     let created = cluster.kubectl(&["create", "-n", &webhook.namespace("refusals-new"), "-f", "-"], &manifests);
     webhook.unregister();
     let offers = created.stderr.split("exception create statefulset/").skip(1);
@@ -72,7 +74,8 @@ fn audit_forecast_matches_the_workloads_that_the_webhook_denies() {
 fn the_printed_exception_lifts_a_denial_and_a_policy_warns_of_lost_rules() {
     const TEST: &str = "the_printed_exception_lifts_a_denial_and_a_policy_warns_of_lost_rules";
     let Some((cluster, _turn)) = policy_objects::cluster(TEST) else { return };
-    let webhook = Webhook::start(cluster, "excepting", &[SETTINGS[0], SETTINGS[1], "--exceptions-in=plimsoll-system"]);
+    let webhook =
+        Webhook::start(cluster, "excepting", Serve::from(SETTINGS).flags(&["--exceptions-in=plimsoll-system"]));
     let namespace = webhook.namespace("excepting");
     for name in ["under-profile", "under-policy"] {
         let set = statefulset(name).build().to_string();

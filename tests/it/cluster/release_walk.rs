@@ -10,11 +10,12 @@ use serde_json::{Value, json};
 use super::manifests::{list, without_namespace};
 use super::other_hook::OtherHook;
 use super::takeover_walk::{Tool, send};
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{Serve, Webhook, with_controllers};
 use crate::support::control_plane::{ControlPlane, Ran};
 use crate::support::left_out::first_or_all;
 use crate::support::plans::plan_of;
 use crate::support::random::Random;
+use crate::support::settings::TestSettings;
 
 pub(super) const BOUNDED: &str = include_str!("../../fixtures/config-maps/bounded.yaml");
 
@@ -72,13 +73,13 @@ const SEQUENCES: [&[Change]; 6] = {
     ]
 };
 
-/// Starts a webhook with the whole profile `resilient` and ruleset 0.7, once for each `writeTo`.
+/// Starts a webhook with the whole profile `resilient` and the newest ruleset, once for each `writeTo`.
 pub(super) fn resilient(write_to: &str) -> Option<&'static Webhook> {
     static WEBHOOKS: [OnceLock<Webhook>; 2] = [OnceLock::new(), OnceLock::new()];
     let cluster = with_controllers("the walk of releases")?;
     Some(WEBHOOKS[usize::from(write_to == "pods")].get_or_init(|| {
-        let arguments = ["--ruleset=0.7", "--profile=resilient", "--write-to", write_to];
-        let webhook = Webhook::start(cluster, &format!("releases-{write_to}"), &arguments);
+        let options = Serve::from(TestSettings::newest("resilient")).flags(&["--write-to", write_to]);
+        let webhook = Webhook::start(cluster, &format!("releases-{write_to}"), options);
         webhook.await_index();
         webhook
     }))

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::manifests::{Release, list, without_namespace};
-use super::webhook::{Webhook, with_controllers};
+use super::webhook::{BASELINE, Serve, Webhook, with_controllers};
 use super::{generation, plimsoll, rollouts};
 use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
 use crate::support::left_out::first_or_all;
@@ -72,7 +72,7 @@ fn values_copied_into_the_manifest_survive_uninstall_without_a_rollout() {
     let Some(cluster) = with_controllers("values_copied_into_the_manifest_survive_uninstall_without_a_rollout") else {
         return;
     };
-    let webhook = Webhook::start(cluster, "takeover", &["--profile", "baseline"]);
+    let webhook = Webhook::start(cluster, "takeover", BASELINE);
     let plain = Release::new("cart");
     for how in first_or_all([&["apply"][..], &["apply", "--server-side", "--force-conflicts"]]) {
         leaves_without_a_rollout(&webhook, how, &[plain.service(), plain.set()], "cart");
@@ -104,7 +104,7 @@ fn why_honours_kubectl_namespace_context_and_impersonation_flags() {
 fn all_namespaces_lists_each_workload_with_owned_values_once() {
     let Some(cluster) = with_controllers("all_namespaces_lists_each_workload_with_owned_values_once") else { return };
     for (name, place) in [("listed-marks", "workload"), ("listed-plans", "pods")] {
-        let webhook = Webhook::start(cluster, name, &["--profile", "baseline", "--write-to", place]);
+        let webhook = Webhook::start(cluster, name, Serve::from(BASELINE).flags(&["--write-to", place]));
         let namespace = webhook.namespace(name);
         let web = statefulset("web").build_as("Deployment");
         cluster.apply(&namespace, &list(&[Release::new("cart").service(), Release::new("cart").set(), web]));

@@ -10,12 +10,13 @@ use serde_json::{Value, json};
 use super::manifests::list;
 use super::plimsoll;
 use super::takeover::with_lines;
-use super::webhook::{Webhook, root, with_controllers};
+use super::webhook::{Serve, Webhook, root, with_controllers};
 use crate::support::control_plane::{ControlPlane, Ran, run};
 use crate::support::operators::install_definitions;
 use crate::support::plans::plan_of;
 use crate::support::random::Random;
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Tool {
@@ -34,8 +35,8 @@ pub(super) fn resilient(write_to: &str) -> Option<&'static Webhook> {
     let cluster = with_controllers("the walk of take-overs")?;
     Some(WEBHOOKS[usize::from(write_to == "pods")].get_or_init(|| {
         install_definitions(cluster);
-        let arguments = ["--ruleset=0.4", "--profile=resilient", "--write-to", write_to];
-        Webhook::start(cluster, &format!("walk-{write_to}"), &arguments)
+        let options = Serve::from(TestSettings::pinned("resilient", "0.4")).flags(&["--write-to", write_to]);
+        Webhook::start(cluster, &format!("walk-{write_to}"), options)
     }))
 }
 

@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::manifests::{Release, list, without_namespace};
-use super::webhook::{Webhook, baseline, with_controllers};
+use super::webhook::{BASELINE, Serve, Webhook, baseline, with_controllers};
 use super::{generation, rollouts};
 use crate::support::control_plane::{CHART, ControlPlane, shared_with_helm};
 use crate::support::left_out::first_or_all;
@@ -160,7 +160,7 @@ fn ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory() {
     let Some(cluster) = with_controllers("ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory") else {
         return;
     };
-    let mut webhook = Webhook::start(cluster, "ratio", &["--profile", "baseline"]);
+    let mut webhook = Webhook::start(cluster, "ratio", BASELINE);
     let namespace = webhook.namespace("ratio");
     let apply = |image: &'static str, limit: &'static str| {
         cluster.apply(&namespace, &Release { image, limit, ..Release::new("cart") }.manifest()).stderr
@@ -179,19 +179,19 @@ fn ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory() {
     };
     apply("redis:7.4.1", "1Gi");
     seen("768mb", "1Gi", 1, "created");
-    webhook.restart(&["--policy", &policy("0.5")], &namespace);
+    webhook.restart(Serve::policy(&policy("0.5")), &namespace);
     apply("redis:7.4.1", "1Gi");
     seen("768mb", "1Gi", 1, "a lower ratio alone");
     let told = apply("redis:7.4.2", "1Gi");
     seen("768mb", "1Gi", 2, "a lower ratio and an image");
     assert!(told.contains("maxmemory-above-ratio"), "{told}");
     assert!(!told.contains("fixed"), "{told}");
-    webhook.restart(&["--policy", &policy("0.8")], &namespace);
+    webhook.restart(Serve::policy(&policy("0.8")), &namespace);
     apply("redis:7.4.2", "1Gi");
     seen("768mb", "1Gi", 2, "a higher ratio alone");
     apply("redis:7.4.3", "1Gi");
     seen("819mb", "1Gi", 3, "a higher ratio and an image");
-    webhook.restart(&["--policy", &policy("0.5")], &namespace);
+    webhook.restart(Serve::policy(&policy("0.5")), &namespace);
     apply("redis:7.4.3", "2Gi");
     seen("1024mb", "2Gi", 4, "another limit by the new ratio");
 }
@@ -248,7 +248,7 @@ fn uninstalling_and_reinstalling_the_webhook_causes_one_rollout() {
         return;
     };
     for (way, how) in first_or_all([("client", CLIENT_SIDE), ("server", SERVER_SIDE)]) {
-        let webhook = Webhook::start(cluster, &format!("{way}-away"), &["--profile", "baseline"]);
+        let webhook = Webhook::start(cluster, &format!("{way}-away"), BASELINE);
         let plain = Release::new("cart");
         let namespace = cluster.namespace(&format!("{way}-away"));
         comes_and_goes(&webhook, &namespace, how, &mut [plain.service(), plain.set()], "cart");

@@ -12,6 +12,7 @@ use crate::support::control_plane::{ControlPlane, shared};
 use crate::support::left_out::{first_or_all, is_test_all};
 use crate::support::namespace::Namespace;
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 
 /// The memory of a whole Pod, which the containers of it must not outgrow; null leaves an object as it is.
 const POD_MEMORY: [&str; 4] = [
@@ -40,7 +41,7 @@ fn patched_workloads() -> Vec<Asked> {
     for profile in first_or_all(["production", "baseline", "cache"]) {
         for memory in memories {
             let memory: Value = serde_json::from_str(memory).unwrap();
-            for_each_workload_and_case(profile, |name, namespace, object| {
+            for_each_workload_and_case(TestSettings::newest(profile), |name, namespace, object| {
                 let mut original = object.clone();
                 let at = if object["kind"] == "Pod" { "/spec" } else { "/spec/template/spec" };
                 let spec = original.pointer_mut(at).unwrap().as_object_mut().unwrap();

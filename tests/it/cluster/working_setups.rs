@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::doors::denied;
 use super::manifests::{Release, list};
 use super::plimsoll;
-use super::webhook::{Webhook, production, with_controllers};
+use super::webhook::{PRODUCTION, Webhook, production, with_controllers};
 use crate::support::releases::working_setup;
 use crate::support::statefulset::{config_map, statefulset};
 
@@ -129,7 +129,7 @@ fn clients_and_exporters_are_admitted_while_the_webhook_is_down() {
     let Some(cluster) = with_controllers("clients_and_exporters_are_admitted_while_the_webhook_is_down") else {
         return;
     };
-    let mut webhook = Webhook::start(cluster, "clients", &["--profile", "production"]);
+    let mut webhook = Webhook::start(cluster, "clients", PRODUCTION);
     let namespace = webhook.namespace("clients");
     webhook.kill();
     let create = |app: &str, containers: &Value| {

@@ -8,6 +8,7 @@ use super::suggested::release;
 use crate::support::command::{piped, plimsoll};
 use crate::support::namespace::Namespace;
 use crate::support::repository::{Repository, answer};
+use crate::support::settings::TestSettings;
 
 const STANDALONE: &str = "architecture: standalone\n";
 
@@ -27,7 +28,7 @@ fn write_list(objects: &[Value]) -> String {
 
 /// Returns the objects as the webhook admits them.
 fn admit(objects: &[Value]) -> Vec<Value> {
-    let mut namespace = Namespace::with_all_rules("baseline");
+    let mut namespace = Namespace::new(TestSettings::legacy("baseline"));
     objects.iter().map(|object| Arc::unwrap_or_clone(namespace.apply(object, None).0)).collect()
 }
 

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::{StatefulSet, statefulset};
 
 const AMOUNTS: [Option<&str>; 5] = [None, Some("0"), Some("256Mi"), Some("1Gi"), Some("1024Mi")];
@@ -49,7 +50,7 @@ fn change_all_amounts(set: StatefulSet) {
     let manifests = with_all_amounts(&set.namespace("shop").build());
     // `make test` starts from every fourth pair, which still has each request and each limit.
     for manifest in manifests.iter().step_by(if is_test_all() { 1 } else { 4 }) {
-        let mut namespace = Namespace::with_all_rules("baseline");
+        let mut namespace = Namespace::new(TestSettings::recommended());
         let stored = apply_twice(&mut namespace, manifest, None);
         for updated in manifests.iter().chain(&with_all_amounts(&stored)) {
             apply_twice(&mut namespace, updated, Some(&stored));

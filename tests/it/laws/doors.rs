@@ -5,23 +5,11 @@ use std::sync::Arc;
 
 use plimsoll::engine::{self, Hook, Judged};
 use plimsoll::kubernetes::{Inventory as _, ObjectRef, Snapshot};
-use plimsoll::policy::Policies;
 use plimsoll::rules::Finding;
 use plimsoll::workload::Workload;
-use serde_json::json;
 
-use super::{for_each_workload, is_checked_at_admission};
+use super::{RECOMMENDED, STRICT, for_each_workload, is_checked_at_admission};
 use crate::support::namespace::{Namespace, resolve};
-use crate::support::policy::NEWEST_RULESET;
-
-/// Returns a profile under the newest ruleset, so that no rule is off for its age.
-pub(super) fn newest(profile: &str) -> Policies {
-    let policy = json!({
-        "apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "newest"},
-        "spec": {"extends": profile, "ruleset": NEWEST_RULESET},
-    });
-    Policies::parse(&[("newest.json".to_owned(), policy.to_string())]).unwrap()
-}
 
 fn is_compared(finding: &Finding) -> bool {
     match finding.rule.as_str() {
@@ -54,16 +42,16 @@ fn foresees_patch(finding: &Finding, in_files: &[Judged]) -> bool {
 
 #[test]
 fn admission_and_file_checks_give_the_same_findings_for_the_same_objects() {
-    let production = newest("production");
-    let resilient = newest("resilient");
+    let production = STRICT.policies();
+    let recommended = RECOMMENDED.policies();
     let mut differences = Vec::new();
-    for_each_workload("production", |name, namespace, object| {
+    for_each_workload(STRICT, |name, namespace, object| {
         let written = Arc::new(object.clone());
         let mut patched = object.clone();
         json_patch::patch(&mut patched, &namespace.decide(Hook::Mutate, &Namespace::request(&written, None)).patch)
             .unwrap();
         let patched = Arc::new(patched);
-        for (policies, object) in [(&production, &written), (&production, &patched), (&resilient, &patched)] {
+        for (policies, object) in [(&production, &written), (&production, &patched), (&recommended, &patched)] {
             let mut looked_up = Snapshot::new();
             let verdict = resolve(policies, Hook::Validate, Namespace::request(object, None), &mut |lookup| {
                 looked_up.insert(lookup.clone(), namespace.snapshot.answer(lookup));

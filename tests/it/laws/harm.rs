@@ -10,11 +10,12 @@ use plimsoll::patch::MARK_ANNOTATION;
 use plimsoll::workload::{Container, Fact, Workload};
 use serde_json::{Value, json};
 
-use super::{for_each_workload_and_case, is_owned, is_pod};
+use super::{RECOMMENDED, STRICT, for_each_workload_and_case, is_owned, is_pod};
 use crate::support::left_out::first_or_all;
 use crate::support::namespace::{Namespace, without_record};
+use crate::support::settings::TestSettings;
 
-const PROFILES: [&str; 3] = ["production", "baseline", "cache"];
+const SETTINGS: [TestSettings; 3] = [RECOMMENDED, STRICT, TestSettings::newest("cache")];
 const MIB: u64 = 1 << 20;
 
 /// The servers of an object, before and after.
@@ -35,8 +36,8 @@ fn mutated(namespace: &mut Namespace, object: &Value, old: Option<&Arc<Value>>) 
 
 #[test]
 fn added_memory_limit_always_fits_the_configured_maxmemory() {
-    for profile in PROFILES {
-        for_each_workload_and_case(profile, |name, namespace, object| {
+    for settings in SETTINGS {
+        for_each_workload_and_case(settings, |name, namespace, object| {
             let (patched, _) = mutated(namespace, object, None);
             for (before, after) in servers(namespace, object, &patched) {
                 let limit = match (&before.memory.limit, &after.memory.limit) {
@@ -71,7 +72,7 @@ fn container_memory_is_not_patched_when_the_pod_has_pod_level_resources() {
         json!({"requests": {"memory": "512Mi"}, "limits": {"memory": "64Gi"}}),
         json!({"requests": {"memory": "64Gi"}, "limits": {"memory": "64Gi"}}),
     ] {
-        for_each_workload_and_case("baseline", |name, namespace, object| {
+        for_each_workload_and_case(RECOMMENDED, |name, namespace, object| {
             let mut object = object.clone();
             let spec = if is_pod(&object) { "/spec" } else { "/spec/template/spec" };
             object.pointer_mut(spec).unwrap()["resources"] = pod.clone();
@@ -89,8 +90,8 @@ fn container_memory_is_not_patched_when_the_pod_has_pod_level_resources() {
 #[test]
 fn added_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
     let mut given = 0;
-    for profile in PROFILES {
-        for_each_workload_and_case(profile, |name, namespace, object| {
+    for settings in SETTINGS {
+        for_each_workload_and_case(settings, |name, namespace, object| {
             let (patched, verdict) = mutated(namespace, object, None);
             let validated = namespace.decide(Hook::Validate, &Namespace::request(&Arc::new(patched.clone()), None));
             for (before, after) in servers(namespace, object, &patched) {
@@ -101,7 +102,7 @@ fn added_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
                     continue;
                 }
                 given += 1;
-                assert_ne!(profile, "cache", "{name}");
+                assert_ne!(settings.profile, "cache", "{name}");
                 let mut warnings = verdict.warnings.iter().chain(&validated.warnings);
                 assert!(warnings.any(|warning| warning.contains("allkeys-lru")), "{name}: {verdict:#?}");
             }
@@ -120,8 +121,8 @@ fn rolled_out(object: &Value) -> Value {
 #[test]
 fn webhook_reinvocation_keeps_the_patch_and_mark_of_an_update() {
     let mut marked = 0;
-    for profile in first_or_all(PROFILES) {
-        for_each_workload_and_case(profile, |name, namespace, object| {
+    for settings in first_or_all(SETTINGS) {
+        for_each_workload_and_case(settings, |name, namespace, object| {
             if is_pod(object) || is_owned(object) {
                 return;
             }
@@ -168,7 +169,7 @@ fn raised(object: &Value) -> Value {
 /// A mark proves nothing: what somebody else wrote is never taken out, whatever a mark in the request says of it.
 #[test]
 fn values_owned_by_a_copied_mark_are_left_unchanged() {
-    for_each_workload_and_case("baseline", |name, namespace, object| {
+    for_each_workload_and_case(RECOMMENDED, |name, namespace, object| {
         if is_pod(object) || is_owned(object) {
             return;
         }
@@ -183,7 +184,7 @@ fn values_owned_by_a_copied_mark_are_left_unchanged() {
 #[test]
 fn no_argument_is_appended_after_a_shell_script_that_ignores_it() {
     const SCRIPT: &str = "echo port 6379 > r.conf && fetch >> r.conf && exec redis-server r.conf";
-    for_each_workload_and_case("baseline", |name, namespace, object| {
+    for_each_workload_and_case(RECOMMENDED, |name, namespace, object| {
         if is_pod(object) || is_owned(object) {
             return;
         }

@@ -7,7 +7,7 @@ use plimsoll::kubernetes::{Lookup, Seen, Snapshot};
 use plimsoll::workload::{ModelCache, Reading, Surroundings, Workload};
 use serde_json::{Value, json};
 
-use super::for_each_workload_of;
+use super::{RECOMMENDED, for_each_workload_of};
 use crate::support::releases::{own_cases, own_releases};
 
 /// Versions of an object, each with one thing changed that reviews see changed every day.
@@ -88,7 +88,7 @@ fn cached_model_equals_a_freshly_read_model() {
     let known = ModelCache::default();
     let mut releases = own_releases();
     releases.extend(own_cases());
-    for_each_workload_of(&releases, "baseline", |name, namespace, object| {
+    for_each_workload_of(&releases, RECOMMENDED, |name, namespace, object| {
         let workload = Workload::read(object, &namespace.snapshot).unwrap();
         let neighbourhoods = neighbourhoods(&workload, &namespace.snapshot);
         let beside_versions = versions(object).into_iter().map(|version| (version, &namespace.snapshot));

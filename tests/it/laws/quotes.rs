@@ -11,14 +11,15 @@ use plimsoll::rules;
 use plimsoll::workload::Workload;
 use serde_json::{Value, json};
 
-use super::doors::newest;
 use crate::rules::examples::failing_example;
 use crate::support::namespace::Namespace;
 use crate::support::releases::{Release, chart_cases, own_cases, own_releases, rendered_charts};
+use crate::support::settings::TestSettings;
 
 const HIDDEN: char = '…';
 
-static POLICIES: LazyLock<[Policies; 2]> = LazyLock::new(|| ["resilient", "cache"].map(newest));
+static POLICIES: LazyLock<[Policies; 2]> =
+    LazyLock::new(|| ["resilient", "cache"].map(|profile| TestSettings::newest(profile).policies()));
 
 /// Makes each container of a workload take its variables from the ConfigMap `empty` too.
 fn read_config_map(workload: &mut Value) {
@@ -46,7 +47,7 @@ fn list_hidden(objects: &[Value]) -> Vec<String> {
         read_config_map(&mut workload);
         workload["metadata"]["annotations"]["example.com/repeated"] = json!(repeated);
         let metadata = json!({"name": "empty", "namespace": workload["metadata"]["namespace"]});
-        let mut namespace = Namespace::with_all_rules("baseline");
+        let mut namespace = Namespace::new(TestSettings::recommended());
         namespace.snapshot = snapshot.clone();
         namespace
             .snapshot

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::{Node, PATIENCE, shared};
 use crate::support::control_plane::wait_until;
 use crate::support::releases::{Release, chart_cases, rendered_charts};
-use crate::support::webhook::Webhook;
+use crate::support::webhook::{BASELINE, Webhook};
 
 const KINDS: [&str; 6] = ["ConfigMap", "Secret", "ServiceAccount", "Service", "StatefulSet", "Deployment"];
 const PASSWORD: &str = "a-password-of-the-tests";
@@ -20,7 +20,7 @@ const DERIVED: &str = "402653184";
 
 fn webhook(node: &'static Node) -> &'static Webhook {
     static WEBHOOK: OnceLock<Webhook> = OnceLock::new();
-    WEBHOOK.get_or_init(|| Webhook::start(&node.cluster, "charts", &["--profile", "baseline"]))
+    WEBHOOK.get_or_init(|| Webhook::start(&node.cluster, "charts", BASELINE))
 }
 
 /// Returns the objects of a release as this node can run them: one replica, its image, no claims, and no DNS.

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 use super::Node;
 use crate::support::policy::{RULES_IN_CLUSTER_TESTS, file_with_only, only, policy_file};
-use crate::support::webhook::Webhook;
+use crate::support::webhook::{Serve, Webhook};
 
 /// The label of a workload that gets a policy for its full memory.
 pub(super) const EVICTING: &str = "tests.plimsoll.dev/evicting: here";
@@ -23,7 +23,7 @@ pub(crate) fn guard(node: &'static Node) -> &'static Webhook {
     GUARD.get_or_init(|| {
         let baseline = file_with_only("baseline", &RULES_IN_CLUSTER_TESTS);
         let evicting = policy_file("evicting", &evicting_policy());
-        Webhook::start(&node.cluster, "guard", &["--policy", &baseline, "--policy", &evicting])
+        Webhook::start(&node.cluster, "guard", Serve::policy(&baseline).flags(&["--policy", &evicting]))
     })
 }
 

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{Node, PATIENCE, shared};
 use crate::support::control_plane::wait_until;
 use crate::support::policy::{RULES_IN_CLUSTER_TESTS, only, policy_file};
-use crate::support::webhook::Webhook;
+use crate::support::webhook::{Serve, Webhook};
 
 const CACHE: &str = include_str!("../../fixtures/node/cache.yaml");
 const WRAPPED: &str = include_str!("../../fixtures/node/script-wrapped.yaml");
@@ -26,7 +26,7 @@ fn plan_sets_maxmemory_after_a_pod_eviction_and_a_limit_change() {
     let Some(node) = shared("a_planned_server_has_its_maxmemory") else { return };
     let cluster = &node.cluster;
     let policy = policy_file("write-to-pods", &only("baseline", &RULES_IN_CLUSTER_TESTS, "writeTo: pods"));
-    let webhook = Webhook::start(cluster, "plans", &["--policy", &policy]);
+    let webhook = Webhook::start(cluster, "plans", Serve::policy(&policy));
     let namespace = webhook.namespace("plans");
     cluster.apply(&namespace, CACHE);
     cluster.apply(&namespace, &WRAPPED.replace("    maxmemory 900mb\n", ""));

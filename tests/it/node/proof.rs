@@ -13,6 +13,7 @@ use super::guard::{EVICTING, guarded};
 use super::{Node, PATIENCE, shared};
 use crate::cluster::manifests::{list, without_namespace};
 use crate::support::control_plane::{Ran, wait_until};
+use crate::support::settings::TestSettings;
 use crate::support::webhook::Webhook;
 
 const BOUNDED: &str = include_str!("../../fixtures/config-maps/bounded.yaml");
@@ -169,7 +170,7 @@ fn through_plimsoll_a_full_cache_evicts_and_takes_all_writes() {
 fn no_config_map_lifts_maxmemory_above_the_limit() {
     let Some(node) = shared("no_config_map_lifts_maxmemory_above_the_limit") else { return };
     let cluster = &node.cluster;
-    let webhook = Webhook::start(cluster, "bounded", &["--profile=resilient", "--ruleset=0.6"]);
+    let webhook = Webhook::start(cluster, "bounded", TestSettings::pinned("resilient", "0.6"));
     let namespace = webhook.namespace("proof-bounded");
     let volume = json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": namespace}, "spec": {
         "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"],

@@ -6,6 +6,7 @@ use super::{RELEASE_0_5, file_of, read};
 use crate::support::namespace::Namespace;
 use crate::support::policy::only;
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 
 #[test]
 fn exception_given_in_hours_expires_at_the_exact_second() {
@@ -18,7 +19,7 @@ fn exception_given_in_hours_expires_at_the_exact_second() {
     open["metadata"]["name"] = "carts".into();
     for (now, is_denied) in [("2026-12-30T11:29:14Z", false), ("2026-12-30T11:29:15Z", true)] {
         let policies = policies.clone().at(now.parse().unwrap());
-        let verdict = Namespace { policies, ..Namespace::with_all_rules("baseline") }.apply(&open, None).1;
+        let verdict = Namespace { policies, ..Namespace::new(TestSettings::legacy("baseline")) }.apply(&open, None).1;
         assert_eq!(verdict.denial.is_some(), is_denied, "{now}: {verdict:?}");
     }
 }

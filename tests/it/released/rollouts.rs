@@ -9,6 +9,7 @@ use super::{RELEASE_0_3, file_of, read, read_json};
 use crate::support::command::piped;
 use crate::support::namespace::Namespace;
 use crate::support::plans::{admit, child_of, plan_of};
+use crate::support::settings::TestSettings;
 
 #[test]
 fn a_stored_plan_gives_a_pod_the_same_values() {
@@ -16,7 +17,7 @@ fn a_stored_plan_gives_a_pod_the_same_values() {
     planned.retain(|stored| plan_of(&stored.object).is_some());
     assert_eq!(planned.len(), 9);
     for stored in planned {
-        let mut namespace = Namespace::with_all_rules("baseline");
+        let mut namespace = Namespace::new(TestSettings::legacy("baseline"));
         for neighbour in stored.read_manifests().neighbours {
             namespace.snapshot.insert_object(Arc::new(neighbour));
         }

@@ -15,8 +15,9 @@ use crate::support::command::{piped, root};
 use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
 use crate::support::plans::plan_of;
-use crate::support::policy::NEWEST_RULESET;
 use crate::support::releases::documents;
+use crate::support::settings::NEWEST_RULESET;
+use crate::support::settings::TestSettings;
 
 const SHARED: &str = "../shared";
 
@@ -129,7 +130,7 @@ static POLICIES: LazyLock<Vec<(String, Policies)>> = LazyLock::new(|| {
 /// Applies `manifest` over a stored object under each policy: it is admitted, and its spec and mark stay.
 #[track_caller]
 fn assert_restarts_nothing(stored: &Stored, manifest: &Value, neighbours: &[Value]) {
-    let mut namespace = Namespace::with_all_rules("baseline");
+    let mut namespace = Namespace::new(TestSettings::legacy("baseline"));
     for neighbour in neighbours {
         namespace.snapshot.insert_object(Arc::new(neighbour.clone()));
     }

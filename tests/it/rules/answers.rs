@@ -11,7 +11,9 @@ use serde_json::Value;
 
 use super::examples::failing_example;
 use crate::support::namespace::Namespace;
-use crate::support::policy::{NEWEST_RULESET, policies_with_only};
+use crate::support::policy::policies_with_only;
+use crate::support::settings::NEWEST_RULESET;
+use crate::support::settings::TestSettings;
 
 const COMMONEST: [&str; 30] = [
     "maxmemory-missing",
@@ -55,7 +57,7 @@ fn answer(rule: &RuleInfo, profile: &str) -> String {
     let mut namespace = Namespace {
         policies: policies_with_only(profile, &rules, &format!("ruleset: '{NEWEST_RULESET}'")),
         snapshot: Snapshot::complete(&others.into_iter().map(Arc::new).collect::<Vec<_>>()),
-        ..Namespace::with_all_rules("baseline")
+        ..Namespace::new(TestSettings::legacy("baseline"))
     };
     let mut lines = Vec::new();
     for workload in workloads {

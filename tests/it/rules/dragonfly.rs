@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::support::command::{piped, plimsoll};
 use crate::support::namespace::{Namespace, warns_of};
+use crate::support::settings::TestSettings;
 
 const IMAGE: &str = "ghcr.io/dragonflydb/dragonfly:v1.40.1";
 const STRICTEST: [&str; 4] = ["--profile", "production", "--ruleset", "0.3"];
@@ -208,7 +209,7 @@ fn admission_never_patches_and_denies_only_under_ruleset_0_3() {
                 "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: a}}, spec: {{{ruleset}\
                  extends: production, customRules: [{{name: never, expression: 'false', message: No., action: deny}}]}}}}"
             );
-            let mut namespace = Namespace::with_all_rules("production");
+            let mut namespace = Namespace::new(TestSettings::legacy("production"));
             namespace.policies = Policies::parse(&[("a.yaml".to_owned(), policy)]).unwrap();
             let (stored, verdict) = namespace.apply(&object, None);
             assert_eq!(*stored, object);

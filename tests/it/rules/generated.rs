@@ -9,8 +9,8 @@ use plimsoll::{report, rules};
 use serde_json::Value;
 
 use crate::support::command::{plimsoll, root};
-use crate::support::policy::NEWEST_RULESET;
 use crate::support::renewal::{assert_file_holds, is_blessing};
+use crate::support::settings::NEWEST_RULESET;
 
 /// The shipped profiles, in the order in which `plimsoll explain` names them.
 const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];

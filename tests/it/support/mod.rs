@@ -21,6 +21,7 @@ pub(crate) mod renewal;
 pub(crate) mod repository;
 pub(crate) mod said;
 pub(crate) mod serving;
+pub(crate) mod settings;
 pub(crate) mod stalls;
 pub(crate) mod statefulset;
 pub(crate) mod terminal;

@@ -1,16 +1,16 @@
 //! A namespace in memory: what an API server with our two webhooks would store, without one.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use plimsoll::engine::{self, Hook, Judged, Operation, Request, Resolution, Step, Verdict, WorkloadCache};
 use plimsoll::kubernetes::{Inventory as _, Lookup, ObjectRef, Seen, Snapshot};
 use plimsoll::patch::MARK_ANNOTATION;
-use plimsoll::policy::{PROFILE_NAMES, Policies};
+use plimsoll::policy::Policies;
 use plimsoll::workload::Workload;
 use serde_json::{Map, Value};
 
 use super::policy::policies_with_only;
+use super::settings::TestSettings;
 
 /// A namespace in memory that stores what the engine lets through, in the order of the manifests.
 pub(crate) struct Namespace {
@@ -64,16 +64,8 @@ pub(crate) fn first_lookups(policies: &Policies, hook: Hook, request: Request, s
 }
 
 impl Namespace {
-    pub(crate) fn with_all_rules(profile: &str) -> Self {
-        // Read once: the laws make thousands of namespaces.
-        static PROFILES: LazyLock<BTreeMap<&str, Policies>> = LazyLock::new(|| {
-            PROFILE_NAMES
-                .into_iter()
-                .chain(["resilient"])
-                .map(|name| (name, Policies::profile(name).unwrap()))
-                .collect()
-        });
-        Self::under(PROFILES[profile].clone())
+    pub(crate) fn new(settings: TestSettings) -> Self {
+        Self::under(settings.policies())
     }
 
     /// A namespace under a profile of which only these rules are on.

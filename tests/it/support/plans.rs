@@ -8,12 +8,12 @@ use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
 use super::namespace::{Namespace, resolve};
+use super::settings::TestSettings;
 
 pub(crate) const PLAN: &str = "plimsoll.dev/plan";
 
-/// Returns a whole profile with this `writeTo`.
-pub(crate) fn writing_to(profile: &str, place: &str) -> Policies {
-    policies_of(&json!({"extends": profile, "writeTo": place}))
+pub(crate) fn writing_to(settings: TestSettings, place: &str) -> Policies {
+    settings.policies_with(json!({"writeTo": place}))
 }
 
 pub(crate) fn policies_of(spec: &Value) -> Policies {

@@ -8,9 +8,6 @@ use plimsoll::policy::Policies;
 use plimsoll::rules;
 use sha2::{Digest as _, Sha256};
 
-/// The ruleset that `latest` names. Not every version brings one.
-pub(crate) const NEWEST_RULESET: &str = "0.8";
-
 /// The rules that the tests on a real control plane and on a node speak of. Whoever writes such a test for another rule
 /// adds it here.
 pub(crate) const RULES_IN_CLUSTER_TESTS: [&str; 17] = [

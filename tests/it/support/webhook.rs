@@ -15,8 +15,9 @@ use serde_json::{Value, json};
 
 use super::control_plane::{ControlPlane, PATIENCE, Server, has_controllers, run, shared, wait_until};
 use super::left_out::left_out;
-use super::policy::{RULES_IN_CLUSTER_TESTS, only};
+use super::policy::RULES_IN_CLUSTER_TESTS;
 use super::releases::documents;
+use super::settings::TestSettings;
 
 /// The label that puts a namespace under a webhook of the tests.
 const LABEL: &str = "plimsoll.dev/tests";
@@ -41,6 +42,54 @@ spec:
           livenessProbe: {tcpSocket: {port: 6379}}
 "#;
 
+/// The settings of the tests of single cases, which no later rule or ruleset changes.
+pub(crate) const BASELINE: TestSettings = TestSettings::legacy("baseline").with_only(&RULES_IN_CLUSTER_TESTS);
+pub(crate) const PRODUCTION: TestSettings = TestSettings::legacy("production").with_only(&RULES_IN_CLUSTER_TESTS);
+
+/// The options of `plimsoll serve`.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Serve {
+    settings: Option<TestSettings>,
+    /// The registration follows these two.
+    mode: Option<&'static str>,
+    enforce_label: Option<&'static str>,
+    flags: Vec<String>,
+}
+
+impl From<TestSettings> for Serve {
+    fn from(settings: TestSettings) -> Self {
+        Self { settings: Some(settings), ..Self::default() }
+    }
+}
+
+impl Serve {
+    pub(crate) fn policy(file: &str) -> Self {
+        Self::default().flags(&["--policy", file])
+    }
+
+    pub(crate) fn mode(self, mode: &'static str) -> Self {
+        Self { mode: Some(mode), ..self }
+    }
+
+    pub(crate) fn enforce_label(self, label: &'static str) -> Self {
+        Self { enforce_label: Some(label), ..self }
+    }
+
+    /// Adds flags that only the process gets.
+    pub(crate) fn flags(mut self, flags: &[&str]) -> Self {
+        self.flags.extend(flags.iter().map(|&flag| flag.to_owned()));
+        self
+    }
+
+    fn arguments(&self) -> Vec<String> {
+        let mut arguments = self.settings.map(TestSettings::flags).unwrap_or_default();
+        arguments.extend(self.mode.map(|mode| format!("--mode={mode}")));
+        arguments.extend(self.enforce_label.map(|label| format!("--enforce-label={label}")));
+        arguments.extend_from_slice(&self.flags);
+        arguments
+    }
+}
+
 /// A running webhook and its configurations, both gone when dropped.
 #[derive(Debug)]
 pub(crate) struct Webhook {
@@ -48,24 +97,31 @@ pub(crate) struct Webhook {
     name: String,
     folder: PathBuf,
     program: PathBuf,
-    arguments: Vec<String>,
+    options: Serve,
     server: Option<Server>,
     listen: SocketAddr,
     metrics: SocketAddr,
 }
 
-/// The shared webhook of profile baseline, or `None` after having said that `test` is left out.
-pub(crate) fn baseline(test: &str) -> Option<&'static Webhook> {
-    static BASELINE: OnceLock<Webhook> = OnceLock::new();
+/// The shared webhook under the settings of `init`, or `None` after having said that `test` is left out.
+pub(crate) fn recommended(test: &str) -> Option<&'static Webhook> {
+    static WEBHOOK: OnceLock<Webhook> = OnceLock::new();
     let cluster = with_controllers(test)?;
-    Some(BASELINE.get_or_init(|| Webhook::start(cluster, "baseline", &["--profile", "baseline"])))
+    Some(WEBHOOK.get_or_init(|| Webhook::start(cluster, "recommended", TestSettings::recommended())))
 }
 
-/// Likewise of profile production.
-pub(crate) fn production(test: &str) -> Option<&'static Webhook> {
-    static PRODUCTION: OnceLock<Webhook> = OnceLock::new();
+/// Likewise under [`BASELINE`].
+pub(crate) fn baseline(test: &str) -> Option<&'static Webhook> {
+    static WEBHOOK: OnceLock<Webhook> = OnceLock::new();
     let cluster = with_controllers(test)?;
-    Some(PRODUCTION.get_or_init(|| Webhook::start(cluster, "production", &["--profile", "production"])))
+    Some(WEBHOOK.get_or_init(|| Webhook::start(cluster, "baseline", BASELINE)))
+}
+
+/// Likewise under [`PRODUCTION`].
+pub(crate) fn production(test: &str) -> Option<&'static Webhook> {
+    static WEBHOOK: OnceLock<Webhook> = OnceLock::new();
+    let cluster = with_controllers(test)?;
+    Some(WEBHOOK.get_or_init(|| Webhook::start(cluster, "production", PRODUCTION)))
 }
 
 /// The control plane with the controllers, which write revisions; or `None` after having said so.
@@ -83,9 +139,9 @@ pub(crate) fn with_controllers(test: &str) -> Option<&'static ControlPlane> {
 }
 
 impl Webhook {
-    /// Starts `plimsoll serve` with these arguments, waits until it is ready, and registers it.
-    pub(crate) fn start(cluster: &'static ControlPlane, name: &str, arguments: &[&str]) -> Self {
-        Self::start_program(cluster, name, env!("CARGO_BIN_EXE_plimsoll").into(), arguments)
+    /// Starts `plimsoll serve`, waits until it is ready, and registers it.
+    pub(crate) fn start(cluster: &'static ControlPlane, name: &str, options: impl Into<Serve>) -> Self {
+        Self::start_program(cluster, name, env!("CARGO_BIN_EXE_plimsoll").into(), options)
     }
 
     /// The same with any build of Plimsoll.
@@ -93,24 +149,24 @@ impl Webhook {
         cluster: &'static ControlPlane,
         name: &str,
         program: PathBuf,
-        arguments: &[&str],
+        options: impl Into<Serve>,
     ) -> Self {
         install(cluster);
-        if let ["--profile", profile, ..] = arguments {
-            restrict(cluster, name, profile);
+        let options: Serve = options.into();
+        if let Some(settings) = options.settings.filter(|settings| settings.rules.is_some()) {
+            restrict(cluster, name, settings);
         }
         let folder = cluster.folder().join(format!("webhook-{name}"));
         fs::create_dir_all(&folder).unwrap();
         certify(cluster, name, &folder);
         write_kubeconfig(cluster, &folder);
         let nowhere = SocketAddr::from(([127, 0, 0, 1], 0));
-        let arguments = arguments.iter().map(|&argument| argument.to_owned()).collect();
         let mut webhook = Self {
             cluster,
             name: name.to_owned(),
             folder,
             program,
-            arguments,
+            options,
             server: None,
             listen: nowhere,
             metrics: nowhere,
@@ -129,7 +185,7 @@ impl Webhook {
         command.arg("serve").arg("--listen").arg(self.listen.to_string());
         command.args(["--metrics-listen", "127.0.0.1:0", "--log-format", "json", "--shutdown-delay", "0"]);
         command.arg("--tls-cert").arg(path("tls.crt")).arg("--tls-key").arg(path("tls.key"));
-        command.arg("--kubeconfig").arg(path("kubeconfig")).args(&self.arguments);
+        command.arg("--kubeconfig").arg(path("kubeconfig")).args(self.options.arguments());
         let mut server = Server::start("plimsoll", &command, &self.folder).unwrap();
         let (listen, metrics) = wait_until("the webhook", PATIENCE, || {
             server.check_alive()?;
@@ -142,13 +198,13 @@ impl Webhook {
         (self.server, self.listen, self.metrics) = (Some(server), listen, metrics);
     }
 
-    /// Another process with other arguments, once the API server asks it about this namespace.
+    /// Another process with other options, once the API server asks it about this namespace.
     #[track_caller]
-    pub(crate) fn restart(&mut self, arguments: &[&str], namespace: &str) {
+    pub(crate) fn restart(&mut self, options: impl Into<Serve>, namespace: &str) {
         if let Some(mut server) = self.server.take() {
             server.terminate();
         }
-        self.arguments = arguments.iter().map(|&argument| argument.to_owned()).collect();
+        self.options = options.into();
         self.revive(namespace);
     }
 
@@ -192,10 +248,8 @@ impl Webhook {
         });
     }
 
-    /// The mode among its arguments.
     fn mode(&self) -> &str {
-        let mode = self.arguments.iter().find_map(|argument| argument.strip_prefix("--mode="));
-        mode.unwrap_or("enforce")
+        self.options.mode.unwrap_or("enforce")
     }
 
     fn configuration(&self) -> String {
@@ -205,7 +259,9 @@ impl Webhook {
     /// The shipped configurations with a URL, another name and one more restriction.
     fn configurations(&self) -> Value {
         let mut options = vec!["--mode", self.mode()];
-        options.extend(self.arguments.iter().map(String::as_str).filter(|word| word.starts_with("--enforce-label=")));
+        if let Some(label) = self.options.enforce_label {
+            options.extend(["--enforce-label", label]);
+        }
         let mut items = generate_with(&options, &self.folder.join("trusted.crt"));
         items.retain(|object| object["webhooks"].is_array());
         for item in &mut items {
@@ -382,16 +438,13 @@ pub(crate) fn install(cluster: &ControlPlane) {
     installed.push(cluster.folder().to_owned());
 }
 
-/// Puts all rules off, for the namespaces of this webhook, but those that the tests on a real control plane speak of: what a rule
-/// that is added later warns of or changes is not their matter.
-fn restrict(cluster: &ControlPlane, name: &str, profile: &str) {
+/// Turns off the other rules in the namespaces of this webhook.
+fn restrict(cluster: &ControlPlane, name: &str, settings: TestSettings) {
     static PRIORITY: AtomicU32 = AtomicU32::new(1);
     // No two policies may have the same; those of the tests themselves are far above.
     let priority = PRIORITY.fetch_add(1, Ordering::Relaxed);
-    let spec = format!("priority: {priority}\nmatch: {{namespaceSelector: {{matchLabels: {{{LABEL}: {name}}}}}}}");
-    let policy =
-        only(profile, &RULES_IN_CLUSTER_TESTS, &spec).replace("{name: only}", &format!("{{name: tests-{name}}}"));
-    cluster.kubectl(&["apply", "-f", "-"], &policy).done();
+    let spec = json!({"priority": priority, "match": {"namespaceSelector": {"matchLabels": {LABEL: name}}}});
+    cluster.create("", &settings.policy(&format!("tests-{name}"), spec));
 }
 
 /// Runs the shipped recipe, stores its Secret, and writes what the Secret then holds as a mount would.

@@ -9,8 +9,8 @@ use std::fs;
 use std::os::unix::fs::symlink;
 
 use crate::support::command::Answer;
-use crate::support::policy::NEWEST_RULESET;
 use crate::support::repository::{REDIS, Repository};
+use crate::support::settings::NEWEST_RULESET;
 
 /// `jobs/bullmq-redis`, whose label suggests a queue, `shop/cart` and `web/pages`.
 const SERVERS: &str = include_str!("../../../fixtures/init/redis.yaml");

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{POD, SET, bare, child, container, denied, ours, too_much};
 use crate::cluster::manifests::{Release, list, sentinels};
 use crate::cluster::other_hook::OtherHook;
-use crate::cluster::webhook::{Webhook, baseline, production, with_controllers};
+use crate::cluster::webhook::{PRODUCTION, Webhook, baseline, production, with_controllers};
 use crate::support::control_plane::{PATIENCE, wait_until};
 
 #[test]
@@ -179,7 +179,7 @@ fn pods_of_an_existing_noncompliant_template_are_admitted_unchanged() {
     let Some(cluster) = with_controllers("pods_of_an_existing_noncompliant_template_are_admitted_unchanged") else {
         return;
     };
-    let webhook = Webhook::start(cluster, "children", &["--profile", "production"]);
+    let webhook = Webhook::start(cluster, "children", PRODUCTION);
     let namespace = cluster.namespace("children");
     let release = Release { args: too_much(), ..Release::new("ledger") };
     cluster.apply(&namespace, &release.manifest());

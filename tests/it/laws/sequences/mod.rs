@@ -20,6 +20,7 @@ use crate::support::namespace::Namespace;
 use crate::support::plans::{as_run, with_plan_of, writing_to};
 use crate::support::random::Random;
 use crate::support::releases::own_releases;
+use crate::support::settings::TestSettings;
 
 /// Sequences for each workload; the first starts without Plimsoll.
 const SEEDS: u64 = 4;
@@ -309,8 +310,8 @@ impl<'a> Walk<'a> {
 }
 
 /// A namespace with the objects of a release that are no workloads.
-fn surround(profile: &str, objects: &[Value]) -> Namespace {
-    let mut namespace = Namespace::with_all_rules(profile);
+fn surround(settings: TestSettings, objects: &[Value]) -> Namespace {
+    let mut namespace = Namespace::new(settings);
     for object in objects.iter().filter(|object| object.pointer(CONTAINERS).is_none()) {
         namespace.snapshot.insert_object(Arc::new(object.clone()));
     }
@@ -318,16 +319,16 @@ fn surround(profile: &str, objects: &[Value]) -> Namespace {
 }
 
 /// Walks the sequences under a profile, and fails with every one that breaks the law. The values of `writeTo` take turns.
-fn walk_all(profile: &str, places: &[&'static str], mut random: Random) {
+fn walk_all(settings: TestSettings, places: &[&'static str], mut random: Random) {
     let ways: Vec<Way> =
-        places.iter().map(|place| Way { policies: writing_to(profile, place), write_to: place }).collect();
+        places.iter().map(|place| Way { policies: writing_to(settings, place), write_to: place }).collect();
     let (mut broken, mut deliveries) = (Vec::new(), Vec::new());
     for release in own_releases() {
         let objects = release.objects();
         for manifest in &objects {
-            let Some(subject) = Subject::of(&mut surround(profile, &objects), &objects, manifest) else { continue };
+            let Some(subject) = Subject::of(&mut surround(settings, &objects), &objects, manifest) else { continue };
             deliveries.push(subject.via.clone());
-            if let Err(why) = apply_pod_twice(&subject, &mut surround(profile, &objects)) {
+            if let Err(why) = apply_pod_twice(&subject, &mut surround(settings, &objects)) {
                 broken.push(format!("{}, {}: {why}", release.name, subject.via));
             }
             for seed in 0..SEEDS {
@@ -335,11 +336,11 @@ fn walk_all(profile: &str, places: &[&'static str], mut random: Random) {
                 if seed >= QUICK_SEEDS && !is_test_all() {
                     continue;
                 }
-                let mut walk = Walk::start(&subject, surround(profile, &objects), seed == 0, &ways[0]);
+                let mut walk = Walk::start(&subject, surround(settings, &objects), seed == 0, &ways[0]);
                 for (index, (step, route)) in steps.iter().enumerate() {
                     walk.change_way(&ways[index / 3 % ways.len()]);
                     let taken = walk.take(*step, *route);
-                    if let Err(why) = taken.and_then(|()| walk.check_way_back(profile != "baseline")) {
+                    if let Err(why) = taken.and_then(|()| walk.check_way_back(settings.profile != "baseline")) {
                         broken.push(format!("{}, {}: {why}, after {:?}", release.name, subject.via, &steps[..=index]));
                         break;
                     }
@@ -354,33 +355,33 @@ fn walk_all(profile: &str, places: &[&'static str], mut random: Random) {
 }
 
 #[test]
-fn random_updates_add_no_restart_and_keep_maxmemory_under_baseline() {
-    walk_all("baseline", &["workload"], Random::for_test(0));
+fn random_updates_add_no_restart_and_keep_maxmemory_under_the_charts_default() {
+    walk_all(TestSettings::chart_default(), &["workload"], Random::for_test(0));
 }
 
 #[test]
-fn random_updates_add_no_restart_and_keep_maxmemory_under_production() {
-    walk_all("production", &["workload"], Random::for_test(1));
+fn random_updates_add_no_restart_and_keep_maxmemory_without_a_ruleset() {
+    walk_all(TestSettings::legacy("production"), &["workload"], Random::for_test(1));
 }
 
 #[test]
-fn random_updates_add_no_restart_and_keep_maxmemory_under_resilient() {
-    walk_all("resilient", &["workload"], Random::for_test(1));
+fn random_updates_add_no_restart_and_keep_maxmemory() {
+    walk_all(TestSettings::recommended(), &["workload"], Random::for_test(1));
+}
+
+#[test]
+#[ignore = "long: `make test-all` runs it"]
+fn random_updates_add_no_restart_and_keep_maxmemory_with_plans_under_baseline() {
+    walk_all(TestSettings::newest("baseline"), &["pods"], Random::for_test(0));
+}
+
+#[test]
+fn random_updates_add_no_restart_and_keep_maxmemory_while_write_to_changes() {
+    walk_all(TestSettings::newest("production"), &["pods", "workload"], Random::for_test(1));
 }
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
 fn random_updates_add_no_restart_and_keep_maxmemory_with_plans() {
-    walk_all("baseline", &["pods"], Random::for_test(0));
-}
-
-#[test]
-fn random_updates_add_no_restart_and_keep_maxmemory_while_write_to_changes() {
-    walk_all("production", &["pods", "workload"], Random::for_test(1));
-}
-
-#[test]
-#[ignore = "long: `make test-all` runs it"]
-fn random_updates_add_no_restart_and_keep_maxmemory_with_plans_under_resilient() {
-    walk_all("resilient", &["pods"], Random::for_test(1));
+    walk_all(TestSettings::recommended(), &["pods"], Random::for_test(1));
 }

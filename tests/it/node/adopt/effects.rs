@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{BOUND, Fleet, NAMESPACE, PASSWORD, containers, fill, has_step, set, sidecar};
 use crate::node::{BUSY, Node, PATIENCE, start_once};
 use crate::support::control_plane::{Ran, wait_until};
-use crate::support::webhook::Webhook;
+use crate::support::webhook::{BASELINE, Webhook};
 
 const NOW: [&str; 3] = ["--apply", "--now", "--yes"];
 const UNDO: [&str; 2] = ["--undo", "--yes"];
@@ -103,7 +103,7 @@ fn adopt_has_only_the_effects_listed_in_its_plan() {
         fleet.await_field(pod, "loading", "0");
     }
     node.await_pod_ready(NAMESPACE, "locked-0");
-    let webhook = Webhook::start(&node.cluster, "effects", &["--profile", "baseline"]);
+    let webhook = Webhook::start(&node.cluster, "effects", BASELINE);
     webhook.cover(NAMESPACE);
 
     eviction_waits_for_its_own_consent(&fleet);

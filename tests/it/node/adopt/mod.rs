@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::{BUSY, Node, PATIENCE, start_once};
 use crate::support::command::conforms;
 use crate::support::control_plane::{Ran, run, wait_until};
-use crate::support::webhook::Webhook;
+use crate::support::webhook::{BASELINE, Webhook};
 
 const NAMESPACE: &str = "fleet";
 const PASSWORD: &str = "only-in-the-secret";
@@ -226,7 +226,7 @@ fn adopt_sets_maxmemory_on_a_fleet_without_a_restart() {
     has_step(&plan, "locked", "cannot-ask", "--live-secrets");
     has_step(&plan, "renamed", "configure", "refuses CONFIG");
     assert_eq!(plan["plain"]["next_rollout_reason"], "no enforcing webhook patches it");
-    let webhook = Webhook::start(&node.cluster, "adopt", &["--profile", "baseline"]);
+    let webhook = Webhook::start(&node.cluster, "adopt", BASELINE);
     webhook.cover(NAMESPACE);
     the_plan_changes_nothing(&fleet);
     those_that_fit_are_bounded(&fleet);

@@ -8,14 +8,15 @@ use std::path::PathBuf;
 use serde::Deserialize;
 
 use crate::support::command::root;
+use crate::support::settings::TestSettings;
+use crate::support::webhook::{BASELINE, PRODUCTION};
 
 /// One file of `tests/fixtures/lives`.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Life {
-    /// The shipped policy that holds.
-    #[serde(default = "baseline")]
-    pub(super) profile: String,
+    #[serde(default)]
+    pub(super) profile: Profile,
     pub(super) steps: Vec<Step>,
 }
 
@@ -61,8 +62,25 @@ pub(super) enum Presence {
     Uninstalled,
 }
 
-fn baseline() -> String {
-    "baseline".to_owned()
+#[derive(Debug, Clone, Copy, Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Profile {
+    #[default]
+    Baseline,
+    Production,
+    Cache,
+    Recommended,
+}
+
+impl Profile {
+    pub(super) fn settings(self) -> TestSettings {
+        match self {
+            Self::Baseline => BASELINE,
+            Self::Production => PRODUCTION,
+            Self::Cache => TestSettings { profile: "cache", ..BASELINE },
+            Self::Recommended => TestSettings::recommended(),
+        }
+    }
 }
 
 pub(super) fn folder() -> PathBuf {

@@ -8,10 +8,11 @@ use std::time::Instant;
 use serde_json::Value;
 
 use super::super::Node;
-use super::life::{Life, Presence, Step, folder};
+use super::life::{Life, Presence, Profile, Step, folder};
 use super::observed::Observed;
 use crate::support::control_plane::{Ran, run, tool};
-use crate::support::webhook::Webhook;
+use crate::support::settings::TestSettings;
+use crate::support::webhook::{Serve, Webhook};
 
 /// What came of a step.
 #[derive(Debug)]
@@ -32,10 +33,10 @@ pub(super) fn walk_without(node: &Node, name: &str, life: &Life) -> Vec<Outcome>
 /// Walks it with Plimsoll, as its profile has it.
 pub(super) fn walk_with(node: &'static Node, name: &str, life: &Life) -> Vec<Outcome> {
     if life.changes_plimsoll() {
-        let mut own = Webhook::start(&node.cluster, &format!("life-{name}"), &["--profile", &life.profile]);
+        let mut own = Webhook::start(&node.cluster, &format!("life-{name}"), life.profile.settings());
         return walk_guarded(node, name, life, &mut Guard::Own(&mut own));
     }
-    walk_guarded(node, name, life, &mut Guard::Shared(shared(node, &life.profile)))
+    walk_guarded(node, name, life, &mut Guard::Shared(shared(node, life.profile)))
 }
 
 /// The Plimsoll that reviews a life.
@@ -52,13 +53,13 @@ impl Guard<'_> {
         }
     }
 
-    fn be(&mut self, presence: Presence, profile: &str, namespace: &str) {
+    fn be(&mut self, presence: Presence, settings: TestSettings, namespace: &str) {
         let Self::Own(webhook) = self else { panic!("a shared Plimsoll stays as it is") };
         match presence {
             Presence::Away => webhook.kill(),
             Presence::Back => webhook.revive(namespace),
-            Presence::Warn => webhook.restart(&["--profile", profile, "--mode=warn"], namespace),
-            Presence::Enforce => webhook.restart(&["--profile", profile], namespace),
+            Presence::Warn => webhook.restart(Serve::from(settings).mode("warn"), namespace),
+            Presence::Enforce => webhook.restart(settings, namespace),
             Presence::Validating => webhook.leave_mutating(namespace),
             Presence::Uninstalled => {
                 webhook.unregister();
@@ -75,7 +76,7 @@ fn walk_guarded(node: &Node, name: &str, life: &Life, guard: &mut Guard) -> Vec<
     let mut was_off = false;
     for step in &life.steps {
         if let Some(presence) = step.plimsoll {
-            guard.be(presence, &life.profile, &namespace);
+            guard.be(presence, life.profile.settings(), &namespace);
         }
         outcomes.push(walk.take(step));
         // The API server notices the off switch a moment after it is stored.
@@ -96,17 +97,11 @@ fn is_off(node: &Node, namespace: &str) -> bool {
 }
 
 /// One webhook a profile serves all lives that leave it alone.
-fn shared(node: &'static Node, profile: &str) -> &'static Webhook {
-    static BASELINE: OnceLock<Webhook> = OnceLock::new();
-    static PRODUCTION: OnceLock<Webhook> = OnceLock::new();
-    static CACHE: OnceLock<Webhook> = OnceLock::new();
-    let webhook = match profile {
-        "baseline" => &BASELINE,
-        "production" => &PRODUCTION,
-        "cache" => &CACHE,
-        _ => panic!("there is no profile {profile}"),
-    };
-    webhook.get_or_init(|| Webhook::start(&node.cluster, &format!("lives-{profile}"), &["--profile", profile]))
+fn shared(node: &'static Node, profile: Profile) -> &'static Webhook {
+    static WEBHOOKS: [OnceLock<Webhook>; 4] = [const { OnceLock::new() }; 4];
+    let settings = profile.settings();
+    WEBHOOKS[profile as usize]
+        .get_or_init(|| Webhook::start(&node.cluster, &format!("lives-{}", settings.profile), settings))
 }
 
 /// One walk through a life.

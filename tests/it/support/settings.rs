@@ -1,0 +1,91 @@
+//! The profile, the ruleset and the rules that a test runs under. The fuzz targets use this file too.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use plimsoll::policy::Policies;
+use serde_json::{Value, json};
+
+/// The ruleset that `latest` names. The tests of invariants follow it.
+pub(crate) const NEWEST_RULESET: &str = "0.8";
+
+/// The shipped profiles. The public `PROFILE_NAMES` is frozen, and lacks the later ones.
+pub(crate) const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct TestSettings {
+    pub(crate) profile: &'static str,
+    pub(crate) ruleset: Option<&'static str>,
+    /// The only rules that are on; `None` for the whole profile.
+    pub(crate) rules: Option<&'static [&'static str]>,
+}
+
+impl TestSettings {
+    /// What `plimsoll init` writes.
+    pub(crate) const fn recommended() -> Self {
+        Self::newest("bounded")
+    }
+
+    pub(crate) const fn newest(profile: &'static str) -> Self {
+        Self::pinned(profile, NEWEST_RULESET)
+    }
+
+    /// What the Helm chart installs without values.
+    pub(crate) const fn chart_default() -> Self {
+        Self::pinned("baseline", "0.2")
+    }
+
+    pub(crate) const fn pinned(profile: &'static str, ruleset: &'static str) -> Self {
+        Self { profile, ruleset: Some(ruleset), rules: None }
+    }
+
+    /// A profile without a ruleset, so with every gate off.
+    pub(crate) const fn legacy(profile: &'static str) -> Self {
+        Self { profile, ruleset: None, rules: None }
+    }
+
+    pub(crate) const fn with_only(self, rules: &'static [&'static str]) -> Self {
+        Self { rules: Some(rules), ..self }
+    }
+
+    /// Returns the flags of the profile and the ruleset. Only a policy can choose rules.
+    pub(crate) fn flags(self) -> Vec<String> {
+        let mut flags = vec![format!("--profile={}", self.profile)];
+        flags.extend(self.ruleset.map(|ruleset| format!("--ruleset={ruleset}")));
+        flags
+    }
+
+    /// Returns the same as lines of plimsoll.toml.
+    pub(crate) fn toml(self) -> String {
+        let ruleset = self.ruleset.map(|ruleset| format!("ruleset = \"{ruleset}\"\n")).unwrap_or_default();
+        format!("{ruleset}profile = \"{}\"\n", self.profile)
+    }
+
+    /// Returns a RedisPolicy that has these settings beside the fields of `spec`.
+    pub(crate) fn policy(self, name: &str, mut spec: Value) -> Value {
+        spec["extends"] = json!(self.profile);
+        if let Some(ruleset) = self.ruleset {
+            spec["ruleset"] = json!(ruleset);
+        }
+        if let Some(on) = self.rules {
+            for rule in plimsoll::rules::all().iter().filter(|rule| !on.contains(&rule.id)) {
+                spec["rules"][rule.id] = json!("off");
+            }
+        }
+        json!({"apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": name}, "spec": spec})
+    }
+
+    pub(crate) fn policies_with(self, spec: Value) -> Policies {
+        Policies::parse(&[("tests.json".to_owned(), self.policy("tests", spec).to_string())]).unwrap()
+    }
+
+    pub(crate) fn policies(self) -> Policies {
+        // Read once: the laws make thousands of namespaces.
+        static READ: Mutex<BTreeMap<TestSettings, Policies>> = Mutex::new(BTreeMap::new());
+        let read = || match self {
+            Self { profile, ruleset: None, rules: None } => Policies::profile(profile).unwrap(),
+            _ => self.policies_with(json!({})),
+        };
+        READ.lock().unwrap_or_else(PoisonError::into_inner).entry(self).or_insert_with(read).clone()
+    }
+}
