@@ -1,5 +1,9 @@
 //! What the fuzz targets share: a webhook in process, whose answers are held to what has to be true of every object.
 
+#[expect(dead_code, reason = "the tests use all of it")]
+#[path = "../../tests/it/support/settings.rs"]
+mod settings;
+
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -8,9 +12,10 @@ use base64::engine::general_purpose::STANDARD;
 use plimsoll::admission::Reviewer;
 use plimsoll::engine::Hook;
 use plimsoll::kubernetes::MemoryLookups;
-use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 use tokio::runtime::{Builder, Runtime};
+
+use self::settings::TestSettings;
 
 /// A password in a ConfigMap that is looked up: no answer may hold it.
 const SECRET: &str = "canary7";
@@ -20,8 +25,6 @@ const DEADLINE: Duration = Duration::from_secs(60);
 
 static RUNTIME: LazyLock<Runtime> =
     LazyLock::new(|| Builder::new_current_thread().enable_time().build().expect("a runtime"));
-
-static POLICIES: LazyLock<Policies> = LazyLock::new(|| Policies::profile("baseline").expect("the profile is shipped"));
 
 /// One container, with the ConfigMap `config` at /etc/redis.
 pub fn statefulset(container: Value) -> Value {
@@ -65,7 +68,7 @@ fn reviewer(redis_conf: &str) -> Reviewer {
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "config", "namespace": "shop"},
         "data": {"redis.conf": format!("{redis_conf}\nrequirepass {SECRET}\nmasterauth {SECRET}\n")},
     });
-    Reviewer::new(POLICIES.clone(), Arc::new(MemoryLookups::new(vec![Arc::new(config)])))
+    Reviewer::new(TestSettings::recommended().policies(), Arc::new(MemoryLookups::new(vec![Arc::new(config)])))
 }
 
 /// The object as it is stored in place of `old`, once both hooks have seen it.

@@ -9,7 +9,7 @@ use crate::change::{RandomFieldDetector, judge_edit, list_new_findings};
 use crate::engine::{DetailedFinding, FixTrust, FixableFinding};
 use crate::policy::Policies;
 use crate::purpose::Purpose;
-use crate::rules::{self, Finding, Ruleset, Severity};
+use crate::rules::{self, Finding, Severity};
 
 /// The words with which advice names the step for a rule that fails the gate.
 const STEPS: [(&str, &str); 5] = [
@@ -128,7 +128,7 @@ fn assert_gate_passes_suggestions(repeats_for_each_setting: bool) {
     let purposes = [None, Some(Purpose::Cache), Some(Purpose::Queue), Some(Purpose::Store)];
     let settings: Vec<Setting> = ["bounded", "baseline", "production", "cache", "resilient"]
         .iter()
-        .flat_map(|profile| purposes.map(|purpose| Setting::under(Ruleset::CURRENT, profile, purpose)))
+        .flat_map(|profile| purposes.map(|purpose| Setting::new(profile, purpose)))
         .collect();
     let sources = [
         (list_files("tests/fixtures/advice"), 4),
@@ -162,7 +162,7 @@ fn change_gate_passes_suggestions_under_each_setting() {
 #[test]
 fn change_gate_passes_the_fixed_example_of_each_rule() {
     let mut tally = Tally::default();
-    let settings = PROFILES.map(|profile| Setting::under(Ruleset::CURRENT, profile, None));
+    let settings = PROFILES.map(|profile| Setting::new(profile, None));
     for (fails, fixed) in list_examples("Fails").iter().zip(&list_examples("Fixed")) {
         // The examples of these rules are changes themselves.
         if rules::entry(&fails.name).is_some_and(|entry| entry.traits.change_harm.is_none()) {

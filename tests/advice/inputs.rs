@@ -27,11 +27,7 @@ pub(super) struct Setting {
 
 impl Setting {
     pub(super) fn new(profile: &str, purpose: Option<Purpose>) -> Self {
-        Self::under(Ruleset::V0_4, profile, purpose)
-    }
-
-    pub(super) fn under(ruleset: Ruleset, profile: &str, purpose: Option<Purpose>) -> Self {
-        let policies = Policies::load_profile_with_ruleset(profile, Some(ruleset)).unwrap();
+        let policies = Policies::load_profile_with_ruleset(profile, Some(Ruleset::CURRENT)).unwrap();
         Self { name: format!("{profile}/{}", purpose.map_or("none", Purpose::name)), policies, purpose }
     }
 

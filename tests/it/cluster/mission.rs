@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::manifests::{Release, list};
-use super::webhook::baseline;
+use super::webhook::recommended;
 use crate::support::command::plimsoll;
 use crate::support::control_plane::programs::pinned;
 use crate::support::left_out::left_out;
@@ -12,7 +12,7 @@ use crate::support::redis::Redis;
 #[test]
 fn request_probe_service_and_maxmemory_are_patched_and_real_servers_start() {
     const TEST: &str = "the four patches";
-    let Some(webhook) = baseline(TEST) else { return };
+    let Some(webhook) = recommended(TEST) else { return };
     let (cluster, namespace) = (webhook.cluster, webhook.namespace("mission"));
     let release = Release::new("redis");
     let (mut set, mut service) = (release.set(), release.service());
@@ -35,7 +35,7 @@ fn request_probe_service_and_maxmemory_are_patched_and_real_servers_start() {
             return left_out(TEST, &format!("{family}server is absent; run `make newest-servers`"));
         };
         let server = Redis::start_as(&folder.join(format!("{family}server")), &args, "");
-        assert_eq!(server.info("maxmemory"), (768 << 20).to_string(), "{family}server");
+        assert_eq!(server.info("maxmemory"), (632 << 20).to_string(), "{family}server");
         server.cli(&["config", "set", "maxmemory", "0"]);
         let audit = plimsoll(&["audit", "--live-address", &server.address()]);
         assert!(audit.out.contains("runs without maxmemory"), "{}{}", audit.out, audit.err);

@@ -11,6 +11,7 @@ use super::deployed::read;
 use super::deployed_law::list_manifests;
 use crate::support::command::{Answer, root};
 use crate::support::repository::{Repository, answer};
+use crate::support::settings::TestSettings;
 
 const PROFILES: [&str; 3] = ["bounded", "baseline", "production"];
 const PURPOSES: [&str; 4] = ["", "queue", "", "cache"];
@@ -37,7 +38,7 @@ pub(super) fn run_printed(repository: &Repository, command: &str) -> Answer {
 fn write_settings(number: usize) -> String {
     let (profile, purpose) = (PROFILES[number % PROFILES.len()], PURPOSES[number % PURPOSES.len()]);
     let declaration = if purpose.is_empty() { String::new() } else { format!("[[purpose]]\nvalue = \"{purpose}\"\n") };
-    format!("ruleset = \"0.7\"\nprofile = \"{profile}\"\n{declaration}")
+    TestSettings::newest(profile).toml() + &declaration
 }
 
 fn find_option(command: &str, name: &str) -> Option<String> {

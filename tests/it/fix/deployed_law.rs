@@ -15,6 +15,7 @@ use crate::support::command::root;
 use crate::support::control_plane::{self, ControlPlane};
 use crate::support::left_out::left_out;
 use crate::support::repository::Repository;
+use crate::support::settings::TestSettings;
 
 const PROFILES: [&str; 4] = ["resilient", "production", "baseline", "cache"];
 const PURPOSES: [&str; 4] = ["queue", "", "cache", "store"];
@@ -38,7 +39,7 @@ struct Tally {
 fn write_settings(number: usize) -> String {
     let (profile, purpose) = (PROFILES[(number + number / 4) % 4], PURPOSES[number % 4]);
     let declaration = if purpose.is_empty() { String::new() } else { format!("[[purpose]]\nvalue = \"{purpose}\"\n") };
-    format!("ruleset = \"0.6\"\nprofile = \"{profile}\"\n{declaration}")
+    TestSettings::newest(profile).toml() + &declaration
 }
 
 pub(super) fn list_manifests(folder: &Path) -> Vec<PathBuf> {

@@ -8,6 +8,7 @@ use super::installation::{
 use super::{Node, PATIENCE};
 use crate::support::chart::{CHART, CONFIGURATIONS, ChartRelease, RELEASED_CHART, SYSTEM, delete_definitions, helms};
 use crate::support::control_plane::{ControlPlane, Ran, run, wait_until};
+use crate::support::left_out::left_out;
 use crate::support::statefulset::statefulset;
 
 const LABEL: &str = "plimsoll.dev/mode=enforce";
@@ -36,8 +37,15 @@ fn failure_policies(cluster: &ControlPlane) -> Vec<Value> {
 
 /// Installs the released chart, starts a Redis under it, and upgrades with the same values.
 fn upgrade_from_release<'a>(node: &'a Node, release: &ChartRelease) -> Redis<'a> {
-    // Unless the node was given the release's image, this version's stands in for it.
-    let tag = if std::env::var_os("PLIMSOLL_RELEASED_IMAGE").is_some() { "" } else { env!("CARGO_PKG_VERSION") };
+    let tag = if std::env::var_os("PLIMSOLL_RELEASED_IMAGE").is_some() {
+        ""
+    } else {
+        left_out(
+            "the upgrade",
+            "PLIMSOLL_RELEASED_IMAGE names no image, so this version stands in for the released one",
+        );
+        env!("CARGO_PKG_VERSION")
+    };
     let values = format!("mode=enforce,ruleset=0.3,replicas=1,image.tag={tag}");
     release.run("install", &[RELEASED_CHART, "--create-namespace", "--set", &values]).done();
     plimsoll(&node.cluster, &["self-test", "--mode=enforce", "--wait=180"]).done();

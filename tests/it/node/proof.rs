@@ -1,6 +1,7 @@
 //! The proof: the same manifests and the same load on a real node, without Plimsoll and through it.
 //!
-//! The memory limit is 128Mi, which derives 96mb. An empty server takes 12 MB, and every `kubectl exec` and probe runs
+//! The memory limit is 128Mi, which derives 96mb under `baseline`.
+//! An empty server takes 12 MB, and every `kubectl exec` and probe runs
 //! a redis-cli under the same limit: with 64Mi the outcome would hang on a few MB.
 
 use std::fmt::Write as _;
@@ -127,12 +128,13 @@ fn through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data() {
     let Some(node) = shared("through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data") else {
         return;
     };
-    let namespace = guarded(node, "proof-noeviction");
+    let webhook = Webhook::start(&node.cluster, "recommended", TestSettings::recommended());
+    let namespace = webhook.namespace("proof-noeviction");
     start(node, &namespace, CACHE);
     let stored = &node.cluster.get("statefulset", &namespace, "cache")["spec"]["template"]["spec"]["containers"][0];
     assert_eq!(stored["resources"]["requests"]["memory"], "128Mi");
     assert_eq!(stored["livenessProbe"]["timeoutSeconds"], 5);
-    assert_eq!(node.config_get(&namespace, "cache-0", "maxmemory"), (96 * MIB).to_string());
+    assert_eq!(node.config_get(&namespace, "cache-0", "maxmemory"), (72 * MIB).to_string());
 
     let (errors, replies) = counts(&node.cluster.kubectl(&pipe(&namespace), &writes()));
     assert_eq!(replies, WRITES);

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use plimsoll::kubernetes::ObjectRef;
 use plimsoll::patch::ownership::{Record, still_owned};
 use plimsoll::patch::{MARK_ANNOTATION, Mark};
-use plimsoll::policy::{PROFILE_NAMES, Policies};
 use serde_json::{Value, json};
 
 use super::{RELEASE_0_3, RELEASE_0_5, RELEASES, file_of, files_in, read, read_json};
@@ -16,8 +15,7 @@ use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
 use crate::support::plans::plan_of;
 use crate::support::releases::documents;
-use crate::support::settings::NEWEST_RULESET;
-use crate::support::settings::TestSettings;
+use crate::support::settings::{NEWEST_RULESET, PROFILES, TestSettings};
 
 const SHARED: &str = "../shared";
 
@@ -112,33 +110,19 @@ fn distinct(mut all: Vec<Stored>) -> Vec<Stored> {
     all
 }
 
-/// The policies that a cluster may have after an upgrade, by name: each profile, without a ruleset and with the newest.
-static POLICIES: LazyLock<Vec<(String, Policies)>> = LazyLock::new(|| {
-    let mut all = Vec::new();
-    for profile in PROFILE_NAMES {
-        all.push((profile.to_owned(), Policies::profile(profile).unwrap()));
-        let policy = json!({
-            "apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "newest"},
-            "spec": {"extends": profile, "ruleset": NEWEST_RULESET},
-        });
-        let policies = Policies::parse(&[("newest.json".to_owned(), policy.to_string())]).unwrap();
-        all.push((format!("{profile} with ruleset {NEWEST_RULESET}"), policies));
-    }
-    all
-});
-
-/// Applies `manifest` over a stored object under each policy: it is admitted, and its spec and mark stay.
+/// Applies `manifest` over a stored object under each profile, without a ruleset and with the newest: it is admitted,
+/// and its spec and mark stay.
 #[track_caller]
 fn assert_restarts_nothing(stored: &Stored, manifest: &Value, neighbours: &[Value]) {
-    let mut namespace = Namespace::new(TestSettings::legacy("baseline"));
+    let mut namespace = Namespace::new(TestSettings::recommended());
     for neighbour in neighbours {
         namespace.snapshot.insert_object(Arc::new(neighbour.clone()));
     }
-    for (name, policies) in POLICIES.iter() {
-        namespace.policies = policies.clone();
+    for settings in [PROFILES.map(TestSettings::legacy), PROFILES.map(TestSettings::newest)].concat() {
+        namespace.policies = settings.policies();
         namespace.snapshot.insert_object(Arc::clone(&stored.object));
         let (after, verdict) = namespace.apply(manifest, Some(&stored.object));
-        let title = format!("{} under {name}", stored.title);
+        let title = format!("{} under {settings:?}", stored.title);
         assert!(verdict.denial.is_none(), "{title}: {:?}", verdict.denial);
         assert_eq!(without_empty(&after["spec"]), without_empty(&stored.object["spec"]), "{title}");
         assert_eq!(mark_of(&after), mark_of(&stored.object), "{title}");

@@ -10,13 +10,13 @@ use serde_json::{Value, json};
 use super::files::{pod_of, push};
 use super::site::{PATIENCE, Site};
 use crate::support::control_plane::wait_until;
+use crate::support::settings::TestSettings;
 
 /// The number of servers, and that of Sentinels.
 const PODS: usize = 3;
 
-const SETTINGS: &str = r#"ruleset = "0.7"
-profile = "production"
-
+const SETTINGS: TestSettings = TestSettings::newest("production");
+const IGNORED: &str = r#"
 [[ignore]]
 rule = "cpu-request-low"
 reason = "the node has too few processors"
@@ -52,14 +52,15 @@ impl<'a> RunningSet<'a> {
         let repository = site.folder.join("repository");
         site.shell("git init -q repository").done();
         let Some(Release { chart, plan, .. }) = &self.release else {
-            return fs::write(repository.join("plimsoll.toml"), SETTINGS).unwrap();
+            return fs::write(repository.join("plimsoll.toml"), SETTINGS.toml() + IGNORED).unwrap();
         };
         site.files.objects.clear();
         pod_of(&mut site.files.web)["containers"][0]["env"] = json!([
             {"name": "REDIS_SENTINELS", "value": plan["sentinels"]}, {"name": "REDIS_MASTER_NAME", "value": plan["master"]}]);
         site.shell(&format!("cp -r '{}' repository/chart", chart.display())).done();
         let settings = format!(
-            "{SETTINGS}\n[[chart]]\npath = \"chart\"\nvalues = [\"values.yaml\"]\nrelease-name = \"store\"\nnamespace = \"{}\"\n",
+            "{}{IGNORED}\n[[chart]]\npath = \"chart\"\nvalues = [\"values.yaml\"]\nrelease-name = \"store\"\nnamespace = \"{}\"\n",
+            SETTINGS.toml(),
             site.namespace
         );
         fs::write(repository.join("plimsoll.toml"), settings).unwrap();

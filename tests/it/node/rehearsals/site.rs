@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::files::{Files, Shape, write_stream};
 use crate::node::Node;
 use crate::support::control_plane::{Ran, run, tool, wait_until};
+use crate::support::settings::TestSettings;
 
 /// The bound for any wait. Other tests may keep the processors busy.
 pub(super) const PATIENCE: Duration = Duration::from_mins(5);
@@ -326,7 +327,7 @@ impl<'a> Site<'a> {
     /// Runs Plimsoll on the repository, with a policy under which every finding of the rule counts.
     pub(super) fn plimsoll(&self, command: &str, options: &[&str]) -> Ran {
         self.files.write(&self.folder.join("repository"));
-        let settings = "profile = \"production\"\nruleset = \"0.6\"\nthreshold = \"info\"\n";
+        let settings = TestSettings::newest("production").toml() + "threshold = \"info\"\n";
         fs::write(self.folder.join("plimsoll.toml"), settings).unwrap();
         self.shell(&format!("plimsoll {command} repository {}", options.join(" ")))
     }
