@@ -17,6 +17,21 @@ fn read(name: &str) -> Vec<Value> {
     documents(&fs::read_to_string(root().join(format!("tests/fixtures/applies/{name}.yaml"))).unwrap())
 }
 
+fn claim() -> Value {
+    json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "votes"}, "spec": {
+        "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "8Gi"}}}})
+}
+
+/// Returns a Deployment that names no memory, and has its data on [`claim`].
+fn mounting_claim() -> Value {
+    let mut workload = read("no-limit").remove(0);
+    workload["spec"]["strategy"] = json!({"type": "Recreate"});
+    let pod = &mut workload["spec"]["template"]["spec"];
+    pod["volumes"] = json!([{"name": "data", "persistentVolumeClaim": {"claimName": "votes"}}]);
+    pod["containers"][0]["volumeMounts"] = json!([{"name": "data", "mountPath": "/data"}]);
+    workload
+}
+
 fn server_of(workload: &Value) -> &Value {
     &workload["spec"]["template"]["spec"]["containers"][0]
 }
@@ -128,15 +143,25 @@ fn default_memory_is_not_applied_with_a_limit_range_or_existing_data() {
     assert_eq!(find_maxmemory(&cluster.get("deployment", &namespace, "votes")), Some("481mb"));
 
     let namespace = webhook.namespace("default-old-data");
-    let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "votes"}, "spec": {
-        "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "8Gi"}},
-        "dataSource": {"kind": "PersistentVolumeClaim", "name": "earlier"}}});
-    let mut workload = read("no-limit").remove(0);
-    let pod = &mut workload["spec"]["template"]["spec"];
-    pod["volumes"] = json!([{"name": "data", "persistentVolumeClaim": {"claimName": "votes"}}]);
-    pod["containers"][0]["volumeMounts"] = json!([{"name": "data", "mountPath": "/data"}]);
-    assert_answer(&send(cluster, Tool::ClientSide, &namespace, &[claim, workload]), true, &["memory-limit-missing"]);
+    let mut claim = claim();
+    claim["spec"]["dataSource"] = json!({"kind": "PersistentVolumeClaim", "name": "earlier"});
+    cluster.create(&namespace, &claim);
+    cluster.bind_claim(&namespace, "votes");
+    assert_answer(&send(cluster, Tool::ClientSide, &namespace, &[mounting_claim()]), true, &["memory-limit-missing"]);
     assert_eq!(server_of(&cluster.get("deployment", &namespace, "votes"))["resources"], json!({}));
+}
+
+#[test]
+fn a_new_claim_that_binds_at_once_lifts_no_refusal() {
+    let Some(webhook) = recommended("the profile bounded") else { return };
+    let (cluster, namespace) = (webhook.cluster, webhook.namespace("bound-at-once"));
+    cluster.create(&namespace, &claim());
+    cluster.bind_claim(&namespace, "votes");
+    let mut workload = mounting_claim();
+    assert_answer(&send(cluster, Tool::ClientSide, &namespace, &[workload.clone()]), false, &["memory-limit-missing"]);
+    workload["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "1Gi"}});
+    send(cluster, Tool::ClientSide, &namespace, &[workload]).done();
+    assert_eq!(find_maxmemory(&cluster.get("deployment", &namespace, "votes")), Some("481mb"));
 }
 
 #[test]

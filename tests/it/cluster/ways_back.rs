@@ -148,6 +148,7 @@ fn recreated_statefulset_recovers_owned_values_from_an_orphaned_revision() {
         "dataSource": {"kind": "PersistentVolumeClaim", "name": "old"},
     }});
     cluster.apply(&namespace, &claim.to_string()).done();
+    cluster.bind_claim(&namespace, "data");
     apply_by(cluster, "client-side", &namespace, &manifest);
     assert_eq!(stored(cluster, &namespace), "768mb 1Gi");
 }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{denied, too_much};
 use crate::cluster::manifests::{Release, list};
 use crate::cluster::webhook::production;
-use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
+use crate::support::control_plane::ControlPlane;
 
 /// A set with a claim, as a backup stores it.
 fn with_claim(args: &Value) -> Release {
@@ -40,11 +40,6 @@ fn lose(cluster: &ControlPlane, namespace: &str) {
     assert_eq!(claims.trim(), "persistentvolumeclaim/data-ledger-0");
 }
 
-#[track_caller]
-fn await_claim(cluster: &ControlPlane, namespace: &str) {
-    wait_until("the claim", PATIENCE, || cluster.try_get("pvc", namespace, "data-ledger-0"));
-}
-
 #[test]
 fn restore_keeps_owned_values_and_derives_no_new_maxmemory() {
     let Some(webhook) = production("restore_keeps_owned_values_and_derives_no_new_maxmemory") else { return };
@@ -52,7 +47,7 @@ fn restore_keeps_owned_values_and_derives_no_new_maxmemory() {
     let namespace = webhook.namespace("restored");
     let release = with_claim(&Release::new("ledger").args);
     cluster.apply(&namespace, &list(&[release.service(), claiming(&release)]));
-    await_claim(cluster, &namespace);
+    cluster.bind_claim(&namespace, "data-ledger-0");
     let stored = cluster.get("statefulset", &namespace, "ledger");
     lose(cluster, &namespace);
     let told = cluster.kubectl(&["create", "-n", &namespace, "-f", "-"], &restored(stored.clone()).to_string());
@@ -79,7 +74,7 @@ fn restore_of_a_noncompliant_workload_is_denied() {
     let namespace = cluster.namespace("restored-wrong");
     let release = with_claim(&too_much());
     cluster.apply(&namespace, &list(&[release.service(), claiming(&release)]));
-    await_claim(cluster, &namespace);
+    cluster.bind_claim(&namespace, "data-ledger-0");
     let stored = restored(cluster.get("statefulset", &namespace, "ledger"));
     lose(cluster, &namespace);
     webhook.cover(&namespace);

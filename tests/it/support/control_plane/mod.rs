@@ -8,6 +8,7 @@ mod identity;
 mod ports;
 pub(crate) mod programs;
 mod server;
+mod volumes;
 
 use std::ffi::OsStr;
 use std::fs;
