@@ -79,3 +79,7 @@ pub mod cli;
 #[expect(dead_code, reason = "the integration tests use all of it")]
 #[path = "../tests/it/support/left_out.rs"]
 mod left_out;
+
+#[cfg(test)]
+#[path = "../tests/it/support/processor_time.rs"]
+mod processor_time;

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use plimsoll::admission::Reviewer;
 use plimsoll::engine::Hook;
@@ -18,6 +18,7 @@ use crate::support::attacks::attacks;
 use crate::support::client::{Client, post};
 use crate::support::floods::{floods, honest, review};
 use crate::support::growths::grown_pairs;
+use crate::support::processor_time::thread_time;
 use crate::support::serving::Serving;
 use crate::support::stalls::stalls;
 
@@ -117,9 +118,9 @@ const MAX_READING: Duration = Duration::from_secs(10);
 fn pathological_workloads_are_parsed_within_the_time_limit() {
     for attack in attacks() {
         let surroundings: Vec<Arc<Value>> = attack.surroundings.iter().cloned().map(Arc::new).collect();
-        let began = Instant::now();
+        let began = thread_time();
         let workload = Workload::read(&attack.set, &Snapshot::complete(&surroundings));
-        let took = began.elapsed();
+        let took = thread_time().saturating_sub(began);
         assert!(took < MAX_READING, "{}: {took:?}", attack.name);
         assert!(workload.is_none_or(|workload| !workload.is_cut_short), "{}: no review ended", attack.name);
     }

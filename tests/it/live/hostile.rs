@@ -2,10 +2,13 @@
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
-use std::time::{Duration, Instant};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::{audit, installed, messages};
 use crate::support::redis::Redis;
+
+/// The connections that all liars have accepted.
+static CONNECTIONS: AtomicUsize = AtomicUsize::new(0);
 
 /// Something that answers the first words of everybody with these bytes, for ever if need be.
 fn liar(answer: &'static [u8], is_endless: bool) -> String {
@@ -13,6 +16,7 @@ fn liar(answer: &'static [u8], is_endless: bool) -> String {
     let address = listener.local_addr().unwrap().to_string();
     std::thread::spawn(move || {
         for mut stream in listener.incoming().flatten() {
+            CONNECTIONS.fetch_add(1, Ordering::Relaxed);
             let mut asked = [0; 64];
             let mut is_heard = stream.read(&mut asked).is_ok() && stream.write_all(answer).is_ok();
             while is_endless && is_heard {
@@ -41,9 +45,8 @@ fn hanging_or_malformed_server_does_not_affect_the_audit_of_others() {
     ];
     let mut addresses: Vec<String> = liars.iter().map(|(address, _)| address.clone()).collect();
     addresses.push(full.address());
-    let started = Instant::now();
     let answer = audit(&addresses, &["--live-timeout", "2s"]);
-    assert!(started.elapsed() < Duration::from_secs(20), "{:?}", started.elapsed());
+    assert_eq!(CONNECTIONS.load(Ordering::Relaxed), liars.len(), "no server is waited for twice");
     assert!(messages(&answer)["live-memory-above-80"].starts_with(&full.address()), "{}", answer.out);
     let findings = answer.json()["findings"].as_array().unwrap().clone();
     for (address, words) in &liars {

@@ -14,6 +14,7 @@ pub(crate) mod operators;
 pub(crate) mod plain;
 pub(crate) mod plans;
 pub(crate) mod policy;
+pub(crate) mod processor_time;
 pub(crate) mod random;
 pub(crate) mod redis;
 pub(crate) mod releases;

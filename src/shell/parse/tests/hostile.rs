@@ -1,20 +1,20 @@
 //! Inputs that are designed to make the parser slow or to overflow its stack.
 
 use super::super::{ParsedScript, parse};
+use crate::processor_time::thread_time;
 use crate::shell::dialect::Dialect;
 use proptest::prelude::*;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-/// Parses `text` on a thread with a small stack, and asserts a time limit that even a slow machine meets.
+/// Parses `text` on a thread with a small stack, and bounds its processor time.
 #[track_caller]
 fn parse_with_limits(text: &str) -> ParsedScript {
-    let start = Instant::now();
-    let parsed = std::thread::scope(|scope| {
+    let (parsed, took) = std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().stack_size(1024 * 1024);
-        thread.spawn_scoped(scope, || parse(text, Dialect::Bash)).unwrap().join().unwrap()
+        thread.spawn_scoped(scope, || (parse(text, Dialect::Bash), thread_time())).unwrap().join().unwrap()
     });
     let shown: String = text.chars().take(40).collect();
-    assert!(start.elapsed() < Duration::from_secs(20), "{shown}… takes {:?}", start.elapsed());
+    assert!(took < Duration::from_secs(20), "{shown}… takes {took:?}");
     parsed
 }
 

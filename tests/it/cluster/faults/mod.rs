@@ -4,7 +4,6 @@ mod proxy;
 
 use std::collections::BTreeSet;
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
@@ -75,9 +74,9 @@ fn partially_read_list_is_treated_as_unknown() {
     let namespace = many_services(cluster, "faults-lasting");
     for (fault, says) in [(Fault::Hang, "no answer within 2s"), (Fault::Cut, "the API server answered 502")] {
         let proxy = FaultyProxy::start(cluster, move |request| is_later_page(request).then_some(fault));
-        let began = Instant::now();
         let ran = audit(&proxy.kubeconfig, &namespace, &["--request-timeout", "2s"]);
-        assert!(began.elapsed() < Duration::from_secs(30), "{fault:?}: {:?}", began.elapsed());
+        let requests = proxy.count(&["/services?"]);
+        assert!(requests <= 8, "{fault:?}: it gives up only after {requests} requests");
         assert!(ran.stderr.contains("services can't be read") && ran.stderr.contains(says), "{}", ran.stderr);
         let found = findings(&ran);
         let has = |rule: &str| found.iter().any(|(found, _)| found == rule);
