@@ -130,6 +130,7 @@ fn maxmemory_in_an_inline_script_is_owned_until_the_user_sets_it() {
 }
 
 #[test]
+#[ignore = "needs ../shared/charts"]
 fn maxmemory_of_public_charts_matches_truth_json() {
     let releases = rendered_charts("maxmemory_of_public_charts_matches_truth_json");
     let Some(first) = releases.first() else { return };
@@ -159,6 +160,7 @@ fn maxmemory_of_public_charts_matches_truth_json() {
 }
 
 #[test]
+#[ignore = "needs ../shared/charts"]
 fn production_denies_redis_ha_with_maxmemory_above_its_limit() {
     let releases = rendered_charts("production_denies_redis_ha_with_maxmemory_above_its_limit");
     for release in releases.iter().filter(|release| matches!(release.name.as_str(), "redis-ha" | "argocd-helm-ha")) {

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
 use crate::support::releases::{
-    Release, chart_cases, corpus_releases, own_cases, own_releases, rendered_charts, shared_cases,
+    Release, chart_cases, corpus_releases, own_cases, own_releases, rendered_charts, reported_cases,
 };
 use crate::support::settings::TestSettings;
 
@@ -51,11 +51,11 @@ fn for_each_workload(settings: TestSettings, test: impl FnMut(&str, &mut Namespa
     for_each_workload_of(&releases(), settings, test);
 }
 
-/// Likewise for each workload of releases and all cases, in `make test-all` those beside the corpus too.
+/// Likewise for each workload of releases and all cases, in `make test-all` those of `tests/data` too.
 pub(crate) fn for_each_workload_and_case(settings: TestSettings, test: impl FnMut(&str, &mut Namespace, &Value)) {
     let mut releases = releases();
     if is_test_all() {
-        releases.extend(shared_cases("the laws over the cases beside the corpus"));
+        releases.extend(reported_cases());
     }
     for_each_workload_of(&releases, settings, test);
 }

@@ -71,15 +71,17 @@ fn absent_public_inputs_are_mentioned_once() {
 
 #[test]
 fn suite_table_rejects_unassigned_tests_and_unused_prefixes() {
-    let assign = |names: &str| {
+    let assign = |platform: &str, names: &str| {
         let code = format!(
-            "import suite; print(*suite.assign([{names}], suite.read_table('quick a::\\nslow a::b')).values())"
+            "import suite; suite.sys.platform = '{platform}'; \
+             print(*suite.assign([{names}], suite.read_table('quick a::\\nslow a::b')).values())"
         );
         run(Command::new("python3").args(["-Bc", &code]).current_dir(root().join("tests")), "")
     };
-    assert_eq!(assign("'a::a', 'a::b'").done(), "quick slow\n");
+    assert_eq!(assign("linux", "'a::a', 'a::b'").done(), "quick slow\n");
     for (names, error) in [("'a::b', 'c::d'", "c::d belongs to no suite"), ("'a::a'", "no test begins with a::b")] {
-        let ran = assign(names);
+        let ran = assign("linux", names);
         assert!(!ran.ok && ran.stderr.contains(error), "{ran:?}");
     }
+    assert_eq!(assign("darwin", "'a::a'").done(), "quick\n", "a Mac lacks the modules for Linux");
 }

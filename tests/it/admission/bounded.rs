@@ -76,6 +76,7 @@ fn bounded_profile_has_the_same_values_and_findings_as_resilient() {
 }
 
 #[test]
+#[ignore = "needs ../shared/charts"]
 fn bounded_profile_matches_resilient_on_public_charts() {
     assert_same_as_resilient(&rendered_charts("bounded_profile_matches_resilient_on_public_charts"));
 }

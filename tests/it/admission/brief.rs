@@ -80,6 +80,7 @@ fn fixture_releases_get_few_warnings_that_name_every_rule() {
 }
 
 #[test]
+#[ignore = "needs ../shared/charts"]
 fn public_charts_get_few_warnings_that_name_every_rule() {
     assert_short(&rendered_charts("public_charts_get_few_warnings_that_name_every_rule"));
 }

@@ -103,6 +103,7 @@ const PUBLIC: [(&str, &str, &str); 21] = [
 ];
 
 #[test]
+#[ignore = "needs ../shared/charts"]
 fn check_names_the_values_of_public_charts() {
     let releases = rendered_charts("check_names_the_values_of_public_charts");
     for (name, maxmemory, limit) in PUBLIC.into_iter().filter(|_| !releases.is_empty()) {

@@ -133,6 +133,7 @@ fn service_is_not_made_headless_if_its_statefulset_uses_another_port() {
 
 /// Every Service of public charts, sent first and without `clusterIP: None`.
 #[test]
+#[ignore = "needs ../shared/charts"]
 fn only_headless_redis_services_of_public_charts_are_patched() {
     let releases = rendered_charts("only_headless_redis_services_of_public_charts_are_patched");
     let mut patched = 0;

@@ -76,6 +76,7 @@ fn unknown_facts_are_null_and_listed() {
 }
 
 #[test]
+#[ignore = "needs ../shared/corpus"]
 fn corpus_models_match_the_schema_and_expected_values() {
     let Some(corpus) = corpus("the models of the corpus") else { return };
     let model = |case: &str| {

@@ -82,6 +82,7 @@ fn score(case: &Path, files: &[&str]) -> (usize, usize) {
 }
 
 #[test]
+#[ignore = "needs ../shared/operators"]
 fn model_from_a_custom_resource_matches_real_operator_output() {
     let cases = recorded("model_from_a_custom_resource_matches_real_operator_output");
     let scores: Vec<(usize, usize)> = cases.iter().map(|case| score(case, &["resource.yaml"])).collect();
@@ -90,6 +91,7 @@ fn model_from_a_custom_resource_matches_real_operator_output() {
 }
 
 #[test]
+#[ignore = "needs ../shared/operators"]
 fn child_workloads_resolve_unknown_facts_without_duplicate_findings() {
     for case in recorded("child_workloads_resolve_unknown_facts_without_duplicate_findings") {
         let both = ["resource.yaml", "children.yaml"];
@@ -106,6 +108,7 @@ fn child_workloads_resolve_unknown_facts_without_duplicate_findings() {
 }
 
 #[test]
+#[ignore = "needs ../shared/operators"]
 fn child_workloads_alone_leave_quorum_and_maxmemory_unknown() {
     for case in recorded("child_workloads_alone_leave_quorum_and_maxmemory_unknown") {
         for model in items(&run_on("inspect", &case, &["children.yaml"]), "workloads") {

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use super::suggested::release;
 use crate::support::command::root;
 use crate::support::control_plane::{self, ControlPlane};
-use crate::support::left_out::left_out;
+use crate::support::releases::rendered_charts;
 use crate::support::repository::Repository;
 use crate::support::settings::TestSettings;
 
@@ -247,13 +247,8 @@ fn suggested_fixes_are_safe_updates_for_sampled_releases() {
 #[ignore = "long: every fixture, case and saved chart under every profile and purpose"]
 fn suggested_fixes_are_safe_updates_for_all_manifests() {
     let mut files = list_manifests(&root().join("tests/fixtures"));
-    for folder in ["../shared/cases", "../shared/charts"] {
-        if root().join(folder).is_dir() {
-            files.extend(list_manifests(&root().join(folder)));
-        } else {
-            left_out("all_manifests", &format!("{folder} is absent"));
-        }
-    }
+    files.extend(list_manifests(&root().join("tests/data/cases")));
+    files.extend(rendered_charts("all_manifests").into_iter().map(|chart| root().join(chart.path)));
     follow_manifests("all_manifests", &files, SETTINGS);
 }
 

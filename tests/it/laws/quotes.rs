@@ -91,6 +91,7 @@ fn webhook_redacts_none_of_its_own_text_on_fixtures() {
 }
 
 #[test]
+#[ignore = "needs ../shared/charts"]
 fn webhook_redacts_none_of_its_own_text_on_public_charts() {
     assert_nothing_is_hidden(
         rendered_charts("webhook_redacts_none_of_its_own_text_on_public_charts").into_iter().map(read),

@@ -229,12 +229,14 @@ fn the_output_of_fix_restarts_no_server_that_0_5_adopted() {
 }
 
 #[test]
+#[ignore = "needs ../shared/released"]
 fn released_mark_of_a_public_chart_round_trips_without_loss() {
     let Some(objects) = shared_objects("released_mark_of_a_public_chart_round_trips_without_loss") else { return };
     objects.iter().for_each(assert_mark_opens_whole);
 }
 
 #[test]
+#[ignore = "needs ../shared/released"]
 fn reapplying_a_stored_public_chart_object_alone_causes_no_restart() {
     let Some(objects) = shared_objects("reapplying_a_stored_public_chart_object_alone_causes_no_restart") else {
         return;
@@ -243,6 +245,7 @@ fn reapplying_a_stored_public_chart_object_alone_causes_no_restart() {
 }
 
 #[test]
+#[ignore = "needs ../shared/released"]
 fn a_shared_manifest_applied_again_restarts_nothing() {
     let Some(mut objects) = shared_objects("a_shared_manifest_applied_again_restarts_nothing") else { return };
     objects.extend(distinct(own_objects()).into_iter().filter(|stored| !stored.has_own_manifest()));

@@ -74,6 +74,7 @@ fn every_expected_findings_file_belongs_to_an_existing_release() {
 }
 
 #[test]
+#[ignore = "needs ../shared/corpus"]
 fn corpus_releases_have_the_expected_findings() {
     for release in corpus_releases("corpus_releases_have_the_expected_findings") {
         assert_expected(&release, &format!("corpus/{}", release.name));
@@ -81,6 +82,7 @@ fn corpus_releases_have_the_expected_findings() {
 }
 
 #[test]
+#[ignore = "needs ../shared/corpus"]
 fn good_cases_have_no_findings_of_medium_severity_or_above() {
     let cases = corpus_releases("good_cases_have_no_findings_of_medium_severity_or_above");
     for case in cases.into_iter().filter(|case| case.name.ends_with("-good")) {
@@ -96,6 +98,7 @@ fn good_cases_have_no_findings_of_medium_severity_or_above() {
 }
 
 #[test]
+#[ignore = "needs ../shared/corpus"]
 fn non_redis_workloads_are_not_detected_as_redis() {
     let Some(corpus) = corpus("non_redis_workloads_are_not_detected_as_redis") else { return };
     let mut files: Vec<_> = fs::read_dir(root().join(corpus.join("not-redis"))).unwrap().collect();

@@ -25,6 +25,7 @@ fn well_run_fixtures_pass_check() {
 }
 
 #[test]
+#[ignore = "needs ../shared/corpus"]
 fn good_corpus_releases_pass_check_except_for_withdrawn_images() {
     let Some(corpus) = corpus("rules::well_run::good_corpus_releases_pass_check_except_for_withdrawn_images") else {
         return;

@@ -43,13 +43,9 @@ pub(crate) fn chart_cases() -> Vec<Release> {
     files_in("tests/fixtures/cases/charts")
 }
 
-/// The cases beside the corpus, as far as they are manifests; none, said loudly, where they are absent.
-pub(crate) fn shared_cases(test: &str) -> Vec<Release> {
-    let folder = Path::new("../shared/cases");
-    if !root().join(folder).is_dir() {
-        left_out(test, "../shared/cases is absent");
-        return Vec::new();
-    }
+/// The cases of `tests/data/cases`, as far as they are manifests.
+pub(crate) fn reported_cases() -> Vec<Release> {
+    let folder = Path::new("tests/data/cases");
     let mut cases = Vec::new();
     // Bombs take their time wherever they go off.
     let groups = names_in(folder).into_iter().filter(|name| name != "bombs").map(|name| folder.join(name));
