@@ -7,7 +7,7 @@
 
 .PHONY: try image dist
 .PHONY: test test-slow test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-soak bench-survival fuzz
-.PHONY: programs control-plane debian-packages servers newest-servers kustomize krew coredns prometheus sarif-schema nothing-left-out
+.PHONY: programs control-plane kubernetes-from-source debian-packages servers newest-servers kustomize krew coredns prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
 # .ci/run names a file of its own.
@@ -26,6 +26,7 @@ test test-slow test-all: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/n
 # The API servers and kubectl spend much of their time collecting garbage.
 test test-slow test-all: export GOGC ?= 400
 test: control-plane newest-servers kustomize
+	@command -v python3 >/dev/null || { echo "make test needs Python 3.9 or later: install python3" >&2; exit 1; }
 	@tests/suite.py quick
 
 test-slow: programs
@@ -95,6 +96,10 @@ programs: control-plane servers kustomize krew coredns debian-packages prometheu
 
 control-plane: | nothing-left-out
 	@tests/programs/install.sh kubernetes
+
+# For a machine without micromamba. It needs Go, and takes about 20 minutes.
+kubernetes-from-source: | nothing-left-out
+	@tests/programs/install.sh kubernetes-newest
 
 servers newest-servers kustomize krew coredns prometheus: | nothing-left-out
 	@tests/programs/install.sh $@

@@ -17,8 +17,21 @@ if [ $# = 0 ]; then
     fi
     lines=$(grep -Ev "$public" <<<"$lines" || true)
     if [ -n "$lines" ]; then
-        printf '%s\n%s LEFT OUT: these did not run, or only in part. An "ok" of theirs above is no pass.\n' \
-            "$lines" "$(grep -c . <<<"$lines")" >&2
+        echo "$(grep -c . <<<"$lines") LEFT OUT: these did not run, or only in part. An \"ok\" of theirs above is no pass." >&2
+        # One line for each reason, with its first few tests.
+        awk -F ': ' '{
+            reason = substr($0, length($1 $2) + 5)
+            if (++count[reason] <= 4) names[reason] = names[reason] "\n    " $2
+        } END {
+            for (reason in count) print "  " reason names[reason] (count[reason] > 4 ? "\n    and " count[reason] - 4 " more" : "")
+        }' <<<"$lines" >&2
+    fi
+    if grep -q micromamba <<<"$lines"; then
+        cat >&2 <<'ADVICE'
+To run these on Linux x86-64, install micromamba and run the same command again.
+Elsewhere, install Go and run `make kubernetes-from-source`, which takes about 20 minutes, or set KUBEBUILDER_ASSETS to a folder
+with etcd, kube-apiserver, kube-controller-manager, kubectl and helm.
+ADVICE
     fi
     exit
 fi

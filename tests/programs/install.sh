@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs programs for the tests into the user's cache, once: install.sh WHAT...
 #
-#   kubernetes          the control plane, the kubelet, Helm 3 and 4; built from Go modules if there is no micromamba
+#   kubernetes          the control plane, the kubelet, Helm 3 and 4
 #   kubernetes-oldest   the same in the oldest supported version
 #   kubernetes-newest   the same in a version that conda-forge lacks: always built from Go modules
 #   servers             Redis and Valkey in other versions than Debian's
@@ -65,8 +65,8 @@ kubernetes_from_go() {
 kubernetes() {
     if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
         echo "$KUBEBUILDER_ASSETS"
-    elif ! kubernetes_from_conda 1 && ! kubernetes_from_go; then
-        left_out "the control plane: install micromamba or Go, or set KUBEBUILDER_ASSETS"
+    elif ! kubernetes_from_conda 1 && ! compgen -G "$cache/control-plane/*/complete" >/dev/null; then
+        left_out "Kubernetes and Helm: it needs micromamba on Linux x86-64"
     fi
 }
 

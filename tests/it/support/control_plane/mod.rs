@@ -19,6 +19,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
+use rustix::io::Errno;
+use rustix::process::{Pid, test_kill_process};
 use serde_json::{Value, json};
 
 use self::api::Api;
@@ -376,8 +378,8 @@ pub(crate) fn run_folder(name: &str) -> PathBuf {
             .join("e2e");
     fs::create_dir_all(&base).unwrap();
     for entry in fs::read_dir(&base).unwrap().flatten() {
-        let owner = entry.file_name().to_string_lossy().split('-').next().map(str::to_owned);
-        if owner.is_some_and(|pid| !Path::new("/proc").join(pid).exists()) {
+        let owner = entry.file_name().to_string_lossy().split('-').next().and_then(|pid| pid.parse().ok());
+        if owner.and_then(Pid::from_raw).is_some_and(|pid| test_kill_process(pid) == Err(Errno::SRCH)) {
             drop(fs::remove_dir_all(entry.path()));
         }
     }

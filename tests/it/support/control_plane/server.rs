@@ -94,21 +94,25 @@ impl Drop for Server {
     }
 }
 
-/// The same command, killed by the kernel when the thread that started it ends; plain where there is no setpriv.
+/// The same command, killed by the kernel when the thread that started it ends. Without setpriv, as on macOS, a
+/// shell beside it watches the test process.
 fn leashed(leash: Leash, command: &Command) -> Command {
     static SETPRIV: LazyLock<bool> = LazyLock::new(|| {
         Command::new("setpriv").args(["--pdeathsig", "KILL", "true"]).status().is_ok_and(|status| status.success())
     });
+    let signal = match leash {
+        Leash::Kill => "KILL",
+        Leash::Terminate => "TERM",
+    };
     let mut leashed = if *SETPRIV {
-        let signal = match leash {
-            Leash::Kill => "KILL",
-            Leash::Terminate => "TERM",
-        };
         let mut leashed = Command::new("setpriv");
         leashed.args(["--pdeathsig", signal, "--"]).arg(command.get_program());
         leashed
     } else {
-        Command::new(command.get_program())
+        let watch = format!("while kill -0 $$; do kill -0 $PPID || kill -{signal} $$; sleep 1; done");
+        let mut leashed = Command::new("sh");
+        leashed.args(["-c", &format!(r#"({watch}) 2>/dev/null & exec "$@""#), "sh"]).arg(command.get_program());
+        leashed
     };
     leashed.args(command.get_args());
     for (name, value) in command.get_envs() {
