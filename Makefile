@@ -33,7 +33,7 @@ test-slow: programs
 	@tests/suite.py slow
 
 test-all: programs
-	@tests/all.sh
+	@tests/all.sh $(STAGES)
 
 # Needs no control plane. The console blocks of README.md and docs/, docs/rules, deploy/crds, the webhook configurations,
 # the expectations and all snapshots but those of tests/it/cluster.

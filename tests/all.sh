@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The stages of `make test-all`: all.sh [STAGE...] runs all of them, or those that are named. A stage that fails does not stop
 # the others. Each module of `node` is a stage too, such as `node::installation`.
+#
+# Each stage that passes on a clean tree is recorded with its commit. A call without names skips what has passed on this commit.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 if [ -z "${PLIMSOLL_LEFT_OUT:-}" ]; then
@@ -78,13 +80,32 @@ stage() {
     esac
 }
 
+# Prints the commit, unless the working tree differs from it.
+clean_commit() {
+    if [ -z "$(git status --porcelain)" ]; then git rev-parse HEAD; fi
+}
+
 run_stage() {
+    local commit failures=${#failed[@]}
+    commit=$(clean_commit)
+    if [ "$skips_passed" = yes ] && [ -n "$commit" ] && grep -qsxF "$commit $1" "$record"; then
+        echo "== test-all: $1 has passed on this commit ($record)" >&2
+        return
+    fi
     echo "== test-all: $1 (at $SECONDS s)" >&2
     stage "$1" || failed+=("$1")
+    if [ ${#failed[@]} = "$failures" ] && [ -n "$commit" ] && [ "$commit" = "$(clean_commit)" ]; then
+        mkdir -p "$(dirname "$record")" && echo "$commit $1" >>"$record"
+    fi
 }
 
 stages=(newest node pinned oldest oracles survival fuzz)
-[ $# -gt 0 ] || set -- "${stages[@]}"
+record=${CARGO_TARGET_DIR:-target}/passed-stages.txt
+skips_passed=no
+if [ $# = 0 ]; then
+    skips_passed=yes
+    set -- "${stages[@]}"
+fi
 failed=()
 for name in "$@"; do
     run_stage "$name"

@@ -1,4 +1,4 @@
-# Runs the linters and both suites of tests. Tests of other people's charts need ../shared, so they are listed as left out.
+# Runs the linters and both suites of tests.
 name: ci
 
 on:
@@ -14,40 +14,25 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: true
 
-defaults:
-  run:
-    shell: bash
-
 jobs:
-  ci:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    # The tests use the packages of Debian 12, which `make test-slow` installs as root. Their kubelet makes namespaces and cgroups.
-    container:
-      image: rust:1.95-bookworm
-      options: --privileged --cgroupns=host --init --shm-size=1g
-    env:
-      # These keep the build within the runner's disk.
-      CARGO_INCREMENTAL: "0"
-      CARGO_PROFILE_DEV_DEBUG: "0"
+  linters:
+    uses: ./.github/workflows/debian.yml
+    with: {command: .ci/run linters}
+
+  quick:
+    uses: ./.github/workflows/debian.yml
+    with: {command: .ci/run quick}
+
+  # It has only the clone and Rust, so the tests on real servers are left out.
+  quick-macos:
+    runs-on: macos-15
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - name: Install what .ci/run does not install itself
-        run: |
-          git config --system --add safe.directory "$GITHUB_WORKSPACE"
-          rustup component add clippy rustfmt
-          apt-get update -qq
-          apt-get install -qq -y --no-install-recommends procps python3 zstd
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - uses: actions/cache@v6
-        with:
-          path: |
-            ~/.cache/plimsoll
-            /usr/local/cargo/registry
-            target/debug
-          key: ci-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'tests/programs/*', '.github/workflows/ci.yml') }}
-      - run: .ci/run
+      - run: make test
+
+  slow:
+    uses: ./.github/workflows/debian.yml
+    with: {command: .ci/run slow, privileged: true}
