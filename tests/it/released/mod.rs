@@ -19,7 +19,8 @@ use serde_json::Value;
 use crate::support::command::{plimsoll, root};
 
 /// The released commits, the oldest first.
-const RELEASES: [&str; 7] = ["df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e"];
+const RELEASES: [&str; 8] =
+    ["df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e", "d6e44581"];
 
 /// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
 pub(crate) const RELEASE_0_2: &str = RELEASES[2];
@@ -35,6 +36,9 @@ const RELEASE_0_5: &str = RELEASES[5];
 
 /// The release 0.6.0: the first with copies of images, and whose reports hold their settings and gate.
 pub(crate) const RELEASE_0_6: &str = RELEASES[6];
+
+/// The release 0.7.0: the first with the profile `bounded`, and whose marks hold findings.
+pub(crate) const RELEASE_0_7: &str = RELEASES[7];
 
 /// Returns the path of a release's file, from the folder of the project.
 pub(crate) fn file_of(release: &str, name: &str) -> String {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, file_of, items, read};
+use super::{RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, file_of, items, read};
 use crate::support::command::plimsoll;
 use crate::support::policy::{only, policy_file};
 
@@ -110,4 +110,10 @@ fn actions_and_exit_codes_match_releases_under_nonexistent_ruleset_0_5() {
 #[test]
 fn actions_and_exit_codes_match_releases_under_ruleset_0_6() {
     assert_runs_as_released(RELEASE_0_6, Some("0.6"), 16);
+    assert_runs_as_released(RELEASE_0_7, Some("0.6"), 10);
+}
+
+#[test]
+fn actions_and_exit_codes_match_releases_under_ruleset_0_7() {
+    assert_runs_as_released(RELEASE_0_7, Some("0.7"), 10);
 }

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{RELEASE_0_2, RELEASE_0_4, RELEASE_0_6, file_of, items, read_json};
+use super::{RELEASE_0_2, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, file_of, items, read_json};
 use crate::support::command::root;
 use crate::support::control_plane::run;
 use crate::support::repository::Repository;
@@ -31,6 +31,7 @@ fn released_settings_and_baselines_keep_their_effect() {
     assert_runs_as_released(RELEASE_0_2, 6);
     assert_runs_as_released(RELEASE_0_4, 2);
     assert_runs_as_released(RELEASE_0_6, 3);
+    assert_runs_as_released(RELEASE_0_7, 1);
 }
 
 #[track_caller]

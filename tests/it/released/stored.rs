@@ -80,7 +80,7 @@ pub(crate) fn own_objects() -> Vec<Stored> {
             all.push(Stored::read(release, &path));
         }
     }
-    assert_eq!(all.len(), 132);
+    assert_eq!(all.len(), 137);
     all
 }
 
