@@ -4,18 +4,18 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 
 use jiff::Timestamp;
-use serde_json::Value;
 
 use super::late_maxmemory::add_missing_maxmemory_incident;
+use super::memory_plan::read_adoption_state;
 use super::oom_loop::{self, OomLoopingPod};
 use super::outages::{MonitoredWorkload, OutageEvidence, find_outages};
 use super::pods::{ContainerExit, FailingContainer, PodState, RedisPodIndex};
 use super::restarts::{BACKOFF_RESET_SECONDS, CRASH_LOOP_MIN_RESTARTS, InferredRestart, infer_restart_cause};
 use crate::engine::{MissedPlan, OwnerRelation};
-use crate::kubernetes::{ObjectRef, find_argo_rollout_of_deployment_scaled_to_zero, string_in_map};
+use crate::kubernetes::{ObjectRef, find_argo_rollout_of_deployment_scaled_to_zero};
 use crate::manifests::ManifestWorkload;
-use crate::report::{AdoptionState, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory, format_count_with_noun};
-use crate::rules::{ADOPT, Harm, Measurement, has_no_maxmemory};
+use crate::report::{Incident, IncidentKind, ReadinessBlocker, WorkloadHistory, format_count_with_noun};
+use crate::rules::{Harm, has_no_maxmemory};
 use crate::workload::{Container, Role, Workload};
 
 /// The age in seconds up to which a container's termination counts as a current incident.
@@ -53,8 +53,8 @@ pub(crate) fn read_workload_histories(
         incidents.extend(find_sentinels_on_one_node(workload, &workload_pods));
         histories.push(WorkloadHistory {
             incidents,
-            adoption: read_adoption_state(workload.written_object(), &workload_pods),
-            verdict: None,
+            adoption: read_adoption_state(workload, &workload_pods),
+            ..WorkloadHistory::default()
         });
     }
     histories
@@ -83,22 +83,6 @@ fn add_not_ready_incidents(incidents: &mut Vec<Incident>, workload: &ManifestWor
         });
     }
     incidents.sort_by_key(|incident| Reverse((incident.is_down, incident.is_current)));
-}
-
-fn read_adoption_state(resource: &Value, pods: &[&PodState]) -> AdoptionState {
-    if string_in_map(resource, "/metadata/annotations", ADOPT) != Some("true") {
-        return AdoptionState::None;
-    }
-    let Some(measurement) = Measurement::read_from_annotation(resource).filter(|_| !pods.is_empty()) else {
-        return AdoptionState::Annotated;
-    };
-    for pod in pods {
-        let was_set = measurement.set.iter().any(|set| set.pod == pod.name.name);
-        if !was_set || pod.started.is_none_or(|started| started > measurement.time) {
-            return AdoptionState::Annotated;
-        }
-    }
-    AdoptionState::MaxmemorySet
 }
 
 fn new_incident(workload: &ManifestWorkload, kind: IncidentKind, message: String) -> Incident {

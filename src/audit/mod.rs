@@ -8,6 +8,7 @@ mod config_maps;
 mod incidents;
 mod installation;
 mod late_maxmemory;
+mod memory_plan;
 mod oom_loop;
 mod outages;
 mod pods;

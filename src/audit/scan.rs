@@ -17,6 +17,7 @@ use crate::kubernetes::capacity::{NodeMemory, PodMemoryRequest, SchedulableNode}
 use crate::kubernetes::{ClientFacts, Kind, KindRole, NamedClient, ObjectRef, json};
 use crate::manifests::{ManifestDocument, ManifestSet, UnseenClusterObjects};
 use crate::policy::InstalledWebhookSettings;
+use crate::rules::Measurement;
 
 /// Substrings of a workload's spec which suggest that it uses Sentinel or Redis Cluster.
 const FAILOVER_KEYWORDS: [&str; 4] = ["sentinel", "cluster-enabled", "_CLUSTER_", "redis-cluster"];
@@ -119,7 +120,7 @@ pub(crate) async fn scan_cluster(reader: &ClusterReader, scope: &AuditScope) -> 
 }
 
 /// Lists the Pods of a namespace again if the first list is not enough: the label selector for workloads may not match
-/// their Pods, and a Pod of an older revision is needed as a whole object.
+/// their Pods, and a Pod of an older revision or of an adopted workload is needed as a whole object.
 async fn relist_pods_where_incomplete(
     reader: &ClusterReader,
     scope: &AuditScope,
@@ -130,7 +131,9 @@ async fn relist_pods_where_incomplete(
     for document in kept.iter().filter(|document| Kind::of(&document.name).is_some_and(Kind::can_have_findings)) {
         let object = document.load_object_without_caching();
         if !ClientFacts::is_stub_object_with_client_facts(&object)
-            && (!scope.selector.is_empty() || pods.count_pods_with_old_template(&object) > 0)
+            && (!scope.selector.is_empty()
+                || pods.count_pods_with_old_template(&object) > 0
+                || Measurement::read_if_adopted(&object).is_some())
         {
             namespaces.insert(document.name.namespace.clone());
         }

@@ -10,11 +10,11 @@ use super::differences::{
 use super::effect::WorkloadUpdate;
 use super::new_findings::drop_and_count_preexisting_findings;
 use super::secrets::list_changed_secrets;
-use crate::engine::{DetailedFinding, judge_manifest_change};
+use crate::engine::{DetailedFinding, judge_manifest_change, with_pod_restart_change};
 use crate::kubernetes::{ObjectRef, list_differing_fields, strip_kustomize_hash_suffix};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
-use crate::report::RedisChange;
+use crate::report::{DataOutcome, RedisChange};
 use crate::rules::{Transition, WorkloadBeforeChange, find_volume_shared_during_rollout};
 
 /// The result of `check --before` for one edited workload.
@@ -41,6 +41,19 @@ pub(crate) fn judge_edit(
     if update.has_no_changes() {
         return None;
     }
+    Some(judge_update(update, policies))
+}
+
+/// Predicts what a rollout does to a running workload and its data; `None` if it has no Pod template.
+pub(crate) fn predict_restart(workload: &ManifestWorkload, policies: &Policies) -> Option<RedisChange> {
+    let old = Value::clone(workload.written_object());
+    let new = with_pod_restart_change(&old)?;
+    let object = ChangedObject { name: workload.name().clone(), places: list_differing_fields(&old, &new), old, new };
+    Some(judge_update(build_workload_update(workload, workload, vec![object]), policies).change)
+}
+
+fn judge_update(update: WorkloadUpdate, policies: &Policies) -> JudgedEdit {
+    let WorkloadUpdate { old, new, .. } = update;
     let secrets = update.secrets.iter().map(|secret| secret.name.clone()).collect();
     let transition =
         Transition { rolls_out: update.triggers_rollout(), changed_secrets: secrets, ..Transition::default() };
@@ -52,8 +65,11 @@ pub(crate) fn judge_edit(
     let overlaps = change.restarts && find_volume_shared_during_rollout(&new.workload).is_some();
     if overlaps {
         change.notes.push("its rolling update puts two servers on one folder".to_owned());
+        if change.data == Some(DataOutcome::Loaded) {
+            change.data = Some(DataOutcome::AtRisk);
+        }
     }
-    Some(JudgedEdit {
+    JudgedEdit {
         change,
         harms,
         overlaps_on_data_directory: overlaps,
@@ -61,7 +77,7 @@ pub(crate) fn judge_edit(
             .with_state_before_change(Some(before))
             .rollout_loses_cluster_membership(),
         objects: update.objects.into_iter().map(|object| object.name).collect(),
-    })
+    }
 }
 
 /// Lists the findings that an edit introduces or makes worse.

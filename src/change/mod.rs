@@ -22,7 +22,7 @@ use self::deployed::{DeployedWorkload, is_twin_of_another_component};
 use self::deployers::{DeployerChain, find_cascading_deletion, find_deletion_of_dropped_application};
 pub(crate) use self::differences::RandomFieldDetector;
 use self::differences::{list_changed_objects, to_state_before_change};
-pub(crate) use self::edit::{JudgedEdit, judge_edit, list_new_findings, object_change_restarts_pods};
+pub(crate) use self::edit::{JudgedEdit, judge_edit, list_new_findings, object_change_restarts_pods, predict_restart};
 use self::effect::WorkloadUpdate;
 use self::pairing::{WorkloadPair, pair_old_and_new_workloads};
 pub(crate) use self::side::ProjectState;

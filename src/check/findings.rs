@@ -1,5 +1,7 @@
 //! Adds judged workloads to a report, with the file and line of each finding.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::edits::list_text_edits_per_finding;
@@ -79,6 +81,7 @@ pub(crate) fn add_workloads_to_report(
             spot,
             is_rendered: workload.is_rendered(),
             is_generated: false,
+            adopted_maxmemory: BTreeMap::new(),
             findings: located,
             workload: into_model_with_detected_topology(workload),
         };

@@ -29,8 +29,8 @@ use crate::policy::MemorySize;
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::should_withhold_restarting_fixes_on_stdin;
-use crate::rules::{self, Stage};
+use crate::rules::ruleset::{should_fix_resize_named_workloads, should_withhold_restarting_fixes_on_stdin};
+use crate::rules::{self, GivenMemory, Stage};
 use crate::yaml;
 
 #[derive(Debug, Args)]
@@ -65,13 +65,13 @@ pub(crate) struct FixCommand {
     rule: Vec<String>,
     /// Apply only the fixes of this workload; may be repeated.
     ///
-    /// Name it as the output does: without a namespace if its manifest has none.
+    /// If its manifest has no namespace, the name alone decides.
     #[arg(long, value_name = "NAMESPACE/NAME")]
     workload: Vec<String>,
     /// Give each server without a memory limit this limit, such as 512Mi, with the same request and a maxmemory.
     ///
     /// A server gets more if its own request or maxmemory needs it. In files, it also allows any request to grow up to
-    /// this size.
+    /// this size. With --workload, it also raises a lower limit, and the maxmemory with it (from ruleset 0.8).
     #[arg(long, value_name = "SIZE")]
     memory: Option<MemorySize>,
     #[command(flatten)]
@@ -92,7 +92,7 @@ impl FixCommand {
         let suggestions = self
             .suggested
             .then(|| SuggestionOptions { gate: GateArgs::threshold_from_settings_file(&settings), is_new: self.new });
-        let selection = FixSelection {
+        let mut selection = FixSelection {
             rules,
             workloads: self.workload.iter().cloned().collect(),
             allows_unsafe: self.allows_unsafe,
@@ -111,11 +111,18 @@ impl FixCommand {
             .with_defaults_from_settings(&settings)?
             .load_policies()?
             .with_ignored_rules_from_plimsoll_toml(&settings.file.ignored);
-        if let Some(size) = self.memory {
-            policies = policies.with_fix_for_missing_memory_limit(size.bytes());
+        let ruleset = policies.newest_ruleset_named_by_any_policy();
+        match selection.memory {
+            Some(bytes) if !self.workload.is_empty() && should_fix_resize_named_workloads(ruleset) => {
+                policies = policies.with_given_memory(GivenMemory::Resize(bytes));
+                if selection.rules.is_empty() && !self.suggested {
+                    selection.select_only_resize();
+                }
+            }
+            Some(bytes) => policies = policies.with_given_memory(GivenMemory::FirstLimit(bytes)),
+            None => {}
         }
         let mut input = self.input.resolve_input(&settings)?;
-        let ruleset = policies.newest_ruleset_named_by_any_policy();
         input.set_ruleset(ruleset);
         input.exclude_file_from_manifests(settings.file.baseline.as_ref());
         let settings_summary = settings.run_settings_with_their_sources(&policies).describe_as_sentence();
@@ -222,7 +229,7 @@ fn fix_stdin_manifests(
     );
     print_diagnostics(&mistakes);
     warn_if_ruleset_ignores_purposes([&set], &policies);
-    ensure_selected_workloads_exist(&[&set], selection)?;
+    let selection = &resolve_selected_workloads(&[&set], selection)?;
     let waiting = find_servers_awaiting_memory_limit([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
@@ -242,17 +249,24 @@ fn compute_file_fixes(
         return Err(CliError::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
     warn_if_ruleset_ignores_purposes(project.manifest_sets(), &policies);
-    ensure_selected_workloads_exist(&project.manifest_sets().collect::<Vec<_>>(), selection)?;
+    let selection = &resolve_selected_workloads(&project.manifest_sets().collect::<Vec<_>>(), selection)?;
     let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
         || project.manifest_sets().any(|set| set.unread_redis_count > 0);
     progress::start_stage("Finding fixes");
     Ok(ComputedFixes { outcome: fix_project(&mut project, &editable, &policies, selection), has_unread })
 }
 
-/// Fails if a `--workload` names no object in the manifests.
-fn ensure_selected_workloads_exist(sets: &[&ManifestSet], selection: &FixSelection) -> Result<(), CliError> {
+/// Returns the selection with each `--workload` spelled as in the manifests. Fails if one names no object.
+fn resolve_selected_workloads(sets: &[&ManifestSet], selection: &FixSelection) -> Result<FixSelection, CliError> {
+    let mut resolved = BTreeSet::new();
     for wanted in &selection.workloads {
-        if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| format_workload_argument(name) == *wanted) {
+        // `adopt` and the audit print the cluster's namespace, which a manifest may leave to `kubectl apply -n`.
+        let without_namespace = wanted.rsplit('/').next().unwrap_or(wanted);
+        let exists = |spelling: &&str| {
+            sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| format_workload_argument(name) == *spelling)
+        };
+        if let Some(spelling) = [wanted.as_str(), without_namespace].into_iter().find(exists) {
+            resolved.insert(spelling.to_owned());
             continue;
         }
         let workloads = sets.iter().flat_map(|set| set.redis_workloads());
@@ -260,7 +274,7 @@ fn ensure_selected_workloads_exist(sets: &[&ManifestSet], selection: &FixSelecti
         let known = if names.is_empty() { "no Redis".to_owned() } else { Vec::from_iter(names).join(", ") };
         return Err(CliError::Usage(format!("--workload: there is no `{wanted}`; the input has {known}")));
     }
-    Ok(())
+    Ok(FixSelection { workloads: resolved, ..selection.clone() })
 }
 
 /// Resolves a rule id or alias to the current id. Fails for a rule without an automatic fix, except under

@@ -14,6 +14,8 @@ pub(crate) struct RecoveryStep {
     pub(crate) actions: Vec<RecoveryCommand>,
     /// The commands that later revert the step, if its change is only meant to be temporary.
     pub(crate) undo: Vec<RecoveryCommand>,
+    /// Another way out, which drops keys.
+    pub(crate) for_cache: Option<Box<Self>>,
 }
 
 /// One command of a recovery step.
@@ -103,11 +105,18 @@ pub(crate) enum PasswordSource {
 
 impl RecoveryStep {
     pub(crate) fn new(advice: impl Into<String>, actions: Vec<RecoveryCommand>) -> Self {
-        Self { data_loss: None, advice: advice.into(), actions, undo: Vec::new() }
+        Self { data_loss: None, advice: advice.into(), actions, undo: Vec::new(), for_cache: None }
     }
 
     pub(crate) fn without_command(advice: impl Into<String>) -> Self {
         Self::new(advice, Vec::new())
+    }
+
+    /// Returns true if the step rolls the workload out with the same image, configuration and volumes.
+    pub(crate) fn rolls_out(&self) -> bool {
+        self.actions
+            .iter()
+            .any(|action| matches!(action, RecoveryCommand::Kubectl { verb: "rollout restart" | "set resources", .. }))
     }
 
     /// Returns true if the step changes a Kubernetes object in a way that the user's next deployment would overwrite.

@@ -4,9 +4,9 @@ use super::cure::{RecoveryCommand, RecoveryStep};
 use super::member::{QueryOutcome, RedisInstance, RejectionReason, format_instance_names};
 use super::sets::ServerSet;
 use super::verdict::Diagnosis;
-use crate::rules::OutageCause;
 use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::{MAXMEMORY_POLICY, OutageCause};
 
 const MIB: u64 = 1 << 20;
 /// A `CLIENT PAUSE` longer than this counts as an outage. A planned failover pauses writes for less.
@@ -227,7 +227,13 @@ fn diagnose_maxmemory_reached(set: &ServerSet, master: &RedisInstance) -> Option
         master.name,
         size::format_redis_size(maxmemory)
     );
-    let cure = plan_maxmemory_increase(set, master, used.max(maxmemory));
+    let mut cure = plan_maxmemory_increase(set, master, used.max(maxmemory));
+    if master.sum_keyspace_counter_over_databases("keys") > 0 {
+        let advice =
+            "let it evict keys, and write `maxmemory-policy allkeys-lru` into its configuration so that this lasts";
+        cure.for_cache =
+            Some(Box::new(plan_config_set_or_manual_directive_change(master, advice, MAXMEMORY_POLICY, "allkeys-lru")));
+    }
     Some(
         Diagnosis::outage(OutageCause::Full, message).soften_to_degraded_if(used <= maxmemory).with_recovery_step(cure),
     )

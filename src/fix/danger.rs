@@ -365,6 +365,9 @@ impl EditedWorkload<'_> {
         match MemoryCeiling::find_new_or_lowered(old, new, self.is_known_cache()) {
             // With `--memory`, the user has chosen the size.
             Some(MemoryCeiling::Both { .. }) => selection.memory.is_none(),
+            Some(MemoryCeiling::Maxmemory { limit, .. }) if limit > old.memory.limit_bytes() => {
+                limit != selection.memory
+            }
             ceiling => ceiling.is_some(),
         }
     }

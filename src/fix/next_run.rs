@@ -14,14 +14,15 @@ use crate::change::RandomFieldDetector;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::manifests::{DocumentId, ManifestSet};
 use crate::patch::stages::stage_of_finding;
-use crate::policy::Policies;
+use crate::policy::{MemorySize, Policies};
 use crate::report::Page;
-use crate::rules::Stage;
+use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::ruleset::should_bound_adopted_servers;
+use crate::rules::{GivenMemory, Stage};
 use crate::yaml::Diagnostic;
 
-/// The memory limit proposed for a server that has none, as in the rules' advice. The printed check explains when to
-/// choose another size.
-const FIRST_LIMIT: u64 = 1 << 30;
+/// The memory limit that rulesets before 0.8 propose for a server that has none.
+const OLDER_FIRST_LIMIT: u64 = 1 << 30;
 
 const HEADING: &str = "These commands write what waits. For one workload at a time, deploy the earlier changes, take its \
                        steps, and run its command without the rules whose steps you skip:";
@@ -35,7 +36,8 @@ pub(crate) struct FollowUpRun {
     rules: BTreeSet<String>,
     /// True if the command needs `--new`; false if it needs only `--memory` or an earlier deployment.
     needs_new_flag: bool,
-    passes_memory_option: bool,
+    /// The size that the command passes to `--memory`.
+    memory: Option<u64>,
     /// The danger of the restart with its manual step, unless a withheld change has already reported one.
     manual_step: Option<String>,
     /// The effects of deploying the run's changes. Same-named workloads in several overlays may each have their own.
@@ -48,6 +50,15 @@ pub(crate) struct FollowUpRun {
 
 #[derive(Default)]
 pub(crate) struct FollowUpRuns(BTreeMap<ObjectRef, FollowUpRun>);
+
+/// Returns the limit for a server whose data was not measured. The printed check says when to choose another.
+fn propose_first_limit(policies: &Policies) -> u64 {
+    if !should_bound_adopted_servers(policies.newest_ruleset_named_by_any_policy()) {
+        return OLDER_FIRST_LIMIT;
+    }
+    let default_memory = policies.installation_defaults().default_memory.map(MemorySize::bytes);
+    FirstLimit { default_memory, ..FirstLimit::default() }.bytes()
+}
 
 impl PlannedFixes {
     /// Plans the `fix` commands to run after this one. `set` must already contain this run's fixes.
@@ -75,8 +86,9 @@ impl PlannedFixes {
             return runs;
         }
         let workloads = unlimited.iter().map(|unfixed| format_workload_argument(&unfixed.workload)).collect();
-        let with_size = FixSelection { memory: Some(FIRST_LIMIT), workloads, ..after_steps };
-        let policies = &policies.with_fix_for_missing_memory_limit(FIRST_LIMIT);
+        let memory = propose_first_limit(policies);
+        let with_size = FixSelection { memory: Some(memory), workloads, ..after_steps };
+        let policies = &policies.with_given_memory(GivenMemory::FirstLimit(memory));
         for (workload, planned) in self.simulate_follow_up_runs(set, policies, &with_size, check_files) {
             if !planned.sets_limit {
                 continue;
@@ -87,7 +99,7 @@ impl PlannedFixes {
             let step = if has_step { None } else { danger.map(Danger::to_string) };
             runs.0.insert(
                 workload,
-                FollowUpRun { needs_new_flag: needs_new, passes_memory_option: true, manual_step: step, ..planned.run },
+                FollowUpRun { needs_new_flag: needs_new, memory: Some(memory), manual_step: step, ..planned.run },
             );
         }
         runs
@@ -203,7 +215,7 @@ impl FollowUpRuns {
             let run = self.0.entry(workload).or_default();
             run.rules.extend(added.rules);
             run.needs_new_flag |= added.needs_new_flag;
-            run.passes_memory_option |= added.passes_memory_option;
+            run.memory = run.memory.max(added.memory);
             run.manual_step = run.manual_step.take().or(added.manual_step);
             run.effects.extend(added.effects);
             run.unwritable_rules.extend(added.unwritable_rules);
@@ -218,7 +230,7 @@ impl FollowUpRuns {
             if !run.unwritable_rules.contains(&withheld.rule) {
                 run.rules.insert(withheld.rule.clone());
             }
-            run.needs_new_flag |= !run.passes_memory_option || !withheld.is_postponed;
+            run.needs_new_flag |= run.memory.is_none() || !withheld.is_postponed;
         }
         for withheld in unfixed.iter().filter(|finding| finding.is_postponed && !finding.has_manual_step) {
             if let Some(run) = self.0.get_mut(&withheld.workload) {
@@ -262,7 +274,7 @@ impl FollowUpRuns {
             }
             if let Some(refusal) = &run.file_refusal {
                 page.write_wrapped(&refusal.to_string(), 4)?;
-            } else if run.passes_memory_option || !run.rules.is_empty() {
+            } else if run.memory.is_some() || !run.rules.is_empty() {
                 // The command is not wrapped, so that it can be pasted into a shell.
                 writeln!(page.out, "    run `{base_command}{}`", run.format_command_options(workload))?;
             }
@@ -276,13 +288,13 @@ impl FollowUpRun {
         let name = format_workload_argument(workload);
         let separator = if name.starts_with('-') { '=' } else { ' ' };
         let mut options = vec![format!(" --workload{separator}{}", quote_for_shell(&name))];
-        if self.passes_memory_option {
-            options.push(format!("--memory {}", Quantity::of_bytes(FIRST_LIMIT)));
+        if let Some(memory) = self.memory {
+            options.push(format!("--memory {}", Quantity::of_bytes(memory)));
         }
         if self.needs_new_flag {
             options.push("--new".to_owned());
         }
-        if self.needs_new_flag || !self.passes_memory_option {
+        if self.needs_new_flag || self.memory.is_none() {
             let rules: Vec<&str> = self.rules.iter().map(String::as_str).collect();
             options.push(format!("--rule {}", rules.join(",")));
         }

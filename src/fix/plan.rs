@@ -126,7 +126,7 @@ impl PlannedFixes {
         while starts_over {
             self.revert_all_fixes(set);
             repeat_until_unchanged_with_extra_rounds(
-                if selection.suggestions.is_some() { SUGGESTION_ROUNDS } else { 0 },
+                if selection.may_write_suggestions() { SUGGESTION_ROUNDS } else { 0 },
                 |is_last_round| {
                     // Computing advice is only needed for suggestions in a chart's values, and for findings that remain
                     // unfixed at the end.

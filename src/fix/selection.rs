@@ -10,7 +10,8 @@ use crate::engine::{Alternative, DetailedFinding, FixTrust, FixableFinding};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::report::Gate;
-use crate::rules::{Applicability, Finding};
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{self, Applicability, Finding, OutputBufferClass, Severity, Stage};
 
 /// The options of `--suggested`.
 #[derive(Debug, Clone, Copy)]
@@ -38,6 +39,8 @@ pub(crate) struct FixSelection {
     pub(crate) suggestions: Option<SuggestionOptions>,
     /// The memory limit from `--memory`, in bytes.
     pub(crate) memory: Option<u64>,
+    /// True if the run only resizes workloads, and so writes the suggestions that more data makes necessary.
+    pub(crate) only_resizes: bool,
     /// False if standard input is fixed. Helm pipes a release through `fix -` at every upgrade, so omitting an earlier
     /// fix would restart its Pods.
     pub(crate) edits_files: bool,
@@ -58,6 +61,24 @@ pub(crate) fn format_workload_argument(workload: &ObjectRef) -> String {
 }
 
 impl FixSelection {
+    /// Selects the rules that write a server's memory, and the values that follow from it.
+    pub(crate) fn select_only_resize(&mut self) {
+        self.only_resizes = true;
+        for entry in rules::entries() {
+            let writes_memory = match entry.info.adds_directive {
+                Some(name) => name == MAXMEMORY || OutputBufferClass::from_directive_name(name).is_some(),
+                None => entry.info.group == "memory" && matches!(entry.info.stage, Some(Stage::Limit | Stage::Request)),
+            };
+            if writes_memory || entry.traits.follows_data_size {
+                self.rules.push(entry.info.id.to_owned());
+            }
+        }
+    }
+
+    pub(super) fn may_write_suggestions(&self) -> bool {
+        self.suggestions.is_some() || self.only_resizes
+    }
+
     /// Returns true if the user passed `--new` to state that nothing is deployed yet.
     pub(super) fn assumes_nothing_is_deployed(&self) -> bool {
         self.suggestions.is_some_and(|suggestions| suggestions.is_new)
@@ -90,7 +111,7 @@ impl FixSelection {
     /// Returns the lowest trust level to look at. Unsafe fixes are always included, so that the skipped ones can be
     /// counted.
     pub(super) fn lowest_trust_to_consider(&self) -> FixTrust {
-        if self.suggestions.is_some() { FixTrust::Conditional } else { FixTrust::Unsafe }
+        if self.may_write_suggestions() { FixTrust::Conditional } else { FixTrust::Unsafe }
     }
 
     pub(super) fn includes_rule_of(&self, finding: &Finding) -> bool {
@@ -111,6 +132,10 @@ impl FixSelection {
         match (self.suggestions.map(|suggestions| suggestions.gate), fixable.action) {
             (Some(Gate::Severity(severity)), Some(_)) => fixable.finding.severity >= severity,
             (Some(Gate::Action(least)), Some(action)) => action >= least,
+            (None, Some(_)) if self.only_resizes => {
+                fixable.finding.severity >= Severity::Medium
+                    && rules::entry(&fixable.finding.rule).is_some_and(|entry| entry.traits.follows_data_size)
+            }
             _ => false,
         }
     }
@@ -120,7 +145,8 @@ impl FixSelection {
             FixTrust::Safe => true,
             FixTrust::Unsafe => self.allows_unsafe,
             FixTrust::Suggested => {
-                self.suggestions.is_some_and(|options| options.is_new || alternative.precautions.is_empty())
+                self.assumes_nothing_is_deployed()
+                    || (self.may_write_suggestions() && alternative.precautions.is_empty())
             }
             FixTrust::Conditional => false,
         }
@@ -174,7 +200,7 @@ mod tests {
     use super::*;
     use crate::manifests::ManifestSet;
     use crate::policy::{Action, Policies};
-    use crate::rules::{Ruleset, Severity};
+    use crate::rules::Ruleset;
 
     const QUEUE: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: jobs, namespace: shop, annotations: \
         {plimsoll.dev/purpose: queue}}, spec: {template: {spec: {containers: [{name: redis, image: 'redis:8.2.9', \

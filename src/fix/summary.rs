@@ -147,8 +147,7 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
     let findings: usize = awaiting_size.map(|server| server.rules.len()).sum();
     if findings > 0 {
         let (count, verb) = (format_count_with_noun(findings, "finding"), if findings == 1 { "waits" } else { "wait" });
-        let advice =
-            "give one, as in `--memory 1Gi`. `plimsoll size --data 300mb` computes it from the size of the data";
+        let advice = "give one with --memory. `plimsoll size --data 300mb` computes it from the size of the data";
         page.write_wrapped(&format!("{count} {verb} for a memory limit: {advice}."), 0)?;
     }
     if !by_hand.is_empty() {

@@ -7,7 +7,7 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
-use crate::rules::{self, Applicability, Finding, Fix, Stage};
+use crate::rules::{self, Applicability, Finding, Fix, GivenMemory, Stage};
 
 /// An arbitrary memory limit (1 GiB), used to test whether giving `--memory` would be enough to fix a server.
 const TRIAL_LIMIT_BYTES: u64 = 1 << 30;
@@ -31,7 +31,7 @@ pub(crate) fn find_servers_awaiting_memory_limit<'a>(
     policies: &Policies,
     selection: &FixSelection,
 ) -> Vec<ServerAwaitingLimit> {
-    let with_size = policies.with_fix_for_missing_memory_limit(TRIAL_LIMIT_BYTES);
+    let with_size = policies.with_given_memory(GivenMemory::FirstLimit(TRIAL_LIMIT_BYTES));
     let mut waiting = Vec::new();
     for set in sets {
         for workload in set.redis_workloads_with_image_aliases(Some(policies)) {

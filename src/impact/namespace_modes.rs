@@ -18,6 +18,15 @@ pub(crate) struct NamespaceMode {
 }
 
 impl NamespaceMode {
+    pub(crate) fn find_mode(
+        policies: &Policies,
+        installed: Option<&InstalledWebhookSettings>,
+        namespace: &str,
+    ) -> Option<Mode> {
+        let cap = installed?.mode_for_namespace_unless_labels_needed(policies.labels_of_namespace(namespace))?;
+        Some(cap.min(policies.of(&Target::namespace(namespace)).mode))
+    }
+
     /// Returns the effective mode and the denied workloads of each namespace in `denied_by_namespace`.
     pub(crate) fn list_for_namespaces(
         policies: &Policies,
@@ -26,10 +35,7 @@ impl NamespaceMode {
     ) -> Vec<Self> {
         let mut namespaces = Vec::with_capacity(denied_by_namespace.len());
         for (namespace, denied) in denied_by_namespace {
-            let cap = installed.and_then(|installed| {
-                installed.mode_for_namespace_unless_labels_needed(policies.labels_of_namespace(&namespace))
-            });
-            let mode = cap.map(|cap| cap.min(policies.of(&Target::namespace(&namespace)).mode));
+            let mode = Self::find_mode(policies, installed, &namespace);
             namespaces.push(Self { namespace, mode, denied });
         }
         namespaces

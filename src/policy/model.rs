@@ -11,7 +11,8 @@ use super::custom_rules::CustomRule;
 use super::memory_size::MemorySize;
 use crate::purpose::{Purpose, PurposeSource};
 use crate::rules::{
-    self, ConfiguredRule, Derivation, Door, OutputBufferClass, RuleInfo, Ruleset, Severity, Violation, Writes,
+    self, ConfiguredRule, Derivation, Door, GivenMemory, OutputBufferClass, RuleInfo, Ruleset, Severity, Violation,
+    Writes,
 };
 
 /// A loaded and validated `RedisPolicy` or profile.
@@ -289,14 +290,14 @@ impl Policy {
         raised
     }
 
-    /// Returns a copy of this policy whose fix gives a server without a memory limit a limit of `limit_bytes`.
-    pub(crate) fn with_fix_for_missing_memory_limit(&self, limit_bytes: u64) -> Self {
+    /// Returns a copy of this policy whose fixes write the size of `fix --memory`.
+    pub(crate) fn with_given_memory(&self, memory: GivenMemory) -> Self {
         let mut policy = self.clone();
         for entry in rules::entries() {
             if let Some(configure) = entry.traits.with_first_limit
                 && let Some(setting) = policy.rules.get_mut(entry.info.id)
             {
-                setting.check = configure(limit_bytes);
+                setting.check = configure(memory);
             }
         }
         policy

@@ -19,7 +19,7 @@ use super::purposes::{PurposeDeclaration, RepositoryPurposes};
 use super::ruleset_source::RulesetSource;
 use crate::kubernetes::{Inventory, ObjectRef, text_at};
 use crate::purpose::RepositoryEvidence;
-use crate::rules::{self, Finding, Ruleset};
+use crate::rules::{self, Finding, GivenMemory, Ruleset};
 use crate::workload::{ImageAliases, Surroundings, Workload};
 use crate::yaml::format_did_you_mean_or_choices;
 
@@ -178,11 +178,11 @@ impl Policies {
         self
     }
 
-    /// Returns a copy of these policies whose fix gives a server without a memory limit a limit of `limit_bytes`.
-    pub(crate) fn with_fix_for_missing_memory_limit(&self, limit_bytes: u64) -> Self {
+    /// Returns a copy of these policies whose fixes write the size of `fix --memory`.
+    pub(crate) fn with_given_memory(&self, memory: GivenMemory) -> Self {
         Self {
-            ranked: self.ranked.iter().map(|policy| policy.with_fix_for_missing_memory_limit(limit_bytes)).collect(),
-            fallback: Arc::new(self.fallback.with_fix_for_missing_memory_limit(limit_bytes)),
+            ranked: self.ranked.iter().map(|policy| policy.with_given_memory(memory)).collect(),
+            fallback: Arc::new(self.fallback.with_given_memory(memory)),
             ..self.clone()
         }
     }

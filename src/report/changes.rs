@@ -180,6 +180,15 @@ impl RedisChange {
         self.append_effect_clauses(start, "kept")
     }
 
+    /// Returns true if the Pods are replaced, and nothing else is known to break.
+    pub(crate) fn is_plain_restart(&self) -> bool {
+        self.restarts && self.notes.is_empty()
+    }
+
+    pub(crate) fn keeps_data(&self) -> bool {
+        matches!(self.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded))
+    }
+
     /// Describes the effect of applying this change, such as `restarts it; …`, without the workload's name.
     pub(crate) fn describe_effect_of_applying(&self) -> String {
         let start = if self.restarts { "restarts it" } else { "changes it without a restart" };

@@ -20,6 +20,8 @@ pub(crate) struct CheckedWorkload {
     pub(crate) purpose: Option<KnownPurpose>,
     /// The write load that is assumed for the workload's peak memory. The workload's findings assume the same load.
     pub(crate) writes: Writes,
+    /// The maxmemory that `adopt` gave the running servers of each container, in bytes.
+    pub(crate) adopted_maxmemory: BTreeMap<String, u64>,
     pub(crate) labels: BTreeMap<String, String>,
     /// The labels of the workload's Namespace; empty if the Namespace was not read.
     pub(crate) namespace_labels: BTreeMap<String, String>,
@@ -87,6 +89,7 @@ impl CheckedWorkload {
             component: None,
             purpose: None,
             writes: Writes::ASSUMED,
+            adopted_maxmemory: BTreeMap::new(),
             labels: BTreeMap::new(),
             namespace_labels: BTreeMap::new(),
             spot: None,

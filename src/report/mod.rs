@@ -28,6 +28,7 @@ mod refusals;
 mod released;
 mod repair;
 mod repeats;
+mod resize;
 mod rollout;
 mod rule_table;
 mod ruleset_note;
@@ -69,6 +70,7 @@ pub use self::policy_check::PolicyCheck;
 pub(crate) use self::refusals::DeniedCreation;
 pub use self::released::{LocatedFinding, Report, ReportedWorkload};
 pub use self::repair::Repair;
+pub(crate) use self::resize::ResizeCommand;
 pub use self::rollout::NextRollout;
 pub use self::rule_table::{RulePage, RuleTable};
 pub(crate) use self::run::FixDryRun;
@@ -85,8 +87,8 @@ pub use self::text::{notice_page, page};
 pub(crate) use self::topics::ExplainPage;
 pub use self::trend::TrendPoint;
 pub(crate) use self::triage::{
-    AdoptionState, Incident, IncidentKind, LocalPasswordSource, ReadinessBlocker, SuggestedCommandBuilder,
-    WorkloadHistory,
+    AdoptionState, Incident, IncidentKind, LocalPasswordSource, MemoryPlan, MoreMemory, ReadinessBlocker,
+    SuggestedCommandBuilder, WorkloadHistory,
 };
 pub(crate) use self::trial::TrialWithSettings;
 pub use self::trial::{

@@ -53,7 +53,11 @@ const RULESETS: [(Ruleset, &str); Ruleset::AFTER_FIRST.len() + 1] = [
         "A new server is bounded or refused in whatever order its objects come, if the profile demands a maxmemory. A \
          harmful ConfigMap no longer passes as an old problem.",
     ),
-    (Ruleset::V0_8, "It acts as 0.7."),
+    (
+        Ruleset::V0_8,
+        "`adopt` also bounds a running server that has no memory limit. A replacement Pod keeps its maxmemory, and the \
+         next rollout adds the limit.",
+    ),
 ];
 
 const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changing your workloads: a new rule is enforced \

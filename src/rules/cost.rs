@@ -5,6 +5,7 @@ use std::fmt;
 use super::maxmemory::disk::SaveLoadSpeed;
 use super::maxmemory::resilient::OutputBufferClass;
 use super::maxmemory::size::{self, MAXMEMORY};
+use crate::purpose::PURPOSE;
 use crate::workload::{Container, Fact};
 
 /// The directive that decides whether a server at maxmemory evicts keys or refuses writes.
@@ -94,7 +95,7 @@ impl FixSideEffect {
     /// Formats the side effect as an item in the list of all side effects of an admission request.
     pub(crate) fn format_as_list_item(&self) -> String {
         match self {
-            Self::RefusesWrites => "a full server refuses writes, which stops a queue's workers".to_owned(),
+            Self::RefusesWrites => format!("a full server refuses writes (annotate a cache {PURPOSE}=cache)"),
             Self::Evicts(keys) | Self::ActivatesEviction(keys) => {
                 format!("a full server {}", keys.describe_eviction_risk())
             }

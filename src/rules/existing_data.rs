@@ -8,7 +8,7 @@ use super::context::{Context, Lifecycle};
 use super::maxmemory::existing::Existing;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::withheld::Withheld;
-use crate::workload::{Container, Fact};
+use crate::workload::{Container, Fact, Topology, VolumeSource, Workload};
 
 /// The value that a server had for a directive before the request.
 enum PreviousDirective {
@@ -87,6 +87,16 @@ impl PreviousDirective {
 pub(crate) fn has_no_maxmemory(server: &Container) -> bool {
     let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
     maxmemory.is_some_and(|fact| fact.is_unset() || fact.value().is_some_and(|setting| setting.value == 0))
+}
+
+/// Returns false if the server is known to start empty: it is standalone, and has no volume that outlives the Pod.
+pub(crate) fn may_load_data_at_startup(workload: &Workload, server: &Container) -> bool {
+    let is_empty = match server.storage.as_ref().map(|storage| &storage.volume) {
+        Some(Fact::Set(volume)) => matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory),
+        Some(Fact::Unset) => true,
+        Some(Fact::Unknown(_)) | None => false,
+    };
+    !is_empty || workload.topology != Topology::Standalone
 }
 
 /// Returns true if the new value of a directive equals the old value, or is a higher maxmemory.

@@ -6,12 +6,15 @@ use std::collections::BTreeMap;
 use super::context::Context;
 use super::finding::{Applicability, Edit, Fix, Severity};
 use super::info::Door;
+use super::maxmemory::first_limit::{FirstLimit, maxmemory_with_headroom};
 use super::maxmemory::headroom::memory_needed_without_fork;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::remark::ViolationRemark;
 use super::rule::{Described, new_violation};
+use super::ruleset::should_bound_adopted_servers;
+use super::scene::Scene;
 use super::violation::Violation;
-use crate::workload::{LiveServer, SLOTS, Workload};
+use crate::workload::{Container, LiveServer, SLOTS, Workload};
 
 /// The maximum number of other affected servers that a message lists by name. Above it, the message gives a count.
 const MAX_LISTED_SERVERS: usize = 4;
@@ -112,16 +115,29 @@ pub(crate) struct MeasuredLimit {
 pub(crate) fn estimate_limit_from_used_memory(
     context: &Context,
     workload: &Workload,
-    container_name: &str,
+    container: &Container,
+    scene: Option<&Scene>,
 ) -> Option<MeasuredLimit> {
     const LIMIT_STEP: u64 = 32 << 20;
     // The webhook cannot query running servers, so a simulation of admission must not use their replies.
     let servers =
-        workload.live.iter().filter(|server| server.container == container_name && context.door == Door::Cluster);
+        workload.live.iter().filter(|server| server.container == container.name && context.door == Door::Cluster);
     let (used, name) =
-        servers.filter_map(|server| Some((server.answers.info.number("used_memory")?, &server.name))).max()?;
+        servers.clone().filter_map(|server| Some((server.answers.info.number("used_memory")?, &server.name))).max()?;
     let used = used.checked_next_multiple_of((used.checked_next_power_of_two()? / 32).max(2 << 20))?;
-    let bytes = context.derivation.limit_for(used.checked_add(used / 4)?).checked_next_multiple_of(LIMIT_STEP)?;
+    let bytes = match scene.filter(|scene| should_bound_adopted_servers(scene.ruleset())) {
+        Some(scene) => {
+            let mut maxmemory = 0;
+            for LiveServer { answers, .. } in servers {
+                let peak = answers.info.number("used_memory_peak").unwrap_or(0);
+                maxmemory =
+                    maxmemory.max(maxmemory_with_headroom(answers.bytes_counted_for_maxmemory().unwrap_or(0), peak));
+            }
+            let needed = context.derivation.limit_that_derives(workload, container, maxmemory);
+            FirstLimit::for_server(container, needed, scene.default_memory_limit()).bytes()
+        }
+        None => context.derivation.limit_for(used.checked_add(used / 4)?).checked_next_multiple_of(LIMIT_STEP)?,
+    };
     Some(MeasuredLimit { bytes, reason: format!("{name} holds about {}", size::format_mi_rounded_up(used)) })
 }
 

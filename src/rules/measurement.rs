@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::withheld::ADOPT;
 use crate::kubernetes::string_in_map;
 
 /// The name of the annotation. It is on the workload and not on the Pod template, so writing it restarts no Pod.
@@ -37,6 +38,9 @@ pub(crate) struct Measurement {
     /// The `maxmemory-policy` values under which the user has allowed keys to be evicted.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) evicts: BTreeSet<String>,
+    /// For each container without a memory limit, the limit that its next rollout writes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) limits: BTreeMap<String, u64>,
 }
 
 /// A maxmemory that `plimsoll adopt` set on a running server.
@@ -65,6 +69,7 @@ impl Measurement {
             set: Vec::new(),
             earlier: BTreeMap::new(),
             evicts: BTreeSet::new(),
+            limits: BTreeMap::new(),
         }
     }
 
@@ -72,6 +77,17 @@ impl Measurement {
     pub(crate) fn read_from_annotation(object: &Value) -> Option<Self> {
         let text = string_in_map(object, "/metadata/annotations", MEASURED_ANNOTATION)?;
         serde_json::from_str::<Self>(text).ok().filter(|measurement| measurement.v == VERSION)
+    }
+
+    /// Reads the annotation of an object that is also annotated as adopted.
+    pub(crate) fn read_if_adopted(object: &Value) -> Option<Self> {
+        let is_adopted = string_in_map(object, "/metadata/annotations", ADOPT) == Some("true");
+        if is_adopted { Self::read_from_annotation(object) } else { None }
+    }
+
+    /// Returns true if a container held more data than this maxmemory.
+    pub(crate) fn exceeds(&self, container_name: &str, maxmemory: u64) -> bool {
+        self.data.get(container_name).is_some_and(|data| *data > maxmemory)
     }
 
     pub(crate) fn to_annotation(&self) -> String {

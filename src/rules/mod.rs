@@ -47,6 +47,7 @@ mod remark;
 mod remedy;
 #[cfg(test)]
 mod replication_fixtures;
+mod resize;
 mod resource_fix;
 mod rule;
 mod rule_id;
@@ -80,7 +81,7 @@ pub(crate) use self::cost::{FixSideEffect, MAXMEMORY_POLICY};
 pub use self::directive::DirectiveValue;
 pub(crate) use self::directive::{SAVE, has_data_directory_on_no_volume};
 pub(crate) use self::example::expand_example_to_statefulset;
-pub(crate) use self::existing_data::has_no_maxmemory;
+pub(crate) use self::existing_data::{has_no_maxmemory, may_load_data_at_startup};
 pub(crate) use self::fault::OutageCause;
 pub(crate) use self::finding::ALSO_HERE;
 pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Related, Severity};
@@ -119,7 +120,7 @@ pub(crate) use self::scene::{
 };
 pub(crate) use self::step::AdviceStep;
 pub(crate) use self::step_edits::SuggestionTarget;
-pub(crate) use self::traits::SettingGroup;
+pub(crate) use self::traits::{GivenMemory, SettingGroup};
 pub(crate) use self::transition::{
     ApplyMode, DeployOptions, DeployTool, DroppedObject, RefusedUpdateAction, Relocation, Teardown, TeardownCause,
     Transition,

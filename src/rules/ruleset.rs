@@ -293,6 +293,17 @@ pub(crate) fn should_write_dragonfly_readiness_probe(ruleset: Option<Ruleset>) -
     ruleset >= Some(Ruleset::V0_7)
 }
 
+/// Returns true if `adopt` also bounds a server without a memory limit, and the webhook gives the adopted values to
+/// replacement Pods and to the next rollout. All commands then size a first limit alike.
+pub(crate) fn should_bound_adopted_servers(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
+/// Returns true if `fix --workload … --memory …` also raises a lower memory limit.
+pub(crate) fn should_fix_resize_named_workloads(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

@@ -26,6 +26,15 @@ pub(crate) enum SettingGroup {
     MaxmemoryDirective,
 }
 
+/// The size of `fix --memory`, in bytes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum GivenMemory {
+    /// The limit of a server that has none.
+    FirstLimit(u64),
+    /// The limit of a server that has none, or a lower one.
+    Resize(u64),
+}
+
 /// The metadata of a rule that is not part of the public API.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "the traits are independent")]
@@ -55,7 +64,7 @@ pub(crate) struct RuleTraits {
     /// The feature of an operator's custom resource that fixes the rule's findings when it is turned on.
     pub(crate) feature: Option<OperatorFeature>,
     /// The function that configures the rule with the memory limit, in bytes, that the user passed to `fix --memory`.
-    pub(crate) with_first_limit: Option<fn(u64) -> Arc<dyn ConfiguredRule>>,
+    pub(crate) with_first_limit: Option<fn(GivenMemory) -> Arc<dyn ConfiguredRule>>,
     /// True if the rule's findings mean that a server can't work or that its memory is unbounded. The profile `bounded`
     /// denies only the findings of such rules.
     pub(crate) is_essential: bool,
@@ -63,6 +72,8 @@ pub(crate) struct RuleTraits {
     pub(crate) lists_services: bool,
     /// True if the rule's advice is about the container's requests and limits, or is derived from them.
     pub(crate) follows_resources: bool,
+    /// True if the rule's advice gives a server the time to load or save its data, so that a resize writes it too.
+    pub(crate) follows_data_size: bool,
     /// True if the rule's findings matter only for data that must survive a restart. They are not reported for a cache,
     /// unless the policy denies them.
     pub(crate) is_about_durability: bool,
@@ -93,6 +104,7 @@ impl RuleTraits {
         is_essential: false,
         lists_services: false,
         follows_resources: false,
+        follows_data_size: false,
         is_about_durability: false,
         is_never_minor: false,
         finds_no_password: false,

@@ -8,15 +8,17 @@ use super::clues::{IncidentCauseSearch, list_incidents_to_investigate};
 use super::forecast::add_forecast_to_report;
 use super::session::{ClusterSession, gather_outage_evidence};
 use super::verdicts::{add_diagnosis_as_incident, diagnose_proxies_of_workload};
+use crate::audit::memory_plan::plan_memory;
 use crate::audit::restarts::list_pods_with_unexplained_restarts;
 use crate::audit::{RedisPodIndex, read_workload_histories};
 use crate::check::{SourceDetail, add_workloads_to_report};
 use crate::cluster::ReadError;
 use crate::diagnosis::ServerSetVerdict;
+use crate::impact::NamespaceMode;
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads};
-use crate::policy::{InstalledWebhookSettings, Policies, ShownAdvice, WebhookNamespaceSelectors};
+use crate::policy::{InstalledWebhookSettings, Mode, Policies, ShownAdvice, WebhookNamespaceSelectors};
 use crate::report::{MAX_WORKLOADS_IN_FULL, RunReport, WorkloadHistory};
 use crate::workload::Workload;
 
@@ -39,6 +41,16 @@ pub(crate) struct AuditRun<'a> {
     /// The connection to the cluster; `None` if a cluster dump is audited.
     pub(crate) session: Option<ClusterSession>,
     pub(crate) now: Option<Timestamp>,
+}
+
+impl AuditRun<'_> {
+    /// Returns true if the webhook patches the rollouts of a namespace; `None` if a dump does not show that.
+    fn is_enforced_in(&self, namespace: &str) -> Option<bool> {
+        match NamespaceMode::find_mode(self.policies, self.installed, namespace) {
+            None if self.session.is_none() => None,
+            mode => Some(mode == Some(Mode::Enforce)),
+        }
+    }
 }
 
 /// The outcome of querying running servers.
@@ -87,6 +99,8 @@ impl AuditResults {
                 verdict.replace_diagnosis_if_worse(proxy);
             }
             history.verdict = verdict;
+            let is_enforced = inputs.is_enforced_in(&workload.name().namespace);
+            history.memory_plan = plan_memory(workload, history, inputs.policies, is_enforced);
         }
         self.cause_search.add_causes_to_incidents(
             list_incidents_to_investigate(workloads, &mut histories, &inputs.pods),

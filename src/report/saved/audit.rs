@@ -39,6 +39,9 @@ pub(in crate::report) struct SavedRisk {
     pub(in crate::report) component: Option<String>,
     pub(in crate::report) risk: WorkloadRisk,
     pub(in crate::report) outgrows_memory: OutgrowsMemory,
+    /// True if `adopt` has bounded the running servers, and the next rollout makes that permanent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(in crate::report) adopted: bool,
     /// A sentence that describes the workload's memory problem; `None` if there is no such problem.
     pub(in crate::report) memory: Option<String>,
 }
@@ -110,6 +113,7 @@ impl SavedAudit {
                     DataGrowthOutlook::BoundedUntilRestart(_) => OutgrowsMemory::AfterRestart,
                     _ => OutgrowsMemory::Now,
                 },
+                adopted: assessed.is_adopted,
                 memory: Some(assessed.memory_problem.clone()).filter(|memory| !memory.is_empty()),
             });
         }

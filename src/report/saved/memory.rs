@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
-use crate::rules::{Demand, Writes};
+use crate::rules::{Demand, MEASURED_ANNOTATION, Writes};
 use crate::workload::{Container, Fact, LiveServer, Needs, Workload};
 
 /// A container that runs a Redis server. All amounts are in bytes.
@@ -73,8 +73,14 @@ pub enum Headroom {
 
 impl SavedServer {
     /// Builds the entry from the declared configuration, or from the worst running instance if servers were queried.
-    pub(super) fn new(workload: &Workload, server: &Container, writes: Writes) -> Self {
-        let declared = Self::from_declared_config(workload, server, writes);
+    pub(super) fn new(workload: &Workload, server: &Container, writes: Writes, adopted_maxmemory: Option<u64>) -> Self {
+        let mut declared = Self::from_declared_config(workload, server, writes);
+        if let Some(bytes) = adopted_maxmemory {
+            let annotation = workload.place(Pointer::new("/metadata/annotations").key(MEASURED_ANNOTATION));
+            declared.maxmemory_bytes = Some(bytes);
+            declared.maxmemory_origin = Some(SavedOrigin::new(&annotation));
+            declared.peak = Some(SavedPeak::new(workload, server, bytes, writes));
+        }
         let instances = workload.live.iter().filter(|live| live.container == server.name);
         let running =
             instances.filter_map(|live| declared.with_live_limit_and_maxmemory(workload, server, live, writes));

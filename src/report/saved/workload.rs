@@ -46,7 +46,10 @@ impl CheckedWorkload {
         if self.workload.replicas.value() == Some(&0) {
             return None;
         }
-        self.workload.servers().map(|server| SavedServer::new(&self.workload, server, Writes::ASSUMED).headroom()).min()
+        self.workload
+            .servers()
+            .map(|server| SavedServer::new(&self.workload, server, Writes::ASSUMED, None).headroom())
+            .min()
     }
 }
 
@@ -96,7 +99,17 @@ impl SavedWorkload {
             labels,
             topology: workload.topology.name().to_owned(),
             replicas: workload.replicas.value().copied(),
-            servers: workload.servers().map(|server| SavedServer::new(workload, server, checked.writes)).collect(),
+            servers: workload
+                .servers()
+                .map(|server| {
+                    SavedServer::new(
+                        workload,
+                        server,
+                        checked.writes,
+                        checked.adopted_maxmemory.get(&server.name).copied(),
+                    )
+                })
+                .collect(),
             asked: !workload.live.is_empty(),
         }
     }

@@ -100,6 +100,10 @@ impl<'a> WorkloadSummary<'a> {
         )
     }
 
+    pub(in crate::report) fn is_adopted(&self) -> bool {
+        self.audit_results.as_ref().is_some_and(|audited| audited.risk.adopted)
+    }
+
     /// Lists the findings that are neither suppressed nor unknown facts.
     pub(in crate::report) fn list_unsuppressed_known_findings(&self) -> impl Iterator<Item = &'a SavedFinding> {
         self.findings.iter().copied().filter(|finding| finding.counts() && !finding.is_unknown())

@@ -26,8 +26,7 @@ const MAX_COLUMN_WIDTH: usize = 48;
 
 const DETAILS_HINT: &str =
     "`plimsoll audit KIND/NAME -n NAMESPACE` shows the findings of one workload, `--all` those of all.";
-const UNTIL_RESTART_NOTE: &str = "\"at restart\": only the running servers have a maxmemory. A Pod that restarts loses it, until a \
-    rollout writes it into the template.";
+const UNTIL_RESTART_NOTE: &str = "\"bounded now\": the running servers have a maxmemory. It is permanent once a rollout has written it into the template.";
 
 impl RunReport {
     /// Returns true if an audit has too many workloads to show their findings in full.
@@ -239,24 +238,26 @@ impl Page<'_> {
     /// Writes the workloads that will run out of memory as their data grows, now or after a restart, the most urgent
     /// first.
     pub(super) fn write_workloads_at_risk_of_oom_kill(&mut self, report: &RunReport) -> io::Result<()> {
+        self.write_workloads_with_matching_growth("Will be OOMKilled as their data grows", report, |assessment| {
+            assessment.growth.leads_to_oom_kill()
+        })?;
+        self.write_workloads_with_matching_growth("Bounded until a restart", report, |assessment| {
+            matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) && !assessment.is_adopted
+        })?;
         self.write_workloads_with_matching_growth(
-            "Will be OOMKilled as their data grows",
+            "Bounded; the next rollout makes that permanent",
             report,
-            DataGrowthOutlook::leads_to_oom_kill,
-        )?;
-        self.write_workloads_with_matching_growth("Bounded until a restart", report, |growth| {
-            matches!(growth, DataGrowthOutlook::BoundedUntilRestart(_))
-        })
+            |assessment| assessment.is_adopted,
+        )
     }
 
     fn write_workloads_with_matching_growth(
         &mut self,
         title: &str,
         report: &RunReport,
-        should_list: fn(DataGrowthOutlook) -> bool,
+        should_list: fn(&RiskAssessment) -> bool,
     ) -> io::Result<()> {
-        let mut workloads =
-            report.list_shown_workloads().filter(|(_, assessment)| should_list(assessment.growth)).peekable();
+        let mut workloads = report.list_shown_workloads().filter(|(_, assessment)| should_list(assessment)).peekable();
         if workloads.peek().is_none() {
             return Ok(());
         }

@@ -154,7 +154,10 @@ impl Page<'_> {
             let verb = if others.len() == 1 { "stays" } else { "stay" };
             let staying = format!("{} {verb}", format_count_with_noun(others.len(), "workload"));
             self.write_wrapped(
-                &format!("{staying} without maxmemory until you set it: {}{more}", names.join(", ")),
+                &format!(
+                    "{staying} without maxmemory until you or `plimsoll adopt` set it: {}{more}",
+                    names.join(", ")
+                ),
                 2,
             )?;
         }

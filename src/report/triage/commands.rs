@@ -40,11 +40,11 @@ pub(crate) enum LocalPasswordSource {
 }
 
 impl SuggestedCommandBuilder {
-    pub(super) fn format_adopt_command(&self, workloads: &[&ObjectRef]) -> String {
+    pub(super) fn format_adopt_command(&self, workloads: &[&ObjectRef], flags: &str) -> String {
         self.format_command_for_workloads(
             workloads,
             "plimsoll adopt",
-            &format!("{}{}{}", self.login_options, self.cluster_options, self.policy_options),
+            &format!("{}{}{}{flags}", self.login_options, self.cluster_options, self.policy_options),
         )
     }
 

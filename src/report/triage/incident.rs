@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::memory_plan::MemoryPlan;
 use crate::diagnosis::{RecoveryStep, ServerSetVerdict, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::rules::{Harm, OutageCause};
@@ -16,6 +17,7 @@ pub(crate) struct WorkloadHistory {
     /// The incidents of the workload, the worst first.
     pub(crate) incidents: Vec<Incident>,
     pub(crate) adoption: AdoptionState,
+    pub(crate) memory_plan: MemoryPlan,
     /// The verdict on the running servers; `None` unless they were queried and this workload leads their set.
     pub(crate) verdict: Option<ServerSetVerdict>,
 }
@@ -27,7 +29,7 @@ pub(crate) enum AdoptionState {
     None,
     /// The workload has the annotation `plimsoll.dev/adopt`.
     Annotated,
-    /// `adopt --now` set a maxmemory on all running servers, and no server has started since.
+    /// Each running server has the maxmemory of `adopt --now`, or was started with one.
     MaxmemorySet,
 }
 

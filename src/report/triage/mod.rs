@@ -5,11 +5,14 @@ mod commands;
 mod cures;
 mod growth;
 mod incident;
+mod memory_plan;
+mod memory_steps;
 mod ranking;
 mod risk;
 mod steps;
+mod workload;
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 pub(super) use self::causes::group_findings_by_cause;
 pub(super) use self::commands::kubectl_short_kind;
@@ -17,15 +20,18 @@ pub(crate) use self::commands::{LocalPasswordSource, SuggestedCommandBuilder};
 pub(super) use self::growth::{find_server_memory_limit, list_servers_reporting_maxmemory};
 pub(super) use self::incident::is_outage;
 pub(crate) use self::incident::{AdoptionState, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory};
+pub(crate) use self::memory_plan::{MemoryPlan, MoreMemory};
 pub(super) use self::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, Triage, WorkloadRisk};
 
 use self::causes::{flag_findings_unrelated_to_incidents, list_unsuppressed_known_findings};
-use self::steps::{TriagedWorkload, choose_next_steps};
+use self::steps::choose_next_steps;
+use self::workload::TriagedWorkload;
+use super::rollout::NextRollout;
 use crate::diagnosis::ServingState;
 use crate::kubernetes::ObjectRef;
 use crate::report::page::format_count_with_noun;
 use crate::report::{CheckedWorkload, RunReport};
-use crate::rules;
+use crate::rules::{self, Stage};
 
 impl RunReport {
     /// Sorts the workloads by risk, keeps only the findings of `rules` unless that is empty, and chooses the next
@@ -39,12 +45,22 @@ impl RunReport {
         let patched = self.rollouts.iter().filter(|rollout| {
             rollout.denied.is_empty() && rollout.patched.iter().any(|rule| rule_adds_maxmemory(rule))
         });
-        let patched: HashSet<&ObjectRef> = patched.map(|rollout| &rollout.workload).collect();
+        let patched: HashMap<&ObjectRef, &NextRollout> = patched.map(|rollout| (&rollout.workload, rollout)).collect();
         let mut histories = histories.into_iter();
         let mut all = Vec::with_capacity(self.workloads.len());
         for mut checked in std::mem::take(&mut self.workloads) {
-            let is_patched = patched.contains(&checked.workload.object);
-            let mut assessment = RiskAssessment::new(&checked, histories.next().unwrap_or_default(), is_patched);
+            let history = histories.next().unwrap_or_default();
+            let rollout =
+                patched.get(&checked.workload.object).filter(|_| history.memory_plan.is_enforced != Some(false));
+            let mut assessment = RiskAssessment::new(&checked, history, rollout.is_some());
+            if matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
+                checked.adopted_maxmemory.clone_from(&assessment.memory_plan.adopted_maxmemory);
+            }
+            if let Some(rollout) =
+                rollout.filter(|_| assessment.is_adopted && assessment.memory_plan.bounds_every_server)
+            {
+                suppress_findings_settled_by_adoption(&mut checked, rollout);
+            }
             for incident in &mut assessment.incidents {
                 incident.log_command = commands.format_kubectl_logs_command(incident);
             }
@@ -89,6 +105,22 @@ impl RunReport {
     /// Lists the workloads of an audit with their risk assessments, the worst first. The list is empty for manifests.
     pub(super) fn list_workloads_with_risk(&self) -> impl Iterator<Item = (&CheckedWorkload, &RiskAssessment)> {
         self.workloads.iter().zip(self.triage.iter().flat_map(|triage| &triage.assessments))
+    }
+}
+
+/// Suppresses the findings on the memory of an adopted workload that its next rollout repairs.
+fn suppress_findings_settled_by_adoption(checked: &mut CheckedWorkload, rollout: &NextRollout) {
+    let is_limit = |rule: &str| rules::entry(rule).is_some_and(|entry| entry.traits.with_first_limit.is_some());
+    let gets_limit = rollout.patched.iter().any(|rule| is_limit(rule));
+    for finding in &mut checked.findings {
+        let judged = &mut finding.detailed.judged;
+        let Some(entry) = rules::entry(&judged.finding.rule) else { continue };
+        let is_request =
+            entry.info.stage == Some(Stage::Request) && checked.adopted_maxmemory.contains_key(&judged.finding.subject);
+        let is_patched = rollout.patched.iter().any(|rule| rule == entry.info.id);
+        if entry.info.group == "memory" && (is_patched || (is_request && gets_limit)) {
+            judged.suppressed_by.get_or_insert_with(|| "plimsoll adopt, until the next rollout".to_owned());
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::incident::Incident;
+use super::memory_plan::MemoryPlan;
 use crate::diagnosis::ServerSetVerdict;
 use crate::kubernetes::ObjectRef;
 
@@ -46,6 +47,9 @@ pub(crate) struct RiskAssessment {
     pub(crate) incidents: Vec<Incident>,
     pub(crate) verdict: Option<ServerSetVerdict>,
     pub(crate) growth: DataGrowthOutlook,
+    /// True if `adopt` has bounded the running servers, and the next rollout makes that permanent.
+    pub(crate) is_adopted: bool,
+    pub(super) memory_plan: MemoryPlan,
     /// The percentage of its memory limit that the fullest server uses; `None` if that is unmeasured or below 50.
     pub(crate) memory_usage_percent: Option<u64>,
     /// A description of the workload's memory problem; empty if there is none.
@@ -62,7 +66,7 @@ impl WorkloadRisk {
             Self::Dying => "dying now",
             Self::Open => "open",
             Self::WillDie => "will die",
-            Self::UntilRestart => "at restart",
+            Self::UntilRestart => "bounded now",
             Self::Endangered => "at risk",
             Self::Unknown => "unknown",
             Self::Low => "low",

@@ -34,7 +34,9 @@ impl RiskAssessment {
             DataGrowthOutlook::for_workload(checked, &history),
             highest_memory_usage_percent_if_at_least_half(workload),
         );
-        let WorkloadHistory { mut incidents, adoption, mut verdict } = history;
+        let WorkloadHistory { mut incidents, adoption, memory_plan, mut verdict } = history;
+        let is_bounded = matches!(growth, DataGrowthOutlook::BoundedUntilRestart(_));
+        let is_adopted = is_bounded && rollout_adds_maxmemory && !memory_plan.adopted_maxmemory.is_empty();
         // The audit connects by another route than clients do, so a finding that blocks clients makes the verdict
         // worse.
         if let (Some(verdict), Some(finding)) = (&mut verdict, find_high_severity_finding(checked, Harm::Unreachable)) {
@@ -80,12 +82,18 @@ impl RiskAssessment {
         {
             memory = format!("{memory}; {fill}% of the limit is used");
         }
-        memory.push_str(describe_effect_of_restart_on_maxmemory(growth, adoption, rollout_adds_maxmemory));
+        if is_adopted && memory_plan.bounds_every_server {
+            memory.push_str("; a new Pod gets it too, but a container that restarts in an older Pod loses it");
+        } else {
+            memory.push_str(describe_effect_of_restart_on_maxmemory(growth, adoption, rollout_adds_maxmemory));
+        }
         Self {
             risk,
             incidents,
             verdict,
             growth,
+            is_adopted,
+            memory_plan,
             memory_usage_percent: fill,
             memory_problem: memory,
             is_shown: true,
@@ -133,7 +141,7 @@ fn describe_effect_of_restart_on_maxmemory(
             "; a Pod that restarts loses it, unless the Pod's configuration has it"
         }
         DataGrowthOutlook::Unbounded if rollout_adds_maxmemory && adoption != AdoptionState::None => {
-            "; it is adopted, so its next rollout through the webhook sets one, but a restart of a Pod does not"
+            "; it is adopted, so its next rollout through the webhook sets one, but a restart of its container does not"
         }
         _ => "",
     }

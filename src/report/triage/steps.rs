@@ -5,10 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::causes::{find_harm_of_rule, find_high_severity_finding, list_unsuppressed_known_findings};
 use super::commands::SuggestedCommandBuilder;
 use super::incident::{Incident, IncidentKind, ReadinessBlocker};
+use super::memory_plan::MoreMemory;
+use super::memory_steps::{find_step_to_add_memory, list_steps_to_keep_maxmemory};
 use super::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, WorkloadRisk};
+use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::diagnosis::{RecoveryStep, ServingState};
 use crate::kubernetes::ObjectRef;
-use crate::report::CheckedWorkload;
+use crate::purpose::KnownPurpose;
 use crate::report::page::format_count_with_noun;
 use crate::rules::{self, Finding, Harm, OutageCause, Severity};
 use crate::workload::ADDRESS_ONLY_KIND;
@@ -19,20 +22,20 @@ const NEARLY_FULL_PERCENT: u64 = 75;
 /// Advice for Helm 4: a change by kubectl takes field ownership from Helm, even if Git later gets the same value.
 const HELM_CONFLICT_ADVICE: &str = "use --force-conflicts when Helm 4 reports a conflict";
 
-/// A workload with its risk assessment.
-#[derive(Clone, Copy)]
-pub(super) struct TriagedWorkload<'a> {
-    pub(super) checked: &'a CheckedWorkload,
-    pub(super) assessment: &'a RiskAssessment,
-}
-
 /// Chooses up to `MAX_STEPS` next steps for `workloads`, which are sorted with the worst first.
 pub(super) fn choose_next_steps(
     workloads: &[TriagedWorkload],
     commands: &SuggestedCommandBuilder,
 ) -> Vec<AuditNextStep> {
-    let mut dying: Vec<AuditNextStep> =
-        workloads.iter().flat_map(|workload| workload.list_steps_for_current_failures(commands)).collect();
+    let mut failures: Vec<Vec<AuditNextStep>> =
+        workloads.iter().map(|workload| workload.list_steps_for_current_failures(commands)).collect();
+    // One workload's alternatives must not crowd out another's outage.
+    if failures.iter().map(Vec::len).sum::<usize>() > MAX_STEPS {
+        for steps in &mut failures {
+            steps.truncate(1);
+        }
+    }
+    let mut dying = failures.concat();
     dying.extend(workloads.iter().filter_map(|workload| workload.find_step_for_unresponsive_server(commands)));
     let named: Vec<TriagedWorkload> =
         workloads.iter().copied().filter(TriagedWorkload::has_kubernetes_object).collect();
@@ -48,7 +51,10 @@ pub(super) fn choose_next_steps(
         // One slot is reserved for each later tier of steps, so that every kind of risk gets a step.
         later_tiers -= 1;
         let capacity = MAX_STEPS.saturating_sub(steps.len() + later_tiers).min(tier.len());
-        let omitted: usize = tier.split_off(capacity).iter().map(|step| step.workloads.len()).sum();
+        let mut omitted: BTreeSet<ObjectRef> =
+            tier.split_off(capacity).into_iter().flat_map(|step| step.workloads).collect();
+        omitted.retain(|workload| tier.iter().all(|step| !step.workloads.contains(workload)));
+        let omitted = omitted.len();
         if let Some(last) = tier.last_mut()
             && omitted > 0
         {
@@ -56,7 +62,7 @@ pub(super) fn choose_next_steps(
         }
         steps.extend(tier);
     }
-    steps.extend(find_step_to_make_maxmemory_permanent(workloads, commands));
+    steps.extend(list_steps_to_keep_maxmemory(workloads, commands));
     steps.extend(workloads.iter().find_map(|workload| workload.find_step_for_sentinels_on_one_node(commands)));
     steps.extend(list_steps_for_remaining_high_findings(workloads, commands));
     steps.truncate(MAX_STEPS);
@@ -64,15 +70,6 @@ pub(super) fn choose_next_steps(
 }
 
 impl TriagedWorkload<'_> {
-    fn object_ref(&self) -> &ObjectRef {
-        &self.checked.workload.object
-    }
-
-    fn new_step(&self, risk: WorkloadRisk, advice: &str, command: String) -> AuditNextStep {
-        let message = format!("{}: {advice}", self.checked.display_name());
-        AuditNextStep { risk, message, command, workloads: vec![self.object_ref().clone()] }
-    }
-
     /// Returns false for a server that was audited without a Kubernetes workload, which only `redis-cli` can address.
     fn has_kubernetes_object(&self) -> bool {
         self.object_ref().kind != ADDRESS_ONLY_KIND
@@ -103,9 +100,9 @@ impl TriagedWorkload<'_> {
                 )
             }));
         };
-        let mut steps = vec![self.build_step_for_incident(first, commands)];
+        let mut steps = self.list_steps_for_incident(first, commands);
         for other in others.iter().filter(|other| other.recovery.is_some() && other.fault != first.fault) {
-            steps.push(self.build_step_for_incident(other, commands));
+            steps.extend(self.list_steps_for_incident(other, commands));
         }
         steps
     }
@@ -122,13 +119,50 @@ impl TriagedWorkload<'_> {
         Some(self.new_step(WorkloadRisk::Unknown, &cure.advice, commands.format_actions_as_shell_line(&cure.actions)))
     }
 
+    /// Returns the step that ends an incident. A full server also gets the lasting ways out: eviction, and more memory.
+    fn list_steps_for_incident(&self, incident: &Incident, commands: &SuggestedCommandBuilder) -> Vec<AuditNextStep> {
+        let first = self.build_step_for_incident(incident, commands);
+        if incident.fault != Some(OutageCause::Full) {
+            return vec![first];
+        }
+        let risk = first.risk;
+        let more_memory = find_step_to_add_memory(self, risk, commands);
+        let mut steps = Vec::new();
+        // The stopgap would advise another size, or hide the adopted maxmemory from `adopt`.
+        let is_replaced = matches!(self.assessment.memory_plan.more_memory, Some(MoreMemory::Adopt { .. }))
+            || (first.command.is_empty() && more_memory.as_ref().is_some_and(|step| !step.command.is_empty()));
+        if !is_replaced {
+            steps.push(first);
+        }
+        steps.extend(more_memory);
+        let purpose = self.checked.purpose.as_ref();
+        if let Some(eviction) = incident.recovery.as_ref().and_then(|cure| cure.for_cache.as_deref())
+            && !purpose.is_some_and(KnownPurpose::is_queue_or_store)
+        {
+            let (advice, command) =
+                (describe_recovery(eviction, commands), commands.format_actions_as_shell_line(&eviction.actions));
+            if purpose.is_some_and(KnownPurpose::is_cache_by_declaration_or_labels) {
+                steps.insert(0, self.new_step(risk, &format!("it is a full cache; {advice}"), command));
+            } else {
+                steps.push(self.new_step(
+                    risk,
+                    &format!("only if it is a cache, which may lose any key: {advice}"),
+                    command,
+                ));
+            }
+        }
+        steps
+    }
+
     fn build_step_for_incident(&self, incident: &Incident, commands: &SuggestedCommandBuilder) -> AuditNextStep {
         let (advice, command) = match &incident.recovery {
             Some(cure) => (describe_recovery(cure, commands), commands.format_actions_as_shell_line(&cure.actions)),
             None => self.choose_advice_and_command(incident, commands),
         };
         let risk = if incident.is_outage_or_recent_crash() { WorkloadRisk::Dying } else { WorkloadRisk::Endangered };
-        self.new_step(risk, &format!("{}; {advice}", incident.short_label()), command)
+        let rolls_out = incident.recovery.as_ref().is_some_and(|cure| cure.rolls_out() && cure.data_loss.is_none());
+        let restart = if rolls_out { self.assessment.memory_plan.describe_restart() } else { String::new() };
+        self.new_step(risk, &format!("{}; {advice}{restart}", incident.short_label()), command)
     }
 
     /// Returns the advice for an incident, and its command.
@@ -141,7 +175,7 @@ impl TriagedWorkload<'_> {
         let cause = incident.likely_cause.as_ref();
         match (incident.kind, cause.and_then(|cause| Some((&cause.rule, cause.fix.as_ref()?)))) {
             (IncidentKind::OomKilled, _) if is_unbounded => {
-                ("measure its data, and give it a maxmemory".to_owned(), commands.format_adopt_command(&[object]))
+                ("measure its data, and give it a maxmemory".to_owned(), commands.format_adopt_command(&[object], ""))
             }
             (_, Some((rule, fix))) => {
                 (format!("{rule}: {fix}"), commands.format_audit_command_for_rule(&[object], rule))
@@ -271,12 +305,20 @@ fn list_steps_to_prevent_oom_kills(
         let tier = if *fill > Some(NEARLY_FULL_PERCENT) { &mut steps } else { &mut others };
         tier.push(workload.new_step(WorkloadRisk::WillDie, memory, command));
     }
-    let plan = "measure the data, and see which maxmemory fits";
+    let (plan, flags) = if unbounded.iter().all(|workload| workload.assessment.memory_plan.bounds_every_server) {
+        ("measure the data, and set one without a restart; the command asks first", " --apply --now")
+    } else {
+        ("measure the data, and see which maxmemory fits", "")
+    };
     let fullest = unbounded.iter().max_by_key(|workload| workload.assessment.memory_usage_percent);
     let step = match (unbounded.as_slice(), fullest) {
         ([only], _) => {
             let advice = format!("{}; {plan}", only.assessment.memory_problem);
-            Some(only.new_step(WorkloadRisk::WillDie, &advice, commands.format_adopt_command(&[only.object_ref()])))
+            Some(only.new_step(
+                WorkloadRisk::WillDie,
+                &advice,
+                commands.format_adopt_command(&[only.object_ref()], flags),
+            ))
         }
         (all, Some(fullest)) => {
             let urgent = match fullest.assessment.memory_usage_percent.filter(|fill| *fill > NEARLY_FULL_PERCENT) {
@@ -288,7 +330,7 @@ fn list_steps_to_prevent_oom_kills(
             Some(new_step_for_workloads(
                 WorkloadRisk::WillDie,
                 message,
-                commands.format_adopt_command(&objects),
+                commands.format_adopt_command(&objects, flags),
                 &objects,
             ))
         }
@@ -296,33 +338,6 @@ fn list_steps_to_prevent_oom_kills(
     };
     // The shared step helps the most servers, so it comes first and is never cut off.
     step.into_iter().chain(steps).chain(others).collect()
-}
-
-fn new_step_for_workloads(
-    risk: WorkloadRisk,
-    message: String,
-    command: String,
-    objects: &[&ObjectRef],
-) -> AuditNextStep {
-    let distinct: BTreeSet<&ObjectRef> = objects.iter().copied().collect();
-    AuditNextStep { risk, message, command, workloads: distinct.into_iter().cloned().collect() }
-}
-
-fn find_step_to_make_maxmemory_permanent(
-    workloads: &[TriagedWorkload],
-    commands: &SuggestedCommandBuilder,
-) -> Option<AuditNextStep> {
-    let bounded = workloads
-        .iter()
-        .filter(|workload| matches!(workload.assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)));
-    let objects: Vec<&ObjectRef> = bounded.map(TriagedWorkload::object_ref).collect();
-    let message = format!(
-        "The maxmemory lasts only until a restart in {}; roll them out through the webhook, or configure it",
-        format_count_with_noun(objects.len(), "workload")
-    );
-    (!objects.is_empty()).then(|| {
-        new_step_for_workloads(WorkloadRisk::UntilRestart, message, commands.format_adopt_command(&objects), &objects)
-    })
 }
 
 /// Returns a step for each rule with high findings that no other step covers, the most common first.

@@ -116,7 +116,7 @@ fn check_running_maxmemory(context: &Context, workload: &Workload, server: &Live
         (None, None) => return (running_maxmemory == 0).then(report_missing_maxmemory),
     };
     let is_adopted = context.derivation.existing == Existing::AtRollout && declared == Some(0);
-    if is_adopted && exceeded_limit.is_none() && fitting.is_some_and(|fitting| running_maxmemory <= fitting) {
+    if is_adopted && exceeded_limit.is_none() && fitting.is_none_or(|fitting| running_maxmemory <= fitting) {
         problem.fix = format!(
             "roll it out through the webhook, or add `{MAXMEMORY} {}` to the configuration; until then a restart loses it",
             size::format_redis_size(running_maxmemory)

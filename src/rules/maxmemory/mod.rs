@@ -4,6 +4,7 @@ pub(crate) mod buffers;
 pub(crate) mod derivation;
 pub(crate) mod disk;
 pub(crate) mod existing;
+pub(crate) mod first_limit;
 pub(crate) mod headroom;
 pub(crate) mod ratio;
 pub(crate) mod resilient;

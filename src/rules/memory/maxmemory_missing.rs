@@ -87,24 +87,20 @@ rule! {
 
 impl ModelRule for MaxmemoryMissing {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        Self::report_servers_without_maxmemory(context, findings, workload, false);
+        Self::report_servers_without_maxmemory(context, findings, workload, None);
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        // The webhook sees no other workloads, so a name such as `cart-master` is taken as evidence of replicas.
-        let has_external_replicas = scene.context().derivation.is_resilient() && scene.has_role_or_shard_in_name();
-        Self::report_servers_without_maxmemory(scene.context(), findings, scene.workload(), has_external_replicas);
+        Self::report_servers_without_maxmemory(scene.context(), findings, scene.workload(), Some(scene));
     }
 }
 
 impl MaxmemoryMissing {
-    /// Reports each server without maxmemory. If `has_external_replicas` is true, the fix leaves memory for the forks
-    /// that sync replicas in another workload.
     fn report_servers_without_maxmemory(
         context: &Context,
         findings: &mut Vec<Violation>,
         workload: &Workload,
-        has_external_replicas: bool,
+        scene: Option<&Scene>,
     ) {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
@@ -123,7 +119,7 @@ impl MaxmemoryMissing {
                     format!("runs a Redis server without maxmemory{zero}"),
                 ),
             };
-            let fix = suggest_derived_maxmemory(context, workload, server, has_external_replicas);
+            let fix = suggest_derived_maxmemory(context, workload, server, scene);
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .with_consequence("it can be OOMKilled as its data grows")
                 .with_fix(fix)
@@ -150,7 +146,7 @@ fn suggest_derived_maxmemory(
     context: &Context,
     workload: &Workload,
     server: &Container,
-    has_external_replicas: bool,
+    scene: Option<&Scene>,
 ) -> ProposedFix {
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
         let request =
@@ -159,7 +155,7 @@ fn suggest_derived_maxmemory(
             || context.derivation.example(),
             |request| context.derivation.example_for(request.bytes, &request.text),
         );
-        let example = match estimate_limit_from_used_memory(context, workload, &server.name) {
+        let example = match estimate_limit_from_used_memory(context, workload, server, scene) {
             Some(needed) if request.is_none_or(|request| request.bytes < needed.bytes) => {
                 format!(
                     "{}, and {}",
@@ -171,7 +167,9 @@ fn suggest_derived_maxmemory(
         };
         return advise_fixing_memory_limit_first(workload, server, &example).into();
     };
-    let bytes = if has_external_replicas {
+    // A replica's sync needs a fork. The webhook sees no other workloads, so it takes a name such as `cart-master` as
+    // evidence of replicas.
+    let bytes = if context.derivation.is_resilient() && scene.is_some_and(Scene::has_role_or_shard_in_name) {
         context
             .derivation
             .maxmemory(limit)

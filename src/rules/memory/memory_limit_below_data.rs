@@ -8,6 +8,7 @@ use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Door, Doors, FixSafety};
+use crate::rules::maxmemory::first_limit::SMALLEST_FIRST_LIMIT;
 use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
@@ -17,10 +18,6 @@ use crate::rules::ruleset::should_report_low_first_memory_limit;
 use crate::rules::scene::{Scene, StartupRole};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Memory};
-
-/// A server's first memory limit counts as small below this size, which fits about 220 MiB of data. The resource
-/// presets of Helm charts begin in that range.
-const SMALL_LIMIT: u64 = 256 << 20;
 
 rule! {
     /// An update lowers the memory limit below the data that the server may have to load
@@ -185,7 +182,7 @@ fn check_newly_added_memory_limit(
     }
     let doubt = match &old_server.memory.request {
         Some(request) if limit < request.bytes => format!("is below the old request {}", request.text),
-        _ if limit < SMALL_LIMIT => "is small".to_owned(),
+        _ if limit < SMALLEST_FIRST_LIMIT => "is small".to_owned(),
         _ => return None,
     };
     if !loads_data_at_startup(scene, old_server, server) {
@@ -212,7 +209,7 @@ fn check_newly_added_memory_limit(
 pub(super) fn may_new_limit_be_too_small_for_data(scene: &Scene, server: &Container, limit: u64) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
     should_report_low_first_memory_limit(scene.ruleset())
-        && limit < SMALL_LIMIT
+        && limit < SMALLEST_FIRST_LIMIT
         && maxmemory.is_none_or(|setting| setting.value == 0)
         && (replicates_from_master(scene) || scene.may_have_durable_volume())
 }

@@ -15,16 +15,19 @@ use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::size;
+use crate::rules::measurement::Measurement;
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
+use crate::rules::resize::list_resize_edits;
 use crate::rules::rule::{ConfiguredRule, ModelRule};
+use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
+use crate::rules::traits::{GivenMemory, SettingGroup};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Storage, Workload};
 
@@ -34,14 +37,22 @@ use crate::workload::{Container, Persistence, Storage, Workload};
 pub(crate) struct MemoryLimitMissing {
     /// The limit to give a server that has neither limit nor request, such as `512Mi`. Unset: the fix is manual.
     default: Option<QuantityParam>,
-    /// The bytes of `fix --memory`. They replace a smaller request.
+    /// The bytes of `fix --memory`, or of an adoption. They replace a smaller request.
     #[serde(skip)]
     given: Option<u64>,
+    /// True if `given` also replaces a lower limit.
+    #[serde(skip)]
+    resizes: bool,
 }
 
-/// Returns this rule, configured to give a server a memory limit of at least `limit_bytes` and an equal request.
-fn new_rule_with_minimum_limit(limit_bytes: u64) -> Arc<dyn ConfiguredRule> {
-    Arc::new(MemoryLimitMissing { default: None, given: Some(limit_bytes) })
+/// Returns this rule, configured to give a server at least this memory limit and an equal request.
+fn new_rule_with_minimum_limit(memory: GivenMemory) -> Arc<dyn ConfiguredRule> {
+    let (GivenMemory::FirstLimit(bytes) | GivenMemory::Resize(bytes)) = memory;
+    Arc::new(MemoryLimitMissing {
+        default: None,
+        given: Some(bytes),
+        resizes: matches!(memory, GivenMemory::Resize(_)),
+    })
 }
 
 rule! {
@@ -74,8 +85,8 @@ rule! {
     /// which is the larger of maxmemory / ratio and 1.1 x maxmemory + 12 MiB. A lower request is raised with it.
     ///
     /// This is safe for a new workload. It is unsafe for a running server, which may already use more than its request, and would
-    /// be killed by its first limit. With `audit --live`, the limit that is advised for a server without maxmemory holds its data
-    /// and a quarter more.
+    /// be killed by its first limit. So `plimsoll adopt` measures the data and records a limit, which the next rollout writes.
+    /// `audit --live` advises the same size.
     ///
     /// The fix is manual if maxmemory is unknown, if the request is below 32 MiB, or if the whole Pod has a memory request, which
     /// its containers' requests must not exceed.
@@ -107,6 +118,15 @@ impl ModelRule for MemoryLimitMissing {
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         self.report_servers_without_limit(scene.context(), findings, scene.workload(), Some(scene));
+        if let Some(limit) = self.given.filter(|_| self.resizes) {
+            for resize in scene.workload().servers().flat_map(|server| list_resize_edits(scene, server, limit)) {
+                let place = scene.workload().place(resize.at);
+                let mut finding =
+                    Self::finding(scene.workload(), &resize.subject, place, resize.message).with_fix(resize.fix);
+                finding.take_cost_remarks(); // The costs of a maxmemory are those of a lower one.
+                findings.push(finding);
+            }
+        }
     }
 }
 
@@ -133,13 +153,14 @@ impl MemoryLimitMissing {
                 ViolationMessage::with_container_as_subject(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
             let default_limit = scene.and_then(|scene| choose_default_memory_limit(scene, server));
-            let fix = self.suggest_memory_limit(context, workload, server, default_limit);
+            let rule = Self { given: self.given.or_else(|| find_adopted_limit(scene?, server)), ..*self };
+            let fix = rule.suggest_memory_limit(context, workload, server, default_limit, scene);
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .with_consequence("it can use up the memory of its node")
                 .with_fix(fix)
                 .with_gap_to_allowed_value(1.0);
             if let (Some(scene), Some((limit, _))) =
-                (scene, self.choose_limit_from_request_or_default(server, default_limit))
+                (scene, rule.choose_limit_from_request_or_default(server, default_limit))
                 && may_new_limit_be_too_small_for_data(scene, server, limit)
             {
                 finding = finding.with_risk_of_advice(
@@ -178,6 +199,26 @@ fn choose_default_memory_limit(scene: &Scene, server: &Container) -> Option<u64>
     }
     scene.default_memory_limit()?;
     scene.find_server_in_deleted_workload(server)?.memory.limit_bytes()
+}
+
+/// Returns the limit that `plimsoll adopt` chose for a server, in bytes.
+fn find_adopted_limit(scene: &Scene, server: &Container) -> Option<u64> {
+    if !should_bound_adopted_servers(scene.ruleset()) {
+        return None;
+    }
+    let owned = &scene.context().owned;
+    let is_owned = |path: &str| owned.contains(&server.name, path);
+    if let Some(limit) = memory_limit_before_update(scene.context(), server) {
+        if !is_owned(LIMIT_PATH) || owned.is_limit_from_limit_range(&server.name) {
+            return None;
+        }
+        // Such a limit follows from nothing in the manifest. It outlasts the annotation, which `kubectl replace` drops.
+        if is_owned(REQUEST_PATH) && is_owned(size::MAXMEMORY) {
+            return Some(limit);
+        }
+    }
+    let recorded = Measurement::read_if_adopted(scene.object())?.limits.get(&server.name).copied();
+    recorded.filter(|limit| *limit < IMPLAUSIBLE_LIMIT_BYTES)
 }
 
 /// Decides if adding the memory limit is a safe fix. Besides the usual cases, it is safe if the user removes a limit
@@ -241,6 +282,7 @@ impl MemoryLimitMissing {
         workload: &Workload,
         server: &Container,
         default_limit: Option<u64>,
+        scene: Option<&Scene>,
     ) -> ProposedFix {
         let limit_guideline = context.derivation.describe_recommended_limit();
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
@@ -256,10 +298,10 @@ impl MemoryLimitMissing {
             size::format_maxmemory_as_configured(server, maxmemory),
             size::format_quantity(needed)
         );
-        let (needed, needed_reason) = match estimate_limit_from_used_memory(context, workload, &server.name) {
+        let (needed, needed_reason) = match estimate_limit_from_used_memory(context, workload, server, scene) {
             // The measured data size is used only without a maxmemory, which is the better guide because it bounds the
             // data.
-            Some(measured) if maxmemory == 0 => (measured.bytes, measured.reason),
+            Some(measured) if maxmemory == 0 && self.given.is_none() => (measured.bytes, measured.reason),
             _ => (needed, needed_reason),
         };
         let Some((bytes, text)) = self

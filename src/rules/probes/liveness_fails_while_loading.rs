@@ -93,6 +93,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
+        follows_data_size: true,
         harm: Some(Harm::ProbeKill),
         explains: &[OutageCause::Loading],
         chart_topic: Some(ChartTopic::StartupProbe),

@@ -58,6 +58,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
+        follows_data_size: true,
         is_about_durability: true,
     }
 }

@@ -55,6 +55,7 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
     (
         "audit",
         &[
+            "change",
             "diagnosis",
             "check",
             "impact",
@@ -74,6 +75,7 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
     (
         "adopt",
         &[
+            "change",
             "purpose",
             "report",
             "engine",

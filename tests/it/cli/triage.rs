@@ -285,6 +285,33 @@ fn maxmemory_set_live_by_adopt_counts_until_the_pod_restarts() {
 }
 
 #[test]
+fn an_adopted_server_is_bounded_in_the_text_the_totals_and_the_page() {
+    let bound = json!({"pod": "a-0", "container": "redis", "run": "1", "bytes": 116 << 20});
+    let measured =
+        json!({"v": 1, "time": NOON, "data": {"redis": 1 << 20}, "limits": {"redis": 256 << 20}, "set": [bound]});
+    let unlimited = set("a").container("resources", json!({}));
+    let replacement = pod_of(&unlimited.clone().args(&["--maxmemory", "116mb"]), 1, running());
+    let mut objects = with_pod(&unlimited.replicas(2), running());
+    objects.push(replacement);
+    objects[0]["metadata"]["annotations"] =
+        json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": measured.to_string()});
+    let show = |format: &str| audit(&objects, &["--profile", "bounded", "--ruleset", "latest", "-o", format]);
+
+    for format in ["text", "html"] {
+        let out = show(format).out;
+        assert!(out.contains("next rollout makes that permanent"), "{out}");
+        assert!(!out.contains("Will be OOMKilled") && !out.contains("will die"), "{out}");
+    }
+    let report = show("json").json();
+    conforms(&report, "check.schema.json");
+    assert_eq!(report["audit"]["risks"][0]["adopted"], true);
+    let missing = report["findings"].as_array().unwrap().iter().find(|found| found["rule"] == "maxmemory-missing");
+    assert!(missing.unwrap()["suppressedBy"].is_string(), "{missing:?}");
+    let steps = report["audit"]["nextSteps"].to_string();
+    assert!(steps.contains("kubectl rollout restart sts/a -n shop") && steps.contains("can lose data"), "{steps}");
+}
+
+#[test]
 fn names_are_shell_quoted_in_suggested_commands() {
     let triage = triage(&[statefulset("a; rm b\n").namespace("$(c)").build()]);
     assert_eq!(commands(&triage)[0], "plimsoll adopt 'sts/a; rm b ' -n '$(c)'");

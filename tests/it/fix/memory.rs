@@ -48,7 +48,7 @@ fn memory_flag_sets_limit_and_request_of_a_custom_resource() {
 #[test]
 fn findings_that_need_a_limit_suggest_the_memory_flag() {
     let answer = piped(&["fix", "-"], deployment("resources: {}").as_str());
-    assert!(answer.err.contains("3 findings wait for a memory limit: give one, as in `--memory"), "{}", answer.err);
+    assert!(answer.err.contains("3 findings wait for a memory limit: give one with --memory"), "{}", answer.err);
     assert!(answer.code == 0 && !answer.err.contains("Nothing to fix"), "{}", answer.err);
 }
 
@@ -77,4 +77,23 @@ fn memory_flag_rejects_invalid_sizes() {
         let answer = piped(&["fix", "--memory", size, "-"], "");
         assert!(answer.code == 2 && answer.err.contains("such as 512Mi"), "{size}: {}", answer.err);
     }
+}
+
+#[test]
+fn memory_flag_raises_the_limit_of_a_named_workload() {
+    let fix = |ruleset: &str, fields: &str| {
+        let arguments = ["fix", "-", "--workload", "shop/cache", "--memory", "512Mi", "--ruleset", ruleset];
+        piped(&arguments, deployment(fields).as_str()).out
+    };
+    let raised = "resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}, args: [--maxmemory, 384mb]";
+    let small = "resources: {limits: {memory: 128Mi}}, args: [--maxmemory, 96mb]";
+    for before in ["resources: {limits: {memory: 128Mi}, requests: {memory: 64Mi}}", small, raised] {
+        assert_eq!(fix("0.8", before), deployment(raised));
+    }
+    let larger = "resources: {limits: {memory: 1Gi}}, args: [--maxmemory, 96mb]";
+    assert_eq!(fix("0.8", larger), deployment(larger));
+    let older = ["fix", "-", "--workload", "cache", "--memory", "512Mi", "--ruleset", "0.7"];
+    assert!(
+        piped(&older, deployment(small).as_str()).out.contains("{limits: {memory: 128Mi}}, args: [--maxmemory, 96mb")
+    );
 }

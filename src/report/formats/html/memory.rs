@@ -53,6 +53,9 @@ pub(super) fn explain_memory_risk(server: &SavedServer) -> String {
         Headroom::Tight => {
             format!("The limit of {limit} holds its data, but leaves little room for a snapshot under these writes.")
         }
+        Headroom::NoLimit if server.maxmemory_bytes.is_some() => {
+            "Its maxmemory bounds its data, but it has no memory limit.".to_owned()
+        }
         Headroom::NoLimit => "No memory limit: it can use all the memory of its node.".to_owned(),
         Headroom::Unknown => {
             format!("Its memory is unknown. Missing input: {}.", server.needs.as_deref().unwrap_or_default())

@@ -157,6 +157,7 @@ impl WorkloadRow<'_> {
             });
         }
         match standing.risk_level() {
+            _ if standing.is_adopted() => reasons.push("its next rollout makes the bound permanent"),
             WorkloadRisk::UntilRestart => reasons.push("capped until a restart"),
             _ if !reasons.is_empty() => {}
             WorkloadRisk::Idle => reasons.push("scaled to 0"),

@@ -1,0 +1,115 @@
+//! Gathers what the next steps of an audit need to know about an adopted, full or failing workload.
+
+use std::collections::BTreeMap;
+
+use super::pods::PodState;
+use crate::change::predict_restart;
+use crate::kubernetes::string_in_map;
+use crate::manifests::ManifestWorkload;
+use crate::policy::{MemorySize, Policies, Policy, Target};
+use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
+use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::ruleset::should_bound_adopted_servers;
+use crate::rules::{ADOPT, Measurement, OutageCause, has_no_maxmemory};
+use crate::workload::Workload;
+
+pub(super) fn read_adoption_state(workload: &ManifestWorkload, pods: &[&PodState]) -> AdoptionState {
+    let resource = workload.written_object();
+    if string_in_map(resource, "/metadata/annotations", ADOPT) != Some("true") {
+        return AdoptionState::None;
+    }
+    let Some(measurement) = Measurement::read_from_annotation(resource).filter(|_| !pods.is_empty()) else {
+        return AdoptionState::Annotated;
+    };
+    for pod in pods {
+        let was_set = measurement.set.iter().any(|set| set.pod == pod.name.name)
+            && pod.started.is_some_and(|started| started <= measurement.time);
+        if !was_set && !starts_with_maxmemory(workload, pod) {
+            return AdoptionState::Annotated;
+        }
+    }
+    AdoptionState::MaxmemorySet
+}
+
+fn starts_with_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> bool {
+    let model = pod.object.as_ref().and_then(|pod| Workload::read(pod, workload.inventory_without_operator_objects()));
+    let Some(model) = model else { return false };
+    model.servers().all(|server| {
+        server.config.as_ref().and_then(|config| config.maxmemory.value()).is_some_and(|setting| setting.value > 0)
+    })
+}
+
+pub(super) fn plan_memory(
+    workload: &ManifestWorkload,
+    history: &WorkloadHistory,
+    policies: &Policies,
+    is_enforced: Option<bool>,
+) -> MemoryPlan {
+    let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
+    let mut plan = MemoryPlan {
+        is_enforced,
+        bounds_every_server: should_bound_adopted_servers(policy.ruleset),
+        ..MemoryPlan::default()
+    };
+    if history.adoption == AdoptionState::None && history.incidents.is_empty() && workload.workload.live.is_empty() {
+        return plan;
+    }
+    plan.restart = predict_restart(workload, policies).map(Box::new);
+    plan.resize_command = ResizeCommand::new(workload.name(), policy);
+    let measurement = Measurement::read_if_adopted(workload.written_object());
+    if let Some(measurement) = &measurement {
+        plan.adopted_maxmemory = list_adopted_maxmemory(&workload.workload, measurement);
+        let limits = workload
+            .workload
+            .servers()
+            .filter_map(|server| server.memory.limit_bytes().or(measurement.limits.get(&server.name).copied()));
+        plan.adopted_limit = limits.max();
+    }
+    if history.incidents.iter().any(|incident| incident.fault == Some(OutageCause::Full)) {
+        plan.more_memory = double_memory(workload, policy, measurement.as_ref());
+    }
+    plan
+}
+
+fn list_adopted_maxmemory(workload: &Workload, measurement: &Measurement) -> BTreeMap<String, u64> {
+    let mut by_container = BTreeMap::new();
+    for server in workload.servers().filter(|server| has_no_maxmemory(server)) {
+        if let Some(bytes) = measurement.highest_maxmemory_set(&server.name) {
+            by_container.insert(server.name.clone(), bytes);
+        }
+    }
+    by_container
+}
+
+/// Returns the change that lets the fullest server hold twice its data.
+fn double_memory(
+    workload: &ManifestWorkload,
+    policy: &Policy,
+    measurement: Option<&Measurement>,
+) -> Option<MoreMemory> {
+    let model = &*workload.workload;
+    let fullest = model.live.iter().max_by_key(|server| server.answers.bytes_counted_for_maxmemory())?;
+    let server = model.container_of(fullest)?;
+    let maxmemory = fullest.answers.bytes_counted_for_maxmemory()?.saturating_mul(2);
+    let needed = policy.derivation.limit_that_derives(model, server, maxmemory);
+    let present = server.memory.limit_bytes();
+    let is_recorded = measurement.is_some_and(|measurement| measurement.limits.contains_key(&server.name));
+    let limit = FirstLimit::for_server(server, needed, policy.default_memory.map(MemorySize::bytes)).bytes();
+
+    let owned = MarkedWorkload::read(model, workload.object()).values;
+    let is_owned =
+        |path: &str| owned.iter().any(|value| value.holds && value.container == server.name && value.path == path);
+    let has_written_limit = present.is_some() && !is_owned("resources.limits.memory");
+    let has_written_maxmemory = !has_no_maxmemory(server) && !is_owned(MAXMEMORY);
+    Some(if present >= Some(needed) {
+        MoreMemory::ByHand { limit: None, maxmemory }
+    } else if present.is_none() && is_recorded && has_no_maxmemory(server) {
+        MoreMemory::Adopt { limit }
+    } else if has_written_maxmemory && !has_written_limit {
+        // `fix` raises a written maxmemory only together with a written limit.
+        MoreMemory::ByHand { limit: Some(limit), maxmemory }
+    } else {
+        MoreMemory::Fix { limit, maxmemory }
+    })
+}

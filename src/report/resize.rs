@@ -1,0 +1,31 @@
+//! The `fix` command that gives a running workload a memory limit, a request and a maxmemory in its files.
+
+use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
+use crate::policy::{ALL_PROFILE_NAMES, Policy};
+use crate::rules::ruleset::should_fix_resize_named_workloads;
+
+/// The command for one workload, apart from the size.
+#[derive(Debug, Clone)]
+pub(crate) struct ResizeCommand {
+    workload: String,
+    /// The settings may have come from the cluster, which `fix` does not read.
+    settings: String,
+}
+
+impl ResizeCommand {
+    /// Returns `None` under a ruleset whose `fix` raises no limit.
+    pub(crate) fn new(workload: &ObjectRef, policy: &Policy) -> Option<Self> {
+        let ruleset = policy.ruleset.filter(|ruleset| should_fix_resize_named_workloads(Some(*ruleset)))?;
+        let settings = if ALL_PROFILE_NAMES.contains(&policy.name.as_str()) {
+            format!("--profile {} --ruleset {ruleset}", policy.name)
+        } else {
+            format!("--ruleset {ruleset}")
+        };
+        let name = format!("{}/{}", workload.namespace, workload.name);
+        Some(Self { workload: quote_for_shell(name.trim_start_matches('/')), settings })
+    }
+
+    pub(crate) fn format(&self, limit: u64) -> String {
+        format!("plimsoll fix . --workload {} --memory {} {}", self.workload, Quantity::of_bytes(limit), self.settings)
+    }
+}

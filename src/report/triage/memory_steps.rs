@@ -1,0 +1,111 @@
+//! The next steps that make a running server's maxmemory permanent, or give a full server more memory.
+
+use std::collections::BTreeMap;
+
+use super::commands::SuggestedCommandBuilder;
+use super::memory_plan::MoreMemory;
+use super::ranking::{AuditNextStep, DataGrowthOutlook, WorkloadRisk};
+use super::workload::{TriagedWorkload, new_step_for_workloads};
+use crate::kubernetes::{ObjectRef, Quantity};
+use crate::rules::maxmemory::size;
+
+/// The most workloads that one command restarts. The next audit names the others.
+const MAX_ROLLOUTS: usize = 8;
+/// The most steps of this kind, so that other findings get theirs.
+const MAX_STEPS: usize = 3;
+
+pub(super) fn list_steps_to_keep_maxmemory(
+    workloads: &[TriagedWorkload],
+    commands: &SuggestedCommandBuilder,
+) -> Vec<AuditNextStep> {
+    // The key is the loss that a restart causes, so the harmless rollouts come first.
+    let mut rollouts: BTreeMap<Option<String>, Vec<&TriagedWorkload>> = BTreeMap::new();
+    let mut others = Vec::new();
+    for workload in workloads {
+        let assessment = workload.assessment;
+        if !matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
+            continue;
+        }
+        let can_roll_out = assessment.is_adopted && workload.object_ref().group() == "apps";
+        match &assessment.memory_plan.restart {
+            // Its own step comes first.
+            _ if assessment.risk == WorkloadRisk::Dying => {}
+            Some(restart) if can_roll_out && restart.is_plain_restart() => {
+                let loss = (!restart.keeps_data()).then(|| restart.describe_effect_of_applying());
+                rollouts.entry(loss).or_default().push(workload);
+            }
+            _ => others.push(build_step_without_rollout(workload)),
+        }
+    }
+    let mut steps: Vec<_> =
+        rollouts.into_iter().map(|(loss, group)| build_rollout_step(group, loss, commands)).collect();
+    steps.extend(others);
+    steps.truncate(MAX_STEPS);
+    steps
+}
+
+fn build_rollout_step(
+    mut workloads: Vec<&TriagedWorkload>,
+    loss: Option<String>,
+    commands: &SuggestedCommandBuilder,
+) -> AuditNextStep {
+    workloads.truncate(MAX_ROLLOUTS);
+    let is_known = workloads.iter().all(|workload| workload.assessment.memory_plan.is_enforced.is_some());
+    let condition = if is_known { "" } else { ", if the webhook enforces there" };
+    let names: Vec<String> = workloads.iter().map(|workload| workload.checked.display_name()).collect();
+    let effect = match loss {
+        None => "The data comes back from a volume or a master".to_owned(),
+        Some(loss) => format!("This can wait, and can lose data: a workload's rollout {loss}"),
+    };
+    let message = format!("A rollout makes the maxmemory of {} permanent{condition}. {effect}", names.join(", "));
+    let objects: Vec<&ObjectRef> = workloads.iter().map(|workload| workload.object_ref()).collect();
+    let mut lines = Vec::new();
+    // One at a time, so that no master restarts together with its replicas.
+    for object in &objects {
+        lines.extend(["rollout restart", "rollout status"].map(|verb| commands.format_kubectl_command(verb, object)));
+    }
+    new_step_for_workloads(WorkloadRisk::UntilRestart, message, lines.join(" && "), &objects)
+}
+
+fn build_step_without_rollout(workload: &TriagedWorkload) -> AuditNextStep {
+    let plan = &workload.assessment.memory_plan;
+    let (advice, command) = match plan.resize_command.as_ref().zip(plan.adopted_limit) {
+        _ if workload.assessment.is_adopted => {
+            ("its next rollout makes the maxmemory permanent, but needs care", String::new())
+        }
+        Some((resize, limit)) if !plan.adopted_maxmemory.is_empty() => {
+            ("no webhook is known to keep its maxmemory, so write it into its manifests", resize.format(limit))
+        }
+        _ => ("its maxmemory lasts only until a restart, so write it into its configuration", String::new()),
+    };
+    workload.new_step(WorkloadRisk::UntilRestart, &format!("{advice}{}", plan.describe_restart()), command)
+}
+
+pub(super) fn find_step_to_add_memory(
+    workload: &TriagedWorkload,
+    risk: WorkloadRisk,
+    commands: &SuggestedCommandBuilder,
+) -> Option<AuditNextStep> {
+    let plan = &workload.assessment.memory_plan;
+    let by_hand = |limit: Option<u64>, maxmemory: u64| {
+        let limit = limit.map(|limit| format!(" with a memory limit and request of {}", Quantity::of_bytes(limit)));
+        let maxmemory = size::format_mb_rounded_up(maxmemory);
+        (format!("deploy maxmemory {maxmemory}{}{}", limit.unwrap_or_default(), plan.describe_restart()), String::new())
+    };
+    let (how, command) = match (plan.more_memory?, &plan.resize_command) {
+        (MoreMemory::Adopt { limit }, _) => {
+            let flags = format!(" --memory {} --apply --now", Quantity::of_bytes(limit));
+            ("this needs no restart".to_owned(), commands.format_adopt_command(&[workload.object_ref()], &flags))
+        }
+        (MoreMemory::Fix { limit, .. }, Some(resize)) => (
+            format!("run this in the folder of its manifests, and deploy them{}", plan.describe_restart()),
+            resize.format(limit),
+        ),
+        (MoreMemory::Fix { limit, maxmemory }, None) => by_hand(Some(limit), maxmemory),
+        (MoreMemory::ByHand { limit, maxmemory }, _) => by_hand(limit, maxmemory),
+    };
+    let mut servers = workload.checked.workload.live.iter();
+    let has_replicas = servers.any(|server| server.answers.info.number("connected_slaves") > Some(0));
+    let subject = if has_replicas { "it and its replicas" } else { "it" };
+    Some(workload.new_step(risk, &format!("give {subject} room for twice its data: {how}"), command))
+}

@@ -1,0 +1,49 @@
+//! The edits of `fix --workload … --memory …` for a server that has a lower memory limit.
+
+use super::directive::DirectiveValue;
+use super::finding::{Applicability, Fix};
+use super::maxmemory::size::{self, MAXMEMORY};
+use super::proposal::ProposedFix;
+use super::scene::Scene;
+use super::step::AdviceStep;
+use super::violation::ViolationMessage;
+use crate::kubernetes::{Pointer, Quantity};
+use crate::workload::Container;
+
+/// One edit, with the parts of the finding that carries it.
+pub(super) struct ResizeEdit {
+    pub(super) subject: String,
+    pub(super) at: Pointer,
+    pub(super) message: ViolationMessage,
+    pub(super) fix: ProposedFix,
+}
+
+/// Raises the limit, the request and a written maxmemory. A missing maxmemory is left to its own rule.
+pub(super) fn list_resize_edits(scene: &Scene, server: &Container, limit: u64) -> Vec<ResizeEdit> {
+    let Some(old) = server.memory.limit_bytes().filter(|old| *old < limit) else { return Vec::new() };
+    // A container may not have more than its Pod.
+    if !scene.workload().pod_memory.is_unset() {
+        return Vec::new();
+    }
+    let text = Quantity::of_bytes(limit).to_string();
+    let edit = |subject: String, fix: ProposedFix| {
+        let message = format!("its memory limit {} is below --memory {text}", Quantity::of_bytes(old));
+        let message = ViolationMessage::with_container_label(&server.name, message);
+        ResizeEdit { subject, at: server.at.join("resources"), message, fix }
+    };
+    let set =
+        |kind: &str| AdviceStep::set_workload_field(server.at.join(&format!("resources/{kind}/memory")), text.as_str());
+    let fix = Fix::new(Applicability::Safe, &format!("raise the memory limit and the request to {text}"));
+    let mut edits = vec![edit(server.name.clone(), fix.with_step(set("limits")).with_step(set("requests")))];
+
+    let derivation = scene.context().derivation;
+    let written = server.config.as_ref().and_then(|config| config.maxmemory.value()).map_or(0, |setting| setting.value);
+    if let Some(derived) = derivation.maxmemory_for(scene.workload(), server, limit)
+        && (1..derived).contains(&written)
+    {
+        let value = DirectiveValue::from(size::format_redis_size(derived)).derived(text.clone(), derivation.name());
+        let fix = ProposedFix::for_setting_directive(scene.context(), server, MAXMEMORY, value, Vec::new());
+        edits.push(edit(format!("{}/{MAXMEMORY}", server.name), fix));
+    }
+    edits
+}
