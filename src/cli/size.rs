@@ -6,14 +6,17 @@ use std::process::ExitCode;
 use clap::{Args, ValueEnum};
 
 use super::args::cluster_settings::ClusterSettingsArgs;
+use super::args::diagnostics::print_note;
 use super::args::running::AccessArgs;
-use super::args::settings::SETTINGS_FILE_NAME;
+use super::args::settings::{SETTINGS_FILE_NAME, Settings};
 use super::args::text_file;
 use super::failure::CliError;
 use super::output::{print_bytes, print_yaml_document};
 use crate::kubernetes::is_dns_label;
-use crate::policy::ALL_PROFILE_NAMES;
+use crate::policy::{ALL_PROFILE_NAMES, MemorySize};
 use crate::purpose::Purpose;
+use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::sizing::{
     self, CommentedDocument, Load, LoadInput, PersistenceKind, RecommendedSizes, SizingProfile, TopologyKind,
 };
@@ -111,10 +114,12 @@ impl SizeCommand {
         if !is_dns_label(&self.name) {
             return Err(CliError::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
         }
-        let given = self.collect_sizing_options(self.choose_profile()?);
+        let settings = self.settings.read_settings_file_if_applicable();
+        let profile = self.choose_profile(settings.as_ref())?;
+        let given = self.collect_sizing_options(profile);
         let load = Load::validate_and_fill_defaults(given.fill_unset_fields_from_measured(self.measure_server_load()?))
             .map_err(|error| CliError::Usage(error.to_string()))?;
-        let sizes = RecommendedSizes::for_load(load);
+        let sizes = RecommendedSizes::for_load(load, find_floors(profile, settings.as_ref()));
         match (&self.chart, self.output) {
             (Some(chart), _) => {
                 print_document_with_comments(
@@ -140,12 +145,16 @@ impl SizeCommand {
         Ok(ExitCode::SUCCESS)
     }
 
-    fn choose_profile(&self) -> Result<Option<SizingProfile>, CliError> {
+    fn choose_profile(&self, settings: Option<&Settings>) -> Result<Option<SizingProfile>, CliError> {
         if self.profile.is_some() {
             return Ok(self.profile);
         }
-        let Some(name) = self.settings.load_profile_from_settings_file() else { return Ok(None) };
-        match SizingProfile::from_str(&name, false) {
+        let Some(settings) = settings else { return Ok(None) };
+        let Some((name, path)) = settings.file.profile.as_ref().zip(settings.display_path_of_settings_file()) else {
+            return Ok(None);
+        };
+        print_note(format!("using profile {name} ({path})"));
+        match SizingProfile::from_str(name, false) {
             Ok(profile) => Ok(Some(profile)),
             Err(_) => Err(CliError::Usage(format!(
                 "{SETTINGS_FILE_NAME}: unknown profile; write one of {}",
@@ -187,6 +196,16 @@ impl SizeCommand {
         sizing::estimate_load_from_info(&answers, self.shards)
             .map_err(|error| CliError::Usage(format!("{source}: {error}")))
     }
+}
+
+/// Returns the floors of a first limit if the settings ask for them. `size` has no `--ruleset`, so without
+/// plimsoll.toml the profile of `init` does.
+fn find_floors(profile: Option<SizingProfile>, settings: Option<&Settings>) -> Option<FirstLimit> {
+    let Some(Settings { file, .. }) = settings else {
+        return (profile == Some(SizingProfile::Bounded)).then(FirstLimit::default);
+    };
+    let default_memory = file.default_memory.map(MemorySize::bytes);
+    should_bound_adopted_servers(file.ruleset).then(|| FirstLimit { default_memory, ..FirstLimit::default() })
 }
 
 fn print_document_with_comments(document: &CommentedDocument) -> Result<(), CliError> {

@@ -99,8 +99,9 @@ pub(super) fn describe_memory_calculation(sizes: &RecommendedSizes) -> String {
 fn list_peak_memory_summands_with_reasons(sizes: &RecommendedSizes) -> Vec<(&'static str, u64, String)> {
     let (load, beside) = (&sizes.load, sizes.extra_memory);
     let share = if load.shards > 1 { "a shard's data" } else { "the data" };
+    let floor = if sizes.fills_limit { "raised to fill the limit" } else { "at least 64Mi" };
     let mut terms = vec![
-        ("maxmemory", sizes.maxmemory, format!("{share} + {}% to grow; at least 64Mi", load.growth_percent)),
+        ("maxmemory", sizes.maxmemory, format!("{share} + {}% to grow; {floor}", load.growth_percent)),
         ("+ overhead", beside.overhead, "10% for the allocator, 12Mi for the server".to_owned()),
     ];
     if load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers() {
@@ -127,7 +128,9 @@ fn list_peak_memory_summands_with_reasons(sizes: &RecommendedSizes) -> Vec<(&'st
 /// Lists the recommended settings of a Pod, each as a name, a value and an explanation.
 fn list_setting_names_values_and_reasons(sizes: &RecommendedSizes) -> Vec<(&'static str, String, String)> {
     let load = &sizes.load;
-    let basis = if Ratio::GUIDE.of(sizes.peak) < sizes.maxmemory {
+    let basis = if sizes.fills_limit {
+        "the peak, at least 256Mi and the default memory"
+    } else if Ratio::GUIDE.of(sizes.peak) < sizes.maxmemory {
         "maxmemory / 0.75, which holds the peak"
     } else {
         "the peak"

@@ -50,7 +50,7 @@ pub(crate) enum SizingProfile {
     Cache,
     /// Room for a fork that copies every page, and limits on output buffers.
     Resilient,
-    /// The same sizes as resilient.
+    /// As resilient, with a limit of at least 256Mi.
     Bounded,
 }
 

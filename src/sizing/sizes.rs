@@ -4,6 +4,7 @@ use super::load::{Load, PersistenceKind, TopologyKind};
 use crate::kubernetes::Quantity;
 use crate::rules::SENTINEL_MEMORY;
 use crate::rules::maxmemory::disk::{self, SaveLoadSpeed};
+use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::headroom::SafeWriteRate;
 use crate::rules::maxmemory::resilient::{ForkBehavior, OutputBufferClass};
 use crate::rules::maxmemory::size;
@@ -25,6 +26,8 @@ pub(super) const SENTINEL_CPU_REQUEST: &str = "50m";
 pub(crate) struct RecommendedSizes {
     pub(super) load: Load,
     pub(super) maxmemory: u64,
+    /// True if maxmemory was raised to all that the limit holds.
+    pub(super) fills_limit: bool,
     /// The memory that a server needs in addition to maxmemory.
     pub(super) extra_memory: Peak,
     pub(super) peak: u64,
@@ -43,9 +46,27 @@ pub(crate) struct RecommendedSizes {
 }
 
 impl RecommendedSizes {
-    pub(crate) fn for_load(load: Load) -> Self {
+    /// With `floors`, the limit is sized as the other commands size a first limit.
+    pub(crate) fn for_load(load: Load, floors: Option<FirstLimit>) -> Self {
         let grown = load.data_bytes.div_ceil(load.shards.into()) * (100 + u64::from(load.growth_percent)) / 100;
-        let maxmemory = grown.next_multiple_of(MIB).max(SMALLEST_MAXMEMORY);
+        let mut sizes = Self::for_maxmemory(load, grown.next_multiple_of(MIB).max(SMALLEST_MAXMEMORY), 0);
+        let Some(floors) = floors else { return sizes };
+        let limit = FirstLimit { needed: sizes.limit, ..floors }.bytes();
+        // A bisection finds the highest maxmemory for that limit, under the formula of any profile.
+        let (mut fitting, mut too_high) = (sizes.maxmemory / MIB, limit / MIB + 1);
+        while fitting + 1 < too_high {
+            let middle = fitting.midpoint(too_high);
+            sizes = Self::for_maxmemory(sizes.load, middle * MIB, limit);
+            if sizes.limit == limit {
+                fitting = middle;
+            } else {
+                too_high = middle;
+            }
+        }
+        Self { fills_limit: true, ..Self::for_maxmemory(sizes.load, fitting * MIB, limit) }
+    }
+
+    fn for_maxmemory(load: Load, maxmemory: u64, lowest_limit: u64) -> Self {
         let persists = load.persistence != PersistenceKind::None;
         let demand = match load.topology {
             TopologyKind::Standalone => Demand::for_standalone_server(persists.then_some(load.writes)),
@@ -54,19 +75,21 @@ impl RecommendedSizes {
         let demand = demand.with_safety_margin();
         let mut beside = demand.parts(maxmemory);
         let mut peak = demand.peak(maxmemory);
-        let mut limit = round_up_memory_limit(demand.smallest_limit_for_maxmemory(maxmemory, Ratio::GUIDE));
+        let mut needed = demand.smallest_limit_for_maxmemory(maxmemory, Ratio::GUIDE);
         if load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers() {
             let forks = if beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
             peak = u64::try_from(forks.smallest_limit_for_maxmemory(maxmemory)).unwrap_or(peak);
-            limit = round_up_memory_limit(peak);
+            needed = peak;
             let reserve = peak.saturating_sub(maxmemory + beside.overhead);
             beside.fork = if forks == ForkBehavior::Maybe { reserve } else { 0 };
             beside.replica_buffer = reserve - beside.fork;
         }
+        let limit = if needed <= lowest_limit { lowest_limit } else { round_up_memory_limit(needed) };
         let load_seconds = SaveLoadSpeed::FULL.seconds_to_save_or_load(maxmemory);
         let saves_at_stop = matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         Self {
             maxmemory,
+            fills_limit: false,
             extra_memory: beside,
             peak,
             snapshot_seconds: demand.snapshot_seconds(maxmemory),

@@ -74,15 +74,7 @@ impl ClusterSettingsArgs {
         Ok(LocalPolicies { policies, settings })
     }
 
-    /// Returns the profile that plimsoll.toml names, if any, and prints a note that it is used.
-    pub(crate) fn load_profile_from_settings_file(&self) -> Option<String> {
-        let settings = self.read_settings_file_if_applicable()?;
-        let profile = settings.file.profile.clone()?;
-        print_note(format!("using profile {profile} ({})", settings.display_path_of_settings_file()?));
-        Some(profile)
-    }
-
-    fn read_settings_file_if_applicable(&self) -> Option<Settings> {
+    pub(crate) fn read_settings_file_if_applicable(&self) -> Option<Settings> {
         if self.no_config {
             return None;
         }

@@ -148,7 +148,7 @@ impl Settings {
         argument_ids.iter().any(|id| self.given.contains(id))
     }
 
-    pub(super) fn display_path_of_settings_file(&self) -> Option<String> {
+    pub(crate) fn display_path_of_settings_file(&self) -> Option<String> {
         self.path.as_ref().map(|path| path.strip_prefix(".").unwrap_or(path).display().to_string())
     }
 

@@ -18,6 +18,7 @@ mod printed;
 mod repository;
 mod restarts;
 mod sealed;
+mod sizes_law;
 mod suggested;
 mod templates;
 mod unseen_readers;
