@@ -21,6 +21,8 @@ use crate::patch::ownership::{MarkContent, ParsedMark, have_same_pod_template};
 use crate::patch::plan::{self, PLAN, expand_plan_if_present, has_expanded_plan, has_plan, without_plan};
 use crate::patch::{self, Mark};
 use crate::policy::{Mode, Policies};
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::ruleset::should_bound_adopted_servers;
 
 const NO_PLAN_WARNING: &str =
     "no plan can hold Plimsoll's values for this workload, so they are written into its Pod template";
@@ -92,11 +94,19 @@ pub(super) fn read_intent(
 /// Returns the verdict for a Pod whose plan applies unchanged; `None` for any other request. The Pod webhook fails
 /// open, so no look-up may delay this answer.
 pub(super) fn decide_planned_pod_without_lookups(
+    policies: &Policies,
     request_as_sent: &Request,
     expanded_request: &Request,
 ) -> Option<Verdict> {
     let pod = &*expanded_request.object;
     if expanded_request.target.kind != "Pod" || !has_expanded_plan(pod) || plan::memory_limit_differs_from_plan(pod) {
+        return None;
+    }
+    // Only its owner tells whether a server whose plan has no maxmemory was adopted since.
+    if should_bound_adopted_servers(policies.newest_ruleset_named_by_any_policy())
+        && RequestKind::from_request(expanded_request) == RequestKind::Child
+        && !Mark::of(pod).entries.keys().any(|key| key.path == MAXMEMORY)
+    {
         return None;
     }
     Some(Verdict {

@@ -1,6 +1,7 @@
 //! Assesses a resource, for every door: runs the rules on each component, withholds the fixes that could do harm, and
 //! adapts the other fixes to the resource.
 
+mod adopted;
 pub(super) mod assessment;
 pub(super) mod assessor;
 mod history;
@@ -69,12 +70,19 @@ impl<'p> Assessor<'p, '_> {
         let assessed = AssessedComponent { resource: resource.object, component, policy, context, purpose };
 
         let mut assessments = self.run_rules(&assessed);
+        let adopted = self.list_adopted_servers(resource.object, component);
+        for server in &adopted {
+            server.allow_fixes(&mut assessments);
+        }
         self.withhold_request_raises_for_running_pods(&mut assessments, resource.object, component);
         for assessment in &mut assessments {
             self.reassess_fix_for_data_loss_risk(assessment, &assessed);
             // A rollback, an opt-out and the `delivery` setting are explicit choices, so they override the decisions of
             // `adjust_fix_to_protect_data`.
             self.withhold_fix_excluded_by_user_or_policy(assessment, &assessed);
+        }
+        for server in &adopted {
+            server.withhold_limit_without_maxmemory(self, &mut assessments);
         }
         // Scheduling is checked last, because only the fixes that are still allowed use capacity on a node.
         self.withhold_unschedulable_or_autoscaled_fixes(&mut assessments, resource, component);

@@ -1,5 +1,6 @@
 //! Builds the patch of the mutating webhook, which applies safe fixes in stages and keeps owned values.
 
+mod adopted_pod;
 pub(super) mod config_map;
 mod default_limit;
 pub(super) mod denied_maxmemory;

@@ -1,12 +1,13 @@
 //! Patches a Pod that a controller creates. If a VerticalPodAutoscaler or a LimitRange changed the Pod's memory limit,
-//! an owned maxmemory or output buffer size is adjusted to that limit, in every mode. Nothing else is changed, because
-//! that would conflict with the controller.
+//! an owned maxmemory or output buffer size is adjusted to that limit, in every mode. A Pod of an adopted workload gets
+//! [its maxmemory](super::adopted_pod). Nothing else is changed, because that would conflict with the controller.
 //!
 //! If a server may load data at startup, its maxmemory is only raised. The server would refuse writes under a maxmemory
 //! below the size of that data, and users do not see the warnings for a Pod that a controller creates.
 
 use serde_json::Value;
 
+use super::adopted_pod::add_adopted_maxmemory;
 use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Verdict};
@@ -14,8 +15,8 @@ use crate::kubernetes::Lookup;
 use crate::patch::{self, Key, Mark, ownership, plan};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
-use crate::rules::{self, Derivation, OutputBufferClass, maxmemory::size};
-use crate::workload::{Container, Fact, Topology, VolumeSource, Workload};
+use crate::rules::{self, Derivation, OutputBufferClass, maxmemory::size, may_load_data_at_startup};
+use crate::workload::{Container, Workload};
 
 pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
@@ -31,10 +32,14 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
         let owned = mark.entries.get(key)?.maxmemory_bytes()?;
         choose_maxmemory_for_changed_limit(review, derivation, pod, server, owned).map(size::format_redis_size)
     });
+    let is_bounded = add_adopted_maxmemory(policies, review, pod, owner, &mut object);
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
-    if is_adjusted {
-        let rules_following_limit = rules::entries().filter(|entry| entry.info.follows_limit == Some(size::MAXMEMORY));
-        let ids: Vec<&str> = rules_following_limit.map(|entry| entry.info.id).collect();
+    if is_adjusted || is_bounded {
+        let fixed = rules::entries().filter(|entry| {
+            (is_adjusted && entry.info.follows_limit == Some(size::MAXMEMORY))
+                || (is_bounded && entry.info.adds_directive == Some(size::MAXMEMORY))
+        });
+        let ids: Vec<&str> = fixed.map(|entry| entry.info.id).collect();
         verdict.audit_annotations.insert(FIXED_RULES_ANNOTATION.to_owned(), ids.join(","));
     }
     verdict
@@ -95,14 +100,4 @@ fn choose_maxmemory_for_changed_limit(
         None => 0,
     };
     Some(derived.max(used)).filter(|bytes| *bytes > owned_maxmemory)
-}
-
-/// Returns false if the server is known to start empty: it is standalone, and has no volume that outlives the Pod.
-fn may_load_data_at_startup(pod: &Workload, server: &Container) -> bool {
-    let is_empty = match server.storage.as_ref().map(|storage| &storage.volume) {
-        Some(Fact::Set(volume)) => matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory),
-        Some(Fact::Unset) => true,
-        Some(Fact::Unknown(_)) | None => false,
-    };
-    !is_empty || pod.topology != Topology::Standalone
 }

@@ -153,7 +153,7 @@ impl PriorMaxmemory<'_> {
 
 impl MaxmemoryValue {
     /// Replaces the fix of a missing-maxmemory finding with a safe fix that sets this value.
-    fn set_as_safe_fix(self, assessment: &mut Assessment, server: &Container, reason: &str) {
+    pub(crate) fn set_as_safe_fix(self, assessment: &mut Assessment, server: &Container, reason: &str) {
         let mut value = DirectiveValue::from(size::format_redis_size(self.bytes)).because(reason.to_owned());
         if let Some(Derived { limit, by }) = self.derived {
             value = value.derived(limit, by);

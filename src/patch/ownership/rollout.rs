@@ -47,7 +47,12 @@ pub fn roll_out(new: &Value, previously_owned: Mark) -> Rollout {
     let mut object = new.clone();
     let mut mark = Mark::default();
     for (key, entry) in &previously_owned.entries {
-        let entry = &entry_with_request_restored_by_rollback(&object, key, entry);
+        // Such a request never follows another limit, so any other value is the user's.
+        let entry = if is_request_added_with_first_limit(&previously_owned, key, entry) {
+            entry
+        } else {
+            &entry_with_request_restored_by_rollback(&object, key, entry)
+        };
         if let Some(delivered) = directives_with_same_delivery(&previously_owned, key)
             && let Some(value) = find_owned_directive_value(&object, &delivered, key, entry)
         {
@@ -191,6 +196,14 @@ fn list_values_derivable_from_limit(object: &Value, key: &Key, entry: &Entry) ->
     let sizes =
         [ForkBehavior::Maybe, ForkBehavior::Never].map(|forks| derivation.derive_maxmemory_from_limit(forks, limit));
     Some(sizes.into_iter().flatten().map(size::format_redis_size).collect())
+}
+
+fn is_request_added_with_first_limit(owned: &Mark, key: &Key, entry: &Entry) -> bool {
+    if key.path != MEMORY_REQUEST_PATH || entry.was.is_some() {
+        return false;
+    }
+    let limit = owned.entries.get(&Key::directive(&key.container, MEMORY_LIMIT_PATH));
+    limit.is_some_and(|limit| !limit.is_limit_from_limit_range())
 }
 
 /// Returns `entry` with the memory request that Plimsoll owned when the Pod template of `object` was stored. A rollback

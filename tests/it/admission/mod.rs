@@ -1,5 +1,6 @@
 //! What the engine answers to admission requests, without an API server, and the server that carries the answers.
 
+mod adopted;
 mod bounded;
 mod bounds;
 mod brief;
