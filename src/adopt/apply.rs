@@ -122,6 +122,7 @@ impl WorkloadAdoptionPlan {
     pub(super) fn build_measurement_annotation(&self, timing: ApplyTiming, now: Timestamp) -> Measurement {
         let subject = &self.subject;
         let mut measurement = Measurement::new(now);
+        measurement.limits.clone_from(&subject.first_limits);
         measurement.annotated = !subject.is_adopted || subject.measurement.as_ref().is_some_and(|old| old.annotated);
         for server in &self.servers {
             let Ok(sample) = &server.info else { continue };
@@ -139,6 +140,9 @@ impl WorkloadAdoptionPlan {
             measurement.evicts = list_eviction_policies_activated_by_adoption(subject, &self.servers);
         }
         if let Some(old) = &subject.measurement {
+            for (container, limit) in &old.limits {
+                measurement.limits.entry(container.clone()).or_insert(*limit);
+            }
             measurement.evicts.extend(old.evicts.iter().cloned());
             for container in subject.workload.servers() {
                 measurement

@@ -12,12 +12,11 @@ use super::subject::{AdoptionCandidate, configured_nonzero_maxmemory};
 use crate::kubernetes::Quantity;
 use crate::report::format_count_with_noun;
 use crate::rules::has_no_maxmemory;
+use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::size;
 
 /// Advised memory limits are rounded up to a multiple of this many bytes.
 const LIMIT_ROUNDING_BYTES: u64 = 32 << 20;
-/// The largest memory limit, 1Pi, that the search for a sufficient limit tries. A server may report any data size.
-const HIGHEST_LIMIT: u64 = 1 << 50;
 /// A container with this many restarts counts as crash-looping until the kubelet resets its back-off.
 const CRASH_LOOP_RESTARTS: u64 = 3;
 const CRASH_LOOP_SECONDS: u64 = 10 * 60;
@@ -131,11 +130,12 @@ pub(super) fn decide_next_step(subject: &AdoptionCandidate, servers: &[QueriedSe
         .or_else(|| refuse_if_queue_or_store_would_start_evicting(subject, servers))
         .or_else(|| advise_higher_limit_after_recent_oom_kill(subject, servers))
         .or_else(|| skip_if_any_server_is_unmeasured(subject, servers))
+        .or_else(|| skip_if_master_may_outgrow_replica(subject, &answering))
         .or_else(|| advise_limit_for_undersized_replica(subject, &answering))
         .or_else(|| decide_when_all_servers_have_user_set_maxmemory(subject, &answering))
         .or_else(|| advise_more_memory_if_data_does_not_fit(subject, &answering))
         .unwrap_or_else(|| decide_for_data_that_fits(subject, &answering));
-    if decision.step == AdoptionStep::RaiseLimit {
+    if matches!(decision.step, AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit) {
         decision.restored_run_ids = list_run_ids_with_restorable_maxmemory(subject, &answering);
     }
     if let Some(policy) = find_eviction_policy_needing_allow_eviction_flag(subject, servers) {
@@ -207,9 +207,8 @@ fn advise_limit_for_undersized_replica(
         answering.iter().filter(|answer| subject.is_replica_ignoring_maxmemory(answer.server))
     {
         let Some(master) = subject.masters.find_master_of(sample) else { continue };
-        let advised = master.replica_memory_limit_to_advise_if_too_low(
-            subject.lower_of_running_and_template_memory_limit(server).unwrap_or(0),
-        );
+        let advised =
+            master.replica_memory_limit_to_advise_if_too_low(subject.present_or_first_limit(server).unwrap_or(0));
         let Some((limit, maxmemory)) = advised.zip(master.maxmemory) else { continue };
         let reason = format!(
             "replica {} ignores maxmemory, and its master {} may hold {}",
@@ -227,6 +226,21 @@ fn advise_limit_for_undersized_replica(
         ));
     }
     decisions.into_iter().max_by_key(|decision| decision.needed_limit)
+}
+
+/// Skips a replica whose first limit its master could outgrow, since that limit would kill it.
+fn skip_if_master_may_outgrow_replica(
+    subject: &AdoptionCandidate,
+    answering: &[AnsweringServer],
+) -> Option<AdoptionDecision> {
+    let is_new = subject.first_limits.keys().any(|container| subject.recorded_limit(container).is_none());
+    let follows_unbounded = |answer: &AnsweringServer| {
+        let master = subject.masters.find_master_of(answer.info);
+        subject.is_replica_ignoring_maxmemory(answer.server)
+            && master.is_none_or(|master| !master.has_or_gets_maxmemory && master.limit.is_none())
+    };
+    (is_new && answering.iter().all(follows_unbounded))
+        .then(|| AdoptionDecision::skipped_as_unmeasurable("a replica grows with its master, so adopt both in one run"))
 }
 
 fn skip_if_excluded(subject: &AdoptionCandidate) -> Option<AdoptionDecision> {
@@ -325,6 +339,9 @@ fn decide_when_all_servers_have_user_set_maxmemory(
         let needed = subject.derivation.limit_for(answer.info.maxmemory);
         let reason = format!("{pod} runs with maxmemory {current}");
         match subject.lower_of_running_and_template_memory_limit(answer.server) {
+            None if !is_unconfigured(answer)
+                && !subject.rollout.lacks_limit
+                && subject.first_limits.contains_key(&answer.server.container) => {}
             None => return Some(build_decision_to_add_or_raise_memory_limit(subject, answer.server, needed, &reason)),
             Some(limit) if answer.info.maxmemory >= limit => {
                 return Some(build_decision_to_add_or_raise_memory_limit(
@@ -354,6 +371,9 @@ fn decide_when_all_servers_have_user_set_maxmemory(
         );
         return Some(AdoptionDecision::new(AdoptionStep::HasUserSetMaxmemory, message));
     }
+    if !subject.first_limits.is_empty() {
+        return Some(decide_for_data_that_fits(subject, answering));
+    }
     Some(AdoptionDecision::new(AdoptionStep::HasUserSetMaxmemory, "nothing to do: it runs with a maxmemory".to_owned()))
 }
 
@@ -373,7 +393,7 @@ fn advise_more_memory_if_data_does_not_fit(
         reason = format!("{reason}, and {} at its peak", size::format_mb_rounded_up(sample.peak_bytes));
     }
     let mut limit = find_memory_limit_for_maxmemory(subject, server, answer.maxmemory_needed_for_data_and_headroom());
-    let Some((target, current_limit)) = target.zip(subject.lower_of_running_and_template_memory_limit(server)) else {
+    let Some((target, current_limit)) = target.zip(subject.present_or_first_limit(server)) else {
         return Some(build_decision_to_add_or_raise_memory_limit(subject, server, limit, &reason));
     };
     reason = format!("{reason}; maxmemory {} leaves no room to grow", size::format_redis_size(target));
@@ -409,7 +429,13 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
     let is_marked = subject.is_adopted && subject.measurement.is_some();
     let Some(first) = to_change.first() else {
         return if is_marked {
-            AdoptionDecision::new(AdoptionStep::Adopted, "adopted".to_owned())
+            let message = match subject.rollout.outlook {
+                MaxmemoryAfterRollout::AddedByWebhook => {
+                    "adopted: it is bounded, and its next rollout makes that permanent"
+                }
+                _ => "adopted",
+            };
+            AdoptionDecision::new(AdoptionStep::Adopted, message.to_owned())
         } else {
             AdoptionDecision::new(AdoptionStep::AdoptNow, "adopt now".to_owned())
         };
@@ -454,25 +480,32 @@ fn build_decision_to_add_or_raise_memory_limit(
     needed_limit: u64,
     reason: &str,
 ) -> AdoptionDecision {
+    let needed_limit = match subject.find_server_container(&server.container) {
+        Some(container) if subject.bounds_every_server() => {
+            FirstLimit::for_server(container, needed_limit, subject.default_memory).bytes()
+        }
+        _ => needed_limit,
+    };
     let amount = Quantity::of_bytes(needed_limit);
     let decision = if subject.lower_of_running_and_template_memory_limit(server).is_some() {
         AdoptionDecision::new(AdoptionStep::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
     } else {
         AdoptionDecision::new(AdoptionStep::NeedsLimit, format!("needs a limit of {amount}: {reason}"))
     };
-    AdoptionDecision { needed_limit: Some(needed_limit), ..decision }
+    let message = if subject.has_adopted_maxmemory(server) {
+        format!("bounded, but {}", decision.message)
+    } else {
+        decision.message
+    };
+    AdoptionDecision { needed_limit: Some(needed_limit), message, ..decision }
 }
 
 /// Returns a rounded memory limit from which the policy derives at least this maxmemory. Both are in bytes.
 fn find_memory_limit_for_maxmemory(subject: &AdoptionCandidate, server: &QueriedServer, maxmemory: u64) -> u64 {
-    let mut limit = round_up_to_multiple_of_32_mib(subject.derivation.limit_for(maxmemory));
-    let Some(container) = subject.find_server_container(&server.container) else { return limit };
-    while limit < HIGHEST_LIMIT
-        && subject.derivation.maxmemory_for(&subject.workload, container, limit) < Some(maxmemory)
-    {
-        limit = round_up_to_multiple_of_32_mib(limit + limit / 32);
+    match subject.find_server_container(&server.container) {
+        Some(container) => subject.derivation.limit_that_derives(&subject.workload, container, maxmemory),
+        None => round_up_to_multiple_of_32_mib(subject.derivation.limit_for(maxmemory)),
     }
-    limit
 }
 
 fn round_up_to_multiple_of_32_mib(limit: u64) -> u64 {

@@ -49,6 +49,6 @@ pub(super) fn describe_behaviour_at_maxmemory(maxmemory_policy: &str) -> &'stati
     }
 }
 
-fn is_evicting_policy(maxmemory_policy: &str) -> bool {
+pub(super) fn is_evicting_policy(maxmemory_policy: &str) -> bool {
     !maxmemory_policy.is_empty() && maxmemory_policy != "noeviction"
 }

@@ -3,19 +3,23 @@
 use serde_json::{Value, json};
 
 use super::eviction::list_eviction_policies_activated_by_adoption;
-use super::plan::{AdoptionPlan, WorkloadAdoptionPlan};
+use super::plan::{AdoptCommand, AdoptionPlan, WorkloadAdoptionPlan};
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::QueriedServer;
 use crate::report::ToJson;
 
 impl ToJson for AdoptionPlan {
     fn to_json(&self) -> Value {
-        let workloads: Vec<Value> = self.list_workloads_sorted_by_step().into_iter().map(workload_to_json).collect();
+        let workloads: Vec<Value> = self
+            .list_workloads_sorted_by_step()
+            .into_iter()
+            .map(|entry| workload_to_json(entry, &self.command))
+            .collect();
         json!({"version": 1, "time": self.time, "workloads": workloads})
     }
 }
 
-fn workload_to_json(entry: &WorkloadAdoptionPlan) -> Value {
+fn workload_to_json(entry: &WorkloadAdoptionPlan, command: &AdoptCommand) -> Value {
     let WorkloadAdoptionPlan { subject, decision, .. } = entry;
     let (next_rollout, reason) = match &subject.rollout.outlook {
         MaxmemoryAfterRollout::AlreadyConfigured => ("configured", None),
@@ -29,6 +33,8 @@ fn workload_to_json(entry: &WorkloadAdoptionPlan) -> Value {
         "step": decision.step.json_name(),
         "message": decision.message,
         "needed_limit_bytes": decision.needed_limit,
+        "command": entry.format_resize_command(command),
+        "restart": entry.describe_restart(),
         "adopted": subject.is_adopted,
         "next_rollout": next_rollout,
         "next_rollout_reason": reason,
@@ -53,6 +59,7 @@ fn server_to_json(entry: &WorkloadAdoptionPlan, server: &QueriedServer) -> Value
         "data_bytes": sample.map(|sample| sample.used_bytes),
         "peak_bytes": sample.map(|sample| sample.peak_bytes),
         "limit_bytes": entry.subject.lower_of_running_and_template_memory_limit(server),
+        "first_limit_bytes": entry.subject.first_limits.get(&server.container),
         "maxmemory_bytes": sample.map(|sample| sample.maxmemory),
         "maxmemory_policy": sample.map(|sample| &sample.eviction_policy),
         "planned_maxmemory_bytes": entry.planned_maxmemory(server),

@@ -1,16 +1,18 @@
 //! `plimsoll adopt`: gives running servers a maxmemory without a restart, if their data fits.
 //!
 //! `subject` reads a workload, `rollout` predicts its next rollout, and `server` parses a server's `INFO`. From these,
-//! `decide` chooses the next step, without I/O. `apply` and `undo` carry it out. Only `write` sends commands that
-//! change a server.
+//! `first_limit` sizes a missing limit and `decide` chooses the next step, without I/O. `apply` and `undo` carry it out.
+//! Only `write` sends commands that change a server.
 
 mod apply;
 mod decide;
 mod eviction;
+mod first_limit;
 mod json;
 mod masters;
 mod notes;
 mod plan;
+mod resize;
 mod rollout;
 mod server;
 mod subject;
@@ -21,4 +23,4 @@ mod undo;
 mod write;
 
 pub(crate) use self::apply::ApplyTiming;
-pub(crate) use self::plan::{AdoptionPlan, PlanOptions};
+pub(crate) use self::plan::{AdoptCommand, AdoptionPlan, PlanOptions};

@@ -4,10 +4,13 @@
 use std::collections::BTreeSet;
 
 use super::decide::AdoptionStep;
-use super::eviction::describe_behaviour_at_maxmemory;
+use super::eviction::{describe_behaviour_at_maxmemory, is_evicting_policy};
 use super::plan::WorkloadAdoptionPlan;
 use super::rollout::MaxmemoryAfterRollout;
+use super::subject::AdoptionCandidate;
 use crate::kubernetes::quote_for_shell;
+use crate::purpose::PURPOSE;
+use crate::rules::ruleset::should_infer_and_respect_server_purpose;
 
 /// Lists the notes on what a later restart, rollout or full server means for one adopted workload. `adopt_command` is
 /// the `plimsoll adopt` command line that the notes quote.
@@ -18,7 +21,19 @@ pub(super) fn list_notes_on_restart_rollout_and_eviction(
     let mut notes = BTreeSet::new();
     let WorkloadAdoptionPlan { subject, decision, .. } = entry;
     if decision.step.is_adoptable_or_adopted() {
-        notes.insert(format_note_on_next_rollout(&subject.rollout.outlook, adopt_command));
+        notes.insert(format_note_on_next_rollout(subject, adopt_command));
+        let is_patched = subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook;
+        if is_patched && subject.rollout.lacks_limit {
+            notes.insert(
+                "the next rollout can't add a memory limit; `plimsoll audit` of the workload says why.".to_owned(),
+            );
+        }
+    }
+    if subject.has_unseen_replicas && (subject.given_memory.is_some() || decision.needed_limit.is_some()) {
+        notes.insert(
+            "a replica holds all that its master holds, so give the replicas in other workloads the same memory."
+                .to_owned(),
+        );
     }
     if !decision.restored_run_ids.is_empty() {
         notes.insert(format!(
@@ -36,12 +51,19 @@ pub(super) fn list_notes_on_restart_rollout_and_eviction(
         let Ok(sample) = &server.info else { continue };
         if entry.does_decision_allow_setting_maxmemory_on(server)
             || decision.step == AdoptionStep::NeedsManualConfiguration
+            || (decision.needed_limit.is_some() && subject.resize_command.is_some())
         {
             for policy in
                 [&sample.eviction_policy].into_iter().chain(subject.rollout.eviction_policies.get(&server.container))
             {
+                let is_undeclared = subject.purpose.is_none() && !is_evicting_policy(policy);
+                let choice = if is_undeclared && should_infer_and_respect_server_purpose(subject.ruleset) {
+                    format!(" If it is a cache, annotate it {PURPOSE}=cache and write `maxmemory-policy allkeys-lru`.")
+                } else {
+                    String::new()
+                };
                 notes.insert(format!(
-                    "under {policy}, a server at its maxmemory {}.",
+                    "under {policy}, a server at its maxmemory {}.{choice}",
                     describe_behaviour_at_maxmemory(policy)
                 ));
             }
@@ -66,19 +88,32 @@ pub(super) fn format_note_if_undo_leaves_maxmemory(
     if entry.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
         return None;
     }
+    let effect = entry
+        .subject
+        .restart
+        .as_ref()
+        .map(|restart| format!(" That {}.", restart.describe_effect_of_applying()))
+        .unwrap_or_default();
     Some(format!(
         "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo` takes it \
-         away, with a restart (docs/lifecycle.md). Then undo again with `{adopt_command} --undo`: a rollback restores the adoption \
+         away (docs/lifecycle.md).{effect} Then undo again with `{adopt_command} --undo`: a rollback restores the adoption \
          of a Deployment.",
         quote_for_shell(&entry.subject.workload_ref().namespace)
     ))
 }
 
 /// Explains the effect of a restart and of the next rollout on the maxmemory of an adopted workload.
-fn format_note_on_next_rollout(outlook: &MaxmemoryAfterRollout, adopt_command: &str) -> String {
+fn format_note_on_next_rollout(subject: &AdoptionCandidate, adopt_command: &str) -> String {
     let restart =
         format!("a server that restarts has no maxmemory again; `{adopt_command} --apply --now` sets it anew");
-    match outlook {
+    match &subject.rollout.outlook {
+        MaxmemoryAfterRollout::AlreadyConfigured if !subject.first_limits.is_empty() => {
+            "once adopted, the next rollout adds the memory limit.".to_owned()
+        }
+        MaxmemoryAfterRollout::AddedByWebhook if subject.bounds_every_server() => format!(
+            "after --now, a replacement Pod keeps the maxmemory. A container that restarts in its present Pod loses it until \
+             the next rollout; `{adopt_command} --apply --now` sets it anew."
+        ),
         MaxmemoryAfterRollout::AlreadyConfigured => {
             format!(
                 "a Pod that started without the maxmemory of its workload gets it when it is replaced. Until then, {restart}."

@@ -6,12 +6,14 @@ use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 
 use super::decide::{AdoptionDecision, AdoptionStep, decide_next_step};
+use super::first_limit::choose_first_limits;
 use super::masters::MasterMemory;
 use super::rollout::{MaxmemoryAfterRollout, RolloutPrediction};
 use super::server::QueriedServer;
 use super::subject::AdoptionCandidate;
 use crate::cluster::{ClusterReader, ReadError};
 use crate::engine::OwnerRelation;
+use crate::kubernetes::{ObjectRef, quote_for_shell};
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, WorkloadQuery};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::Policies;
@@ -24,16 +26,35 @@ pub(crate) struct AdoptionPlan {
     pub(super) entries: Vec<WorkloadAdoptionPlan>,
     /// True if the command is `adopt --undo`, whose output shows no next steps.
     pub(super) is_undo: bool,
-    /// The `plimsoll adopt` command line that produces this plan again. The printed notes quote it.
-    pub(super) command: String,
+    pub(super) command: AdoptCommand,
 }
 
 /// The command-line options that affect an adoption plan.
 pub(crate) struct PlanOptions {
     /// True if `--allow-eviction` was given, so that setting a maxmemory may activate an eviction policy.
     pub(crate) allows_eviction: bool,
-    /// The `plimsoll adopt` command line of this run, which the notes below the plan quote.
-    pub(crate) command: String,
+    /// The bytes of `--memory`.
+    pub(crate) memory: Option<u64>,
+    pub(crate) command: AdoptCommand,
+}
+
+/// The command line of this run, without the flags that write or that give consent.
+pub(crate) struct AdoptCommand {
+    /// The arguments that choose the workloads.
+    pub(crate) scope: String,
+    /// The other options, each after a space.
+    pub(crate) options: String,
+}
+
+impl AdoptCommand {
+    pub(super) fn for_same_workloads(&self) -> String {
+        format!("plimsoll adopt {}{}", self.scope, self.options)
+    }
+
+    pub(super) fn for_workload(&self, workload: &ObjectRef) -> String {
+        let name = quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name));
+        format!("plimsoll adopt {name} -n {}{}", quote_for_shell(&workload.namespace), self.options)
+    }
 }
 
 /// The part of an adoption plan that concerns one workload.
@@ -64,22 +85,33 @@ impl AdoptionPlan {
     ) -> Result<Self, ReadError> {
         workloads.retain(may_run_redis_server_to_adopt);
         let subjects = map_in_parallel(&workloads, |manifest| AdoptionCandidate::from_manifest(policies, manifest));
-        let rollouts = stream::iter(&workloads)
-            .map(|manifest| RolloutPrediction::predict_with_dry_run(reader, policies, manifest));
-        let rollouts: Vec<RolloutPrediction> = rollouts.buffered(MAX_CONCURRENT_QUERIES).collect().await;
         let mut entries = Vec::with_capacity(workloads.len());
-        for ((manifest, subject), rollout) in workloads.iter().zip(subjects).zip(rollouts) {
+        for (manifest, subject) in workloads.iter().zip(subjects) {
             let query = WorkloadQuery::new(&manifest.workload, manifest.object(), manifest.inventory());
             let query = query
                 .with_owning_operator_resource(manifest.name(), manifest.is_plain_or_first_component())
                 .without_sentinels_and_reading_only_directive(MAXMEMORY);
             entries.push(WorkloadAdoptionPlan::new(
-                AdoptionCandidate { rollout, allows_eviction: options.allows_eviction, ..subject },
+                AdoptionCandidate { given_memory: options.memory, allows_eviction: options.allows_eviction, ..subject },
                 query,
             ));
         }
         query_servers_and_update_decisions(survey, &mut entries.iter_mut().collect::<Vec<_>>()).await?;
-        link_replicas_to_masters_and_update_decisions(&mut entries);
+        // A replica's first limit follows its master's, which the first round chooses.
+        for is_first_round in [true, false] {
+            let work = stream::iter(entries.iter_mut().zip(&workloads));
+            work.for_each_concurrent(MAX_CONCURRENT_QUERIES, |(entry, manifest)| async move {
+                let limits = choose_first_limits(&entry.subject, &entry.servers);
+                if is_first_round || limits != entry.subject.first_limits {
+                    entry.subject.rollout =
+                        RolloutPrediction::predict_with_dry_run(reader, policies, manifest, &limits).await;
+                    entry.subject.first_limits = limits;
+                    entry.update_decision();
+                }
+            })
+            .await;
+            link_replicas_to_masters_and_update_decisions(&mut entries);
+        }
         Ok(Self { time: Timestamp::now(), entries, is_undo: false, command: options.command })
     }
 
@@ -112,6 +144,7 @@ pub(super) async fn query_servers_and_update_decisions(
 
 /// Records in each workload the running masters of its replicas, and then updates the workload's decision.
 pub(super) fn link_replicas_to_masters_and_update_decisions(entries: &mut [WorkloadAdoptionPlan]) {
+    flag_unseen_replicas(entries);
     let mut masters = BTreeMap::new();
     for entry in &*entries {
         for server in &entry.servers {
@@ -119,14 +152,7 @@ pub(super) fn link_replicas_to_masters_and_update_decisions(entries: &mut [Workl
             if sample.is_replica || sample.replication_id.is_empty() {
                 continue;
             }
-            let maxmemory = entry.planned_maxmemory(server).unwrap_or(0).max(sample.maxmemory);
-            let master = MasterMemory {
-                name: server.pod.clone(),
-                maxmemory: Some(maxmemory).filter(|bytes| *bytes > 0),
-                limit: entry.subject.lower_of_running_and_template_memory_limit(server),
-                has_or_gets_maxmemory: sample.maxmemory > 0 || entry.does_decision_allow_setting_maxmemory_on(server),
-            };
-            masters.insert(sample.replication_id.clone(), master);
+            masters.insert(sample.replication_id.clone(), entry.memory_as_master(server, sample.maxmemory));
         }
     }
     for entry in entries {
@@ -136,6 +162,18 @@ pub(super) fn link_replicas_to_masters_and_update_decisions(entries: &mut [Workl
             }
         }
         entry.update_decision();
+    }
+}
+
+fn flag_unseen_replicas(entries: &mut [WorkloadAdoptionPlan]) {
+    let mut seen: BTreeMap<String, u64> = BTreeMap::new();
+    for sample in entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.info) {
+        *seen.entry(sample.replication_id.clone()).or_default() += u64::from(sample.is_replica);
+    }
+    for entry in entries {
+        let mut samples = entry.servers.iter().flat_map(|server| &server.info);
+        entry.subject.has_unseen_replicas =
+            samples.any(|sample| seen.get(&sample.replication_id) < Some(&sample.connected_replicas));
     }
 }
 
@@ -157,6 +195,25 @@ impl WorkloadAdoptionPlan {
 
     pub(super) fn update_decision(&mut self) {
         self.decision = decide_next_step(&self.subject, &self.servers);
+    }
+
+    /// Returns the memory that a master has once its next step is taken.
+    fn memory_as_master(&self, server: &QueriedServer, running_maxmemory: u64) -> MasterMemory {
+        let subject = &self.subject;
+        let has_or_gets_maxmemory = running_maxmemory > 0 || self.does_decision_allow_setting_maxmemory_on(server);
+        let mut maxmemory = self.planned_maxmemory(server).unwrap_or(0);
+        let mut limit = subject.lower_of_running_and_template_memory_limit(server);
+        match self.decision.needed_limit {
+            // Replicas in the same workload are resized with it.
+            Some(raised) if subject.bounds_every_server() && limit.is_some() && self.servers.len() == 1 => {
+                limit = Some(raised);
+                maxmemory = subject.derivation.maxmemory(raised).unwrap_or(0);
+            }
+            _ if has_or_gets_maxmemory => limit = subject.present_or_first_limit(server),
+            _ => {}
+        }
+        let maxmemory = Some(maxmemory.max(running_maxmemory)).filter(|bytes| *bytes > 0);
+        MasterMemory { name: server.pod.clone(), maxmemory, limit, has_or_gets_maxmemory }
     }
 
     /// Returns the maxmemory that a server would get; `None` if the server keeps its own value, or none can be derived.

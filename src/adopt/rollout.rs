@@ -31,6 +31,8 @@ pub(super) struct RolloutPrediction {
     pub(super) changes: Vec<RolloutValue>,
     /// The bytes by which the next rollout raises the memory requests of one Pod.
     pub(super) added_request: u64,
+    /// True if a server has no memory limit even after the rollout.
+    pub(super) lacks_limit: bool,
 }
 
 /// A value that the webhook writes into a container at a rollout.
@@ -61,16 +63,26 @@ impl RolloutPrediction {
         reader: &ClusterReader,
         policies: &Policies,
         manifest: &ManifestWorkload<'_>,
+        first_limits: &BTreeMap<String, u64>,
+    ) -> Self {
+        let mut prediction = Self::predict_values(reader, policies, manifest, first_limits).await;
+        if read_maxmemory_by_container(&manifest.workload).len() == manifest.workload.servers().count() {
+            prediction.outlook = MaxmemoryAfterRollout::AlreadyConfigured;
+        }
+        prediction
+    }
+
+    async fn predict_values(
+        reader: &ClusterReader,
+        policies: &Policies,
+        manifest: &ManifestWorkload<'_>,
+        first_limits: &BTreeMap<String, u64>,
     ) -> Self {
         let (workload, stored) = (&*manifest.workload, manifest.written_object());
         let configured = read_maxmemory_by_container(workload);
         let servers = workload.servers().count();
-        if configured.len() == servers {
-            return Self {
-                maxmemory: configured,
-                outlook: MaxmemoryAfterRollout::AlreadyConfigured,
-                ..Self::default()
-            };
+        if configured.len() == servers && first_limits.is_empty() {
+            return Self { maxmemory: configured, ..Self::default() };
         }
         if manifest.component().is_some() || workload.operator.is_some() {
             return Self {
@@ -83,10 +95,11 @@ impl RolloutPrediction {
             return Self {
                 maxmemory: configured,
                 outlook: MaxmemoryAfterRollout::Lost("it has no Pod template to patch"),
+                lacks_limit: !first_limits.is_empty(),
                 ..Self::default()
             };
         };
-        let patch = build_adopt_and_restart_patch(Timestamp::now());
+        let patch = build_adopt_and_restart_patch(Timestamp::now(), first_limits);
         json_patch::merge(&mut rolled, &patch);
         let read = |object: &Arc<Value>| {
             Self::from_object_stored_after_rollout(policies, manifest, &plan::expand_plan_if_present(object))
@@ -142,6 +155,7 @@ impl RolloutPrediction {
         );
         rollout.changes = list_owned_values_except_passwords(&rolled, rolled_object);
         rollout.changes.retain(|change| !before.contains(change));
+        rollout.lacks_limit = rolled.servers().any(|server| server.memory.most_bytes().is_none());
         rollout.added_request =
             sum_pod_memory_requests(&rolled).saturating_sub(sum_pod_memory_requests(&manifest.workload));
         rollout
@@ -167,9 +181,11 @@ fn sum_pod_memory_requests(workload: &Workload) -> u64 {
 
 /// Returns a merge patch that adopts and restarts a workload. The patch blanks the stored measurement, because
 /// `--apply` would replace that too.
-fn build_adopt_and_restart_patch(now: Timestamp) -> Value {
+fn build_adopt_and_restart_patch(now: Timestamp, first_limits: &BTreeMap<String, u64>) -> Value {
+    let mut measurement = Measurement::new(now);
+    measurement.limits.clone_from(first_limits);
     json!({
-        "metadata": {"annotations": {ADOPT: "true", MEASURED_ANNOTATION: Measurement::new(now).to_annotation()}},
+        "metadata": {"annotations": {ADOPT: "true", MEASURED_ANNOTATION: measurement.to_annotation()}},
         "spec": {"template": {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": now.to_string()}}}},
     })
 }

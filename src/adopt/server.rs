@@ -1,6 +1,7 @@
 //! A running Redis server, and the `INFO` values that decide whether it can be given a maxmemory.
 
 use crate::live::{ContainerRestarts, PodEndpoint, PodServer, QueryError};
+use crate::rules::maxmemory::first_limit::maxmemory_with_headroom;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::Answers;
 
@@ -31,6 +32,7 @@ pub(super) struct ServerInfo {
     pub(super) maxmemory: u64,
     pub(super) uptime_seconds: u64,
     pub(super) is_replica: bool,
+    pub(super) connected_replicas: u64,
     /// The `master_replid`, which a master shares with its replicas.
     pub(super) replication_id: String,
     /// The `maxmemory-policy`; empty if `INFO` does not report it.
@@ -83,6 +85,7 @@ impl ServerInfo {
             maxmemory: info.number(MAXMEMORY)?,
             uptime_seconds: info.number("uptime_in_seconds").unwrap_or(0),
             is_replica: matches!(info.text("role"), Some("slave" | "replica")),
+            connected_replicas: info.number("connected_slaves").unwrap_or(0),
             replication_id: sanitise_info_value(info.text("master_replid").unwrap_or_default()),
             eviction_policy: sanitise_info_value(info.text("maxmemory_policy").unwrap_or_default()),
             has_config_file: info.text("config_file").is_some_and(|path| !path.is_empty()),
@@ -97,7 +100,7 @@ impl ServerInfo {
 
     /// Returns the lowest maxmemory with enough headroom: the data takes at most 80% of it, and the peak usage fits.
     pub(super) fn lowest_maxmemory_with_headroom(&self) -> u64 {
-        self.used_bytes.saturating_add(self.used_bytes / 4).max(self.peak_bytes)
+        maxmemory_with_headroom(self.used_bytes, self.peak_bytes)
     }
 }
 

@@ -8,13 +8,15 @@ use serde_json::Value;
 use super::masters::{KnownMasters, enforces_maxmemory_as_replica};
 use super::rollout::RolloutPrediction;
 use super::server::QueriedServer;
+use crate::change::predict_restart;
 use crate::engine::{OPT_OUT, is_opted_out};
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
-use crate::policy::{Action, Policies, Target};
+use crate::policy::{Action, MemorySize, Policies, Target};
 use crate::purpose::KnownPurpose;
+use crate::report::{RedisChange, ResizeCommand};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory, has_no_maxmemory};
+use crate::rules::{self, ADOPT, Derivation, Measurement, Ruleset, SetMaxmemory, has_no_maxmemory};
 use crate::workload::{Container, Workload};
 
 /// A workload with Redis servers that `adopt` considers.
@@ -39,6 +41,17 @@ pub(super) struct AdoptionCandidate {
     pub(super) allows_eviction: bool,
     /// The workload's purpose, such as cache or queue; `None` if it is unknown, or the ruleset ignores purposes.
     pub(super) purpose: Option<KnownPurpose>,
+    pub(super) ruleset: Option<Ruleset>,
+    pub(super) default_memory: Option<u64>,
+    /// The bytes of `--memory`.
+    pub(super) given_memory: Option<u64>,
+    /// The limit that the next rollout gives each container that has none, in bytes.
+    pub(super) first_limits: BTreeMap<String, u64>,
+    /// True if a master has replicas that this run did not measure.
+    pub(super) has_unseen_replicas: bool,
+    pub(super) resize_command: Option<ResizeCommand>,
+    /// The effect of a rollout on the running servers.
+    pub(super) restart: Option<RedisChange>,
 }
 
 impl AdoptionCandidate {
@@ -60,6 +73,13 @@ impl AdoptionCandidate {
             masters: KnownMasters::default(),
             allows_eviction: false,
             purpose: None,
+            ruleset: None,
+            default_memory: None,
+            given_memory: None,
+            first_limits: BTreeMap::new(),
+            has_unseen_replicas: false,
+            resize_command: None,
+            restart: None,
             workload,
             stored,
             derivation,
@@ -71,6 +91,10 @@ impl AdoptionCandidate {
         let mut subject =
             Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.written_object()), policy.derivation);
         subject.masters = KnownMasters::from_manifest(manifest, policy.derivation);
+        subject.ruleset = policy.ruleset;
+        subject.default_memory = policy.default_memory.map(MemorySize::bytes);
+        subject.resize_command = ResizeCommand::new(manifest.name(), policy);
+        subject.restart = predict_restart(manifest, policies);
         if rules::ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
             subject.purpose = manifest.find_purpose(policies);
         }
@@ -90,6 +114,19 @@ impl AdoptionCandidate {
             subject.fixes.extend(judged.finding.fix.map(|fix| (judged.finding.subject, fix.description)));
         }
         subject
+    }
+
+    pub(super) fn bounds_every_server(&self) -> bool {
+        rules::ruleset::should_bound_adopted_servers(self.ruleset)
+    }
+
+    pub(super) fn recorded_limit(&self, container_name: &str) -> Option<u64> {
+        self.measurement.as_ref()?.limits.get(container_name).copied()
+    }
+
+    /// Returns the limit that a server has, or else the one that its next rollout gives it.
+    pub(super) fn present_or_first_limit(&self, server: &QueriedServer) -> Option<u64> {
+        self.lower_of_running_and_template_memory_limit(server).or(self.first_limits.get(&server.container).copied())
     }
 
     pub(super) fn workload_ref(&self) -> &ObjectRef {
@@ -119,16 +156,15 @@ impl AdoptionCandidate {
         let model = self.find_server_container(container_name)?;
         let container_servers = servers.iter().filter(|server| server.container == container_name);
         let limit = container_servers
-            .map(|server| self.lower_of_running_and_template_memory_limit(server))
+            .map(|server| self.present_or_first_limit(server))
             .min()
             .unwrap_or(model.memory.limit_bytes())?;
         let derived = self.derivation.maxmemory_for(&self.workload, model, limit)?;
+        let next_limit = model.memory.limit_bytes().or(self.first_limits.get(container_name).copied());
         Some(match self.rollout.maxmemory.get(container_name) {
             // The next rollout's value may not fit the running Pod: a user's maxmemory may exceed the limit, and a Pod
             // may have been resized.
-            Some(next)
-                if configured_nonzero_maxmemory(model).is_some() || model.memory.limit_bytes() != Some(limit) =>
-            {
+            Some(next) if configured_nonzero_maxmemory(model).is_some() || next_limit != Some(limit) => {
                 derived.min(*next)
             }
             Some(next) => *next,
@@ -146,6 +182,34 @@ impl AdoptionCandidate {
             .find(|set| set.bytes == sample.maxmemory && (set.run == sample.run_id || may_be_from_file))
     }
 
+    /// Returns a record of the adopted maxmemory if a server has it from the webhook, as a replacement Pod does. A server
+    /// that did not answer may have it.
+    pub(super) fn find_maxmemory_of_replacement_pod(&self, server: &QueriedServer) -> Option<SetMaxmemory> {
+        let measurement = self.measurement.as_ref().filter(|_| self.bounds_every_server())?;
+        self.find_server_container(&server.container).filter(|container| has_no_maxmemory(container))?;
+        let (pod, container) = (server.pod.clone(), server.container.clone());
+        let bytes = measurement.highest_maxmemory_set(&container)?;
+        let Ok(sample) = &server.info else {
+            return Some(SetMaxmemory { pod, container, run: String::new(), bytes, rewrites: None });
+        };
+        let is_adopted_value =
+            sample.maxmemory == bytes || measurement.earlier.get(&container) == Some(&sample.maxmemory);
+        let was_set_while_running = measurement.set.iter().any(|set| set.run == sample.run_id);
+        (is_adopted_value && !was_set_while_running).then(|| SetMaxmemory {
+            pod,
+            container,
+            run: sample.run_id.clone(),
+            bytes: sample.maxmemory,
+            rewrites: None,
+        })
+    }
+
+    /// Returns true if a server runs with a maxmemory that `adopt` chose.
+    pub(super) fn has_adopted_maxmemory(&self, server: &QueriedServer) -> bool {
+        self.find_record_that_adopt_set_current_maxmemory(server).is_some()
+            || (server.info.is_ok() && self.find_maxmemory_of_replacement_pod(server).is_some())
+    }
+
     /// Lists the recorded maxmemory values that `adopt` set in this server's container, also before its last restart.
     pub(super) fn list_records_of_maxmemory_set_by_adopt<'a>(
         &'a self,
@@ -157,8 +221,7 @@ impl AdoptionCandidate {
 
     /// Returns true if a server runs without a maxmemory, or with a maxmemory that `adopt` has set.
     pub(super) fn is_maxmemory_unset_or_set_by_adopt(&self, server: &QueriedServer) -> bool {
-        server.info.as_ref().is_ok_and(|sample| sample.maxmemory == 0)
-            || self.find_record_that_adopt_set_current_maxmemory(server).is_some()
+        server.info.as_ref().is_ok_and(|sample| sample.maxmemory == 0) || self.has_adopted_maxmemory(server)
     }
 
     /// Returns the maxmemory in bytes that `adopt` had set for a server that now runs without any, such as after a

@@ -30,6 +30,7 @@ impl ToText for AdoptionPlan {
         for entry in &entries {
             self.write_workload_section(page, entry, pod_name_width)?;
         }
+        let command = self.command.for_same_workloads();
         if !self.is_undo {
             writeln!(page.out)?;
             page.write_wrapped(&format_summary_line(&entries), 0)?;
@@ -37,9 +38,9 @@ impl ToText for AdoptionPlan {
         let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for entry in &entries {
             let entry_notes = if self.is_undo {
-                Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry, &self.command))
+                Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry, &command))
             } else {
-                list_notes_on_restart_rollout_and_eviction(entry, &self.command)
+                list_notes_on_restart_rollout_and_eviction(entry, &command)
             };
             for note in entry_notes {
                 notes.entry(note).or_default().push(entry.subject.workload_ref().to_string());
@@ -102,6 +103,18 @@ impl AdoptionPlan {
             let place =
                 entry.subject.workload.gitops.map_or("to keep it".to_owned(), |tool| format!("in Git ({tool})"));
             page.write_wrapped(&format!("{place}: {line}"), 2)?;
+        }
+        if let Some(effect) = entry.describe_restart() {
+            page.write_wrapped(&format!("a rollout {effect}"), 2)?;
+        }
+        if let Some(command) = entry.format_resize_command(&self.command) {
+            let how = if entry.can_resize_running_servers() {
+                "this needs no restart:"
+            } else {
+                "run this in the folder of its manifests, and deploy them:"
+            };
+            page.write_wrapped(how, 2)?;
+            writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&command))?;
         }
         Ok(())
     }

@@ -72,10 +72,7 @@ impl WorkloadAdoptionPlan {
     /// Lists the indices of the servers that still run with the maxmemory that `adopt` set.
     pub(super) fn list_server_indices_with_maxmemory_set_by_adopt(&self) -> Vec<usize> {
         let servers = self.servers.iter().enumerate();
-        servers
-            .filter(|(_, server)| self.subject.find_record_that_adopt_set_current_maxmemory(server).is_some())
-            .map(|(index, _)| index)
-            .collect()
+        servers.filter(|(_, server)| self.subject.has_adopted_maxmemory(server)).map(|(index, _)| index).collect()
     }
 
     async fn undo_adoption(&mut self, survey: &ServerSurvey, annotator: &Annotator) {
@@ -83,6 +80,7 @@ impl WorkloadAdoptionPlan {
         measurement.set.clear();
         measurement.earlier.clear();
         measurement.evicts.clear();
+        measurement.limits.clear();
         for index in 0..self.servers.len() {
             if let Err(IncompleteUndo { reason, records }) =
                 self.remove_maxmemory_from_server_and_config_file(survey, index).await
@@ -119,6 +117,7 @@ impl WorkloadAdoptionPlan {
         let Some(server) = self.servers.get_mut(server_index) else { return Ok(()) };
         let Some(record) = find_maxmemory_record_to_undo(&self.subject, server)? else { return Ok(()) };
         let pod = server.pod.clone();
+        let is_replacement = self.subject.find_maxmemory_of_replacement_pod(server).is_some();
         let to_unfinished = |error: ConfigWriteError| IncompleteUndo {
             reason: format!("{pod} keeps its maxmemory: {error}"),
             records: vec![record.clone()],
@@ -127,7 +126,12 @@ impl WorkloadAdoptionPlan {
         if writer.info.maxmemory > 0 {
             writer.remove_maxmemory().await.map_err(to_unfinished)?;
             server.info = Ok(writer.info.clone());
-            self.changes.push(format!("removed the maxmemory of {pod}"));
+            let caveat = if is_replacement {
+                ", but a restart of its container brings it back until the Pod is replaced"
+            } else {
+                ""
+            };
+            self.changes.push(format!("removed the maxmemory of {pod}{caveat}"));
         }
         if writer.info.has_config_file && rewrite_config_file_if_it_may_have_maxmemory(&mut writer, record).await? {
             self.changes.push(format!("ran CONFIG REWRITE on {pod}"));
@@ -142,7 +146,11 @@ pub(super) fn find_maxmemory_record_to_undo(
     subject: &AdoptionCandidate,
     server: &QueriedServer,
 ) -> Result<Option<SetMaxmemory>, IncompleteUndo> {
-    let records: Vec<SetMaxmemory> = subject.list_records_of_maxmemory_set_by_adopt(server).cloned().collect();
+    let mut records: Vec<SetMaxmemory> = subject.list_records_of_maxmemory_set_by_adopt(server).cloned().collect();
+    let from_webhook = subject.find_maxmemory_of_replacement_pod(server);
+    if records.is_empty() {
+        records.extend(from_webhook.clone());
+    }
     // A stopped container has lost its runtime maxmemory, unless a Sentinel failover saved it to the configuration
     // file.
     if records.is_empty() || (server.restarts.is_down && subject.workload.topology == Topology::Standalone) {
@@ -158,8 +166,8 @@ pub(super) fn find_maxmemory_record_to_undo(
             });
         }
     };
-    if let Some(record) = subject.find_record_that_adopt_set_current_maxmemory(server) {
-        return Ok(Some(record.clone()));
+    if let Some(record) = subject.find_record_that_adopt_set_current_maxmemory(server).cloned().or(from_webhook) {
+        return Ok(Some(record));
     }
     if !sample.has_config_file {
         return Ok(None);

@@ -14,11 +14,13 @@ use super::args::workload::WorkloadName;
 use super::failure::CliError;
 use super::output::{print_report, print_to_stdout};
 use super::progress::{self, ProgressGuard};
-use crate::adopt::{AdoptionPlan, ApplyTiming, PlanOptions};
+use crate::adopt::{AdoptCommand, AdoptionPlan, ApplyTiming, PlanOptions};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::live::{ConnectionSettings, ServerCredentials, ServerQuerier, ServerSurvey};
+use crate::policy::MemorySize;
 use crate::report::{Format, Page, ToText as _};
+use crate::rules::ruleset::should_bound_adopted_servers;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -47,6 +49,11 @@ pub(crate) struct Adopt {
     /// Also adopt servers whose eviction policy a maxmemory wakes: they delete keys when full. --yes does not imply it.
     #[arg(long)]
     allow_eviction: bool,
+    /// Size the servers without a memory limit for this limit, such as 1Gi (from ruleset 0.8).
+    ///
+    /// A server gets more if its data, its request or its master needs it.
+    #[arg(long, value_name = "SIZE", conflicts_with = "undo")]
+    memory: Option<MemorySize>,
     /// Take back the annotations and the running values that --apply has written.
     #[arg(long)]
     undo: bool,
@@ -138,7 +145,13 @@ impl Adopt {
             });
             printed?;
         }
+        if self.memory.is_some() && !should_bound_adopted_servers(policies.newest_ruleset_named_by_any_policy()) {
+            return Err(CliError::Usage(
+                "--memory needs ruleset 0.8 or later; name it here and in the webhook".to_owned(),
+            ));
+        }
         let options = PlanOptions {
+            memory: self.memory.map(MemorySize::bytes),
             allows_eviction: self.allow_eviction,
             command: self.format_read_only_command(namespace.as_deref()),
         };
@@ -162,18 +175,17 @@ impl Adopt {
     }
 
     /// Returns an `adopt` command line for the same servers, without the flags that write or that give consent.
-    fn format_read_only_command(&self, namespace: Option<&str>) -> String {
-        let mut words = vec!["plimsoll adopt".to_owned()];
-        words.extend(self.target.as_deref().map(quote_for_shell));
+    fn format_read_only_command(&self, namespace: Option<&str>) -> AdoptCommand {
+        let mut words = Vec::from_iter(self.target.as_deref().map(quote_for_shell));
         words.push(namespace.map_or("-A".to_owned(), |namespace| format!("-n {}", quote_for_shell(namespace))));
         if !self.selector.is_empty() {
             words.push(format!("-l {}", quote_for_shell(&self.selector)));
         }
-        if self.live_secrets {
-            words.push("--live-secrets".to_owned());
-        }
+        let secrets = if self.live_secrets { " --live-secrets" } else { "" };
         let policies = self.policies.format_as_cli_options_with_file_overrides(&self.settings.given);
-        [words.join(" "), self.access.format_as_cli_options(), self.cluster.format_as_cli_options(), policies].concat()
+        let options =
+            [secrets, &self.access.format_as_cli_options(), &self.cluster.format_as_cli_options(), &policies].concat();
+        AdoptCommand { scope: words.join(" "), options }
     }
 
     async fn connect_to_cluster(

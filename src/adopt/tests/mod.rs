@@ -1,5 +1,7 @@
 //! Tests of the adoption decisions, with made-up `INFO` values. `tests/it/node/adopt` tests them on real servers.
 
+mod first_limits;
+
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -43,6 +45,7 @@ fn server(index: usize, data_mib: u64) -> QueriedServer {
         maxmemory: 0,
         uptime_seconds: 100_000,
         is_replica: false,
+        connected_replicas: 0,
         replication_id: "shared".to_owned(),
         eviction_policy: "noeviction".to_owned(),
         has_config_file: false,
@@ -409,7 +412,7 @@ fn only_a_rewrite_that_may_have_succeeded_counts() {
 #[test]
 fn round_trips_the_measurement_of_a_released_version() {
     let stored: Value =
-        serde_json::from_str(include_str!("../../tests/fixtures/released/8f4318ca/adopted.json")).unwrap();
+        serde_json::from_str(include_str!("../../../tests/fixtures/released/8f4318ca/adopted.json")).unwrap();
     let measurement = Measurement::read_from_annotation(&stored).unwrap();
     assert_eq!(measurement.to_annotation(), stored["metadata"]["annotations"][MEASURED_ANNOTATION]);
     assert_eq!(measurement.highest_maxmemory_set("redis"), Some(96 * MIB));

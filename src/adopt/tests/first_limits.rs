@@ -1,0 +1,123 @@
+//! Adoption under the newest ruleset, which needs no memory limit.
+
+use serde_json::{Value, json};
+
+use super::{MIB, after_apply, assert_not_adopted, plan, server, stateful_set_with, with_sample};
+use crate::adopt::apply::ApplyTiming;
+use crate::adopt::decide::AdoptionStep;
+use crate::adopt::first_limit::choose_first_limits;
+use crate::adopt::plan::{AdoptCommand, WorkloadAdoptionPlan};
+use crate::adopt::server::QueriedServer;
+use crate::adopt::subject::AdoptionCandidate;
+use crate::change::{RandomFieldDetector, judge_edit};
+use crate::manifests::ManifestSet;
+use crate::policy::{ALL_PROFILE_NAMES, Policies};
+use crate::rules::{Ruleset, Severity};
+
+fn policies(profile: &str) -> Policies {
+    Policies::load_profile_with_ruleset(profile, Some(Ruleset::CURRENT)).unwrap()
+}
+
+fn read_set(object: &Value) -> ManifestSet {
+    ManifestSet::from_text("a.json", &object.to_string(), None)
+}
+
+fn unlimited(data_mib: u64) -> QueriedServer {
+    QueriedServer { limit: None, ..server(0, data_mib) }
+}
+
+fn bounded(data_mib: u64) -> QueriedServer {
+    with_sample(unlimited(data_mib), |sample| sample.maxmemory = 116 * MIB)
+}
+
+fn decide_again(mut entry: WorkloadAdoptionPlan) -> WorkloadAdoptionPlan {
+    entry.subject.first_limits = choose_first_limits(&entry.subject, &entry.servers);
+    entry.update_decision();
+    entry
+}
+
+fn plan_under(policies: &Policies, object: &Value, server: QueriedServer) -> WorkloadAdoptionPlan {
+    let subject = AdoptionCandidate::from_manifest(policies, &read_set(object).redis_workloads()[0]);
+    decide_again(WorkloadAdoptionPlan { subject, ..plan(object.clone(), vec![server]) })
+}
+
+fn plan_without_limit(server: QueriedServer) -> WorkloadAdoptionPlan {
+    plan_under(&policies("bounded"), &stateful_set_with("resources", json!({})), server)
+}
+
+fn resize_command(entry: &WorkloadAdoptionPlan) -> String {
+    entry.format_resize_command(&AdoptCommand { scope: "-A".to_owned(), options: String::new() }).unwrap()
+}
+
+#[test]
+fn a_server_without_a_limit_is_bounded_at_once() {
+    let entry = plan_without_limit(unlimited(21));
+    assert_eq!(entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now), [(0, 116 * MIB)]);
+    let entry = after_apply(entry, vec![bounded(21)]);
+    assert_eq!(entry.decision.step, AdoptionStep::Adopted);
+    assert_eq!(entry.subject.recorded_limit("redis"), Some(256 * MIB));
+}
+
+#[test]
+fn only_the_memory_option_changes_a_recorded_limit() {
+    let mut entry = decide_again(after_apply(plan_without_limit(unlimited(21)), vec![bounded(110)]));
+    assert_eq!(entry.subject.first_limits["redis"], 256 * MIB);
+    assert_eq!(resize_command(&entry), "plimsoll adopt statefulset/a -n shop --memory 320Mi --apply --now");
+    assert_eq!(entry.describe_restart(), None);
+    for (given, limit, maxmemory) in [(64, 320, 146), (1024, 1024, 481)] {
+        entry.subject.given_memory = Some(given * MIB);
+        entry = decide_again(entry);
+        assert_eq!(entry.subject.first_limits["redis"], limit * MIB);
+        assert_eq!(entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now), [(0, maxmemory * MIB)]);
+    }
+}
+
+#[test]
+fn a_replacement_pod_counts_as_adopted() {
+    let replaced = with_sample(bounded(21), |sample| sample.run_id = "later".to_owned());
+    let entry =
+        after_apply(plan_without_limit(unlimited(21)), vec![QueriedServer { pod: "a-x7".to_owned(), ..replaced }]);
+    assert_eq!(entry.decision.step, AdoptionStep::Adopted);
+}
+
+#[test]
+fn a_server_that_is_silent_or_follows_an_unknown_master_is_left_alone() {
+    let silent = QueriedServer { info: Err("a password for a-0".to_owned()), ..unlimited(1) };
+    assert_not_adopted(&plan_without_limit(silent), AdoptionStep::CannotMeasure, "a password for a-0");
+    let replica = with_sample(unlimited(1), |sample| sample.is_replica = true);
+    assert_not_adopted(&plan_without_limit(replica), AdoptionStep::CannotMeasure, "adopt both in one run");
+}
+
+#[test]
+fn a_small_limit_gets_the_whole_command_and_the_cost_of_its_restart() {
+    let entry = plan_under(&policies("bounded"), &super::stateful_set(1), server(0, 60));
+    let settings = format!("--profile bounded --ruleset {}", Ruleset::CURRENT);
+    assert_eq!(resize_command(&entry), format!("plimsoll fix . --workload shop/a --memory 256Mi {settings}"));
+    assert!(entry.describe_restart().unwrap().contains("its data is lost"));
+}
+
+#[test]
+fn every_first_limit_holds_the_data_and_passes_the_gate() {
+    for profile in ALL_PROFILE_NAMES {
+        let policies = &policies(profile);
+        for resources in [json!({}), json!({"requests": {"memory": "32Mi"}}), json!({"requests": {"memory": "700Mi"}})]
+        {
+            let before = stateful_set_with("resources", resources);
+            for data in [1, 21, 93, 143, 1000, 70_000] {
+                let entry = plan_under(policies, &before, unlimited(data));
+                let (_, maxmemory) = entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now)[0];
+                assert!(maxmemory >= data * MIB / 4 * 5, "{profile}: {data}");
+
+                let memory = json!({"memory": entry.subject.first_limits["redis"].to_string()});
+                let mut after = stateful_set_with("resources", json!({"limits": memory, "requests": memory}));
+                after["spec"]["template"]["spec"]["containers"][0]["args"] =
+                    json!(["--maxmemory", maxmemory.to_string()]);
+                let (old, new) = (read_set(&before), read_set(&after));
+                let (old, new) = (&old.redis_workloads()[0], &new.redis_workloads()[0]);
+                for harm in judge_edit(old, new, &RandomFieldDetector::default(), policies).unwrap().harms {
+                    assert!(harm.judged.finding.severity < Severity::Medium, "{profile}: {:?}", harm.judged.finding);
+                }
+            }
+        }
+    }
+}
