@@ -1,6 +1,8 @@
 //! `plimsoll adopt` on a fleet that ran before the webhook. The node is its own, since `-A` reaches every namespace.
 
 mod effects;
+mod printed;
+mod shop;
 
 use std::collections::BTreeMap;
 use std::fs;
