@@ -258,23 +258,36 @@ fn compute_file_fixes(
 
 /// Returns the selection with each `--workload` spelled as in the manifests. Fails if one names no object.
 fn resolve_selected_workloads(sets: &[&ManifestSet], selection: &FixSelection) -> Result<FixSelection, CliError> {
-    let mut resolved = BTreeSet::new();
+    let mut workloads = BTreeSet::new();
     for wanted in &selection.workloads {
-        // `adopt` and the audit print the cluster's namespace, which a manifest may leave to `kubectl apply -n`.
-        let without_namespace = wanted.rsplit('/').next().unwrap_or(wanted);
-        let exists = |spelling: &&str| {
-            sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| format_workload_argument(name) == *spelling)
-        };
-        if let Some(spelling) = [wanted.as_str(), without_namespace].into_iter().find(exists) {
-            resolved.insert(spelling.to_owned());
-            continue;
-        }
-        let workloads = sets.iter().flat_map(|set| set.redis_workloads());
-        let names: BTreeSet<String> = workloads.map(|workload| format_workload_argument(workload.name())).collect();
-        let known = if names.is_empty() { "no Redis".to_owned() } else { Vec::from_iter(names).join(", ") };
-        return Err(CliError::Usage(format!("--workload: there is no `{wanted}`; the input has {known}")));
+        workloads.insert(resolve_workload(sets, wanted)?);
     }
-    Ok(FixSelection { workloads: resolved, ..selection.clone() })
+    Ok(FixSelection { workloads, ..selection.clone() })
+}
+
+fn resolve_workload(sets: &[&ManifestSet], wanted: &str) -> Result<String, CliError> {
+    // `adopt` and the audit print the cluster's namespace, which a manifest may leave to `kubectl apply -n`.
+    let without_namespace = wanted.rsplit('/').next().unwrap_or(wanted);
+    for spelling in [wanted, without_namespace] {
+        if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| format_workload_argument(name) == spelling) {
+            return Ok(spelling.to_owned());
+        }
+    }
+    let mut names = BTreeSet::new();
+    let mut hint = "";
+    for workload in sets.iter().flat_map(|set| set.redis_workloads()) {
+        let name = workload.name();
+        // A chart that no release installs is rendered under its own name in `default`.
+        if workload.is_rendered() && name.namespace == "default" {
+            if name.name == without_namespace {
+                return Ok(format_workload_argument(name));
+            }
+            hint = ". A chart's release may have another name in the cluster, so give its name from this list";
+        }
+        names.insert(format_workload_argument(name));
+    }
+    let known = if names.is_empty() { "no Redis".to_owned() } else { Vec::from_iter(names).join(", ") };
+    Err(CliError::Usage(format!("--workload: there is no `{wanted}`; the input has {known}{hint}")))
 }
 
 /// Resolves a rule id or alias to the current id. Fails for a rule without an automatic fix, except under

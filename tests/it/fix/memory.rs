@@ -1,6 +1,7 @@
 //! `fix --memory`, and the servers that wait for it.
 
 use crate::support::command::piped;
+use crate::support::repository::Repository;
 
 fn deployment(fields: &str) -> String {
     format!(
@@ -96,4 +97,32 @@ fn memory_flag_raises_the_limit_of_a_named_workload() {
     assert!(
         piped(&older, deployment(small).as_str()).out.contains("{limits: {memory: 128Mi}}, args: [--maxmemory, 96mb")
     );
+}
+
+#[test]
+fn a_local_chart_is_resized_by_the_name_that_the_cluster_has() {
+    let template = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cache}
+spec:
+  template:
+    spec:
+      containers:
+        - name: redis
+          image: redis:8.6.6
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+";
+    let files = [
+        ("cache/Chart.yaml", "{apiVersion: v2, name: cache, version: 1.0.0}"),
+        ("cache/values.yaml", "resources:\n  limits:\n    memory: 64Mi\n"),
+        ("cache/templates/redis.yaml", template),
+    ];
+    let Some(repository) = Repository::with_tools("fix::memory", &files) else { return };
+    let fix = |name: &str| repository.plimsoll(&format!("fix . --workload shop/{name} --memory 256Mi --ruleset 0.8"));
+    let other = fix("pages");
+    assert!(other.code == 2 && other.err.contains("default/cache. A chart's release"), "{}", other.err);
+    let resized = fix("cache");
+    let values = std::fs::read_to_string(repository.root().join("cache/values.yaml")).unwrap();
+    assert!(values.contains("memory: 256Mi"), "{values}{}{}", resized.out, resized.err);
 }
