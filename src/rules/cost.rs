@@ -95,7 +95,7 @@ impl FixSideEffect {
     /// Formats the side effect as an item in the list of all side effects of an admission request.
     pub(crate) fn format_as_list_item(&self) -> String {
         match self {
-            Self::RefusesWrites => format!("a full server refuses writes (annotate a cache {PURPOSE}=cache)"),
+            Self::RefusesWrites => format!("a full server refuses writes unless {PURPOSE}=cache"),
             Self::Evicts(keys) | Self::ActivatesEviction(keys) => {
                 format!("a full server {}", keys.describe_eviction_risk())
             }
