@@ -204,6 +204,16 @@ pub(crate) fn with_adopt_annotation(object: &Value) -> Arc<Value> {
     Arc::new(object)
 }
 
+/// Returns a workload without the limits that `adopt` has recorded, which the user's manifest lacks too.
+pub(crate) fn without_recorded_limits(object: &Arc<Value>) -> Arc<Value> {
+    let mut object = Arc::clone(object);
+    if rules::Measurement::read_from_annotation(&object).is_some_and(|measurement| !measurement.limits.is_empty()) {
+        let removal = serde_json::json!({"metadata": {"annotations": {rules::MEASURED_ANNOTATION: null}}});
+        json_patch::merge(Arc::make_mut(&mut object), &removal);
+    }
+    object
+}
+
 fn is_request_fix_withheld_until_adoption(finding: &Finding) -> bool {
     finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
         && setting_group_of_rule(&finding.rule) == Some(SettingGroup::Request)

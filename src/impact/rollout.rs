@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use super::fresh_namespace::FirstCreateInventory;
 use super::side_effects::OwnedValueSideEffects;
-use crate::engine::{Outcome, Simulation, WorkloadCache, with_adopt_annotation, with_pod_restart_change};
+use crate::engine::{
+    Outcome, Simulation, WorkloadCache, with_adopt_annotation, with_pod_restart_change, without_recorded_limits,
+};
 use crate::kubernetes::Lookup;
 use crate::kubernetes::capacity::strip_fields_irrelevant_to_quota;
 use crate::manifests::ManifestWorkload;
@@ -64,7 +66,7 @@ fn simulate_recreation_if_webhook_is_called(
     let Outcome { denied, patched, .. } =
         Simulation::without_warnings(policies, &namespace, list_model_lookups_unless_operator_component(workload))
             .with_cache(cache)
-            .simulate_request(workload.written_object(), None);
+            .simulate_request(&without_recorded_limits(workload.written_object()), None);
     Some(CreationOutcome { denied, patched })
 }
 

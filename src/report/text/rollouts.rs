@@ -1,6 +1,6 @@
 //! Prints the forecast for enforcing the policies: one line for each workload whose next rollout would be affected.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use super::impact::{format_side_effects, write_added_memory_requests};
@@ -137,8 +137,15 @@ impl Page<'_> {
     /// help.
     fn write_workloads_still_without_maxmemory(&mut self, report: &RunReport) -> io::Result<()> {
         let without = report.rollouts.iter().filter(|rollout| rollout.stays_without_maxmemory);
+        let mut needs_no_limit = BTreeSet::new();
+        for (checked, assessment) in report.list_workloads_with_risk() {
+            if assessment.memory_plan.bounds_every_server && checked.workload.operator.is_none() {
+                needs_no_limit.insert(&checked.workload.object);
+            }
+        }
         let (adoptable, others): (Vec<_>, Vec<_>) = without.partition(|rollout| {
-            report.adoptable.get(&rollout.workload).into_iter().flatten().any(|rule| rule_adds_maxmemory(rule))
+            needs_no_limit.contains(&rollout.workload)
+                || report.adoptable.get(&rollout.workload).into_iter().flatten().any(|rule| rule_adds_maxmemory(rule))
         });
         if !adoptable.is_empty() {
             let outcome = match adoptable.len() {
@@ -154,10 +161,7 @@ impl Page<'_> {
             let verb = if others.len() == 1 { "stays" } else { "stay" };
             let staying = format!("{} {verb}", format_count_with_noun(others.len(), "workload"));
             self.write_wrapped(
-                &format!(
-                    "{staying} without maxmemory until you or `plimsoll adopt` set it: {}{more}",
-                    names.join(", ")
-                ),
+                &format!("{staying} without maxmemory until you set it: {}{more}", names.join(", ")),
                 2,
             )?;
         }

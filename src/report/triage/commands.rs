@@ -48,6 +48,14 @@ impl SuggestedCommandBuilder {
         )
     }
 
+    pub(super) fn format_command_to_adopt_namespace(&self, namespace: &str) -> String {
+        let Self { login_options, cluster_options, policy_options, .. } = self;
+        format!(
+            "plimsoll adopt -n {}{login_options}{cluster_options}{policy_options} --apply --now",
+            quote_for_shell(namespace)
+        )
+    }
+
     pub(super) fn format_audit_command(&self, workload: &ObjectRef) -> String {
         format!(
             "plimsoll audit{}{}{}{}",

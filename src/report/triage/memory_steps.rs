@@ -55,7 +55,7 @@ fn build_rollout_step(
     let names: Vec<String> = workloads.iter().map(|workload| workload.checked.display_name()).collect();
     let effect = match loss {
         None => "The data comes back from a volume or a master".to_owned(),
-        Some(loss) => format!("This can wait, and can lose data: a workload's rollout {loss}"),
+        Some(loss) => format!("That can lose data, and can wait. The rollout {loss}"),
     };
     let message = format!("A rollout makes the maxmemory of {} permanent{condition}. {effect}", names.join(", "));
     let objects: Vec<&ObjectRef> = workloads.iter().map(|workload| workload.object_ref()).collect();
@@ -104,8 +104,19 @@ pub(super) fn find_step_to_add_memory(
         (MoreMemory::Fix { limit, maxmemory }, None) => by_hand(Some(limit), maxmemory),
         (MoreMemory::ByHand { limit, maxmemory }, _) => by_hand(limit, maxmemory),
     };
-    let mut servers = workload.checked.workload.live.iter();
-    let has_replicas = servers.any(|server| server.answers.info.number("connected_slaves") > Some(0));
-    let subject = if has_replicas { "it and its replicas" } else { "it" };
-    Some(workload.new_step(risk, &format!("give {subject} room for twice its data: {how}"), command))
+    Some(workload.new_step(risk, &format!("give it room for twice its data: {how}"), command))
+}
+
+/// Returns the step for replicas in other workloads, which hold all that their master holds.
+pub(super) fn find_step_to_size_replicas(
+    workload: &TriagedWorkload,
+    risk: WorkloadRisk,
+    commands: &SuggestedCommandBuilder,
+) -> Option<AuditNextStep> {
+    let servers = &workload.checked.workload.live;
+    let replicas = servers.iter().filter_map(|server| server.answers.info.number("connected_slaves")).max()?;
+    let advice = "its replicas in other workloads need that room too, so size them afterwards; the command asks first";
+    (workload.assessment.memory_plan.more_memory.is_some() && replicas >= servers.len() as u64).then(|| {
+        workload.new_step(risk, advice, commands.format_command_to_adopt_namespace(&workload.object_ref().namespace))
+    })
 }

@@ -49,7 +49,7 @@ pub(crate) struct RiskAssessment {
     pub(crate) growth: DataGrowthOutlook,
     /// True if `adopt` has bounded the running servers, and the next rollout makes that permanent.
     pub(crate) is_adopted: bool,
-    pub(super) memory_plan: MemoryPlan,
+    pub(in crate::report) memory_plan: MemoryPlan,
     /// The percentage of its memory limit that the fullest server uses; `None` if that is unmeasured or below 50.
     pub(crate) memory_usage_percent: Option<u64>,
     /// A description of the workload's memory problem; empty if there is none.

@@ -26,6 +26,32 @@ impl WorkloadRisk {
     }
 }
 
+fn choose_risk(checked: &CheckedWorkload, incidents: &[Incident], growth: DataGrowthOutlook) -> WorkloadRisk {
+    let workload = &checked.workload;
+    let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_dragonfly())
+        || (workload.is_dragonfly() && !workload.unknown.is_empty())
+        || workload
+            .servers()
+            .any(|server| server.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
+    if incidents.iter().any(Incident::is_outage_or_recent_crash)
+        || find_high_severity_finding(checked, Harm::Outage).is_some()
+    {
+        WorkloadRisk::Dying
+    } else if workload.replicas.value() == Some(&0) {
+        WorkloadRisk::Idle
+    } else if growth.leads_to_oom_kill() {
+        WorkloadRisk::WillDie
+    } else if growth != DataGrowthOutlook::Bounded {
+        WorkloadRisk::UntilRestart
+    } else if !incidents.is_empty() {
+        WorkloadRisk::Endangered
+    } else if is_unseen {
+        WorkloadRisk::Unknown
+    } else {
+        WorkloadRisk::Low
+    }
+}
+
 impl RiskAssessment {
     /// Assesses the risk of a workload. `rollout_adds_maxmemory` is true if its next rollout adds a maxmemory.
     pub(super) fn new(checked: &CheckedWorkload, history: WorkloadHistory, rollout_adds_maxmemory: bool) -> Self {
@@ -51,29 +77,7 @@ impl RiskAssessment {
         let counts = [Severity::High, Severity::Medium, Severity::Low].map(|severity| {
             list_unsuppressed_known_findings(checked).filter(|finding| finding.severity == severity).count()
         });
-        let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_dragonfly())
-            || (workload.is_dragonfly() && !workload.unknown.is_empty())
-            || workload
-                .servers()
-                .any(|server| server.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
-        let risk = if incidents.iter().any(Incident::is_outage_or_recent_crash)
-            || find_high_severity_finding(checked, Harm::Outage).is_some()
-        {
-            WorkloadRisk::Dying
-        } else if workload.replicas.value() == Some(&0) {
-            WorkloadRisk::Idle
-        } else if growth.leads_to_oom_kill() {
-            WorkloadRisk::WillDie
-        } else if growth != DataGrowthOutlook::Bounded {
-            WorkloadRisk::UntilRestart
-        } else if !incidents.is_empty() {
-            WorkloadRisk::Endangered
-        } else if is_unseen {
-            WorkloadRisk::Unknown
-        } else {
-            WorkloadRisk::Low
-        };
-        let risk = risk.raise_for_high_severity_findings(
+        let risk = choose_risk(checked, &incidents, growth).raise_for_high_severity_findings(
             list_unsuppressed_known_findings(checked).map(|finding| (finding.rule.as_str(), finding.severity)),
         );
         let mut memory = growth.describe_memory_problem(workload);

@@ -6,7 +6,7 @@ use super::causes::{find_harm_of_rule, find_high_severity_finding, list_unsuppre
 use super::commands::SuggestedCommandBuilder;
 use super::incident::{Incident, IncidentKind, ReadinessBlocker};
 use super::memory_plan::MoreMemory;
-use super::memory_steps::{find_step_to_add_memory, list_steps_to_keep_maxmemory};
+use super::memory_steps::{find_step_to_add_memory, find_step_to_size_replicas, list_steps_to_keep_maxmemory};
 use super::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::diagnosis::{RecoveryStep, ServingState};
@@ -32,6 +32,9 @@ pub(super) fn choose_next_steps(
     // One workload's alternatives must not crowd out another's outage.
     if failures.iter().map(Vec::len).sum::<usize>() > MAX_STEPS {
         for steps in &mut failures {
+            if let [first, _, ..] = steps.as_mut_slice() {
+                first.message.push_str(" (an audit of this workload alone has more steps)");
+            }
             steps.truncate(1);
         }
     }
@@ -135,6 +138,7 @@ impl TriagedWorkload<'_> {
             steps.push(first);
         }
         steps.extend(more_memory);
+        steps.extend(find_step_to_size_replicas(self, risk, commands));
         let purpose = self.checked.purpose.as_ref();
         if let Some(eviction) = incident.recovery.as_ref().and_then(|cure| cure.for_cache.as_deref())
             && !purpose.is_some_and(KnownPurpose::is_queue_or_store)
@@ -306,7 +310,7 @@ fn list_steps_to_prevent_oom_kills(
         tier.push(workload.new_step(WorkloadRisk::WillDie, memory, command));
     }
     let (plan, flags) = if unbounded.iter().all(|workload| workload.assessment.memory_plan.bounds_every_server) {
-        ("measure the data, and set one without a restart; the command asks first", " --apply --now")
+        ("measure the data, and set one without a restart where it fits; the command asks first", " --apply --now")
     } else {
         ("measure the data, and see which maxmemory fits", "")
     };

@@ -13,9 +13,11 @@ use crate::rules::live_check::{
 use crate::rules::maxmemory::existing::Existing;
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::measurement::Measurement;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
+use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::rules::scene::{Scene, has_persistence_disabled};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Fact, LiveServer, Topology, Workload};
@@ -85,9 +87,22 @@ impl ModelRule for LiveMaxmemoryDiffers {
             if current_problem.as_ref().is_some_and(|problem| problem.severity == Severity::High) {
                 return current_problem;
             }
-            check_data_against_template_limit(scene, server).or(current_problem)
+            check_data_against_template_limit(scene, server)
+                .or(current_problem.filter(|_| !has_adopted_maxmemory(scene, server)))
         });
     }
+}
+
+/// Returns true if the server differs from its template only because its adoption awaits a rollout.
+fn has_adopted_maxmemory(scene: &Scene, server: &LiveServer) -> bool {
+    let (Some(container), Some(measurement)) =
+        (scene.workload().container_of(server), Measurement::read_if_adopted(scene.object()))
+    else {
+        return false;
+    };
+    should_bound_adopted_servers(scene.ruleset())
+        && read_configured_maxmemory(container) == Some(0)
+        && measurement.highest_maxmemory_set(&container.name) == server.answers.info.number(MAXMEMORY)
 }
 
 fn check_running_maxmemory(context: &Context, workload: &Workload, server: &LiveServer) -> Option<ServerProblem> {

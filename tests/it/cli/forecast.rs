@@ -232,7 +232,7 @@ fn server_without_a_limit_is_advised_a_manual_maxmemory_not_adopt() {
     let mut unlimited = running("shop");
     unlimited["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({});
     let text = audit(&json!([unlimited]), "text").out;
-    assert!(text.contains("without maxmemory until you or `plimsoll adopt` set it: StatefulSet shop/cart"), "{text}");
+    assert!(text.contains("without maxmemory until you set it: StatefulSet shop/cart"), "{text}");
     assert!(!text.contains("plimsoll.dev/adopt") && !text.contains("`plimsoll adopt`"), "{text}");
     let text = audit(&json!([running("shop"), running("web")]), "text").out;
     let advice = "2 running workloads get no maxmemory, because their data may not fit; `plimsoll adopt` measures it";

@@ -297,11 +297,12 @@ fn an_adopted_server_is_bounded_in_the_text_the_totals_and_the_page() {
         json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": measured.to_string()});
     let show = |format: &str| audit(&objects, &["--profile", "bounded", "--ruleset", "latest", "-o", format]);
 
-    for format in ["text", "html"] {
+    for (format, state) in [("text", "Bounded; the next rollout makes that permanent"), ("html", "bounded now")] {
         let out = show(format).out;
-        assert!(out.contains("next rollout makes that permanent"), "{out}");
+        assert!(out.contains(state), "{out}");
         assert!(!out.contains("Will be OOMKilled") && !out.contains("will die"), "{out}");
     }
+    assert!(show("text").out.contains("1 would be refused if created today"), "its manifest still has no limit");
     let report = show("json").json();
     conforms(&report, "check.schema.json");
     assert_eq!(report["audit"]["risks"][0]["adopted"], true);
