@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::eviction::{
-    describe_behaviour_at_maxmemory, find_eviction_policy_needing_allow_eviction_flag,
+    describe_behaviour_at_maxmemory, find_eviction_policy_needing_allow_eviction_flag, is_evicting_policy,
     list_eviction_policies_activated_by_adoption,
 };
-use super::rollout::MaxmemoryAfterRollout;
+use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
 use super::server::{QueriedServer, ServerInfo};
 use super::subject::{AdoptionCandidate, configured_nonzero_maxmemory};
 use crate::kubernetes::Quantity;
@@ -128,6 +128,7 @@ pub(super) fn decide_next_step(subject: &AdoptionCandidate, servers: &[QueriedSe
     }
     let mut decision = skip_if_excluded(subject)
         .or_else(|| refuse_if_queue_or_store_would_start_evicting(subject, servers))
+        .or_else(|| skip_if_given_memory_does_not_fit(subject))
         .or_else(|| advise_higher_limit_after_recent_oom_kill(subject, servers))
         .or_else(|| skip_if_any_server_is_unmeasured(subject, servers))
         .or_else(|| skip_if_master_may_outgrow_replica(subject, &answering))
@@ -226,6 +227,16 @@ fn advise_limit_for_undersized_replica(
         ));
     }
     decisions.into_iter().max_by_key(|decision| decision.needed_limit)
+}
+
+/// Skips a workload that can't get the limit of `--memory`, since a maxmemory for that limit might bound nothing.
+fn skip_if_given_memory_does_not_fit(subject: &AdoptionCandidate) -> Option<AdoptionDecision> {
+    let given = Quantity::of_bytes(subject.given_memory?);
+    (subject.rollout.lacks_limit && subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook).then(|| {
+        AdoptionDecision::skipped_as_unmeasurable(&format!(
+            "{WITHHOLDS_LIMIT} rules out a limit of {given}; give less --memory, or none"
+        ))
+    })
 }
 
 /// Skips a replica whose first limit its master could outgrow, since that limit would kill it.
@@ -362,11 +373,13 @@ fn decide_when_all_servers_have_user_set_maxmemory(
         }
     }
     // An evicting server is always full, and slightly above its maxmemory between two commands, so 1% is tolerated.
-    if let Some(full) =
-        answering.iter().find(|answer| answer.info.used_bytes - answer.info.used_bytes / 100 > answer.info.maxmemory)
-    {
+    let is_full = |info: &ServerInfo| {
+        let tolerance = if is_evicting_policy(&info.eviction_policy) { info.used_bytes / 100 } else { 0 };
+        info.used_bytes - tolerance > info.maxmemory
+    };
+    if let Some(full) = answering.iter().find(|answer| is_full(answer.info)) {
         let message = format!(
-            "{} holds more than its maxmemory, and evicts keys or refuses writes: raise the limit, or delete keys",
+            "{} holds more than its maxmemory, and evicts keys or refuses writes; `plimsoll audit --live` says what to do",
             full.server.pod
         );
         return Some(AdoptionDecision::new(AdoptionStep::HasUserSetMaxmemory, message));

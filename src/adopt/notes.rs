@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::decide::AdoptionStep;
 use super::eviction::{describe_behaviour_at_maxmemory, is_evicting_policy};
 use super::plan::WorkloadAdoptionPlan;
-use super::rollout::MaxmemoryAfterRollout;
+use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
 use super::subject::AdoptionCandidate;
 use crate::kubernetes::quote_for_shell;
 use crate::purpose::PURPOSE;
@@ -24,14 +24,12 @@ pub(super) fn list_notes_on_restart_rollout_and_eviction(
         notes.insert(format_note_on_next_rollout(subject, adopt_command));
         let is_patched = subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook;
         if is_patched && subject.rollout.lacks_limit {
-            notes.insert(
-                "the next rollout can't add a memory limit; `plimsoll audit` of the workload says why.".to_owned(),
-            );
+            notes.insert(format!("the next rollout adds no memory limit, because {WITHHOLDS_LIMIT} rules it out."));
         }
     }
     if subject.has_unseen_replicas && (subject.given_memory.is_some() || decision.needed_limit.is_some()) {
         notes.insert(
-            "a replica holds all that its master holds, so give the replicas in other workloads the same memory."
+            "a replica holds all that its master holds, so adopt the whole namespace afterwards: that sizes the replicas in other workloads."
                 .to_owned(),
         );
     }
@@ -94,11 +92,17 @@ pub(super) fn format_note_if_undo_leaves_maxmemory(
         .as_ref()
         .map(|restart| format!(" That {}.", restart.describe_effect_of_applying()))
         .unwrap_or_default();
+    let workload = entry.subject.workload_ref();
+    let again = if workload.kind == "Deployment" {
+        format!(" Then undo again with `{adopt_command} --undo`: a rollback restores the adoption of a Deployment.")
+    } else {
+        String::new()
+    };
     Some(format!(
-        "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo` takes it \
-         away (docs/lifecycle.md).{effect} Then undo again with `{adopt_command} --undo`: a rollback restores the adoption \
-         of a Deployment.",
-        quote_for_shell(&entry.subject.workload_ref().namespace)
+        "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo {}` takes it \
+         away (docs/lifecycle.md).{effect}{again}",
+        quote_for_shell(&workload.namespace),
+        quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name))
     ))
 }
 

@@ -18,6 +18,9 @@ use crate::report::MarkedWorkload;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement};
 use crate::workload::Workload;
 
+/// What can keep the webhook from adding a limit. The object of a dry run does not show which.
+pub(super) const WITHHOLDS_LIMIT: &str = "the nodes' free memory, a quota, an autoscaler or the policy";
+
 /// The predicted result of a workload's next rollout.
 #[derive(Debug, Default)]
 pub(super) struct RolloutPrediction {

@@ -158,7 +158,7 @@ fn format_summary_line(entries: &[&WorkloadAdoptionPlan]) -> String {
         (&[AdoptionStep::NeedsAllowEvictionFlag], "waiting for --allow-eviction"),
         (&[AdoptionStep::RaiseLimit, AdoptionStep::NeedsLimit], "waiting for a limit"),
         (&[AdoptionStep::NeedsManualConfiguration], "to configure"),
-        (&[AdoptionStep::CannotMeasure], "not asked"),
+        (&[AdoptionStep::CannotMeasure], "skipped"),
         (&[AdoptionStep::Excluded], "left alone"),
         (&[AdoptionStep::Adopted, AdoptionStep::HasUserSetMaxmemory], "bounded"),
     ];

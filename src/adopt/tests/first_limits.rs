@@ -6,7 +6,7 @@ use super::{MIB, after_apply, assert_not_adopted, plan, server, stateful_set_wit
 use crate::adopt::apply::ApplyTiming;
 use crate::adopt::decide::AdoptionStep;
 use crate::adopt::first_limit::choose_first_limits;
-use crate::adopt::plan::{AdoptCommand, WorkloadAdoptionPlan};
+use crate::adopt::plan::{AdoptCommand, WorkloadAdoptionPlan, link_replicas_to_masters_and_update_decisions};
 use crate::adopt::server::QueriedServer;
 use crate::adopt::subject::AdoptionCandidate;
 use crate::change::{RandomFieldDetector, judge_edit};
@@ -86,6 +86,16 @@ fn a_server_that_is_silent_or_follows_an_unknown_master_is_left_alone() {
     assert_not_adopted(&plan_without_limit(silent), AdoptionStep::CannotMeasure, "a password for a-0");
     let replica = with_sample(unlimited(1), |sample| sample.is_replica = true);
     assert_not_adopted(&plan_without_limit(replica), AdoptionStep::CannotMeasure, "adopt both in one run");
+}
+
+#[test]
+fn a_replica_in_another_workload_gets_room_for_its_master() {
+    let replica = with_sample(unlimited(1), |sample| sample.is_replica = true);
+    let mut entries = [plan_without_limit(unlimited(1000)), plan_without_limit(replica)];
+    link_replicas_to_masters_and_update_decisions(&mut entries);
+    let [master, replica] = entries.map(decide_again);
+    assert_eq!(replica.decision.step, AdoptionStep::AdoptNow);
+    assert!(replica.subject.first_limits["redis"] > master.decision.maxmemory_by_container["redis"]);
 }
 
 #[test]

@@ -101,9 +101,10 @@ fn bound_with_five_commands(shop: &Shop) -> Vec<String> {
     assert!(adopted.contains("its data comes back") && adopted.contains("plimsoll.dev/purpose=cache"), "{adopted}");
     assert!(!audit.contains("will die") && !audit.contains("Will be OOMKilled"), "{audit}");
     assert!(audit.contains("A rollout makes the maxmemory") && audit.contains("its data is lost"), "{audit}");
+    assert!(!shop.shell("plimsoll audit -A --live --all").stdout.contains("live-maxmemory-differs"));
     let mut restarted = read_field(shop, "run_id");
     restarted.retain(|pod, run| runs.get(pod) != Some(run));
-    assert_eq!(Vec::from_iter(restarted.into_keys()), ["orders-0"]);
+    assert_eq!(restarted.into_keys().collect::<Vec<_>>(), ["orders-0"]);
     for name in shop.names {
         shop.assert_lost_nothing(name);
     }
@@ -125,6 +126,8 @@ fn undo_and_adopt_again(shop: &Shop) {
 fn give_memory_without_a_restart(shop: &Shop) {
     let runs = read_field(shop, "run_id");
     assert!(!shop.fill("pages", "more", 2000));
+    let too_large = shop.shell("plimsoll adopt deploy/pages -n shop --memory 900Gi --apply --now --yes").stdout;
+    assert!(too_large.contains("rules out a limit of 900Gi") && !shop.fill("pages", "newer", 100), "{too_large}");
     follow(shop, &shop.shell("plimsoll audit deploy/pages -n shop --live").stdout, "--memory");
     assert!(shop.fill("pages", "newer", 100));
     assert_eq!(read_field(shop, "run_id"), runs);
