@@ -25,6 +25,11 @@ pub struct ExternalSetting {
 }
 
 impl ExternalSetting {
+    /// Returns true if it records that no LimitRange gave the container a limit.
+    pub(crate) fn is_absent_limit(&self) -> bool {
+        self.name == LIMIT && self.value.is_none()
+    }
+
     fn new(server: &Container, name: &str, value: Option<String>) -> Self {
         Self { container: server.name.clone(), name: name.to_owned(), value }
     }

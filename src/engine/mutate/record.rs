@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::engine::request::review::Review;
 use crate::engine::validate::recorded_findings::list_denied_findings_for_record;
 use crate::patch::Key;
-use crate::patch::ownership::{self, MarkedObject, Record};
+use crate::patch::ownership::{self, MEMORY_LIMIT_PATH, MarkedObject, Record};
 use crate::policy::Policies;
 use crate::workload::Workload;
 
@@ -35,6 +35,12 @@ pub(super) fn build_rollout_record(
     let mut facts = workload.outside_facts();
     // Owned values are part of the Pod template itself, so they need no record.
     facts.retain(|fact| !owned.entries.contains_key(&Key::directive(&fact.container, &fact.name)));
+    // A request with an owned limit looks up no LimitRange, and its reinvocation must write the same record.
+    if let Some(stored) = stored.filter(|stored| !stored.mark.owned.has_limit_from_limit_range()) {
+        let had_limit =
+            |container: &str| stored.mark.owned.entries.contains_key(&Key::directive(container, MEMORY_LIMIT_PATH));
+        facts.retain(|fact| !(fact.is_absent_limit() && had_limit(&fact.container)));
+    }
     let findings = list_denied_findings_for_record(policies, review, patched, workload);
     let record = Record::of_rollout(patched.object, owned, facts, previous_record).with_findings(findings);
     Some(match stored {
