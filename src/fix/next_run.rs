@@ -79,7 +79,7 @@ impl PlannedFixes {
         let after_steps = FixSelection { workloads, precautions_done: released, ..selection.clone() };
         let mut unlimited: Vec<&UnfixedFinding> = self.unfixed.iter().filter(|unfixed| unfixed.lacks_limit).collect();
         for (workload, planned) in self.simulate_follow_up_runs(set, policies, &after_steps, check_files) {
-            unlimited.retain(|unfixed| unfixed.workload != workload || !planned.sets_limit);
+            unlimited.retain(|unfixed| unfixed.workload != workload || !planned.sets_limit || planned.has_small_limit);
             runs.0.insert(workload, planned.run);
         }
         if selection.memory.is_some() {
@@ -136,6 +136,7 @@ impl PlannedFixes {
         for applied in plan.applied.values() {
             runs.entry(applied.fixable.finding.workload.clone()).or_default().record_applied_fix(applied, &verdicts);
         }
+        flag_small_limits(&mut runs, &next, policies);
         // A suggestion in a chart's values, such as the CPU request that follows a limit, can't be applied without
         // rendering the chart again. So only its rule is added.
         for later in plan.unfixed.iter().filter(|unfixed| unfixed.is_in_values) {
@@ -187,11 +188,28 @@ impl PlannedFixes {
     }
 }
 
+fn flag_small_limits(runs: &mut BTreeMap<ObjectRef, SimulatedRun>, fixed: &ManifestSet, policies: &Policies) {
+    if !should_bound_adopted_servers(policies.newest_ruleset_named_by_any_policy())
+        || !runs.values().any(|run| run.sets_limit)
+    {
+        return;
+    }
+    let smallest = propose_first_limit(policies);
+    for workload in fixed.redis_workloads_with_image_aliases(Some(policies)) {
+        if let Some(run) = runs.get_mut(workload.name()) {
+            let mut limits = workload.workload.servers().filter_map(|server| server.memory.limit_bytes());
+            run.has_small_limit |= limits.any(|limit| limit < smallest);
+        }
+    }
+}
+
 /// A follow-up run, with the results of simulating it in memory.
 #[derive(Default)]
 struct SimulatedRun {
     run: FollowUpRun,
     sets_limit: bool,
+    /// True if a limit ends up below the first limit that `--memory` would give, as one from a small request does.
+    has_small_limit: bool,
     dangers: Vec<Danger>,
 }
 

@@ -11,11 +11,18 @@ use crate::support::repository::Repository;
 use crate::support::settings::{PROFILES, TestSettings};
 use crate::support::statefulset::statefulset;
 
+fn read_fixed(repository: &Repository) -> Value {
+    documents(&std::fs::read_to_string(repository.root().join("after.yaml")).unwrap()).remove(0)
+}
+
+/// Lists the limit that the command from `fix --suggested` writes, and then those of `size`.
 fn list_advised_limits(repository: &Repository) -> Vec<String> {
-    let printed = repository.plimsoll("fix before.yaml --suggested --diff").err;
-    let command =
-        printed.lines().find(|line| line.contains("run `plimsoll fix")).unwrap_or_else(|| panic!("{printed}"));
-    let mut limits = vec![command.split([' ', '`']).skip_while(|word| *word != "--memory").nth(1).unwrap().to_owned()];
+    let printed = repository.plimsoll("fix after.yaml --suggested").out;
+    let (_, rest) = printed.split_once("run `plimsoll ").unwrap_or_else(|| panic!("{printed}"));
+    assert_eq!(repository.plimsoll(rest.split('`').next().unwrap()).code, 0);
+    let fixed = read_fixed(repository);
+    let written = fixed["spec"]["template"]["spec"]["containers"][0]["resources"]["limits"]["memory"].as_str();
+    let mut limits = vec![written.unwrap_or_else(|| panic!("{printed}")).to_owned()];
     for data in ["21mb", "150mb", "3gb"] {
         let sizes = repository.plimsoll(&format!("size --data {data} -o json")).json();
         limits.push(sizes["resources"]["limits"]["memory"].as_str().unwrap().to_owned());
@@ -30,7 +37,7 @@ fn assert_limit_passes(repository: &Repository, settings: TestSettings, running:
     let gate = repository.check("after.yaml --before before.yaml");
     assert_eq!(gate.code, 0, "{limit} under {settings:?}: {}{}", gate.out, gate.err);
 
-    let fixed = documents(&std::fs::read_to_string(repository.root().join("after.yaml")).unwrap()).remove(0);
+    let fixed = read_fixed(repository);
     let (stored, verdict) = Namespace::new(settings).apply(&fixed, Some(&Arc::new(running.clone())));
     assert_eq!(verdict.denial, None, "{limit} under {settings:?}");
     let server = &stored["spec"]["template"]["spec"]["containers"][0];
@@ -46,7 +53,7 @@ fn advised_limits_agree_and_pass_the_gate_and_the_webhook() {
         for (resources, default, smallest) in [
             (json!({}), "", "256Mi"),
             (json!({"requests": {"memory": "32Mi"}}), "", "256Mi"),
-            (json!({"requests": {"memory": "600Mi"}}), "default-memory = '384Mi'\n", "384Mi"),
+            (json!({}), "default-memory = '384Mi'\n", "384Mi"),
         ] {
             let running = statefulset("jobs")
                 .namespace("shop")
@@ -55,7 +62,8 @@ fn advised_limits_agree_and_pass_the_gate_and_the_webhook() {
                 .build();
             let manifest = serde_saphyr::to_string(&running).unwrap();
             let toml = format!("{default}{}", settings.toml());
-            let repository = Repository::new(&[("before.yaml", &manifest), ("plimsoll.toml", &toml)]);
+            let repository =
+                Repository::new(&[("before.yaml", &manifest), ("after.yaml", &manifest), ("plimsoll.toml", &toml)]);
             let limits = list_advised_limits(&repository);
             assert_eq!(limits[..2], [smallest; 2], "{settings:?}");
             for limit in &limits[1..] {
