@@ -229,7 +229,7 @@ fn fix_stdin_manifests(
     );
     print_diagnostics(&mistakes);
     warn_if_ruleset_ignores_purposes([&set], &policies);
-    let selection = &resolve_selected_workloads(&[&set], selection)?;
+    let selection = &resolve_selected_workloads(&[&set], selection, &policies)?;
     let waiting = find_servers_awaiting_memory_limit([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
@@ -249,7 +249,7 @@ fn compute_file_fixes(
         return Err(CliError::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
     warn_if_ruleset_ignores_purposes(project.manifest_sets(), &policies);
-    let selection = &resolve_selected_workloads(&project.manifest_sets().collect::<Vec<_>>(), selection)?;
+    let selection = &resolve_selected_workloads(&project.manifest_sets().collect::<Vec<_>>(), selection, &policies)?;
     let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
         || project.manifest_sets().any(|set| set.unread_redis_count > 0);
     progress::start_stage("Finding fixes");
@@ -257,17 +257,22 @@ fn compute_file_fixes(
 }
 
 /// Returns the selection with each `--workload` spelled as in the manifests. Fails if one names no object.
-fn resolve_selected_workloads(sets: &[&ManifestSet], selection: &FixSelection) -> Result<FixSelection, CliError> {
+fn resolve_selected_workloads(
+    sets: &[&ManifestSet],
+    selection: &FixSelection,
+    policies: &Policies,
+) -> Result<FixSelection, CliError> {
+    let takes_cluster_names = should_fix_resize_named_workloads(policies.newest_ruleset_named_by_any_policy());
     let mut workloads = BTreeSet::new();
     for wanted in &selection.workloads {
-        workloads.insert(resolve_workload(sets, wanted)?);
+        workloads.insert(resolve_workload(sets, wanted, takes_cluster_names)?);
     }
     Ok(FixSelection { workloads, ..selection.clone() })
 }
 
-fn resolve_workload(sets: &[&ManifestSet], wanted: &str) -> Result<String, CliError> {
+fn resolve_workload(sets: &[&ManifestSet], wanted: &str, takes_cluster_names: bool) -> Result<String, CliError> {
     // `adopt` and the audit print the cluster's namespace, which a manifest may leave to `kubectl apply -n`.
-    let without_namespace = wanted.rsplit('/').next().unwrap_or(wanted);
+    let without_namespace = wanted.rsplit('/').next().filter(|_| takes_cluster_names).unwrap_or(wanted);
     for spelling in [wanted, without_namespace] {
         if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| format_workload_argument(name) == spelling) {
             return Ok(spelling.to_owned());
@@ -278,7 +283,7 @@ fn resolve_workload(sets: &[&ManifestSet], wanted: &str) -> Result<String, CliEr
     for workload in sets.iter().flat_map(|set| set.redis_workloads()) {
         let name = workload.name();
         // A chart that no release installs is rendered under its own name in `default`.
-        if workload.is_rendered() && name.namespace == "default" {
+        if takes_cluster_names && workload.is_rendered() && name.namespace == "default" {
             if name.name == without_namespace {
                 return Ok(format_workload_argument(name));
             }
