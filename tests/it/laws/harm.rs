@@ -98,13 +98,18 @@ fn added_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
                 let [before, after] = [before, after].map(|server| server.config.unwrap());
                 let is_given = before.maxmemory.value().is_none_or(|set| set.value == 0)
                     && after.maxmemory.value().is_some_and(|set| set.value > 0);
-                if !is_given || !after.maxmemory_policy.is_unset() {
+                // A denial stores nothing, and comes without warnings.
+                if !is_given || !after.maxmemory_policy.is_unset() || validated.denial.is_some() {
                     continue;
                 }
                 given += 1;
                 assert_ne!(settings.profile, "cache", "{name}");
                 let mut warnings = verdict.warnings.iter().chain(&validated.warnings);
-                assert!(warnings.any(|warning| warning.contains("allkeys-lru")), "{name}: {verdict:#?}");
+                assert!(
+                    warnings
+                        .any(|warning| warning.contains("allkeys-lru") || warning.contains("refuses writes unless")),
+                    "{name}: {verdict:#?}"
+                );
             }
         });
     }
@@ -199,7 +204,13 @@ fn no_argument_is_appended_after_a_shell_script_that_ignores_it() {
             // An option inside the script does reach it.
             let [script] = container["args"].as_array().unwrap().as_slice() else { panic!("{name}: {container}") };
             let added = script.as_str().unwrap().strip_prefix(SCRIPT).unwrap();
-            assert!(added.is_empty() || added.starts_with(" --maxmemory "), "{name}: {added}");
+            assert!(
+                added.is_empty()
+                    || [" --maxmemory ", " --client-output-buffer-limit "]
+                        .iter()
+                        .any(|option| added.starts_with(option)),
+                "{name}: {added}"
+            );
         }
     });
 }

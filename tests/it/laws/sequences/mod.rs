@@ -220,7 +220,9 @@ impl<'a> Walk<'a> {
             self.unbounded.push(replaced.template);
         }
         self.earlier.retain(|earlier| earlier.template != template);
-        self.earlier.push(Revision { is_recorded: is_mutated, ..replaced });
+        // If the user writes the value that Plimsoll had kept, nothing rolls out, and so no revision is recorded.
+        let is_rollout = replaced.stored["spec"]["template"] != self.running.stored["spec"]["template"];
+        self.earlier.push(Revision { is_recorded: is_mutated && is_rollout, ..replaced });
         self.earlier.drain(..self.earlier.len().saturating_sub(5));
     }
 
@@ -377,7 +379,7 @@ fn random_updates_add_no_restart_and_keep_maxmemory_with_plans_under_baseline() 
 
 #[test]
 fn random_updates_add_no_restart_and_keep_maxmemory_while_write_to_changes() {
-    walk_all(TestSettings::newest("production"), &["pods", "workload"], Random::for_test(1));
+    walk_all(TestSettings::recommended(), &["pods", "workload"], Random::for_test(1));
 }
 
 #[test]
