@@ -16,6 +16,10 @@ if [ $# = 0 ]; then
         echo "Skipped in $count of the tests: other projects' charts and manifests, which are not part of this repository. You don't need them." >&2
     fi
     lines=$(grep -Ev "$public" <<<"$lines" || true)
+    if grep -q micromamba <<<"$lines"; then
+        # Without it, the command that each test names would install nothing.
+        lines=$(sed -E 's/: [^:]*(is absent|needs micromamba)[^:]*$/: a program from micromamba is missing/' <<<"$lines" | sort -u)
+    fi
     if [ -n "$lines" ]; then
         echo "$(grep -c . <<<"$lines") LEFT OUT: these did not run, or only in part. An \"ok\" of theirs above is no pass." >&2
         # One line for each reason, with its first few tests.
@@ -28,9 +32,9 @@ if [ $# = 0 ]; then
     fi
     if grep -q micromamba <<<"$lines"; then
         cat >&2 <<'ADVICE'
-To run these on Linux x86-64, install micromamba and run the same command again.
-Elsewhere, install Go and run `make kubernetes-from-source`, which takes about 20 minutes, or set KUBEBUILDER_ASSETS to a folder
-with etcd, kube-apiserver, kube-controller-manager, kubectl and helm.
+To run these on Linux x86-64, install micromamba (https://mamba.readthedocs.io; it needs no root) and run the same command again.
+Elsewhere, most of them run if you install Go and run `make kubernetes-from-source`, which takes about 20 minutes, or if you set
+KUBEBUILDER_ASSETS to a folder with etcd, kube-apiserver, kube-controller-manager, kubectl and helm.
 ADVICE
     fi
     exit
