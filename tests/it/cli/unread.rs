@@ -1,7 +1,6 @@
 //! A Redis that was not read fails the run; chart templates and unrelated files never do.
 
 use std::fs;
-use std::process::Command;
 
 use serde_json::json;
 
@@ -145,7 +144,7 @@ fn large_unrelated_files_fit_into_half_a_gigabyte() {
     fs::write(folder.path().join("data.json"), format!("[{}1]", r#"{"a":1},"#.repeat(1_250_000))).unwrap();
     fs::write(folder.path().join("data.yaml"), "- a: 1\n".repeat(1_250_000)).unwrap();
     fs::write(folder.path().join("cart.yaml"), cart()).unwrap();
-    let mut command = Command::new("sh");
+    let mut command = std::process::Command::new("sh");
     command.args(["-c", r#"ulimit -v 500000 && exec "$0" check "$1""#, env!("CARGO_BIN_EXE_plimsoll")]);
     let output = command.arg(folder.path()).env_clear().output().unwrap();
     assert_eq!(output.status.code(), Some(14), "{}", String::from_utf8_lossy(&output.stderr));

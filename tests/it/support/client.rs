@@ -27,6 +27,7 @@ const BOUND: Duration = Duration::from_mins(2);
 pub(crate) enum Retry {
     AtOnce,
     /// After `Retry-After`, as an API server does.
+    #[cfg_attr(not(target_os = "linux"), allow(dead_code))]
     AsTold,
 }
 
