@@ -47,7 +47,7 @@ bless:
 # The snapshots of what a real API server stores and kubectl prints, and docs/tutorial.md; tests/fixtures/lives/operations.md from a real node.
 bless-cluster: control-plane debian-packages
 	KUBEBUILDER_ASSETS=$$(tests/programs/install.sh kubernetes-newest) \
-		PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- --include-ignored cluster:: chart::tutorial node::lives::all
+		PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- --include-ignored cluster:: chart::tutorial node::lives::lifecycle_results
 
 DIST := $(or $(CARGO_TARGET_DIR),target)/dist
 

@@ -86,7 +86,7 @@ pub(super) fn denials(outcome: &Outcome) -> Vec<String> {
 
 /// The rules that warned of something that Plimsoll did not put right, each once.
 pub(super) fn warnings(outcome: &Outcome) -> Vec<String> {
-    let answer = answer(outcome);
+    let answer = answer(outcome).replace("Warning: Plimsoll: ", "Warning: ");
     let mut rules = Vec::new();
     for line in answer.lines().filter(|line| reports_unfixed(line)) {
         let Some((rule, _)) = line.split_once("Warning: ").and_then(|(_, told)| told.split_once(':')) else { continue };
