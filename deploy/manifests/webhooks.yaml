@@ -114,8 +114,10 @@ webhooks:
           (a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') && (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') ||
           a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) || c.?env.orValue([]).exists(e, size(e.name) < 30 &&
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))) && ((oldObject
-          != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))) && !(oldObject
+          == null && 'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) && ((oldObject != null &&
+          'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
           size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
           c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
@@ -186,7 +188,9 @@ webhooks:
           (request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller') || (oldObject != null &&
           object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || !((oldObject != null &&
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || (oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) || !((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
           size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
@@ -257,7 +261,9 @@ webhooks:
         expression: >-
           !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && !(oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero'))
       - name: shows-a-server
         expression: >-
           (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
@@ -314,7 +320,9 @@ webhooks:
           (request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller') || (oldObject != null &&
           object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || (oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero'))
   # Patches operators' resources that are new or changed.
   - name: resources.mutate.plimsoll.dev
     clientConfig:
@@ -356,7 +364,9 @@ webhooks:
         expression: >-
           !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && !(oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero'))
   # Makes a new governing Service headless.
   - name: services.mutate.plimsoll.dev
     clientConfig:
@@ -525,12 +535,15 @@ webhooks:
           e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))) && !(oldObject
           != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && ((oldObject != null && 'plimsoll.dev/applied'
-          in oldObject.metadata.?annotations.orValue({})) || [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? []
-          : l).exists(init, size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers +
-          init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null),
-          c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 ||
-          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && !(oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) && ((oldObject != null &&
+          'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
+          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
+          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
           size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
           'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
           '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
@@ -604,7 +617,9 @@ webhooks:
           e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))) && ((oldObject
           != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || !((oldObject != null &&
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || (oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) || !((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
           size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
@@ -677,7 +692,9 @@ webhooks:
         expression: >-
           !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && !(oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero'))
       - name: shows-a-server
         expression: >-
           (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
@@ -749,7 +766,9 @@ webhooks:
         expression: >-
           (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || !((oldObject != null &&
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || (oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) || !((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
           size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
@@ -833,12 +852,15 @@ webhooks:
           e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))) && !(oldObject
           != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && ((oldObject != null && 'plimsoll.dev/applied'
-          in oldObject.metadata.?annotations.orValue({})) || [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? []
-          : l).exists(init, size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers +
-          init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null),
-          c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 ||
-          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && !(oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) && ((oldObject != null &&
+          'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
+          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
+          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
           size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
           'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
           '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
@@ -921,7 +943,9 @@ webhooks:
           e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))) && ((oldObject
           != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || !((oldObject != null &&
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || (oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) || !((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
           size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
@@ -980,7 +1004,9 @@ webhooks:
         expression: >-
           !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && !(oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero'))
   # Judges the other updates of operators' resources.
   - name: resources.validate-open.plimsoll.dev
     clientConfig:
@@ -1021,7 +1047,9 @@ webhooks:
         expression: >-
           (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
-          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) || (oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero'))
   # Judges Dragonfly resources. Nothing patches them, so nothing is lost while Plimsoll is down.
   - name: dragonfly.validate.plimsoll.dev
     clientConfig:

@@ -23,6 +23,11 @@ argo-diff:
 not-argo-diff:
   about: The request is no comparison by Argo CD, which takes a refused one for one without differences.
   cel: "!$argo-diff"
+restored:
+  about: Velero creates the object from a backup. It may do so before it has restored Plimsoll.
+  cel: >-
+    oldObject == null && 'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+    request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')
 keeps-spec-and-mark:
   about: The request is an update of owners, labels or finalizers, which starts no Pod.
   cel: >-
@@ -30,8 +35,8 @@ keeps-spec-and-mark:
     object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
     oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')
 changes-spec-or-mark:
-  about: The request creates the object, or changes its spec or Plimsoll's mark.
-  cel: "!$keeps-spec-and-mark"
+  about: The request creates the object other than from a backup, or changes its spec or Plimsoll's mark.
+  cel: "!$keeps-spec-and-mark && !$restored"
 has-mark:
   about: The object has Plimsoll's mark.
   cel: "'plimsoll.dev/applied' in object.metadata.?annotations.orValue({})"
@@ -111,8 +116,8 @@ workload-fails-open:
   about: The workload is a Dragonfly, or it mentions Redis and `workload-fails-closed` does not hold.
   cel: $runs-dragonfly || $guard && $mentions-redis-beyond-clients && $starts-no-server
 starts-no-server:
-  about: The request changes neither the spec nor the mark, or the workload shows no server.
-  cel: $keeps-spec-and-mark || !$shows-a-server
+  about: The request is a restore or changes neither the spec nor the mark, or the workload shows no server.
+  cel: $keeps-spec-and-mark || $restored || !$shows-a-server
 runs-dragonfly:
   about: >-
     A container runs Dragonfly, and does not look like a Redis. A webhook of its own would make the API server convert every workload

@@ -59,7 +59,7 @@ mutating:
     once: true
     conditions:
       - has-containers
-      - may-be-redis: "!$has-mark && $guard && $mentions-redis-beyond-clients && $shows-a-server"
+      - may-be-redis: "!$has-mark && $guard && $mentions-redis-beyond-clients && !$restored && $shows-a-server"
       - not-argo-diff
   # The open webhook comes first: after the other's patch an update may look unchanged, and would be sent twice.
   - name: custom-workloads.mutate-open
@@ -85,7 +85,7 @@ mutating:
     failurePolicy: Ignore
     conditions:
       - not-being-deleted
-      - may-fail-open: $argo-diff || $keeps-spec-and-mark
+      - may-fail-open: $argo-diff || $keeps-spec-and-mark || $restored
   - name: resources.mutate
     about: Patches operators' resources that are new or changed.
     failurePolicy: Fail
@@ -185,7 +185,7 @@ validating:
     conditions:
       - not-being-deleted
       - not-argo-diff
-      - may-fail-open: ($keeps-spec-and-mark)
+      - may-fail-open: $keeps-spec-and-mark || $restored
   - name: dragonfly.validate
     about: Judges Dragonfly resources. Nothing patches them, so nothing is lost while Plimsoll is down.
     failurePolicy: Ignore
