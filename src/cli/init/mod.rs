@@ -57,7 +57,7 @@ pub(crate) struct InitCommand {
     /// baseline, bounded (the default), production, resilient or cache.
     #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES, hide_possible_values = true)]
     profile: Option<String>,
-    /// The memory limit of a new server that names none, such as 512Mi.
+    /// The memory limit of a new server that names none; 512Mi by default.
     #[arg(long, value_name = "SIZE")]
     default_memory: Option<MemorySize>,
     /// Declare a cache, queue or store, as in jobs/redis=queue.
@@ -230,9 +230,10 @@ impl InitCommand {
             &images,
             &survey.servers,
         );
-        file.write_unless_exists(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
+        let memory = default_memory.map(|size| format!(", default memory {size}")).unwrap_or_default();
+        file.write_unless_exists(&text, &format!("ruleset {ruleset}, profile {profile}{memory}"))?;
         print_settings_advice(&pairing, &survey.servers, &images)?;
-        for paragraph in
+        if let Some(paragraph) =
             refusals::describe_denied_workloads(&survey.project, &survey.boundary, &input.load_settings()?)?
         {
             print_indented(&paragraph)?;

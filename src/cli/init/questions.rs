@@ -3,6 +3,7 @@
 use std::io::{self, BufRead as _, IsTerminal as _};
 
 use super::servers::DiscoveredServer;
+use super::settings_text::OFFERED_MEMORY;
 use crate::cli::failure::CliError;
 use crate::cli::output::{print_bytes, print_to_stdout};
 use crate::kubernetes::to_printable_line;
@@ -63,14 +64,18 @@ impl Prompter {
     }
 
     pub(super) fn ask_default_memory(&mut self) -> Result<Option<MemorySize>, CliError> {
-        let question = "Which memory limit does a new server get if it names none, such as 512Mi? [no default]";
-        while let Some(answer) = self.ask_and_read_line(question)? {
+        let question =
+            format!("Which memory limit does a new server get if it names none: a size, or `none`? [{OFFERED_MEMORY}]");
+        while let Some(answer) = self.ask_and_read_line(&question)? {
+            if answer.eq_ignore_ascii_case("none") {
+                return Ok(None);
+            }
             match answer.parse() {
                 Ok(size) => return Ok(Some(size)),
                 Err(advice) => print_paragraph(&format!("That is no limit: {advice}. Or press Enter."))?,
             }
         }
-        Ok(None)
+        Ok(OFFERED_MEMORY.parse().ok())
     }
 
     /// Asks until the answer is one of `choices`; `None` if the answer is empty. Abbreviations are not accepted,

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;
 use crate::kubernetes::ObjectRef;
@@ -13,17 +12,16 @@ use crate::report::format_count_with_noun;
 /// The ids of the rules that deny each workload, keyed by the workload's name and file.
 type DenyingRulesByWorkload = BTreeMap<(ObjectRef, String), BTreeSet<String>>;
 
-/// Returns paragraphs that state how many workloads the webhook would deny on creation, by which rules, and how many of
-/// them `default-memory` would admit.
+/// Returns a paragraph that states how many workloads the webhook would deny on creation, and by which rules.
 pub(super) fn describe_denied_workloads(
     project: &Project,
     boundary: &PathBoundary,
     settings: &Settings,
-) -> Result<Vec<String>, CliError> {
+) -> Result<Option<String>, CliError> {
     let defaults = settings.file.to_webhook_defaults();
     let denials = find_denying_rules(project, boundary, settings, &defaults)?;
     if denials.is_empty() {
-        return Ok(Vec::new());
+        return Ok(None);
     }
     let mut by_rule: BTreeMap<&str, usize> = BTreeMap::new();
     for rule in denials.values().flatten() {
@@ -33,24 +31,7 @@ pub(super) fn describe_denied_workloads(
     let reasons = if rules.is_empty() { String::new() } else { format!(": {}", rules.join(", ")) };
     let (profile, refused, all) =
         (&defaults.profile, count_denied_workloads(&denials), format_count_with_noun(denials.len(), "workload"));
-    let mut paragraphs =
-        vec![format!("The profile {profile} would refuse {refused} of {all} in a new installation{reasons}.")];
-
-    if refused > 0 && defaults.default_memory.is_none() {
-        let with_default = InstallationDefaults { default_memory: OFFERED_MEMORY.parse().ok(), ..defaults };
-        let admitted = refused.saturating_sub(count_denied_workloads(&find_denying_rules(
-            project,
-            boundary,
-            settings,
-            &with_default,
-        )?));
-        if admitted > 0 {
-            paragraphs.push(format!(
-                "With `default-memory = \"{OFFERED_MEMORY}\"`, which the file has as a comment, it would admit {admitted} of them."
-            ));
-        }
-    }
-    Ok(paragraphs)
+    Ok(Some(format!("The profile {profile} would refuse {refused} of {all} in a new installation{reasons}.")))
 }
 
 fn count_denied_workloads(denials: &DenyingRulesByWorkload) -> usize {

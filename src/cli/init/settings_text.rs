@@ -12,7 +12,7 @@ use crate::policy::MemorySize;
 use crate::purpose::Purpose;
 use crate::rules::Ruleset;
 
-/// The value of `default-memory` that a new plimsoll.toml suggests in a comment.
+/// The value of `default-memory` unless the user chooses another.
 pub(super) const OFFERED_MEMORY: &str = "512Mi";
 
 /// The settings that plimsoll.toml shares with the webhook.
@@ -42,7 +42,7 @@ pub(super) fn format_plimsoll_toml(
         format!(
             "# baseline, bounded, production, resilient or cache. `plimsoll explain profiles` compares them.\nprofile = \"{profile}\""
         ),
-        format!("# The memory limit of a new server that names no memory.\n{default_memory}"),
+        format!("# The memory limit of a new server that names none.\n{default_memory}"),
     ];
     if !chart_folders.is_empty() {
         let folders: Vec<String> =

@@ -52,7 +52,10 @@ fn purposes(repository: &Repository, arguments: &str) -> Vec<String> {
 fn defaults_pin_the_newest_ruleset_and_declare_no_purpose() {
     let repository = three_servers();
     init(&repository, "");
-    assert_eq!(settings(&repository), format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'bounded'").parse().unwrap());
+    assert_eq!(
+        settings(&repository),
+        format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'bounded'\ndefault-memory = '512Mi'").parse().unwrap()
+    );
     assert_eq!(fs::read_dir(repository.root()).unwrap().count(), 3, "nothing else is written");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "", ""]);
 
