@@ -78,7 +78,7 @@ impl TargetServer<'_> {
     pub(crate) fn check_directive_in_all_possible_releases(
         &self,
         name: &str,
-        value_words: Vec<Vec<u8>>,
+        value_words: &[Vec<u8>],
     ) -> DirectiveCheckResult {
         let mut answers = PerReleaseCheckResults::default();
         let mut known = ReleaseSet::NONE;
@@ -96,9 +96,9 @@ impl TargetServer<'_> {
             ];
             for (group, split_quotes) in groups {
                 if !group.is_empty() {
-                    let parsed = split_and_validate_directive_value(directive, &value_words, split_quotes);
+                    let parsed = split_and_validate_directive_value(directive, value_words, split_quotes);
                     may_be_newer |=
-                        parsed.is_err() && !is_invalid_even_in_future_releases(&directive.kind, &value_words);
+                        parsed.is_err() && !is_invalid_even_in_future_releases(&directive.kind, value_words);
                     answers.add_result_of_releases(
                         group,
                         parsed.map(|value_words| AcceptedDirective::BuiltIn(directive, value_words)),
@@ -108,11 +108,11 @@ impl TargetServer<'_> {
         }
         may_be_newer |=
             known.is_empty() && !value_words.is_empty() && looks_like_directive_name_or_enum_value(name.as_bytes());
-        let added = DirectiveOfUnlistedRelease::find_by_name_and_value(directive_name(name), &value_words)
-            .map(|addition| (addition, value_words.clone()));
+        let added = DirectiveOfUnlistedRelease::find_by_name_and_value(directive_name(name), value_words)
+            .map(|addition| (addition, value_words.to_vec()));
         let unknown = self.releases.difference(known);
         if !unknown.is_empty() {
-            self.add_results_for_releases_lacking_directive(name, value_words, unknown, &mut answers);
+            self.add_results_for_releases_lacking_directive(name, value_words.to_vec(), unknown, &mut answers);
         }
         let mut answer = answers.into_overall_result_for_server(self.server);
         if name.contains([':', '='])

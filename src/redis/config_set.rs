@@ -97,8 +97,10 @@ pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> Co
         return ConfigSetReply::Refused("CONFIG SET takes quotes as part of the value");
     }
     let target = TargetServer { server, releases: server.releases, is_sentinel: false };
-    let answer = target
-        .check_directive_in_all_possible_releases(&name, words.iter().map(|word| word.clone().into_bytes()).collect());
+    let answer = target.check_directive_in_all_possible_releases(
+        &name,
+        &words.iter().map(|word| word.clone().into_bytes()).collect::<Vec<_>>(),
+    );
     match answer.refused {
         None => ConfigSetReply::Accepted(words),
         Some(_) if find_value_kind_of_directive(&name).is_some() && has_placeholder(value.as_bytes()) => {

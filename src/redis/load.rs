@@ -32,6 +32,7 @@ use super::server::VersionKnowledge;
 use super::text::{ConfigTextSource, JoinedConfigText};
 use super::versions::{DirectiveSpec, KnownRelease, ModuleDirectiveNames, is_directive};
 use super::word::Word;
+use crate::redis::RefusalKind;
 
 /// The fixed number of bytes that each loaded directive costs in the memory budget, in addition to the cost of its
 /// text.
@@ -44,13 +45,13 @@ pub fn load(start: &Start) -> Loaded {
     load_config_for_all_possible_releases(start).loaded
 }
 
-/// A loaded Redis configuration, with two extra results that the public type `Loaded` lacks: whether it needs a newer
-/// release, and which `dir` directory is missing.
+/// A loaded Redis configuration, with the results that the public type `Loaded` lacks.
 #[derive(Default)]
 pub(crate) struct LoadOutcome {
     pub(crate) loaded: Loaded,
     /// True if the configuration has a line that only a release missing from `versions.txt` may accept.
     pub(crate) needs_newer_release: bool,
+    pub(crate) refusals: Vec<(Origin, RefusalKind)>,
     /// The path in the first `dir` directive whose directory does not exist, and that directive's origin; `None` if
     /// there is no such directive.
     pub(crate) missing_directory: Option<(String, Origin)>,
@@ -64,6 +65,9 @@ pub(crate) fn load_config_for_all_possible_releases(start: &Start) -> LoadOutcom
     let mut older = Vec::new();
     for outcome in outcomes {
         newest.needs_newer_release &= outcome.needs_newer_release || certainly_fails_to_start(&outcome.loaded);
+        if !certainly_fails_to_start(&outcome.loaded) {
+            newest.refusals.retain(|refusal| outcome.refusals.contains(refusal));
+        }
         older.push(outcome.loaded);
     }
     let takes_options = all_releases_read_appended_option_as_own_directive(start.args, start.server.releases);
@@ -118,6 +122,7 @@ fn load_config_for_one_group_of_releases(start: &Start, parsed: &CommandLineForR
         include_depth: 0,
         has_newer_name: false,
         has_newer_value: false,
+        refusals: Vec::new(),
         missing_directory: None,
     };
     if !command_line.exits {
@@ -126,6 +131,7 @@ fn load_config_for_one_group_of_releases(start: &Start, parsed: &CommandLineForR
     LoadOutcome {
         loaded: loader.loaded,
         needs_newer_release: loader.has_newer_name || loader.has_newer_value,
+        refusals: loader.refusals,
         missing_directory: loader.missing_directory,
     }
 }
@@ -148,6 +154,7 @@ struct ConfigLoader<'a> {
     /// True if the configuration has a value that the releases in `versions.txt` refuse, but a newer release may
     /// accept.
     has_newer_value: bool,
+    refusals: Vec<(Origin, RefusalKind)>,
     missing_directory: Option<(String, Origin)>,
 }
 
@@ -409,7 +416,7 @@ impl ConfigLoader<'_> {
             ("include" | "rename-command" | "user" | "loadmodule", _) => {
                 Err(DirectiveError::wrong_argument_count("wrong number of arguments"))
             }
-            _ => self.apply_setting_if_any_release_accepts(name, words, line),
+            _ => self.apply_setting_if_any_release_accepts(name, &words, line),
         }
     }
 
@@ -418,11 +425,16 @@ impl ConfigLoader<'_> {
     fn apply_setting_if_any_release_accepts(
         &mut self,
         name: &str,
-        words: Vec<Vec<u8>>,
+        words: &[Vec<u8>],
         line: &RedisConfLine,
     ) -> Result<(), DirectiveError> {
         let origin = line.origin;
-        let answer = self.target.check_directive_in_all_possible_releases(name, words);
+        let mut answer = self.target.check_directive_in_all_possible_releases(name, words);
+        if !line.has_placeholder {
+            for kind in self.target.examine_refusal(name, words, &mut answer) {
+                self.refusals.push((origin.clone(), kind));
+            }
+        }
         if answer.needs_newer_release && !line.has_placeholder {
             match &answer.refused {
                 Some(refused) if refused.kind == ProblemKind::UnknownDirective => self.has_newer_name = true,

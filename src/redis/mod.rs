@@ -29,6 +29,7 @@ mod oracle;
 mod passwords;
 mod redacted;
 mod refused;
+mod refused_line;
 mod rights;
 mod sentinel;
 mod server;
@@ -66,6 +67,7 @@ pub(crate) use self::redacted::{
 };
 pub use self::redacted::{Redacted, may_hold_secret};
 pub use self::refused::has_placeholder;
+pub(crate) use self::refused_line::RefusalKind;
 pub(crate) use self::rights::{AclDenial, RedisClientTask, find_reason_acl_denies_task_to_user};
 pub use self::sentinel::Monitor;
 pub use self::server::Server;

@@ -1,4 +1,4 @@
-//! Finds the directive that an unknown name is probably a typo of.
+//! Finds the directive or the choice that an unknown word is probably a typo of.
 
 use super::versions::{all_directive_specs, is_directive};
 
@@ -17,6 +17,29 @@ pub(crate) fn find_intended_directive_for_typo(name: &str) -> Option<&'static st
     }
     let known: Vec<&str> = all_directive_specs().iter().map(|directive| directive.spelling).collect();
     find_known_name_if_likely_typo(name, &known)
+}
+
+/// Returns the choice of which `value` is a misspelling; `None` if it is valid or may be a choice of a newer release.
+pub(super) fn find_misspelt_choice<'a>(value: &str, choices: &[&'a str]) -> Option<&'a str> {
+    if choices.iter().any(|choice| choice.eq_ignore_ascii_case(value)) {
+        return None;
+    }
+    let value = value.to_ascii_lowercase();
+    choices.iter().copied().find(|choice| is_typo_of_choice(&value, &choice.to_ascii_lowercase()))
+}
+
+fn is_typo_of_choice(value: &str, choice: &str) -> bool {
+    if value.replace(['-', '_'], "") == choice.replace('-', "") {
+        return true;
+    }
+    if value.len().abs_diff(choice.len()) > 1 || strsim::osa_distance(value, choice) > 1 {
+        return false;
+    }
+    // One new letter in a short word can make a real choice, as `allkeys-lrm` is beside `allkeys-lru`.
+    value.split('-').zip(choice.split('-')).all(|(written, real)| {
+        let is_word = real == "yes" || (real.len() > SHORT_WORD && real.bytes().all(|byte| byte.is_ascii_alphabetic()));
+        is_word || written.chars().all(|letter| real.contains(letter))
+    })
 }
 
 fn find_known_name_if_likely_typo<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a str> {
@@ -59,6 +82,19 @@ fn may_be_new_directive_rather_than_typo(name: &str, similar_directive: &str, kn
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn finds_a_misspelt_choice_but_no_possible_new_one() {
+        let choices = ["yes", "no", "sync", "local0", "allkeys-lru", "noeviction"];
+        for (value, meant) in
+            [("yse", "yes"), ("NOO", "no"), ("allkey-lru", "allkeys-lru"), ("no-eviction", "noeviction")]
+        {
+            assert_eq!(super::find_misspelt_choice(value, &choices), Some(meant));
+        }
+        for value in ["YES", "now", "async", "local8", "allkeys-lrm", "lz4", ""] {
+            assert_eq!(super::find_misspelt_choice(value, &choices), None, "{value}");
+        }
+    }
 
     #[test]
     fn corrects_a_misspelled_directive() {

@@ -152,6 +152,27 @@ impl Server {
         !self.is_covered_by_table && !self.releases.any(|release| release.product == product && last <= release.last)
     }
 
+    /// Returns the server as the listed releases of its release line; `None` unless a newer line has superseded it.
+    pub(super) fn as_superseded_line(&self) -> Option<Self> {
+        let (_, tag) = self.tagged_version?;
+        if self.knowledge != VersionKnowledge::Known || self.may_be_newer_than_known_releases() {
+            return None;
+        }
+        let line = match tag.minor {
+            Some(_) => self.same_minor_releases,
+            None => self.releases.intersection(ReleaseSet::matching(|release| release.first[0] == tag.major)),
+        };
+        let releases = if line.is_empty() { self.releases } else { line };
+        Some(Self { releases, is_covered_by_table: true, ..self.clone() })
+    }
+
+    /// Returns the listed releases of the server's product that are newer than its tag.
+    pub(super) fn newer_releases(&self) -> ReleaseSet {
+        let Some((product, tag)) = self.tagged_version else { return ReleaseSet::NONE };
+        let [_, last] = tag.lowest_and_highest_version();
+        ReleaseSet::matching(|release| release.product == product && release.first > last)
+    }
+
     /// Returns true if the image tag can only refer to a release of Redis older than `version`.
     pub(super) fn is_certainly_redis_older_than(&self, version: Version) -> bool {
         self.tagged_version.is_some_and(|(product, tag_version)| {

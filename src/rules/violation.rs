@@ -70,6 +70,8 @@ pub(crate) struct Violation {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ConfigLoadEffect {
     Exits,
+    /// The server exits, but a newer release accepts the line.
+    ExitsUntilUpgrade,
     OutgrowsLimit,
 }
 

@@ -226,7 +226,9 @@ fn findings_for_unknown_facts(
             let subject = format!("{}/{directive}", redis.name);
             // Under an older ruleset the rule's finding for this line does not count, so the unknown fact is still
             // reported.
-            let is_reported = assessments.iter().any(|assessment| assessment.violation.subject == subject);
+            let is_reported = assessments
+                .iter()
+                .any(|Assessment { violation, .. }| violation.subject == subject && violation.since <= policy.ruleset);
             if is_reported && ruleset::should_deny_config_maps_that_crash_servers(policy.ruleset) {
                 continue;
             }

@@ -2,12 +2,12 @@
 //! release, the test hides that release and all later ones from `versions.txt`, and then loads the release's valid
 //! lines.
 
-use super::tags::load_server_config_from_args_and_redis_conf;
-use crate::redis::Server;
+use super::tags::{load_outcome, load_server_config_from_args_and_redis_conf};
 use crate::redis::kind::ValueKind;
 use crate::redis::versions::{
     DirectiveSpec, KnownRelease, Product, ReleaseSet, all_directive_specs, all_known_releases,
 };
+use crate::redis::{RefusalKind, Server};
 
 /// Sample values for directives whose value type has no fixed keywords or range. A sample is used only if the release
 /// under test accepts it.
@@ -68,11 +68,23 @@ fn list_image_references_that_may_contain_release(release: &KnownRelease) -> Vec
 
 #[test]
 fn valid_lines_of_a_release_are_not_refused_while_it_is_unlisted() {
+    replay(|release, other| other.first >= release.first);
+}
+
+#[test]
+fn valid_lines_of_an_unlisted_patch_are_not_refused_on_a_superseded_line() {
+    replay(|release, other| other.first >= release.first && other.first[..2] == release.first[..2]);
+}
+
+/// Loads the valid lines of each release, without the tables that `is_hidden` chooses for it.
+fn replay(is_hidden: fn(&KnownRelease, &KnownRelease) -> bool) {
     let mut denied = Vec::new();
     for (index, release) in all_known_releases().iter().enumerate() {
-        let hidden = ReleaseSet::matching(|other| other.product == release.product && other.first >= release.first);
+        let hidden = ReleaseSet::matching(|other| other.product == release.product && is_hidden(release, other));
         let known = ReleaseSet::all().difference(hidden);
-        if !known.any(|other| other.product == release.product) {
+        let hides_older_line = known.any(|other| other.product == release.product && other.first > release.first)
+            && !known.any(|other| other.product == release.product && other.first[..2] == release.first[..2]);
+        if hides_older_line || !known.any(|other| other.product == release.product) {
             continue;
         }
         let images = list_image_references_that_may_contain_release(release);
@@ -95,11 +107,9 @@ fn valid_lines_of_a_release_are_not_refused_while_it_is_unlisted() {
                 }
                 replayed += 1;
                 for (server, image) in earlier.iter().zip(&images) {
-                    if load_server_config_from_args_and_redis_conf(server, &["/redis.conf"], Some(&line))
-                        .problems
-                        .iter()
-                        .any(|problem| problem.certain)
-                    {
+                    let outcome = load_outcome(server, &["/redis.conf"], Some(&line));
+                    let is_wrong_value = outcome.refusals.iter().any(|(_, kind)| *kind == RefusalKind::WrongValue);
+                    if is_wrong_value || outcome.loaded.problems.iter().any(|problem| problem.certain) {
                         denied.push(format!("{line}, of {}, on {image}", images[0]));
                     }
                 }

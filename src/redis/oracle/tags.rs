@@ -1,7 +1,7 @@
 //! Tests which directives are accepted, refused or uncertain for each image tag.
 
 use crate::redis::loaded::{FileSeen, Files, Loaded, Start};
-use crate::redis::{Server, load};
+use crate::redis::{LoadOutcome, Server, load_config_for_all_possible_releases};
 
 /// Images that may contain a release that `versions.txt` lacks: newer patches, moving tags and a private image.
 const WITHOUT_TABLE: [&str; 8] = [
@@ -36,8 +36,19 @@ pub(super) fn load_server_config_from_args_and_redis_conf(
     args: &[&str],
     redis_conf: Option<&str>,
 ) -> Loaded {
+    load_outcome(server, args, redis_conf).loaded
+}
+
+pub(super) fn load_outcome(server: &Server, args: &[&str], redis_conf: Option<&str>) -> LoadOutcome {
     let args: Vec<Vec<u8>> = args.iter().map(|word| word.as_bytes().to_vec()).collect();
-    load(&Start { server, argv0: "redis-server", args: &args, working_dir: "/", stdin: None, files: &File(redis_conf) })
+    load_config_for_all_possible_releases(&Start {
+        server,
+        argv0: "redis-server",
+        args: &args,
+        working_dir: "/",
+        stdin: None,
+        files: &File(redis_conf),
+    })
 }
 
 fn load_config_for_image(image: &str, redis_conf: &'static str) -> Loaded {
@@ -137,7 +148,7 @@ fn refuses_for_any_image_a_line_that_every_version_refuses() {
 }
 
 #[test]
-fn refuses_an_unknown_name_or_value_only_for_a_listed_release() {
+fn refuses_an_unknown_name_or_value_only_for_a_listed_or_superseded_release() {
     for line in [
         "a-directive-of-tomorrow no",
         "rdbcompression zstd",
@@ -154,7 +165,13 @@ fn refuses_an_unknown_name_or_value_only_for_a_listed_release() {
             assert_config_has_certain_problem(image, line);
         }
         for image in WITHOUT_TABLE {
-            assert_config_has_only_uncertain_problems(image, line);
+            let has_wrong_form =
+                ["rdbcompression zstd", "appendfsync everysec 2", "maxmemory 75%", "timeout auto"].contains(&line);
+            if has_wrong_form && ["redis:8.2.10", "redis:8.2", "redis:7.4-alpine"].contains(&image) {
+                assert_config_has_certain_problem(image, line);
+            } else {
+                assert_config_has_only_uncertain_problems(image, line);
+            }
         }
     }
     assert_config_has_certain_problem("valkey/valkey:9.1.2", "notify-keyspace-events KEQ");

@@ -2,7 +2,7 @@
 
 use super::incident::{Incident, IncidentKind, LikelyCause};
 use crate::report::{CheckedFinding, CheckedWorkload};
-use crate::rules::{self, Finding, Harm, OutageCause, Severity, Urgency};
+use crate::rules::{self, Finding, Harm, OutageCause, Severity, UNKNOWN_FACT, Urgency};
 
 /// The rule groups whose findings on one workload count as a single cause, since they are fixed together.
 const SINGLE_CAUSE_RULE_GROUPS: [&str; 3] = ["memory", "probes", "monitoring"];
@@ -69,7 +69,9 @@ fn can_explain_incident(checked: &CheckedWorkload, finding: &Finding, incident: 
         return false;
     }
     if let Some(fault) = incident.fault.filter(|fault| *fault != OutageCause::ProbeFailed) {
-        return rules::entry(&finding.rule).is_some_and(|entry| entry.traits.explains.contains(&fault));
+        let is_doubtful_line = finding.needs.is_some() && finding.fact.is_none() && finding.rule == UNKNOWN_FACT;
+        return (is_doubtful_line && fault == OutageCause::ConfigRefused)
+            || rules::entry(&finding.rule).is_some_and(|entry| entry.traits.explains.contains(&fault));
     }
     let is_harm_proved =
         matches!(incident.kind, IncidentKind::OomKilled | IncidentKind::SentinelsOnOneNode) || incident.fault.is_some();

@@ -1,6 +1,6 @@
 //! The rule for a configuration that redis-server refuses.
 
-use crate::redis::{BUS_PROTECTION, Server};
+use crate::redis::{BUS_PROTECTION, RefusalKind, Server};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::context::Context;
 use crate::rules::fault::OutageCause;
@@ -13,8 +13,8 @@ use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{BusProtectionCause, Scene, StartVariant};
-use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, Workload};
+use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
+use crate::workload::{Config, ConfigProblem, Container, Workload};
 
 /// The marker in a finding's subject for directives whose combination keeps the server from starting.
 const CONFLICT_MARKER: &str = "/conflict/";
@@ -27,10 +27,14 @@ rule! {
     /// The rule reads the redis.conf, its includes and the arguments of each server and Sentinel as redis-server does. It checks
     /// quoting, names, numbers of arguments and values, for the product and version that the image names.
     ///
-    /// An unknown name or value is denied only if Plimsoll knows the directives of that exact release. A moving tag, another
-    /// patch release or a private image may accept more, so it gets a warning. A mistake that no release accepts is denied for
-    /// these too, such as `maxmemory 1Gi`, `appendonly true` or a missing argument. So is a misspelt directive, such
-    /// as `maxmemory-polcy`, unless the image is private.
+    /// What is denied depends on how much the image tells. Any other doubtful line gets a warning.
+    ///
+    /// - On any image: a mistake that no release accepts, such as `maxmemory 1Gi`, `appendonly true` or a missing argument.
+    /// - On a public image: also a misspelt directive, such as `maxmemory-polcy`, and from ruleset 0.8 on a misspelt choice, such
+    ///   as `allkeys_lru`.
+    /// - On a release line that a newer one has superseded, such as `redis:7.4`: also a value of the wrong form, such as
+    ///   `appendonly yse` or `timeout 300s`, and from ruleset 0.8 on any wrong value.
+    /// - On an exact release whose directives Plimsoll knows: also any unknown name or value.
     ///
     /// The rule also reports directives that stop the server in combination:
     /// - TLS without a certificate and key, or without a CA while clients or peers are verified. Bitnami's variables count too;
@@ -102,14 +106,7 @@ impl ModelRule for ConfigNotAccepted {
                     continue;
                 }
                 reported.push(directive);
-                let subject = format!("{}/{directive}", redis.name);
-                let message = ViolationMessage::with_container_label(
-                    &redis.name,
-                    format!("redis-server refuses {}", problem.message),
-                );
-                let fix = Fix::display(CORRECT_LINE);
-                let finding = Self::finding(workload, &subject, problem.place.clone(), message);
-                findings.push(finding.with_quoted_text_to_redact(problem.quoted()).with_fix(fix));
+                findings.push(report_refused_line(workload, redis, config, problem));
             }
         }
     }
@@ -118,6 +115,7 @@ impl ModelRule for ConfigNotAccepted {
         self.check(scene.context(), findings, scene.workload());
         for redis in scene.workload().redis_containers() {
             findings.extend(report_misspelt_directives(scene.workload(), redis));
+            findings.extend(report_wrong_values(scene.workload(), redis));
         }
         // An operator adds directives that its resource does not show.
         if scene.custom_resource_kind().is_none() {
@@ -129,6 +127,34 @@ impl ModelRule for ConfigNotAccepted {
             }
         }
     }
+}
+
+fn report_refused_line(workload: &Workload, redis: &Container, config: &Config, problem: &ConfigProblem) -> Violation {
+    let subject = format!("{}/{}", redis.name, problem.directive.as_deref().unwrap_or("the configuration"));
+    let message =
+        ViolationMessage::with_container_label(&redis.name, format!("redis-server refuses {}", problem.message));
+    let mut finding = ConfigNotAccepted::finding(workload, &subject, problem.place.clone(), message)
+        .with_quoted_text_to_redact(problem.quoted());
+    if !config.exits_at(problem, RefusalKind::NeedsUpgrade) {
+        return finding.with_fix(Fix::display(CORRECT_LINE));
+    }
+    finding.when_loaded = Some(ConfigLoadEffect::ExitsUntilUpgrade);
+    finding.with_fix(Fix::display("use a newer image or correct the line, or else the Pod crash-loops"))
+}
+
+/// Reports the values that stop a server although Plimsoll lacks the table of its exact release.
+fn report_wrong_values(workload: &Workload, redis: &Container) -> Vec<Violation> {
+    let mut findings = Vec::new();
+    let Some(config) = &redis.config else { return findings };
+    let mut reported: Vec<_> =
+        config.problems.iter().filter(|problem| problem.certain).map(|problem| &problem.directive).collect();
+    for problem in &config.problems {
+        if !reported.contains(&&problem.directive) && config.exits_at(problem, RefusalKind::WrongValue) {
+            reported.push(&problem.directive);
+            findings.push(report_refused_line(workload, redis, config, problem).since_ruleset(Ruleset::V0_8));
+        }
+    }
+    findings
 }
 
 /// Reports directive names that look like typos of real ones. No known release accepts such a name, so the version

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use super::command::ServerArguments;
 use super::places::ConfigPlaces;
-use crate::kubernetes::text_at;
+use crate::kubernetes::{Place, text_at};
 use crate::needs::Needs;
-use crate::redis::{self, Loaded, Origin, Server};
+use crate::redis::{self, Loaded, Origin, RefusalKind, Server};
 use crate::shell::{AfterServerStart, SEVERAL_SERVERS};
+use crate::workload::ConfigProblem;
 use crate::workload::start::Startup;
 use crate::workload::start::way::{FilesAtStart, StartCommand};
 
@@ -35,6 +36,7 @@ pub(crate) struct ExecutionPathConfig {
     pub(crate) accepts_appended_options: bool,
     /// True if the configuration has a line that only a Redis version newer than those that Plimsoll knows may accept.
     has_line_for_newer_redis: bool,
+    refusals: Vec<(Origin, RefusalKind)>,
     /// True if the image is from a known publisher. Any other image may contain a fork with additional directives.
     is_from_known_publisher: bool,
     /// The path and origin of the first `dir` directive that the server rejects because the directory is missing;
@@ -62,7 +64,7 @@ impl ExecutionPathConfig {
         let directory = command.directory.as_deref().unwrap_or(UNKNOWN_DIRECTORY);
         let stdin = command.stdin.as_deref().map(str::as_bytes);
         let server = identify_server_from_image(start);
-        let redis::LoadOutcome { loaded, needs_newer_release, missing_directory } =
+        let redis::LoadOutcome { loaded, needs_newer_release, refusals, missing_directory } =
             redis::load_config_for_all_possible_releases(&redis::Start {
                 server: &server,
                 argv0,
@@ -89,6 +91,7 @@ impl ExecutionPathConfig {
             starts_with_image_arguments: is_of_image,
             accepts_appended_options: takes_options,
             has_line_for_newer_redis: needs_newer_release,
+            refusals,
             is_from_known_publisher: !server.may_bake_configuration(),
             missing_directory,
         }
@@ -124,6 +127,21 @@ impl ExecutionPathConfig {
             && self.is_from_known_publisher
             && self.after != AfterServerStart::ContinuesAfterExit
             && self.missing_input.is_none()
+    }
+
+    /// Returns true if the container exits on this execution path at the line of `problem`, with a refusal of `kind`.
+    pub(super) fn exits_at(&self, problem: &ConfigProblem, kind: RefusalKind) -> bool {
+        let mut origins = self
+            .loaded
+            .problems
+            .iter()
+            .filter(|own| own.directive == problem.directive)
+            .filter_map(|own| own.origin.as_ref());
+        let is_refused = origins.any(|origin| {
+            let place = Place { column: problem.place.column, ..self.places.place_of_directive(origin) };
+            place == problem.place && self.refusals.contains(&(origin.clone(), kind))
+        });
+        is_refused && self.after != AfterServerStart::ContinuesAfterExit && self.missing_input.is_none()
     }
 
     /// Returns the missing input for any part of the configuration that could not be read; `None` if all was read.

@@ -10,7 +10,7 @@ use super::fact::{Fact, Setting};
 use super::unknown_fact::UnknownFact;
 use crate::kubernetes::Place;
 use crate::needs::Needs;
-use crate::redis::Bytes;
+use crate::redis::{Bytes, RefusalKind};
 
 mod assumed;
 mod command;
@@ -108,6 +108,12 @@ impl Config {
             .iter()
             .all(|path_config| path_config.exits_on_unknown_directive(name))
             .then_some(meant)
+    }
+
+    /// Returns true if the server exits at the line of `problem` on every execution path, with a refusal of `kind`.
+    pub(crate) fn exits_at(&self, problem: &ConfigProblem, kind: RefusalKind) -> bool {
+        let path_configs = &self.directives.path_configs;
+        !path_configs.is_empty() && path_configs.iter().all(|path_config| path_config.exits_at(problem, kind))
     }
 
     /// Estimates the memory of the configuration in bytes, including the findings that its problems will produce.
