@@ -72,6 +72,8 @@ pub(super) fn decide_if_values_are_plimsolls_or_users(
             ClaimInterpretation::WithoutClaimedValues
         }
         (EffectOnPods::RollsOut, EffectOnPods::KeepsPods) => ClaimInterpretation::AsReceived,
+        // A later webhook may have changed the limit, so that the new patch needs fewer values than the first one.
+        _ if has_valid_receipt(stored.object, review.received().mark) => ClaimInterpretation::WithoutClaimedValues,
         // The effect on the Pods does not decide, so accept the claim if the new patch owns every claimed value.
         _ if are_all_keys_owned(repatched, keys_new_in_mark, is_resource) => ClaimInterpretation::WithoutClaimedValues,
         _ => ClaimInterpretation::AsReceived,
