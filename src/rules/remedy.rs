@@ -43,8 +43,8 @@ enum PrecautionAudience {
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Decision {
     /// The user must choose a memory limit. `amount` describes how, and `is_first` is true if other fixes need the
-    /// limit.
-    ChooseLimit { amount: String, is_first: bool },
+    /// limit. `bytes` is the size that `amount` names, if any.
+    ChooseLimit { amount: String, bytes: Option<u64>, is_first: bool },
     /// The user must change the memory limit before the fix can be applied.
     ChangeLimit { verb: &'static str, explanation: String },
     /// The user must set the memory request and limit to the same size.
@@ -115,10 +115,12 @@ impl Decision {
     /// requests and limits.
     pub(super) fn format_instruction(&self, resources_field: &str) -> String {
         match self {
-            Self::ChooseLimit { amount, is_first: true } => {
+            Self::ChooseLimit { amount, is_first: true, .. } => {
                 format!("first set {resources_field}.limits.memory to {amount}")
             }
-            Self::ChooseLimit { amount, is_first: false } => format!("set {resources_field}.limits.memory to {amount}"),
+            Self::ChooseLimit { amount, is_first: false, .. } => {
+                format!("set {resources_field}.limits.memory to {amount}")
+            }
             Self::ChangeLimit { verb, explanation } => format!("first {verb} the memory limit{explanation}"),
             Self::EqualRequestAndLimit => {
                 format!("set {resources_field}.requests.memory and {resources_field}.limits.memory to the same amount")

@@ -304,6 +304,34 @@ pub(crate) fn should_fix_resize_named_workloads(ruleset: Option<Ruleset>) -> boo
     ruleset >= Some(Ruleset::V0_8)
 }
 
+/// Returns true if a server that is created over a volume with data gets a maxmemory, and a claim that is merely bound
+/// waives no denial.
+pub(crate) fn should_bound_servers_over_old_volumes(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
+/// Returns true if a first memory limit is at least the default memory, also for a server with a smaller request.
+pub(crate) fn should_use_default_memory_as_floor(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
+/// Returns true if an applied ConfigMap may have a line that only a newer image accepts.
+pub(crate) fn should_admit_config_map_for_newer_image(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
+/// Returns true if a Pod that an autoscaler has resized gets back the limit that Plimsoll's values cost it, and a
+/// maxmemory within the allowed ratio.
+pub(crate) fn should_protect_autoscaled_pods(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
+/// Returns true if the webhook reads other workloads, to leave their rollouts room in a quota and to compare a replica
+/// with its master.
+pub(crate) fn should_consider_other_workloads(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

@@ -1,5 +1,5 @@
-//! Predicts when a `LimitRange` rejects a container or a Pod: for memory above `max`, or for a limit too far above the
-//! request (`maxLimitRequestRatio`).
+//! Predicts when a `LimitRange` rejects a container or a Pod: for memory outside `min` and `max`, or for a limit too
+//! far above the request (`maxLimitRequestRatio`).
 
 use std::sync::Arc;
 
@@ -64,14 +64,22 @@ pub(crate) fn limit_ranges_allow_memory_request_and_limit(
     .is_none()
 }
 
-/// Describes, for a message, how a memory request and limit exceed the `max` or `maxLimitRequestRatio` of a LimitRange
-/// entry; `None` if they exceed neither.
+/// Describes, for a message, how a memory request and limit break the bounds of a LimitRange entry; `None` if they
+/// break none.
 fn describe_exceeded_memory_bound(limit_range_entry: &Value, memory: MemoryRequestAndLimit) -> Option<String> {
     let MemoryRequestAndLimit { request, limit } = memory;
     let max = json::at(limit_range_entry, "/max/memory").and_then(parse_quantity_as_bytes);
     if let Some(max) = max.filter(|max| request.max(limit) > *max) {
         let [max, amount] = [max, request.max(limit)].map(|bytes| Quantity::of_bytes(bytes).to_string());
         return Some(format!("{max} of memory, and it would have {amount}"));
+    }
+    let min = json::at(limit_range_entry, "/min/memory").and_then(parse_quantity_as_bytes).unwrap_or(0);
+    if (1..min).contains(&limit) {
+        return Some(format!(
+            "no less than {} of memory, and it would have {}",
+            Quantity::of_bytes(min),
+            Quantity::of_bytes(limit)
+        ));
     }
     let ratio = json::at(limit_range_entry, "/maxLimitRequestRatio/memory").map(scalar_to_string)?;
     let [limit, max_limit] = [Quantity::of_bytes(limit), Quantity::parse(&ratio).ok()?.saturating_mul(request)];

@@ -9,3 +9,4 @@ pub(crate) mod headroom;
 pub(crate) mod ratio;
 pub(crate) mod resilient;
 pub(crate) mod size;
+pub(crate) mod unwritten_limit;

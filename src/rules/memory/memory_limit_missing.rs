@@ -15,7 +15,10 @@ use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::size;
-use crate::rules::measurement::Measurement;
+use crate::rules::maxmemory::unwritten_limit::{
+    IMPLAUSIBLE_LIMIT_BYTES, LIMIT_PATH, choose_default_memory_limit, choose_floor, find_adopted_limit,
+    memory_limit_before_update,
+};
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::ProposedFix;
@@ -24,7 +27,6 @@ use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
 use crate::rules::resize::list_resize_edits;
 use crate::rules::rule::{ConfiguredRule, ModelRule};
-use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::traits::{GivenMemory, SettingGroup};
@@ -43,6 +45,9 @@ pub(crate) struct MemoryLimitMissing {
     /// True if `given` also replaces a lower limit.
     #[serde(skip)]
     resizes: bool,
+    /// The lowest limit for one server, in bytes.
+    #[serde(skip)]
+    floor: u64,
 }
 
 /// Returns this rule, configured to give a server at least this memory limit and an equal request.
@@ -50,6 +55,7 @@ fn new_rule_with_minimum_limit(memory: GivenMemory) -> Arc<dyn ConfiguredRule> {
     let (GivenMemory::FirstLimit(bytes) | GivenMemory::Resize(bytes)) = memory;
     Arc::new(MemoryLimitMissing {
         default: None,
+        floor: 0,
         given: Some(bytes),
         resizes: matches!(memory, GivenMemory::Resize(_)),
     })
@@ -79,6 +85,7 @@ rule! {
     /// ## Parameters
     /// `default`: the limit for a server that has no request either, such as `512Mi`. Where it is unset, a new server gets the
     /// installation's `--default-memory`, and keeps that limit if the option changes. Without either, the fix is manual.
+    /// From ruleset 0.8 on, a server with a smaller request gets this limit too.
     ///
     /// ## Fix safety
     /// The fix sets the limit to the request, or else to `default`. It never sets less than the server's own maxmemory requires,
@@ -88,7 +95,7 @@ rule! {
     /// be killed by its first limit. So `plimsoll adopt` measures the data and records a limit, which the next rollout writes.
     /// `audit --live` advises the same size.
     ///
-    /// The fix is manual if maxmemory is unknown, if the request is below 32 MiB, or if the whole Pod has a memory request, which
+    /// The fix is manual if maxmemory is unknown, if the limit would be below 32 MiB, or if the whole Pod has a memory request, which
     /// its containers' requests must not exceed.
     ///
     /// ## Sources
@@ -153,7 +160,8 @@ impl MemoryLimitMissing {
                 ViolationMessage::with_container_as_subject(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
             let default_limit = scene.and_then(|scene| choose_default_memory_limit(scene, server));
-            let rule = Self { given: self.given.or_else(|| find_adopted_limit(scene?, server)), ..*self };
+            let floor = scene.map_or(0, |scene| choose_floor(scene, server, self.default.map(QuantityParam::bytes)));
+            let rule = Self { floor, given: self.given.or_else(|| find_adopted_limit(scene?, server)), ..*self };
             let fix = rule.suggest_memory_limit(context, workload, server, default_limit, scene);
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .with_consequence("it can use up the memory of its node")
@@ -170,55 +178,6 @@ impl MemoryLimitMissing {
             findings.push(finding);
         }
     }
-}
-
-/// The path of the memory limit within a container, as the mark spells it.
-const LIMIT_PATH: &str = "resources.limits.memory";
-const REQUEST_PATH: &str = "resources.requests.memory";
-
-/// Plimsoll never writes a memory limit of this size or more: 1Ei is more than any machine has.
-const IMPLAUSIBLE_LIMIT_BYTES: u64 = 1 << 60;
-
-/// Returns the default memory limit, in bytes, for a server that specifies no memory. Only a new server gets the
-/// installation's current default. An existing server keeps the limit that it ran with, since its data may not fit
-/// another.
-fn choose_default_memory_limit(scene: &Scene, server: &Container) -> Option<u64> {
-    let context = scene.context();
-    if context.lifecycle == Lifecycle::Creating {
-        return scene.default_memory_limit();
-    }
-    if context.owned.contains(&server.name, LIMIT_PATH) || context.owned.is_waiting(&server.name, LIMIT_PATH) {
-        let before = scene.find_server_before_update(server)?;
-        // A limit that was copied from the user's request is dropped when the user removes that request.
-        let had_own_request = before.memory.request.is_some() && !context.owned.contains(&server.name, REQUEST_PATH);
-        return if had_own_request && scene.default_memory_limit().is_none() {
-            None
-        } else {
-            before.memory.limit_bytes()
-        };
-    }
-    scene.default_memory_limit()?;
-    scene.find_server_in_deleted_workload(server)?.memory.limit_bytes()
-}
-
-/// Returns the limit that `plimsoll adopt` chose for a server, in bytes.
-fn find_adopted_limit(scene: &Scene, server: &Container) -> Option<u64> {
-    if !should_bound_adopted_servers(scene.ruleset()) {
-        return None;
-    }
-    let owned = &scene.context().owned;
-    let is_owned = |path: &str| owned.contains(&server.name, path);
-    if let Some(limit) = memory_limit_before_update(scene.context(), server) {
-        if !is_owned(LIMIT_PATH) || owned.is_limit_from_limit_range(&server.name) {
-            return None;
-        }
-        // Such a limit follows from nothing in the manifest. It outlasts the annotation, which `kubectl replace` drops.
-        if is_owned(REQUEST_PATH) && is_owned(size::MAXMEMORY) {
-            return Some(limit);
-        }
-    }
-    let recorded = Measurement::read_if_adopted(scene.object())?.limits.get(&server.name).copied();
-    recorded.filter(|limit| *limit < IMPLAUSIBLE_LIMIT_BYTES)
 }
 
 /// Decides if adding the memory limit is a safe fix. Besides the usual cases, it is safe if the user removes a limit
@@ -259,10 +218,6 @@ fn describe_extra_memory_requirement(workload: &Workload, server: &Container) ->
     None
 }
 
-fn memory_limit_before_update(context: &Context, server: &Container) -> Option<u64> {
-    context.old?.servers().find(|before| before.name == server.name)?.memory.limit_bytes()
-}
-
 /// The smallest memory limit that a server's maxmemory or its measured data allows.
 struct RequiredLimit {
     /// The limit in bytes; 0 if the server has no maxmemory and its data was not measured.
@@ -287,7 +242,8 @@ impl MemoryLimitMissing {
         let limit_guideline = context.derivation.describe_recommended_limit();
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
         if let Some(needs) = maxmemory.and_then(|maxmemory| maxmemory.needs()) {
-            let mut advice = advise_choosing_limit(format!("{limit_guideline}, and above any maxmemory that it has"));
+            let mut advice =
+                advise_choosing_limit(format!("{limit_guideline}, and above any maxmemory that it has"), None);
             advice.fix.needs = Some(needs.clone());
             return advice;
         }
@@ -313,7 +269,10 @@ impl MemoryLimitMissing {
                 1..IMPLAUSIBLE_LIMIT_BYTES if maxmemory > 0 => {
                     suggest_limit_for_maxmemory(context, workload, server, maxmemory)
                 }
-                _ => advise_choosing_limit(format!("{} or more: {needed_reason}", size::format_quantity(needed))),
+                _ => advise_choosing_limit(
+                    format!("{} or more: {needed_reason}", size::format_quantity(needed)),
+                    Some(needed),
+                ),
             };
         };
         if needed == 0 && context.derivation.maxmemory(bytes).is_none() {
@@ -350,15 +309,17 @@ impl MemoryLimitMissing {
             (chosen_text, String::new())
         };
         if let Some(suffix) = describe_extra_memory_requirement(workload, server) {
-            return advise_choosing_limit(format!("{limit_text}{reason}{suffix}"));
+            return advise_choosing_limit(format!("{limit_text}{reason}{suffix}"), Some(chosen_bytes.max(needed)));
         }
         let applicability = decide_safety_of_adding_limit(context, server, chosen_bytes.max(needed));
         let set = |kind: &str| {
             AdviceStep::set_workload_field(server.at.join(&format!("resources/{kind}/memory")), limit_text.as_str())
         };
+        // Another rule then raises the request, so that a quota without room for it can't cost the server its limit.
+        let leaves_request = !is_short && (self.given.is_none() || context.owned.contains(&server.name, LIMIT_PATH));
         let sets_request = match &server.memory.request {
             // Raise the request too. Otherwise the new limit would itself cause a request below the limit.
-            Some(request) => request.bytes > 0 && request.bytes < chosen_bytes.max(needed),
+            Some(request) => request.bytes > 0 && request.bytes < chosen_bytes.max(needed) && !leaves_request,
             None => self.given.is_some(),
         };
         let mut advice = if sets_request {
@@ -407,6 +368,9 @@ impl MemoryLimitMissing {
         }
         let request = server.memory.request.as_ref();
         match request.filter(|request| request.bytes > 0 && request.bytes >= self.given.unwrap_or(0)) {
+            Some(request) if self.given.is_none() && request.bytes < self.floor => {
+                Some((self.floor, size::format_quantity(self.floor)))
+            }
             Some(request) => Some((request.bytes, request.text.clone())),
             None => match self.given {
                 Some(bytes) => Some((bytes, Quantity::of_bytes(bytes).to_string())),
@@ -414,6 +378,7 @@ impl MemoryLimitMissing {
                     .default
                     .map(QuantityParam::bytes)
                     .or(default_limit)
+                    .map(|bytes| bytes.max(self.floor))
                     .map(|bytes| (bytes, size::format_quantity(bytes))),
             },
         }
@@ -423,7 +388,7 @@ impl MemoryLimitMissing {
 fn advise_choosing_limit_with_example(context: &Context) -> ProposedFix {
     let derivation = context.derivation;
     let amount = format!("{}: {}", derivation.describe_recommended_limit(), derivation.example());
-    Decision::ChooseLimit { amount, is_first: true }.into()
+    Decision::ChooseLimit { amount, bytes: None, is_first: true }.into()
 }
 
 fn suggest_limit_for_maxmemory(
@@ -437,8 +402,8 @@ fn suggest_limit_for_maxmemory(
     AdviceStep::Memory(limit).suggest_with_note(reason).into()
 }
 
-fn advise_choosing_limit(amount: String) -> ProposedFix {
-    Decision::ChooseLimit { amount, is_first: false }.into()
+fn advise_choosing_limit(amount: String, bytes: Option<u64>) -> ProposedFix {
+    Decision::ChooseLimit { amount, bytes, is_first: false }.into()
 }
 
 #[cfg(test)]
