@@ -241,6 +241,10 @@ impl Kind {
     /// A pseudo-kind whose list contains a namespace's Pods, reduced to the fields needed to compute node memory usage.
     pub(crate) const PODS_OF_NAMESPACE: Self = Self::new("v1", "Pod", "pods", KindRole::Surroundings);
 
+    /// A pseudo-kind whose list contains all Deployments of a namespace, reduced to what a quota counts. The webhook's
+    /// ordinary lists of workloads have only those that mention Redis.
+    pub(crate) const ALL_DEPLOYMENTS: Self = Self::new("apps/v1", "Deployment", "deployments", KindRole::Surroundings);
+
     /// A pseudo-kind whose list contains the Pods of one node, reduced to the fields needed to compute its memory
     /// usage. A look-up passes the node's name as the namespace.
     pub(crate) const PODS_OF_NODE: Self = Self { namespaced: false, ..Self::PODS_OF_NAMESPACE };

@@ -76,7 +76,10 @@ pub(crate) use self::printable::{
 pub(crate) use self::proxied_clients::{ProxiedClient, find_queue_and_store_clients_behind_proxies};
 pub use self::quantity::Quantity;
 pub(crate) use self::recorder::{LookupRecorder, RecordedLookups};
-pub(crate) use self::redis_words::{has_redis_keyword, has_redis_or_dragonfly_keyword, may_be_exposed_outside_cluster};
+pub(crate) use self::redis_words::{
+    has_cluster_bus_port, has_container_named_after_redis, has_redis_keyword, has_redis_or_dragonfly_keyword,
+    may_be_exposed_outside_cluster,
+};
 pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys};
 pub(crate) use self::selector::{SelectorOperator, selector_matches_labels, service_selects_labels};
 pub use self::snapshot::Snapshot;

@@ -8,7 +8,8 @@ use serde_json::Value;
 
 use crate::kubernetes::capacity::{WorkloadPods, count_pods_on_current_template};
 use crate::kubernetes::{
-    Snapshot, array_at, find_deployment_of_argo_rollout, is_exposed_outside_cluster, json, text_at,
+    Snapshot, array_at, find_deployment_of_argo_rollout, has_cluster_bus_port, has_container_named_after_redis,
+    is_exposed_outside_cluster, json, text_at,
 };
 
 /// The maximum number of index keys of one object. An object with more matches every query in its namespace.
@@ -27,6 +28,10 @@ enum IndexKey<'a> {
     /// The workload's name, which is the prefix of its Pods' names.
     Name(&'a str),
     Sentinels,
+    /// A container of the workload is named after Redis.
+    Redis,
+    /// The object is a headless Service with the port of the Redis Cluster bus.
+    HeadlessBus,
     /// Some of the workload's Pods are not created yet, so a ResourceQuota has not counted them.
     PendingPods,
     /// The workload is an Argo Rollout that takes its Pod template from a Deployment.
@@ -69,8 +74,15 @@ impl IndexKeys {
         Self::from_workload(object, true)
     }
 
-    /// Reads the index keys of a Service; `None` if the Service has no address outside the cluster.
-    pub(super) fn from_service_if_exposed_outside_cluster(service: &Value) -> Option<Self> {
+    /// Reads the index keys of a Service; `None` unless it has an address outside the cluster, or is a Cluster's headless
+    /// Service.
+    pub(super) fn from_service(service: &Value) -> Option<Self> {
+        if text_at(service, "/spec/clusterIP") == "None"
+            && has_cluster_bus_port(service)
+            && !is_exposed_outside_cluster(service)
+        {
+            return Some(Self::from_hashes(vec![IndexKey::HeadlessBus.to_hash()]));
+        }
         let selects =
             hash_workload_keys_required_by_selector(service).into_iter().map(|key| IndexKey::Selects(key).to_hash());
         is_exposed_outside_cluster(service)
@@ -95,6 +107,9 @@ impl IndexKeys {
         }
         if mentions_sentinel_or_port_26379(workload) {
             keys.push(IndexKey::Sentinels.to_hash());
+        }
+        if has_container_named_after_redis(workload) {
+            keys.push(IndexKey::Redis.to_hash());
         }
         if has_pending_pods {
             keys.push(IndexKey::PendingPods.to_hash());
@@ -183,7 +198,8 @@ impl IndexQuery {
             "ConfigMap" => query.any_of.push(IndexKey::ConfigMap(name).to_hash()),
             "Service" => {
                 query.any_of.push(IndexKey::Service(name).to_hash());
-                if is_exposed_outside_cluster(object) {
+                query.any_of.push(IndexKey::HeadlessBus.to_hash());
+                if is_exposed_outside_cluster(object) || has_cluster_bus_port(object) {
                     query.all_of = hash_workload_keys_required_by_selector(object);
                 }
             }
@@ -209,6 +225,8 @@ impl IndexQuery {
         }
         if mentions_sentinel_or_port_26379(reviewed_workload) {
             query.any_of.push(IndexKey::Sentinels.to_hash());
+        } else {
+            query.any_of.push(IndexKey::Redis.to_hash()); // Any Redis may be its master or its replica.
         }
         if namespace_has_quota {
             query.any_of.push(IndexKey::PendingPods.to_hash());
@@ -273,7 +291,7 @@ mod tests {
             (json!({"app": "web"}), false),
         ] {
             let mut service = json!({"kind": "Service", "spec": {"selector": selector}});
-            assert_eq!(IndexKeys::from_service_if_exposed_outside_cluster(&service), None);
+            assert_eq!(IndexKeys::from_service(&service), None);
             service["spec"]["type"] = json!("NodePort");
             assert_eq!(
                 IndexKeys::from_stored_workload(&set).matches_index_query(
@@ -282,7 +300,7 @@ mod tests {
                 is_hit,
                 "{selector}"
             );
-            let keys = IndexKeys::from_service_if_exposed_outside_cluster(&service).unwrap();
+            let keys = IndexKeys::from_service(&service).unwrap();
             assert_eq!(
                 keys.matches_index_query(&IndexQuery::for_objects_affecting_workload_review(&set, false)),
                 is_hit,

@@ -75,7 +75,7 @@ pub(super) async fn watch_kind_and_update_index(
 fn read_keys_if_redis_workload_or_exposed_service(kind: &Kind, object_json: &str) -> Option<IndexKeys> {
     let is_service = *kind == Kind::SERVICE;
     let may_matter = if is_service {
-        may_be_exposed_outside_cluster(object_json)
+        may_be_exposed_outside_cluster(object_json) || object_json.contains("16379")
     } else {
         has_redis_keyword_or_workload_ref(object_json)
     };
@@ -86,7 +86,7 @@ fn read_keys_if_redis_workload_or_exposed_service(kind: &Kind, object_json: &str
         return Some(IndexKeys::All);
     }
     match item_of_list(kind, object_json) {
-        Some(service) if is_service => IndexKeys::from_service_if_exposed_outside_cluster(&service),
+        Some(service) if is_service => IndexKeys::from_service(&service),
         Some(workload) => Some(IndexKeys::from_stored_workload(&workload)),
         None => Some(IndexKeys::All),
     }

@@ -65,7 +65,7 @@ impl WorkloadIndex {
         let name = ObjectRef::of(object);
         let Some(watched) = self.kinds.iter().find(|watched| Kind::of(&name) == Some(watched.kind)) else { return };
         let keys = if *watched.kind == Kind::SERVICE {
-            IndexKeys::from_service_if_exposed_outside_cluster(object)
+            IndexKeys::from_service(object)
         } else {
             Some(IndexKeys::from_just_admitted_workload_assuming_pending_pods(object))
         };

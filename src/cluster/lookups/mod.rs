@@ -24,7 +24,7 @@ use super::paths::{
     is_valid_object_name,
 };
 use super::quota_watch::QuotaWatch;
-use crate::kubernetes::capacity::reduce_unterminated_pod_to_scheduling_fields;
+use crate::kubernetes::capacity::{reduce_unterminated_pod_to_scheduling_fields, strip_fields_irrelevant_to_quota};
 use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, estimate_parsed_json_bytes, json};
 
 /// The number of items per page of a list, as in the standard Kubernetes clients.
@@ -160,7 +160,7 @@ impl ClusterLookups {
         let needs = request.lookup.needs();
         let ListParameters { kind, namespace, selector, accept, .. } = list;
         let is_of_node = **kind == Kind::PODS_OF_NODE;
-        let is_reduced = is_of_node || **kind == Kind::PODS_OF_NAMESPACE;
+        let is_reduced = is_of_node || [Kind::PODS_OF_NAMESPACE, Kind::ALL_DEPLOYMENTS].contains(kind);
         let requests =
             create_request_builder_if_names_are_valid(kind, kind.api_version, if is_of_node { "" } else { namespace });
         let Some(requests) = requests else { return Seen::Unknown(needs) };
@@ -192,7 +192,7 @@ impl ClusterLookups {
                 };
                 let mut object = item_of_list(kind, item);
                 if is_reduced {
-                    object = object.as_ref().and_then(reduce_unterminated_pod_to_scheduling_fields);
+                    object = object.and_then(reduce_to_memory_fields);
                     remaining_bytes = object
                         .iter()
                         .try_fold(remaining_bytes, |remaining_bytes, pod| json::left_after(pod, remaining_bytes))
@@ -237,6 +237,17 @@ impl ClusterLookups {
             LookupResponseError::Other(reason) => Seen::Unknown(format!("{lookup_description}: {reason}")),
         }
     }
+}
+
+/// Reduces a Pod or a Deployment to what the checks of nodes and quotas read; `None` for a Pod that has ended.
+fn reduce_to_memory_fields(mut object: Value) -> Option<Value> {
+    if object["kind"] == "Pod" {
+        return reduce_unterminated_pod_to_scheduling_fields(&object);
+    }
+    let generation = object.pointer_mut("/metadata/generation")?.take();
+    strip_fields_irrelevant_to_quota(&mut object);
+    object["metadata"]["generation"] = generation;
+    Some(object)
 }
 
 /// The parameters of one list request to the API server.

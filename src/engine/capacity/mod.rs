@@ -22,7 +22,9 @@ use super::resource::{ComponentModel, Resource};
 use crate::kubernetes::ObjectRef;
 use crate::patch;
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, Rollout};
-use crate::rules::Edit;
+use crate::rules::SettingGroup;
+use crate::rules::ruleset::should_consider_other_workloads;
+use crate::rules::{Edit, setting_group_of_rule};
 use crate::workload::Workload;
 
 /// The paths of a container's memory fields.
@@ -49,7 +51,14 @@ impl Assessor<'_, '_> {
             if should_skip || patch::apply_fix(&mut fixed, Some(workload), &assessment.violation) != Ok(true) {
                 continue;
             }
-            if let Some(reason) = namespace.find_quota_or_limit_range_objection(&patched, &fixed) {
+            let mut objection = namespace.find_quota_or_limit_range_objection(&patched, &fixed);
+            if objection.is_none()
+                && setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request)
+                && should_consider_other_workloads(assessment.policy.ruleset)
+            {
+                objection = namespace.find_blocked_rollout(&patched, &fixed);
+            }
+            if let Some(reason) = objection {
                 assessment.add_withhold_reason(WithholdReason::NoCapacity(reason));
             } else if is_applied {
                 patched = fixed;

@@ -5,7 +5,7 @@
 //! can't be read, Pods may not grow beyond their running size.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -61,6 +61,11 @@ impl<'a> NamespaceCapacity<'a> {
                 let objects = list(kind).found().unwrap_or_default().iter().map(|object| &**object);
                 others.extend(objects.filter(|object| ObjectRef::of(object) != *workload));
             }
+            for deployment in list(&Kind::ALL_DEPLOYMENTS).found().unwrap_or_default() {
+                others.extend((ObjectRef::of(deployment) != *workload).then_some(&**deployment));
+            }
+            let mut names = BTreeSet::new();
+            others.retain(|other| names.insert(ObjectRef::of(other)));
         }
         Some(Self { inventory, quotas, limit_ranges, unseen, stored, others, usage_by_others: RefCell::default() })
     }
@@ -96,6 +101,39 @@ impl<'a> NamespaceCapacity<'a> {
             &pods,
             &format!("the overhead of RuntimeClass {}", class.name),
         )
+    }
+
+    /// Returns the reason why a higher request would leave another workload no room for the extra Pods of its rollout.
+    /// Rollouts can take turns, so each is checked by itself.
+    pub(super) fn find_blocked_rollout(&self, without_fix: &Value, with_fix: &Value) -> Option<String> {
+        let pods = WorkloadPods::from_workload(with_fix, self.inventory);
+        let before = WorkloadPods::from_workload(without_fix, self.inventory);
+        let running = self.stored.map(|stored| WorkloadPods::from_workload(stored, self.inventory));
+        for quota in &self.quotas {
+            for bound in &quota.bounds {
+                let bytes = quota_bytes_per_pod(&pods, quota, bound);
+                if running.iter().chain([&before]).any(|old| bytes <= quota_bytes_per_pod(old, quota, bound)) {
+                    continue;
+                }
+                let taken = bytes
+                    .saturating_mul(pods.pod_count)
+                    .saturating_add(self.sum_quota_usage_of_other_workloads(quota, bound));
+                for other in &self.others {
+                    let others_pods = WorkloadPods::from_workload(other, self.inventory);
+                    let surge =
+                        count_extra_pods_during_rollout(other, others_pods.pod_count).min(others_pods.pod_count);
+                    let needed = quota_bytes_per_pod(&others_pods, quota, bound).saturating_mul(surge);
+                    if needed > bound.hard.saturating_sub(taken) {
+                        let ObjectRef { kind, name, .. } = ObjectRef::of(other);
+                        let (quota, needed) = (&quota.name, Quantity::of_bytes(needed));
+                        return Some(format!(
+                            "ResourceQuota {quota} must keep {needed} for a rollout of {kind} {name}"
+                        ));
+                    }
+                }
+            }
+        }
+        None
     }
 
     /// Returns a reason to withhold a fix when the quotas can't be checked; `None` if the Pods don't grow beyond both
@@ -191,6 +229,17 @@ pub(crate) fn quota_check_lookups(namespace: &str, inventory: &dyn Inventory) ->
     }
     lookups.push(quotas);
     lookups
+}
+
+/// Returns the name of a quota that may count the memory requests of a workload's Pods.
+pub(crate) fn find_quota_on_requests(workload: &Value, namespace: &str, inventory: &dyn Inventory) -> Option<String> {
+    for quota in read_memory_quotas(inventory.look(&Lookup::All(&Kind::RESOURCE_QUOTA, namespace.to_owned()))) {
+        let counts_requests = quota.bounds.iter().any(|bound| bound.counted == RequestsOrLimits::Requests);
+        if counts_requests && quota.may_apply_to(&WorkloadPods::from_workload(workload, inventory)) {
+            return Some(quota.name);
+        }
+    }
+    None
 }
 
 /// Returns the quotas that limit memory.

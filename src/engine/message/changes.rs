@@ -16,19 +16,21 @@ struct Change<'a> {
     container: Option<&'a str>,
 }
 
-/// Summarises the applied fixes and their costs as warnings. `gitops_tool` is the GitOps tool that tracks the object.
+/// Summarises the applied fixes and their costs as warnings. `gitops_tool` is the GitOps tool that tracks the object,
+/// and `quota` names a quota on its memory requests.
 pub(crate) fn format_fix_summary(
     warning_prefix: &str,
     fixed: &[Violation],
     target: &ObjectRef,
     gitops_tool: Option<&str>,
+    quota: Option<&str>,
 ) -> Vec<String> {
     let mut items = Vec::new();
     for violation in fixed {
         let changes = list_changes_of_rule(fixed, &violation.rule);
         push_if_absent(&mut items, format!("{} ({})", format_changes(&changes), violation.rule));
     }
-    let mut costs = list_costs_of_fixes(fixed);
+    let mut costs = list_costs_of_fixes(fixed, quota);
     if let Some(tool) = gitops_tool
         && !fixed.is_empty()
     {
@@ -106,7 +108,7 @@ fn format_changes(changes: &[Change]) -> String {
 
 /// Lists the costs of the fixes in this order: effects on the application, additional memory to schedule, and
 /// assumptions.
-fn list_costs_of_fixes(fixed: &[Violation]) -> Vec<String> {
+fn list_costs_of_fixes(fixed: &[Violation], quota: Option<&str>) -> Vec<String> {
     let mut costs = Vec::new();
     let mut assumptions = Vec::new();
     let mut to_schedule = 0_u64;
@@ -132,7 +134,11 @@ fn list_costs_of_fixes(fixed: &[Violation]) -> Vec<String> {
         }
     }
     if to_schedule > 0 {
-        costs.push(format!("its Pods request {} more memory", size::format_mi_rounded_up(to_schedule)));
+        let added = size::format_mi_rounded_up(to_schedule);
+        costs.push(match quota {
+            Some(quota) => format!("its Pods request {added} more memory of ResourceQuota {quota}"),
+            None => format!("its Pods request {added} more memory, and stay Pending without it"),
+        });
     }
     costs.extend(assumptions);
     costs

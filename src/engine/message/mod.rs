@@ -66,6 +66,7 @@ pub(crate) fn format_unknown_facts(facts: &[FactName], needs: &Needs) -> String 
 pub(crate) fn prefix_with_plimsoll_name(warnings: &mut Vec<String>) {
     const NAME: &str = "Plimsoll: ";
     match warnings.first_mut() {
+        Some(first) if first.starts_with(NAME) => {}
         Some(first) if NAME.len() + first.len() <= MAX_WARNING_LENGTH => first.insert_str(0, NAME),
         Some(_) => warnings.insert(0, format!("{NAME}the next warnings are about a Redis")),
         None => {}

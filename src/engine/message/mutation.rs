@@ -7,6 +7,7 @@ use super::warning::{
     AppliedFixContext, format_brief_violation_warnings, warn_of_fixed_violation, warn_of_unfixed_violation,
 };
 use crate::engine::assess::assessment::Assessment;
+use crate::engine::capacity::namespace::find_quota_on_requests;
 use crate::engine::mutate::patched::{Mutation, verdict_from_patch};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
@@ -76,8 +77,15 @@ fn format_brief_warnings(
     for violation in unfixed_to_report {
         unfixed.extend(format_brief_violation_warnings(violation, target, None, &|_| {}));
     }
+    let quota = find_quota_on_requests(&review.request.object, &target.namespace, review.surroundings.inventory);
     FindingWarnings {
-        fixed: format_fix_summary(opening, fixed, target, find_gitops_tool_that_may_see_drift(policies, review)),
+        fixed: format_fix_summary(
+            opening,
+            fixed,
+            target,
+            find_gitops_tool_that_may_see_drift(policies, review),
+            quota.as_deref(),
+        ),
         unfixed,
     }
 }

@@ -220,7 +220,7 @@ pub(crate) fn strip_fields_irrelevant_to_quota(object: &mut Value) {
     let is_pod = json::at(object, "/spec/template").is_none();
     let at = if is_pod { "/spec" } else { "/spec/template/spec" };
     if let Some(spec) = object.pointer_mut("/spec").and_then(Value::as_object_mut) {
-        spec.retain(|field, _| is_pod || ["replicas", "template"].contains(&field.as_str()));
+        spec.retain(|field, _| is_pod || ["replicas", "strategy", "template"].contains(&field.as_str()));
     }
     if let Some(template) = object.pointer_mut("/spec/template").and_then(Value::as_object_mut) {
         template.shift_remove("metadata");
