@@ -7,14 +7,20 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
 use crate::engine::message::fit_warnings_to_api_limits;
 use crate::engine::message::warning::{AppliedFixContext, warn_of_fixed_violation};
+use crate::engine::request::copy_origin::has_backup_restore_metadata;
+use crate::engine::request::related::workload_lookups;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Verdict;
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{Kind, Lookup, ObjectRef, service_selects_labels, text_at};
 use crate::patch;
 use crate::policy::{Mode, Policies};
+use crate::rules::{FixSideEffect, ViolationRemark};
 
 pub(crate) fn patch_new_service(policies: &Policies, review: &Review) -> Verdict {
     let (request, service) = (review.request, ObjectRef::of(&review.request.object));
+    if has_backup_restore_metadata(&request.object) {
+        return Verdict::default(); // A backup tool clears the cluster IP, but keeps `None`.
+    }
     let assessor =
         Assessor { scope: Scope::Builtin, service_is_new: true, ..Assessor::new(policies, review.surroundings) };
     let mut assessments: Vec<Assessment> = review
@@ -28,6 +34,11 @@ pub(crate) fn patch_new_service(policies: &Policies, review: &Review) -> Verdict
     if assessments.iter().all(Assessment::has_safe_fix) {
         assessments.extend(findings_for_unreferenced_object(policies, &request.target.namespace, &request.object));
     }
+    if has_other_use(review) {
+        assessments.retain(|assessment| {
+            !assessment.violation.remarks.contains(&ViolationRemark::Cost(FixSideEffect::NoClusterIp))
+        });
+    }
     let applicable = assessments.into_iter().find(|assessment| {
         policies.effective_mode_of_policy(assessment.policy) == Mode::Enforce
             && assessment.is_fix_allowed_by_policy(policies)
@@ -39,4 +50,26 @@ pub(crate) fn patch_new_service(policies: &Policies, review: &Review) -> Verdict
     }
     let warnings = fit_warnings_to_api_limits(warn_of_fixed_violation(&finding, AppliedFixContext::default()));
     Verdict { warnings, ..verdict_from_patch(patch::diff(&request.object, &object), &[finding]) }
+}
+
+/// Returns true if other objects show that the Service governs no StatefulSet: its Pods have a headless Service already,
+/// or belong to a workload that does not name it.
+fn has_other_use(review: &Review) -> bool {
+    let (service, name) = (&*review.request.object, &review.request.target);
+    let mut selects_workload = false;
+    for lookup in workload_lookups(&name.namespace) {
+        for workload in review.surroundings.inventory.look(&lookup).found().unwrap_or_default() {
+            if text_at(workload, "/spec/serviceName") == name.name {
+                return false;
+            }
+            selects_workload |=
+                service_selects_labels(service, workload["spec"]["template"]["metadata"]["labels"].as_object());
+        }
+    }
+    let services = review.surroundings.inventory.look(&Lookup::All(&Kind::SERVICE, name.namespace.clone()));
+    selects_workload
+        || services.found().unwrap_or_default().iter().any(|other| {
+            other["spec"]["clusterIP"] == "None"
+                && service_selects_labels(other, service["spec"]["selector"].as_object())
+        })
 }

@@ -79,7 +79,7 @@ pub(crate) fn is_pod_restored_from_backup(object: &Value) -> bool {
 
 /// Returns true if `object` has a label or annotation of a known backup tool. Other tools are recognised by a key such
 /// as `example.com/restore-id` on an object that a controller created.
-fn has_backup_restore_metadata(object: &Value) -> bool {
+pub(crate) fn has_backup_restore_metadata(object: &Value) -> bool {
     let mut names = label_and_annotation_keys(object).filter_map(|key| Some(key.split_once('/')?.1));
     has_any_label_or_annotation(object, &RESTORE_KEYS)
         || (has_any_label_or_annotation(object, &CONTROLLER_KEYS) && names.any(|name| name.contains("restore")))

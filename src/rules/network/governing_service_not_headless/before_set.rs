@@ -43,6 +43,7 @@ pub(super) fn looks_like_redis_cluster_service(service: &Value) -> bool {
     can_be_headless(service)
         && json::at(service, "/spec/selector").and_then(Value::as_object).is_some_and(|selector| !selector.is_empty())
         && !selects_one_pod(service)
+&& !is_named_for_clients_or_one_node(service)
         // If 16379 is the only port and has a named `targetPort`, it may be the client port of a single server.
         && ports.iter().any(|port| is_cluster_bus_port(port) && (ports.len() > 1 || port_equals_target_port(port)))
         && ports.iter().all(port_may_equal_target_port)
@@ -77,9 +78,21 @@ fn selects_redis_pods(service: &Value) -> bool {
         || (is_own_release && list_map_values_at(service, "/metadata/labels").any(contains_redis_product_name))
 }
 
-/// Returns true if the Service selects one Pod by name, which gives that Pod a stable address.
+/// Returns true if the Service selects one Pod by name or index, which gives that Pod a stable address.
 fn selects_one_pod(service: &Value) -> bool {
-    string_in_map(service, "/spec/selector", "statefulset.kubernetes.io/pod-name").is_some()
+    let keys = ["statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"];
+    keys.iter().any(|key| string_in_map(service, "/spec/selector", key).is_some())
+}
+
+/// Returns true for a name such as `redis-client`, and for one such as `redis-2` whose number is also in the selector.
+fn is_named_for_clients_or_one_node(service: &Value) -> bool {
+    let name = text_at(service, "/metadata/name");
+    let last_word = name.rsplit('-').next().unwrap_or(name);
+    let number = last_word.strip_prefix("node").unwrap_or(last_word);
+    if number.parse::<u16>().is_ok() {
+        return list_map_values_at(service, "/spec/selector").any(|value| value.ends_with(number));
+    }
+    name.split('-').any(|word| ["client", "clients", "access", "lb"].contains(&word))
 }
 
 fn contains_redis_product_name(text: &str) -> bool {

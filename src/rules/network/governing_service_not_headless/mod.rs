@@ -87,14 +87,15 @@ rule! {
     /// The webhook makes a new Service headless if a StatefulSet already names it, or if it has the annotation
     /// `plimsoll.dev/headless: "true"`. It never changes a Service that:
     ///
-    /// - has a `clusterIP` written into it;
+    /// - has a `clusterIP` written into it, or is restored from a backup;
     /// - maps a port to another number, since a headless Service ignores `targetPort`;
     /// - is reached from outside the cluster (type `LoadBalancer` or `NodePort`, or `externalIPs`).
     ///
     /// **Most Services arrive before their StatefulSet**, because Helm and `kubectl apply -f` usually send them first.
     /// Without the annotation, the webhook then makes a Service headless in only two cases:
     ///
-    /// - It has port 16379, the Redis Cluster bus, and a selector that is not for a single Pod.
+    /// - It has port 16379, the Redis Cluster bus. This leaves out a Service whose name or selector is for clients or one
+    ///   node, and one whose Pods have a headless Service already or belong to a workload that does not name it.
     /// - Its name ends in `-headless` or `-hl`, it selects the Pods of a Redis, Valkey or KeyDB release, and it has
     ///   port 6379 or 26379.
     ///
