@@ -9,6 +9,8 @@ use super::findings::evaluate::Scope;
 use super::request::kind::RequestKind;
 use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::review::Review;
+use super::validate::existing_data::warn_of_unbounded_server;
+use super::validate::validate;
 use super::verdict::{Answer, FIXED_RULES_ANNOTATION, Hook, Judged, Request, Verdict};
 use super::{message, planned};
 use crate::patch::ownership::receipt::{compute_receipt_for_update, is_template_and_mark_unchanged};
@@ -38,11 +40,10 @@ pub(super) fn decide_review_and_add_receipt(
     let validation = (denies_without_warnings && review.kind == RequestKind::Workload)
         .then(|| UpcomingValidation::for_mutation(&review));
     let mut verdict = planned::decide_mutation_and_store_plan(policies, review, object_as_sent);
-    // A denied object is not stored, so the user must not get warnings about changes to it.
-    if !verdict.warnings.is_empty()
-        && validation.is_some_and(|validation| validation.would_deny_patched_object(policies, object_as_sent, &verdict))
+    if let Some(validation) = validation
+        && !verdict.warnings.is_empty()
     {
-        verdict.warnings.clear();
+        validation.adjust_warnings(policies, object_as_sent, &mut verdict);
     }
     if denies_without_warnings && (!verdict.audit_annotations.contains_key(FIXED_RULES_ANNOTATION) || !runs_redis) {
         message::prefix_with_plimsoll_name(&mut verdict.warnings); // Otherwise the list of fixes already names Plimsoll.
@@ -102,11 +103,11 @@ impl<'a> UpcomingValidation<'a> {
         Self { request, surroundings, now, is_dry_run }
     }
 
-    /// Returns true if the validating webhook would deny `sent` once the patch of `mutation` is applied.
-    fn would_deny_patched_object(&self, policies: &Policies, sent: &Value, mutation: &Verdict) -> bool {
+    /// Fits the warnings of `mutation` to the answer that `sent` will get once it is patched.
+    fn adjust_warnings(&self, policies: &Policies, sent: &Value, mutation: &mut Verdict) {
         let mut patched = sent.clone();
         if json_patch::patch(&mut patched, &mutation.patch).is_err() {
-            return false;
+            return;
         }
         let request = Request { object: plan::expand_plan_if_present(&Arc::new(patched)), ..self.request.clone() };
         let options = ReviewOptions {
@@ -117,7 +118,13 @@ impl<'a> UpcomingValidation<'a> {
             prior: PriorSource::Inventory,
         };
         let review = Review::read(Hook::Validate, &request, self.surroundings, options, CachedReads::default());
-        review.decide_with_all_warnings(policies).verdict.judged.iter().any(Judged::is_denied)
+        let judged = validate(policies, &review).verdict.judged;
+        if judged.iter().any(Judged::is_denied) {
+            mutation.warnings.clear(); // A denied object is not stored, so nothing was changed.
+        } else {
+            // This must be the first warning. The API server drops the validation's copy of it.
+            mutation.warnings.splice(..0, warn_of_unbounded_server(policies, &review, &judged));
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use crate::kubernetes::ObjectRef;
 
 /// The message for a rollout that restores the user's memory request, which Plimsoll had raised.
 pub(super) const REQUEST_LOWERED_MESSAGE: &str =
-    "its memory request goes back to yours, as the raised one no longer fits the namespace";
+    "its memory request goes back to yours, because of an autoscaler or a lack of room";
 
 /// The predicted result of a workload's next rollout, if the policies are enforced and the workload is not edited.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -34,6 +34,10 @@ pub(crate) enum FixSideEffect {
         limit: u64,
         data_capacity: u64,
     },
+    /// A server may load more data from its volume than its new maxmemory, which is in bytes.
+    StartsFull {
+        maxmemory: u64,
+    },
     /// A Service is made headless.
     NoClusterIp,
     NoSnapshots,
@@ -92,6 +96,17 @@ impl FixSideEffect {
         )
     }
 
+    pub(crate) fn may_evict(&self) -> bool {
+        matches!(
+            self,
+            Self::RefusesOrEvicts
+                | Self::Evicts(_)
+                | Self::EvictsSooner
+                | Self::ActivatesEviction(_)
+                | Self::ActivatesRiskyEviction(_)
+        )
+    }
+
     /// Formats the side effect as an item in the list of all side effects of an admission request.
     pub(crate) fn format_as_list_item(&self) -> String {
         match self {
@@ -143,6 +158,11 @@ impl fmt::Display for FixSideEffect {
                 "it names no memory, and the default limit {} holds {} of data (set resources.limits.memory for more)",
                 size::format_quantity(*limit),
                 size::format_redis_size(*holds)
+            ),
+            Self::StartsFull { maxmemory } => write!(
+                formatter,
+                "if its volume holds over {}, it is full from the start until you raise its memory limit",
+                size::format_redis_size(*maxmemory)
             ),
             Self::NoClusterIp => {
                 formatter.write_str("clients need its DNS name, since it sets no *_SERVICE_HOST variable")

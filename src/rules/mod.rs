@@ -96,7 +96,7 @@ pub use self::maxmemory::ratio::Ratio;
 pub(crate) use self::maxmemory::resilient::OutputBufferClass;
 pub(crate) use self::measurement::{MEASURED_ANNOTATION, Measurement, SetMaxmemory};
 pub(crate) use self::memory::memory_request_missing::SENTINEL_MEMORY;
-pub(crate) use self::memory::replica_smaller_than_master::rule_id_if_master_outgrows_replicas;
+pub(crate) use self::memory::replica_smaller_than_master::{REPLICA_SIZE_RULE, rule_id_if_master_outgrows_replicas};
 pub use self::notice::{
     EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, IGNORE_UNUSED, NOTICES, Notice, UNKNOWN_FACT, notice,
 };

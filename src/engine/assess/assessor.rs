@@ -21,6 +21,7 @@ use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
 /// The inputs of an assessment other than the resource. Callers start from [`Assessor::new`] and override the fields
 /// that they have values for.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Assessor<'p, 'a> {
     pub(crate) policies: &'p Policies,
     /// The policy for all components; `None` if each component uses the policy that matches it.
@@ -31,6 +32,8 @@ pub(crate) struct Assessor<'p, 'a> {
     pub(crate) lifecycle: Lifecycle,
     /// A description, for messages, of an existing Pod or claim that may contain data.
     pub(crate) leftover: Option<&'a str>,
+    /// True if the workload is created over a volume that may hold data, and nothing shows how it ran before.
+    pub(crate) has_only_volume: bool,
     /// The prior object: the stored object, or on a create the deleted workload whose Pods still run.
     pub(crate) stored: Option<MarkedObject<'a>>,
     /// The components of `stored`.
@@ -109,6 +112,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             scope: Scope::All,
             lifecycle: Lifecycle::Creating,
             leftover: None,
+            has_only_volume: false,
             stored: None,
             old_components: &[],
             comparison_base: ComparisonBase::Nothing,

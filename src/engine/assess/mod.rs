@@ -7,6 +7,7 @@ pub(super) mod assessor;
 mod history;
 mod measured;
 mod next_findings;
+mod old_volume;
 pub(super) mod purpose;
 pub(super) mod withhold_reason;
 
@@ -26,7 +27,7 @@ use super::resource::{ComponentModel, Resource};
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::policy::Policy;
 use crate::purpose::KnownPurpose;
-use crate::rules::{Context, Door, Scene, ViolationRemark};
+use crate::rules::{Context, Door, Existing, Scene, ViolationRemark};
 use crate::workload::Workload;
 
 /// A component with the facts that the steps of its assessment share.
@@ -65,7 +66,11 @@ impl<'p> Assessor<'p, '_> {
     /// Lists the findings on one component. Each step may override the earlier steps.
     fn assess_component(&self, resource: Resource, component: &ComponentModel) -> Vec<Assessment<'p>> {
         let policy = self.policy_for_component(resource.object, component);
-        let context = self.build_rule_context(resource.object, component);
+        let mut context = self.build_rule_context(resource.object, component);
+        let bounds_old_data = self.may_bound_old_data(policy, resource.object);
+        if bounds_old_data && component.model.servers().all(|server| server.memory.limit_bytes().is_some()) {
+            context.derivation.existing = Existing::AtRollout;
+        }
         let purpose = self.find_component_purpose(policy, &context, resource.object, component);
         let assessed = AssessedComponent { resource: resource.object, component, policy, context, purpose };
 
@@ -76,6 +81,12 @@ impl<'p> Assessor<'p, '_> {
         }
         self.withhold_request_raises_for_running_pods(&mut assessments, resource.object, component);
         for assessment in &mut assessments {
+            if self.has_only_volume {
+                old_volume::add_cost_for_old_data(assessment);
+            }
+            if bounds_old_data {
+                old_volume::withhold_eviction_without_consent(assessment, assessed.purpose.as_ref());
+            }
             self.reassess_fix_for_data_loss_risk(assessment, &assessed);
             // A rollback, an opt-out and the `delivery` setting are explicit choices, so they override the decisions of
             // `adjust_fix_to_protect_data`.

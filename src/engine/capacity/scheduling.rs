@@ -18,6 +18,7 @@ use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, scalar_to_string, te
 use crate::patch;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::ruleset::should_protect_autoscaled_pods;
 use crate::rules::{Edit, Existing, MemoryAutoscaler, SettingGroup, ViolationRemark, setting_group_of_rule};
 
 pub(crate) fn vertical_pod_autoscalers_lookup(namespace: &str) -> Lookup {
@@ -126,6 +127,14 @@ impl<'a> Assessor<'_, 'a> {
     fn describe_autoscaler_conflict(&self, assessment: &Assessment, component: &ComponentModel) -> Option<String> {
         let scaler = self.find_vertical_autoscaler_of_component(component, &assessment.violation.subject)?;
         let sets_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit);
+        // Each Pod gets such a limit back, so the autoscaler can't shrink it.
+        if sets_limit
+            && component.expanded.is_none()
+            && should_protect_autoscaled_pods(assessment.policy.ruleset)
+            && assessment.fix_edits().len() == 1
+        {
+            return None;
+        }
         let name = text_at(scaler.autoscaler, "/metadata/name");
         (scaler.scales_limit || !sets_limit).then(|| format!("VerticalPodAutoscaler {name} sets its memory"))
     }

@@ -1,6 +1,7 @@
 //! Builds the patch of the mutating webhook, which applies safe fixes in stages and keeps owned values.
 
 mod adopted_pod;
+mod autoscaled_pod;
 pub(super) mod config_map;
 mod default_limit;
 pub(super) mod denied_maxmemory;

@@ -1,36 +1,49 @@
 //! Patches a Pod that a controller creates. If a VerticalPodAutoscaler or a LimitRange changed the Pod's memory limit,
 //! an owned maxmemory or output buffer size is adjusted to that limit, in every mode. A Pod of an adopted workload gets
-//! [its maxmemory](super::adopted_pod). Nothing else is changed, because that would conflict with the controller.
+//! [its maxmemory](super::adopted_pod), and an autoscaled Pod [its limit](super::autoscaled_pod). Nothing else is
+//! changed, because that would conflict with the controller.
 //!
-//! If a server may load data at startup, its maxmemory is only raised. The server would refuse writes under a maxmemory
-//! below the size of that data, and users do not see the warnings for a Pod that a controller creates.
+//! If a server may load data at startup, its maxmemory is lowered no further than the allowed ratio demands. The server
+//! would refuse writes under a maxmemory below the size of that data, and users do not see the warnings for a Pod that a
+//! controller creates.
 
 use serde_json::Value;
 
 use super::adopted_pod::add_adopted_maxmemory;
+use super::autoscaled_pod::{find_limit_to_restore, restore_autoscaled_limits};
 use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Verdict};
-use crate::kubernetes::Lookup;
+use crate::kubernetes::{Kind, Lookup};
 use crate::patch::{self, Key, Mark, ownership, plan};
-use crate::policy::{Policies, Target};
+use crate::policy::{Policies, Policy, Target};
 use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
-use crate::rules::{self, Derivation, OutputBufferClass, maxmemory::size, may_load_data_at_startup};
+use crate::rules::ruleset::should_protect_autoscaled_pods;
+use crate::rules::{self, OutputBufferClass, maxmemory::size, may_load_data_at_startup};
 use crate::workload::{Container, Workload};
 
 pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
     let Some((pod, owner)) = find_pod_and_owner(review) else { return Verdict::default() };
-    let derivation = policies.of(&Target::workload(pod, &request.object)).derivation;
+    let policy = policies.of(&Target::workload(pod, &request.object));
     let (mut object, mark) = ((*request.object).clone(), read_mark_of_plan_or_owner(review, owner));
+    let mut with_restored_limits = None;
+    if should_protect_autoscaled_pods(policy.ruleset) && restore_autoscaled_limits(review, pod, &mark, &mut object) {
+        with_restored_limits = review.surroundings.read_draft(&object);
+    }
+    let pod = with_restored_limits.as_deref().unwrap_or(pod);
     let is_adjusted = ownership::follow_limits(&mut object, &mark, &|key, _| {
         if let Some(buffer) = OutputBufferClass::from_directive_name(&key.path) {
             let server = pod.servers().find(|server| server.name == key.container)?;
             return server.memory.limit_bytes().map(|limit| buffer.format_directive_value(limit));
         }
-        let server = find_server_with_changed_limit(pod, &mark, key)?;
+        // A plan's maxmemory was lowered for the limit that has just been restored.
+        let server = match &with_restored_limits {
+            Some(_) => pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?,
+            None => find_server_with_changed_limit(pod, &mark, key)?,
+        };
         let owned = mark.entries.get(key)?.maxmemory_bytes()?;
-        choose_maxmemory_for_changed_limit(review, derivation, pod, server, owned).map(size::format_redis_size)
+        choose_maxmemory_for_changed_limit(review, policy, pod, server, owned).map(size::format_redis_size)
     });
     let is_bounded = add_adopted_maxmemory(policies, review, pod, owner, &mut object);
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
@@ -45,15 +58,21 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
     verdict
 }
 
-/// Returns the look-up of the namespace's VerticalPodAutoscalers if the Pod's memory limit was changed and its server
-/// may load data at startup.
-pub(crate) fn autoscaler_lookup_if_limit_changed(review: &Review) -> Option<Lookup> {
-    let (pod, owner) = find_pod_and_owner(review)?;
+/// Lists the look-ups for a Pod whose memory limit is not that of its template.
+pub(crate) fn resized_pod_lookups(policies: &Policies, review: &Review) -> Vec<Lookup> {
+    let Some((pod, owner)) = find_pod_and_owner(review) else { return Vec::new() };
     let mark = read_mark_of_plan_or_owner(review, owner);
+    let namespace = &review.request.target.namespace;
+    if should_protect_autoscaled_pods(review.policy_for_message_style(policies).ruleset)
+        && pod.redis_containers().any(|redis| find_limit_to_restore(&mark, redis).is_some())
+    {
+        return vec![vertical_pod_autoscalers_lookup(namespace), Lookup::All(&Kind::LIMIT_RANGE, namespace.clone())];
+    }
     let mut resized = mark.entries.keys().filter_map(|key| find_server_with_changed_limit(pod, &mark, key));
-    resized
-        .any(|server| may_load_data_at_startup(pod, server))
-        .then(|| vertical_pod_autoscalers_lookup(&review.request.target.namespace))
+    if resized.any(|server| may_load_data_at_startup(pod, server)) {
+        return vec![vertical_pod_autoscalers_lookup(namespace)];
+    }
+    Vec::new()
 }
 
 fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value)> {
@@ -66,7 +85,11 @@ fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value
 /// Pod has no plan.
 fn read_mark_of_plan_or_owner(review: &Review, owner: &Value) -> Mark {
     if plan::has_expanded_plan(&review.request.object) {
-        review.received().all_mark_entries().clone()
+        // A request or limit that an autoscaler has replaced is only in the plan.
+        let mut mark = plan::read_planned_values(&review.request.object).unwrap_or_default();
+        mark.entries.retain(|key, _| key.is_request_or_limit());
+        mark.entries.extend(review.received().all_mark_entries().entries.clone());
+        mark
     } else {
         Mark::of(owner)
     }
@@ -81,13 +104,13 @@ fn find_server_with_changed_limit<'w>(pod: &'w Workload, mark: &Mark, key: &Key)
 
 fn choose_maxmemory_for_changed_limit(
     review: &Review,
-    derivation: Derivation,
+    policy: &Policy,
     pod: &Workload,
     server: &Container,
     owned_maxmemory: u64,
 ) -> Option<u64> {
     let limit = server.memory.limit_bytes()?;
-    let derived = derivation.maxmemory_for(pod, server, limit)?;
+    let derived = policy.derivation.maxmemory_for(pod, server, limit)?;
     if !may_load_data_at_startup(pod, server) {
         return Some(derived);
     }
@@ -99,5 +122,9 @@ fn choose_maxmemory_for_changed_limit(
         }
         None => 0,
     };
+    if should_protect_autoscaled_pods(policy.ruleset) {
+        let highest = policy.derivation.ratio.of(limit) >> 20 << 20;
+        return Some(derived.max(used).max(owned_maxmemory).min(highest));
+    }
     Some(derived.max(used)).filter(|bytes| *bytes > owned_maxmemory)
 }

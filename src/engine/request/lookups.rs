@@ -15,14 +15,16 @@ use crate::engine::capacity::lookups::{
     namespace_capacity_lookups, quota_lookup_for_growing_update, scheduling_lookups,
 };
 use crate::engine::capacity::namespace::quota_check_lookups;
-use crate::engine::mutate::pod::autoscaler_lookup_if_limit_changed;
+use crate::engine::mutate::pod::resized_pod_lookups;
 use crate::engine::operator::preserve::PreservedResource;
 use crate::engine::resource::{ComponentModel, expand_components, find_component};
+use crate::engine::validate::small_replicas::small_replica_lookups;
 use crate::engine::verdict::Hook;
-use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
+use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, has_cluster_bus_port};
 use crate::patch::ownership::Update;
 use crate::patch::resource::{FieldMark, remove_values_not_owned_in_stored};
 use crate::policy::{Mode, Policies, Policy, Target};
+use crate::rules::ruleset::should_consider_other_workloads;
 use crate::rules::{Context, Derivation, Door, Existing, Lifecycle, Scene};
 
 impl Review<'_> {
@@ -40,6 +42,8 @@ impl Review<'_> {
             }
             if self.operator.is_some() {
                 self.add_operator_field_lookups(policies, &mut wanted);
+            } else if self.hook == Hook::Validate {
+                wanted.extend(small_replica_lookups(policies, self));
             }
         } else if self.kind.is_judged_by_effect_on_workloads() {
             self.add_related_workload_lookups(policies, &mut wanted);
@@ -84,9 +88,8 @@ impl Review<'_> {
         let policy = component.policy(policies, &self.request.object);
         let mut needs = LookupNeeds::for_hook(self.hook, policies, policy, self.request, self.received());
         match self.hook {
-            Hook::Mutate => wanted.extend(
-                self.owners.iter().cloned().map(Lookup::Object).chain(autoscaler_lookup_if_limit_changed(self)),
-            ),
+            Hook::Mutate => wanted
+                .extend(self.owners.iter().cloned().map(Lookup::Object).chain(resized_pod_lookups(policies, self))),
             Hook::Validate => wanted.extend(quota_lookup_for_growing_update(self.kind, self.request)),
         }
         if self.hook == Hook::Mutate
@@ -133,7 +136,12 @@ impl Review<'_> {
             wanted.insert(Lookup::Object(request.target.clone())); // The child may have outlived a deleted resource.
         }
         if !matches!(self.update, Some(Update::Unchanged(_))) && needs::fixes_requests_or_limits(policy) {
-            wanted.extend(namespace_capacity_lookups(self, &request, &component.model));
+            let lookups = namespace_capacity_lookups(self, &request, &component.model);
+            let lists_workloads = lookups.iter().filter_map(Lookup::kind).any(|kind| kind.template.is_some());
+            if lists_workloads && should_consider_other_workloads(policy.ruleset) {
+                wanted.insert(Lookup::All(&Kind::ALL_DEPLOYMENTS, request.target.namespace.clone()));
+            }
+            wanted.extend(lookups);
             wanted.extend(scheduling_lookups(policies, self, component));
         }
     }
@@ -186,6 +194,9 @@ impl Review<'_> {
             wanted.extend(workload.references.iter().filter(|lookup| needs.includes_lookup(lookup)).cloned());
         }
         if self.hook == Hook::Mutate {
+            if self.kind == RequestKind::Service && has_cluster_bus_port(&self.request.object) {
+                wanted.insert(Lookup::All(&Kind::SERVICE, self.request.target.namespace.clone()));
+            }
             return;
         }
         let inventory = self.surroundings.inventory;

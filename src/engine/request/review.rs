@@ -12,7 +12,8 @@ use super::maker::{Maker, with_operator_settings_unknown};
 use super::marks::RequestMarks;
 use super::options::{CachedReads, PriorSource, ReviewOptions};
 use super::prior::{
-    PriorState, find_last_pod_or_revision, has_orphaned_workload, may_have_unscheduled_pod, request_for_component,
+    PriorState, Recovery, find_last_pod_or_revision, has_orphaned_workload, last_pod_or_revision_lookups,
+    may_have_unscheduled_pod, request_for_component,
 };
 use super::related::{self, RelatedWorkload};
 use super::sentinels::OtherWorkloads;
@@ -20,7 +21,7 @@ use crate::engine::assess::assessor::{Assessor, CapacityCheck, ComparisonBase, L
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::{Hook, Operation, Request};
-use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
+use crate::kubernetes::{Lookup, ObjectRef, Seen, is_being_deleted, json};
 use crate::operators::{
     ResourceOperator, are_equal_ignoring_quantity_format_and_zero_values, find_operator_of_resource,
 };
@@ -269,6 +270,7 @@ impl<'a> Review<'a> {
             scope: self.scope,
             lifecycle: self.prior.lifecycle,
             leftover: self.prior.leftover.as_deref(),
+            has_only_volume: self.prior.has_only_volume,
             stored: self.stored(),
             owned: OwnedValueSource::ParsedEntries(self.received().all_mark_entries()),
             old_components: &self.old,
@@ -308,13 +310,17 @@ impl<'a> Review<'a> {
             return;
         }
         for component in &self.new {
-            let last_run =
-                find_last_pod_or_revision(&request_for_component(component, self.request), self.surroundings.inventory);
+            let (request, inventory) = (request_for_component(component, self.request), self.surroundings.inventory);
+            for lookup in last_pod_or_revision_lookups(&request, inventory) {
+                self.prior.has_only_volume &= !matches!(inventory.look(&lookup), Seen::Unknown(_));
+            }
+            let last_run = find_last_pod_or_revision(&request, inventory);
             let model = last_run.and_then(|last_run| self.surroundings.read_workload(&last_run));
             self.last_runs.extend(model.map(|model| LeftoverModel { component: component.name().to_owned(), model }));
         }
         if !self.last_runs.is_empty() {
-            self.prior.recovery.get_or_insert_with(|| "it ran before".to_owned());
+            self.prior.recovery = Some(Recovery::Proved("it ran before".to_owned()));
+            self.prior.has_only_volume = false;
         }
     }
 

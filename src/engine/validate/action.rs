@@ -2,6 +2,7 @@
 
 use super::bad_config_map::{
     can_deny_config_map, is_config_map_edit_that_prevents_start, is_in_reviewed_config_map_and_deniable,
+    may_come_with_newer_image,
 };
 use super::caps::strongest_allowed_action;
 use super::ratchet::PriorFindings;
@@ -29,7 +30,8 @@ pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prio
         return Action::Warn;
     }
     let action = action_if_workload_had_never_run(review, assessment);
-    let is_exempt_as_recovery = assessment.policy.on_recovery == OnRecovery::Warn && review.prior.recovery.is_some();
+    let is_exempt_as_recovery = assessment.policy.on_recovery == OnRecovery::Warn
+        && review.prior.recovery_under(assessment.policy.ruleset).is_some();
     let may_have_run = existed_before
         || is_exempt_as_recovery
         || review.prior.may_have_unknown_pods
@@ -43,6 +45,9 @@ pub(super) fn action_if_workload_had_never_run(review: &Review, assessment: &Ass
     let mut action = action_for_unfixed_finding(assessment);
     if action == Action::Warn && is_config_map_edit_that_prevents_start(review, assessment) {
         return Action::Deny;
+    }
+    if may_come_with_newer_image(review, assessment) {
+        return action.min(Action::Warn);
     }
     if !can_deny_config_map(review, assessment) {
         action = action.min(strongest_allowed_action(review.kind, review.request, &assessment.violation));

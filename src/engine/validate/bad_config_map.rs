@@ -54,6 +54,15 @@ pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment
         && can_deny_config_map(review, assessment)
 }
 
+/// Returns true if an applied ConfigMap has a line for a newer release. The same apply may bring that image, and its
+/// rollout is judged with the line.
+pub(super) fn may_come_with_newer_image(review: &Review, assessment: &Assessment) -> bool {
+    review.kind == RequestKind::ConfigMap
+        && !review.is_lone_edit
+        && assessment.violation.when_loaded == Some(ConfigLoadEffect::ExitsUntilUpgrade)
+        && ruleset::should_admit_config_map_for_newer_image(assessment.policy.ruleset)
+}
+
 fn is_maxmemory_finding(finding: &Finding) -> bool {
     matches!(
         setting_group_of_rule(&finding.rule),

@@ -1,24 +1,28 @@
 //! Formats a denied finding so that a developer needs nothing but the denial: the problem, each possible fix, and the
 //! YAML lines to write.
 
+use serde_json::Value;
+
 use crate::engine::message::redactor::Redactor;
 use crate::engine::message::snippet::Snippet;
 use crate::engine::message::{format_fix_advice, format_problem_with_location};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
-use crate::kubernetes::{Pointer, to_printable_line};
+use crate::kubernetes::{Pointer, Quantity, string_in_map, to_printable_line};
+use crate::policy::Policies;
 use crate::rules::{
     ADOPT, AdviceOption, AdviceStep, Decision, Finding, Lifecycle, ProposedFix, SettingGroup, SuggestionTarget,
-    Violation, ViolationRemark, has_no_maxmemory, setting_group_of_rule,
+    Violation, ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory, setting_group_of_rule,
 };
-use crate::workload::{ChartRelease, Workload};
+use crate::workload::{ChartRelease, Container, Workload};
 
 /// The example memory limit in a snippet, for a server whose real size only the user can choose.
-const EXAMPLE_LIMIT: &str = "1Gi";
+const EXAMPLE_LIMIT: u64 = 1 << 30;
 
 /// The formatter of the denial of one request.
 pub(super) struct DenialFormatter<'a> {
+    pub(super) policies: &'a Policies,
     pub(super) review: &'a Review<'a>,
     pub(super) quotes: &'a Redactor<'a>,
 }
@@ -68,6 +72,9 @@ impl DenialFormatter<'_> {
                 "  Note: {leftover}, so Plimsoll adds a maxmemory only with {ADOPT}. Any data there must fit"
             ));
         }
+        if setting_group_of_rule(&violation.rule) == Some(SettingGroup::Limit) {
+            lines.extend(self.list_notes_on_missing_limit().iter().map(|note| format!("  Note: {note}")));
+        }
         lines.extend(violation.risk_not_yet_in_remarks().map(|risk| format!("  Note: {risk}")));
     }
 
@@ -115,8 +122,8 @@ impl DenialFormatter<'_> {
         let Some(workload) = self.find_workload_unless_chart_or_operator() else { return Vec::new() };
         let mut steps = match violation.remedies.first() {
             Some(AdviceOption::Suggestion(suggestion)) => suggestion.steps.clone(),
-            Some(AdviceOption::Decision(Decision::ChooseLimit { .. })) => {
-                vec![AdviceStep::Memory(EXAMPLE_LIMIT.to_owned())]
+            Some(AdviceOption::Decision(Decision::ChooseLimit { bytes, .. })) => {
+                list_steps_for_limit(workload, &violation.subject, bytes.unwrap_or(EXAMPLE_LIMIT))
             }
             Some(AdviceOption::Decision(_)) => return Vec::new(),
             None => violation.steps.clone(),
@@ -140,8 +147,57 @@ impl DenialFormatter<'_> {
         self.review.request.operation == Operation::Create
             && self.review.prior.lifecycle == Lifecycle::MayHoldData
             && setting_group_of_rule(&violation.rule) == Some(SettingGroup::Limit)
-            && server.is_some_and(has_no_maxmemory)
+            && server.is_some_and(|server| has_no_maxmemory(server) && !self.is_limit_enough(server))
     }
+
+    /// Returns true if a limit alone gets `server` a maxmemory, although its volume may contain data.
+    fn is_limit_enough(&self, server: &Container) -> bool {
+        let Self { policies, review, .. } = self;
+        find_evicting_maxmemory_policy(server).is_none()
+            && review
+                .assessor(policies)
+                .may_bound_old_data(review.policy_for_message_style(policies), &review.request.object)
+    }
+
+    /// Lists the other places where a missing limit can be set.
+    fn list_notes_on_missing_limit(&self) -> Vec<String> {
+        let Self { policies, review, .. } = self;
+        let mut notes = Vec::new();
+        if is_from_helm_chart(&review.request.object) {
+            notes.push("set this in the release's Helm values, where the key may stand below a subchart's name, such as `redis`".to_owned());
+        }
+        if review.request.operation != Operation::Create {
+            return notes;
+        }
+        if let Some(leftover) = &review.prior.leftover {
+            notes.push(format!("Plimsoll's defaultMemory is only for an empty server, but {leftover}"));
+        } else if review.policy_for_message_style(policies).default_memory.is_none() {
+            notes.push(
+                "an administrator can give such servers a limit, with defaultMemory in Plimsoll's chart".to_owned(),
+            );
+        }
+        notes
+    }
+}
+
+fn is_from_helm_chart(object: &Value) -> bool {
+    string_in_map(object, "/metadata/labels", "app.kubernetes.io/managed-by") == Some("Helm")
+        || string_in_map(object, "/metadata/labels", "helm.sh/chart").is_some()
+}
+
+/// Lists the steps that give a server a limit and an equal request. A request of the whole Pod must cover it.
+fn list_steps_for_limit(workload: &Workload, server: &str, limit: u64) -> Vec<AdviceStep> {
+    let mut steps = vec![AdviceStep::Memory(Quantity::of_bytes(limit).to_string())];
+    let Some(pod_request) = &workload.pod_memory.request else { return steps };
+    let mut total = limit;
+    for other in workload.containers.iter().filter(|other| other.name != server) {
+        let request = other.memory.request.as_ref().or(other.memory.limit.as_ref());
+        total = total.saturating_add(request.map_or(0, |request| request.bytes));
+    }
+    if total > pod_request.bytes {
+        steps.push(AdviceStep::set_workload_field(pod_request.at.clone(), Quantity::of_bytes(total).to_string()));
+    }
+    steps
 }
 
 /// Returns false if the edit of `step` may repeat text from a command line or a ConfigMap, which can contain a

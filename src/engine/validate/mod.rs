@@ -9,7 +9,7 @@ mod caps;
 mod copied_images;
 mod denial;
 mod dry_run;
-mod existing_data;
+pub(super) mod existing_data;
 mod lower_maxmemory;
 mod missed_mutation;
 mod missed_update;
@@ -19,6 +19,7 @@ pub(super) mod next_rollout;
 pub(super) mod ratchet;
 pub(super) mod recorded_findings;
 mod requests;
+pub(super) mod small_replicas;
 mod stored_config;
 
 use std::sync::Arc;
@@ -31,7 +32,7 @@ use self::brief::format_brief_finding_warnings;
 use self::copied_images::warn_of_undeclared_copies_of_public_images;
 use self::denial::DenialFormatter;
 use self::dry_run::downgrade_uncertain_dry_run_denials;
-use self::existing_data::add_withhold_reasons_for_existing_data;
+use self::existing_data::{add_withhold_reasons_for_existing_data, warn_of_unbounded_server};
 use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::add_withhold_reasons_for_missed_mutation;
 use self::missed_update::{MissedUpdate, check_update_for_missed_mutation};
@@ -41,6 +42,7 @@ use self::next_rollout::warn_of_denial_or_fix_at_next_rollout;
 use self::ratchet::{PriorFindings, RequestFindings, RolloutHistory, component_at_last_rollout};
 use self::recorded_findings::ConfigMapChange;
 use self::requests::replace_memory_request_advice;
+use self::small_replicas::warn_of_small_replicas;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
 use super::capacity::shortage::list_quota_shortage_warnings;
@@ -88,8 +90,10 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         Some(MissedUpdate::Warned(warning)) => vec![warning],
         None => Vec::new(),
     };
+    leading_warnings.extend(warn_of_unbounded_server(policies, review, &judged));
     leading_warnings.extend(warn_of_unchecked_workloads(policies, review));
     leading_warnings.extend(warn_of_lower_maxmemory(policies, review));
+    leading_warnings.extend(warn_of_small_replicas(policies, review));
     let mut trailing_warnings = warn_of_side_effects(policies, review, &judged);
     trailing_warnings.extend(waiver_warning.into_iter().chain(dry_run_warning));
     let is_brief = review.uses_brief_messages(policies);
@@ -104,7 +108,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         format_finding_warnings(review, &quotes, &judged, &violations)
     };
 
-    let denial = DenialFormatter { review, quotes: &quotes };
+    let denial = DenialFormatter { policies, review, quotes: &quotes };
     let mut verdict = build_verdict(
         judged,
         &violations,
@@ -157,7 +161,8 @@ fn warn_of_denial_waived_by_old_pods_or_claims(
     review: &Review,
     findings: &RequestFindings,
 ) -> Option<String> {
-    let leftover = review.prior.leftover.as_ref().or(review.prior.recovery.as_ref())?;
+    let recovery = review.prior.recovery_under(review.policy_for_message_style(policies).ruleset);
+    let leftover = review.prior.leftover.as_deref().or(recovery)?;
     let is_waived = findings.current.iter().any(|assessment| {
         policies.effective_mode_of_policy(assessment.policy).cap() == Action::Deny
             && action_if_workload_had_never_run(review, assessment) == Action::Deny

@@ -21,5 +21,6 @@ pub(crate) use self::convert::{
 pub(crate) use self::format::PLAN;
 pub(crate) use self::missed::{UnappliedPlan, detect_unapplied_plan};
 pub(crate) use self::pod::{
-    expand_plan_into_pod, memory_limit_differs_from_plan, with_mark_from_applied_plan, without_mark_and_plan_flag,
+    expand_plan_into_pod, memory_limit_differs_from_plan, read_planned_values, with_mark_from_applied_plan,
+    without_mark_and_plan_flag,
 };

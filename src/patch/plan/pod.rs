@@ -44,16 +44,22 @@ pub(crate) fn with_mark_from_applied_plan(stored: &Value) -> Option<Value> {
         return None;
     }
     string_in_map(stored, "/metadata/annotations", PLAN_APPLIED)?;
-    let mut planned = Mark::default();
-    for (name, container) in Plan::read(stored)?.containers {
-        for (path, entry) in container.values {
-            planned.entries.insert(Key { container: name.clone(), path }, entry);
-        }
-    }
+    let planned = read_planned_values(stored)?;
     let mut pod = stored.clone();
     planned.write(&mut pod);
     still_owned(&pod).write(&mut pod);
     Some(pod)
+}
+
+/// Returns all values of a Pod's plan, whether or not they apply to it.
+pub(crate) fn read_planned_values(pod: &Value) -> Option<Mark> {
+    let mut planned = Mark::default();
+    for (name, container) in Plan::read(pod)?.containers {
+        for (path, entry) in container.values {
+            planned.entries.insert(Key { container: name.clone(), path }, entry);
+        }
+    }
+    Some(planned)
 }
 
 /// Returns true if a planned value was derived from a memory limit that differs from its container's actual limit.

@@ -302,7 +302,7 @@ fn check_maxmemory_after_resize(
     };
     let (limit_text, derived_text) = (Quantity::of_bytes(limit), size::format_redis_size(derived_maxmemory));
     let message = format!(
-        "runs with {running_text}, but the limit was resized in place to {limit_text}, which gives {derived_text}"
+        "runs with {running_text}, but its Pod's limit was changed to {limit_text}, which gives {derived_text}"
     );
     let severity = if is_above { Severity::High } else { Severity::Low };
     Some(ServerProblem {

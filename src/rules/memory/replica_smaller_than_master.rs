@@ -28,6 +28,9 @@ rule! {
     /// The buffer for writes during a full sync is added where the replica sets one: `replica-full-sync-buffer-limit`,
     /// or the replica output buffer with Valkey's `dual-channel-replication-enabled`.
     ///
+    /// From ruleset 0.8 on, the webhook warns when such a replica rolls out, and when an update gives its master more memory. It
+    /// never denies, since the same release may raise both.
+    ///
     /// ## Why it matters
     /// A replica ignores its own maxmemory and keeps all that the master has. Once that exceeds its limit it is
     /// OOM-killed, starts a full sync, and is killed again. Each attempt makes the master fork.
@@ -91,6 +94,8 @@ rule! {
         follows_resources: true,
     }
 }
+
+pub(crate) const REPLICA_SIZE_RULE: &str = ReplicaSmallerThanMaster::INFO.id;
 
 impl SceneRule for ReplicaSmallerThanMaster {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {

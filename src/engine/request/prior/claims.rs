@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
+use super::Recovery;
 use super::pods::first_pod_ordinal;
 use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::verdict::Request;
@@ -72,7 +73,7 @@ pub(crate) fn describe_claim_that_may_have_data(
     })
 }
 
-/// Returns a message about a claim that proves that the workload ran before: a Pod has used the claim, or it was filled
+/// Returns what the claims show of an earlier run of the workload, such as that a Pod has used the claim, or it was filled
 /// with existing data. A new claim that only selects a volume proves nothing, because many first installations provide
 /// their own volume.
 pub(crate) fn describe_claim_proving_prior_run(
@@ -80,30 +81,33 @@ pub(crate) fn describe_claim_proving_prior_run(
     object: &Value,
     inventory: &dyn Inventory,
     now: Option<Timestamp>,
-) -> Option<String> {
+) -> Option<Recovery> {
     if list_claim_templates(target, object).any(has_data_source) {
-        return Some("its claims have a dataSource".to_owned());
+        return Some(Recovery::Proved("its claims have a dataSource".to_owned()));
     }
+    let mut presumed = None;
     let template_claim_names = list_templated_claim_names_of_first_pod(target, object);
     for name in list_claims_of_first_pod(target, object) {
         let Some(claim) = inventory.object(&name).found() else { continue };
         if is_being_deleted(claim) {
             continue;
         }
-        if template_claim_names.contains(&name.name) || was_claim_used_before(claim, now) {
-            return Some(format!("it is created again over its claim {}", name.name));
+        let reason = format!("it is created again over its claim {}", name.name);
+        if template_claim_names.contains(&name.name) || was_claim_used_before(claim) {
+            return Some(Recovery::Proved(reason));
+        }
+        if text_at(claim, "/status/phase") == "Bound" && reason_claim_may_have_data(claim, now).is_some() {
+            presumed.get_or_insert(Recovery::ClaimIsBound(reason));
         }
     }
-    None
+    presumed
 }
 
-fn was_claim_used_before(claim: &Value, now: Option<Timestamp>) -> bool {
+fn was_claim_used_before(claim: &Value) -> bool {
     let had_pod = string_in_map(claim, "/metadata/annotations", SELECTED_NODE).is_some();
     let takes_old_volume =
         selects_existing_volume(claim) && text_at(claim, "/spec/volumeName").starts_with(PROVISIONED_VOLUME_PREFIX);
-    let is_bound_to_data =
-        text_at(claim, "/status/phase") == "Bound" && reason_claim_may_have_data(claim, now).is_some();
-    had_pod || takes_old_volume || is_bound_to_data || has_data_source(claim) || has_velero_restore_label(claim)
+    had_pod || takes_old_volume || has_data_source(claim) || has_velero_restore_label(claim)
 }
 
 fn has_velero_restore_label(claim: &Value) -> bool {

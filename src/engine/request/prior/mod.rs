@@ -23,7 +23,16 @@ use super::needs::LookupNeeds;
 use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::{Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, Seen, find_controller_owner, is_being_deleted};
-use crate::rules::Lifecycle;
+use crate::rules::ruleset::should_bound_servers_over_old_volumes;
+use crate::rules::{Lifecycle, Ruleset};
+
+/// Evidence that a workload ran before it was created again, as a clause for messages.
+#[derive(Debug, Clone)]
+pub(crate) enum Recovery {
+    Proved(String),
+    /// Only older rulesets accept this, since many storage classes bind a claim without a Pod.
+    ClaimIsBound(String),
+}
 
 /// The state of a workload before a request.
 #[derive(Debug, Clone)]
@@ -38,7 +47,9 @@ pub(crate) struct PriorState {
     pub(crate) leftover: Option<String>,
     /// On a CREATE, a message with the evidence that the workload ran before. A volume that only might contain data is
     /// no evidence.
-    pub(crate) recovery: Option<String>,
+    pub(crate) recovery: Option<Recovery>,
+    /// True on a CREATE if a volume may hold data, and no Pod, revision or backup shows how the server ran.
+    pub(crate) has_only_volume: bool,
     /// True if Pods with an unknown template may be running. No finding is denied then, because those Pods may already
     /// have it.
     pub(crate) may_have_unknown_pods: bool,
@@ -54,6 +65,7 @@ impl PriorState {
             is_forgeable: false,
             leftover: None,
             recovery: None,
+            has_only_volume: false,
             may_have_unknown_pods: false,
             lifecycle: Lifecycle::Creating,
         }
@@ -63,9 +75,17 @@ impl PriorState {
     fn for_recreated_workload(reason: String) -> Self {
         Self {
             leftover: Some(reason.clone()),
-            recovery: Some(reason),
+            recovery: Some(Recovery::Proved(reason)),
             lifecycle: Lifecycle::MayHoldData,
             ..Self::for_new_workload()
+        }
+    }
+
+    /// Returns the evidence that the workload ran before, if the ruleset accepts it.
+    pub(crate) fn recovery_under(&self, ruleset: Option<Ruleset>) -> Option<&str> {
+        match self.recovery.as_ref()? {
+            Recovery::ClaimIsBound(_) if should_bound_servers_over_old_volumes(ruleset) => None,
+            Recovery::Proved(reason) | Recovery::ClaimIsBound(reason) => Some(reason),
         }
     }
 
@@ -76,7 +96,8 @@ impl PriorState {
         let reason = Some(origin.reason().to_owned());
         match origin {
             CopyOrigin::Restored => {
-                Self { leftover: reason.clone(), recovery: reason, lifecycle: Lifecycle::MayHoldData, ..prior }
+                let recovery = reason.clone().map(Recovery::Proved);
+                Self { leftover: reason, recovery, has_only_volume: false, lifecycle: Lifecycle::MayHoldData, ..prior }
             }
             CopyOrigin::Synced => Self { leftover: prior.leftover.or(reason), ..prior },
         }
@@ -112,6 +133,7 @@ impl PriorState {
                     (is_unseen || component_state.may_have_unknown_pods, Lifecycle::MayHoldData);
                 return Self {
                     leftover: component_state.leftover,
+                    has_only_volume: component_state.has_only_volume && !is_unseen,
                     recovery,
                     may_have_unknown_pods: is_unseen,
                     lifecycle,
@@ -131,6 +153,7 @@ impl PriorState {
                 .find_map(|component| describe_data_volume_without_claim(component.object(resource), &component.model))
         {
             (self.lifecycle, self.leftover) = (Lifecycle::MayHoldData, Some(volume));
+            self.has_only_volume = true;
         }
     }
 
@@ -162,10 +185,11 @@ impl PriorState {
     fn read_from_claims(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
         let Request { target, object, .. } = request;
         let unread = describe_unreadable_claim(request, inventory);
-        let recovery = describe_claim_proving_prior_run(target, object, inventory, now).or(unread.clone());
+        let recovery = describe_claim_proving_prior_run(target, object, inventory, now);
+        let recovery = unread.clone().map(Recovery::Proved).or(recovery);
         let leftover = describe_claim_that_may_have_data((target, object), inventory, now).or(unread);
         let lifecycle = if leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating };
-        Self { leftover, recovery, lifecycle, ..Self::for_new_workload() }
+        Self { has_only_volume: leftover.is_some(), leftover, recovery, lifecycle, ..Self::for_new_workload() }
     }
 }
 
