@@ -11,7 +11,7 @@ use crate::support::namespace::Namespace;
 use crate::support::operators::edited;
 use crate::support::plans::{admit, as_run, child_of, writing_to};
 use crate::support::settings::TestSettings;
-use crate::support::statefulset::{StatefulSet, headless_service, in_namespace, statefulset};
+use crate::support::statefulset::{StatefulSet, headless_service, in_namespace, read_memory, statefulset};
 
 const NOW: &str = "2030-01-31T00:00:00Z";
 const LAST_MONTH: &str = "2030-01-01T00:00:00Z";
@@ -43,15 +43,6 @@ fn namespace_under(settings: TestSettings) -> Namespace {
 
 fn shop() -> Namespace {
     namespace_under(TestSettings::recommended())
-}
-
-/// Returns the limit, the request and the maxmemory of a Pod or a Pod template; `-` for each that is missing.
-fn read_memory(pod: &Value) -> [&str; 3] {
-    let server = &pod["spec"]["containers"][0];
-    let mut args = server["args"].as_array().into_iter().flatten().skip_while(|word| *word != "--maxmemory");
-    let values =
-        [server.pointer("/resources/limits/memory"), server.pointer("/resources/requests/memory"), args.nth(1)];
-    values.map(|value| value.and_then(Value::as_str).unwrap_or("-"))
 }
 
 fn replace_pod(mut namespace: Namespace, set: &Value) -> Value {

@@ -1,6 +1,7 @@
 //! What the engine answers to admission requests, without an API server, and the server that carries the answers.
 
 mod adopted;
+mod autoscaled;
 mod bounded;
 mod bounds;
 mod brief;
@@ -30,6 +31,7 @@ mod projected;
 mod quotas;
 mod ratchet;
 mod recorded_findings;
+mod reinstalls;
 mod resilient;
 mod scheduling;
 mod secrets;
@@ -38,3 +40,4 @@ mod server;
 mod services;
 mod startup_probe;
 mod verdicts;
+mod wrong_values;

@@ -52,6 +52,7 @@ mod release_walk;
 mod released;
 mod releases;
 mod repairs;
+mod second_day;
 mod self_test;
 mod takeover;
 mod takeover_walk;

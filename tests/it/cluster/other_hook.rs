@@ -46,6 +46,14 @@ impl OtherHook {
         Self::register(cluster, name, namespace, &patch, &json!({"rules": [rule]}))
     }
 
+    /// Each Deployment gets a memory request and limit of 512Mi after Plimsoll has answered, also at updates.
+    pub(crate) fn raising_memory(cluster: &'static ControlPlane, namespace: &str) -> Self {
+        let resources = json!({"requests": {"memory": "512Mi"}, "limits": {"memory": "512Mi"}});
+        let patch = json!([{"op": "add", "path": "/spec/template/spec/containers/0/resources", "value": resources}]);
+        let rule = json!({"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"], "resources": ["deployments"]});
+        Self::register(cluster, "then-raises", namespace, &patch, &json!({"rules": [rule]}))
+    }
+
     /// Each Deployment and StatefulSet with the label `hook: LABEL` gets a memory request of 512Mi, also at updates.
     pub(crate) fn setting_request(
         cluster: &'static ControlPlane,

@@ -111,3 +111,9 @@ pub(crate) fn rendered_charts(test: &str) -> Vec<Release> {
     }
     files_in(FOLDER)
 }
+
+/// Reads the objects of a file in `tests/fixtures/second-day`.
+pub(crate) fn second_day(name: &str) -> Vec<Value> {
+    let path = format!("{}/tests/fixtures/second-day/{name}.yaml", env!("CARGO_MANIFEST_DIR"));
+    documents(&std::fs::read_to_string(path).unwrap())
+}

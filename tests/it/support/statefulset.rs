@@ -152,3 +152,12 @@ fn push(list: &mut Value, item: Value) {
     }
     list.as_array_mut().unwrap().push(item);
 }
+
+/// Returns the limit, the request and the maxmemory of a Pod or a Pod template; `-` for each that is missing.
+pub(crate) fn read_memory(pod: &Value) -> [&str; 3] {
+    let server = &pod["spec"]["containers"][0];
+    let mut args = server["args"].as_array().into_iter().flatten().skip_while(|word| *word != "--maxmemory");
+    let values =
+        [server.pointer("/resources/limits/memory"), server.pointer("/resources/requests/memory"), args.nth(1)];
+    values.map(|value| value.and_then(Value::as_str).unwrap_or("-"))
+}

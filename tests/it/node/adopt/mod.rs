@@ -2,6 +2,7 @@
 
 mod effects;
 mod printed;
+mod reinstall;
 mod shop;
 
 use std::collections::BTreeMap;
