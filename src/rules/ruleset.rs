@@ -332,6 +332,17 @@ pub(crate) fn should_consider_other_workloads(ruleset: Option<Ruleset>) -> bool 
     ruleset >= Some(Ruleset::V0_8)
 }
 
+/// Returns true if plain `fix` holds back a restart that shares a data folder or may leave no master, and leaves a single
+/// Pod its Service. On standard input, `--suggested` then holds back all that it does in files.
+pub(crate) fn should_fix_hold_back_harmful_restarts(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
+/// Returns true if a values file is reported as not judged because its keys are those of the repository's Redis chart.
+pub(crate) fn should_report_values_that_fit_a_redis_chart(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

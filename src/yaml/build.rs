@@ -40,6 +40,30 @@ pub(super) struct YamlParseError {
 
 /// Parses a YAML text into one JSON value for each document.
 pub(super) fn parse_yaml(text: &str) -> Result<ParsedValues, YamlParseError> {
+    parse_standard_yaml(text).or_else(|error| parse_with_unindented_block_scalars(text, error.at.line).ok_or(error))
+}
+
+/// Parses a text in which a `|` or `>` stands directly below its key, as Helm and kubectl allow. Only a line with an
+/// error is indented, since any other may be part of a string.
+fn parse_with_unindented_block_scalars(text: &str, mut error_line: usize) -> Option<ParsedValues> {
+    const MAX_REPAIRS: usize = 32;
+    let mut lines: Vec<String> = text.split_inclusive('\n').map(str::to_owned).collect();
+    for _ in 0..MAX_REPAIRS {
+        let line = lines.get_mut(error_line.checked_sub(1)?)?;
+        if !["|", "|-", "|+", ">", ">-", ">+"].contains(&line.trim()) {
+            return None;
+        }
+        line.insert(0, ' ');
+        match parse_standard_yaml(&lines.concat()) {
+            Ok(parsed) => return Some(parsed),
+            Err(error) if error.at.line > error_line => error_line = error.at.line,
+            Err(_) => return None,
+        }
+    }
+    None
+}
+
+fn parse_standard_yaml(text: &str) -> Result<ParsedValues, YamlParseError> {
     let mut options = Options::default();
     options.emit_comments = false;
     let mut builder = ValueBuilder {

@@ -83,7 +83,7 @@ impl Interpreter<'_> {
         call: &ExpandedCommand,
         state: &mut ShellState,
     ) {
-        if !content.segments().iter().all(|part| self.try_charge_budget_for_regex_search(call.arguments(), &part.text))
+        if !content.segments().iter().all(|part| self.try_charge_budget_for_sed(program, call.arguments(), &part.text))
         {
             return;
         }
@@ -121,7 +121,7 @@ impl Interpreter<'_> {
             input = self.read_stdin(&state);
         }
         match &sed.program {
-            Some(program) if self.try_charge_budget_for_regex_search(call.arguments(), &input) => {
+            Some(program) if self.try_charge_budget_for_sed(program, call.arguments(), &input) => {
                 let output = program.apply_to_text(&input);
                 self.print_and_succeed(&output, state)
             }
@@ -152,7 +152,7 @@ impl Interpreter<'_> {
                     && content
                         .segments()
                         .iter()
-                        .all(|part| self.try_charge_budget_for_regex_search(call.arguments(), &part.text)) =>
+                        .all(|part| self.try_charge_budget_for_sed(&program, call.arguments(), &part.text)) =>
             {
                 let edited = content.map_segments_with_line_wise_edit(|text| program.apply_to_text(text));
                 self.overwrite_file(&path, edited, &mut state);

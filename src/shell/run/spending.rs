@@ -4,6 +4,7 @@
 use super::interpreter::Interpreter;
 use super::state::ShellState;
 use crate::shell::text::{PartialText, TextPiece};
+use crate::shell::tools::sed::SedProgram;
 use crate::shell::tools::symbols::Symbol;
 
 /// The fixed work charged to the budget for compiling one regular expression.
@@ -13,6 +14,10 @@ const COSTLY_SEARCH_PASSES: usize = 64;
 /// The work charged to the budget for one byte of the arguments of a tool such as `sed`, and also for matching one
 /// regex against one line.
 const WORK_OF_STEP: usize = 32;
+/// The size from which it pays to find the lines of a file that `sed` changes, in bytes.
+const LARGE_FILE_BYTES: usize = 8 << 10;
+/// The memory of one split line, without its text.
+const LINE_BYTES: usize = 128;
 
 impl Interpreter<'_> {
     /// Returns true if the budget is used up, after which every result is unknown.
@@ -44,6 +49,25 @@ impl Interpreter<'_> {
     pub(super) fn try_charge_budget_for_regex_search(&self, arguments: &[PartialText], input: &PartialText) -> bool {
         self.try_charge_budget_for_compiling_regexes(arguments)
             && self.try_charge_budget_for_matching_lines(arguments, input)
+    }
+
+    /// Charges the budget for running `sed`. Returns false if the budget is exhausted.
+    pub(super) fn try_charge_budget_for_sed(
+        &self,
+        program: &SedProgram,
+        arguments: &[PartialText],
+        input: &PartialText,
+    ) -> bool {
+        let (meter, bytes) = (self.world.budget_meter(), input.size_in_bytes());
+        let has_repeat_count = arguments.iter().any(|word| count_known_bytes_in_set(word, b"{") > 0);
+        if bytes < LARGE_FILE_BYTES || has_repeat_count {
+            return self.try_charge_budget_for_regex_search(arguments, input);
+        }
+        // Nearly all lines of a stock redis.conf are comments, which no command matches.
+        let lines = count_known_bytes_in_set(input, b"\n");
+        meter.work(bytes + WORK_OF_STEP * lines * estimate_regex_count(arguments))
+            && meter.lend(bytes + LINE_BYTES * lines)
+            && self.try_charge_budget_for_regex_search(arguments, &program.select_costly_lines(input))
     }
 
     /// Charges the budget for running a filter such as `grep`; an `awk` without a regex has no compilation cost.

@@ -60,6 +60,9 @@ fn release_with_templated_or_external_values_is_not_evaluated() {
         ("value: 7.4.11", "file: jobs.yaml"),
         ("namespace: shop", "secrets: [jobs.yaml]"),
         ("namespace: shop", "condition: jobs.enabled"),
+        ("value: 7.4.11", "value: ''"),
+        ("releases:", "defaultInherit: common\nreleases:"),
+        ("releases:", "lockFilePath: prod.lock\nreleases:"),
         ("releases:", "helmDefaults: {args: [--set, a=b]}\nreleases:"),
     ] {
         let Some(repository) = with_own_chart("helmfile::a_release_that_gets_more") else { return };
@@ -111,4 +114,14 @@ fn render_command_for_an_old_revision_uses_repository_paths() {
     repository.write("config/redis.yaml", "{}");
     let said = repository.check(". --before HEAD --ruleset 0.6").out;
     assert!(said.contains("check that revision out, and run `helmfile -f helmfile.yaml -l name=redis"), "{said}");
+}
+
+#[test]
+fn change_of_the_lock_does_not_pass_as_no_change() {
+    let Some(repository) = open("helmfile") else { return };
+    repository.write("helmfile.lock", "dependencies: [{name: redis, version: 1.0.0}]");
+    assert!(repository.check(". --ruleset 0.7").err.contains("Plimsoll does not run helmfile"));
+    keep_state(&repository);
+    edit(&repository, "helmfile.lock", "1.0.0", "2.0.0");
+    assert_eq!(compare(&repository).code, 1);
 }

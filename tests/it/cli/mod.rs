@@ -37,6 +37,7 @@ mod one_engine;
 mod operator_commands;
 mod operators;
 mod order;
+mod ordinary_files;
 mod other_files;
 mod outages;
 mod outputs;

@@ -44,6 +44,24 @@ const NEUTRAL_KEYS: [&str; 22] = [
     "wait",
     "waitForJobs",
 ];
+/// The top-level keys of a helmfile that Plimsoll reads, or that add nothing to a literal release.
+const TOP_LEVEL_KEYS: [&str; 15] = [
+    "bases",
+    "commonLabels",
+    "environments",
+    "filepath",
+    "helmBinary",
+    "helmDefaults",
+    "helmfiles",
+    "hooks",
+    "kustomizeBinary",
+    "missingFileHandler",
+    "namespace",
+    "releases",
+    "repositories",
+    "templates",
+    "values",
+];
 /// The prefix of a value that helmfile fetches from a secret store.
 const SECRET_REFERENCE_PREFIX: &str = "ref+";
 
@@ -87,14 +105,16 @@ impl LiteralHelmfileReleases {
 }
 
 impl Helmfile {
-    /// Reads a helmfile; `None` if the file is not one, or if Go templating or `helmDefaults` may add values or
-    /// post-renderers to all of its releases.
+    /// Reads a helmfile; `None` if the file is not one, or if Go templating, `helmDefaults` or an unknown key may add
+    /// values or post-renderers to all of its releases.
     fn read_unless_templating_or_defaults_add_inputs(file: ReadablePath, boundary: &PathBoundary) -> Option<Self> {
         let text = file.read_text().filter(|text| has_releases_key(text) && !template_may_add_or_hide_lines(text))?;
         let documents =
             YamlLayer::parse_documents(&overwrite_go_template_actions_with_filler(&text), file.display_name());
         let adds_inputs = documents.iter().any(|document| {
-            document.subtree_at_path("helmDefaults/postRenderer").is_some()
+            let mut keys = document.value.as_object().into_iter().flat_map(|fields| fields.keys());
+            keys.any(|key| !TOP_LEVEL_KEYS.contains(&key.as_str()))
+                || document.subtree_at_path("helmDefaults/postRenderer").is_some()
                 || document.list_items_at("helmDefaults/args").iter().any(is_values_or_post_renderer_argument)
         });
         let folder = ReadablePath::new(&parent_folder(&file.display_path), boundary)?;
@@ -124,18 +144,30 @@ impl Helmfile {
             return None;
         }
         let chart = self.resolve_chart_address(&address, find_first_nonempty_field(&parts, "version"))?;
+        if matches!(chart, ChartSource::Remote(_)) && self.has_lock() {
+            return None;
+        }
         let mut invocation = HelmInvocation::new(chart, &name, &namespace);
         for values in read_list_unless_several_layers_define_it(&parts, "values")? {
             invocation.values.push(self.read_values_entry_if_inline_or_literal_file(values)?);
         }
         for set in read_list_unless_several_layers_define_it(&parts, "set")? {
-            let value = set.subtree_at_path("value").filter(|value| scalar_to_string(&value.value).is_some())?;
+            let value = set
+                .subtree_at_path("value")
+                .filter(|value| scalar_to_string(&value.value).is_some_and(|text| !text.is_empty()))?;
             invocation.values.push(ValuesArgument::from_key_and_value(&set.scalar_text_at("name"), value, false));
         }
         let mut release = DeclaredRelease::new(&address, &[], Ok(invocation));
         release.installer = Some(release_entry.clone());
         let location = release_entry.locate_value(&[], None).unwrap_or_else(|| self.file.first_line_location());
         Some(HelmJob::new(format!("the helmfile release {name}"), location, release, None))
+    }
+
+    /// Returns true if a lock file chooses the versions of the remote charts.
+    fn has_lock(&self) -> bool {
+        let name = self.file.canonical.file_name().unwrap_or_default().to_string_lossy();
+        let stem = name.trim_end_matches(".gotmpl").trim_end_matches(".yaml").trim_end_matches(".yml");
+        self.folder.join_existing(&format!("{stem}.lock")).is_some()
     }
 
     fn resolve_chart_address(&self, address: &str, version: String) -> Option<ChartSource> {

@@ -21,8 +21,9 @@ use crate::manifests::render::sources::bundled::{
     read_default_values,
 };
 use crate::manifests::render::sources::paths::ReadablePath;
-use crate::manifests::render::sources::signs::RedisLikelihood;
+use crate::manifests::render::sources::signs::{RedisLikelihood, is_redis_server_name};
 use crate::manifests::render::trace::layer::YamlLayer;
+use crate::rules::ruleset::should_report_values_that_fit_a_redis_chart;
 use crate::workload::KnownChart as PublicChart;
 use crate::yaml::Diagnostic;
 
@@ -54,7 +55,8 @@ pub(super) fn report_unused_redis_values_files(
         if is_manifest_or_other_tool_config(&values.value) {
             continue;
         }
-        let is_of_server = looks_like_redis_chart_values(&values.value, &names, &text);
+        let is_of_server = looks_like_redis_chart_values(&values.value, &names, &text)
+            || (is_named_values && fits_own_redis_chart(context, &values.value));
         if is_of_server || (is_named_values && values_likely_enable_redis(&values, &names)) {
             let charts = if is_of_server {
                 PublicChart::list_best_matches_for_values_file(&values.value, &names.join("/"))
@@ -134,6 +136,19 @@ fn describe_unjudged_values_file(
         message,
         &format!("plimsoll check {chart} --values {}", quote_for_shell(&values_file.display_name())),
     )
+}
+
+/// Returns true if the values name no other image, and only Redis charts of the repository have all their keys.
+fn fits_own_redis_chart(context: &UnrenderedRedisSearch, values: &Value) -> bool {
+    let image = values.pointer("/image/repository").or(values.get("image")).and_then(Value::as_str);
+    if !should_report_values_that_fit_a_redis_chart(context.options.ruleset)
+        || values.as_object().is_none_or(serde_json::Map::is_empty)
+        || image.is_some_and(|image| !is_redis_server_name(image))
+    {
+        return false;
+    }
+    let fitting = list_charts_with_all_value_keys(context.charts, values);
+    !fitting.is_empty() && fitting.iter().all(|chart| is_redis_server_name(&chart.name))
 }
 
 /// Finds the only chart whose defaults have all top-level keys of `values`: in the repository, or else in the folders

@@ -87,6 +87,15 @@ impl SedCommand {
         Self { lines, is_negated, function, index: index_in_script }
     }
 
+    /// Returns false if the command certainly substitutes nothing in `line`.
+    pub(super) fn may_substitute_in(&self, line: &PartialText) -> bool {
+        match &self.function {
+            SedFunction::Substitute(substitution) => substitution.regex.is_match(line) != Some(false),
+            SedFunction::Group(commands) => commands.iter().any(|command| command.may_substitute_in(line)),
+            _ => false,
+        }
+    }
+
     /// Returns true if the command's effect on a line depends on other lines, as with line numbers, `$`, ranges and
     /// `q`.
     pub(super) fn depends_on_other_lines(&self) -> bool {

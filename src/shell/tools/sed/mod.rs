@@ -5,6 +5,7 @@ mod edit;
 mod script;
 mod substitute;
 
+use super::lines::split_into_lines;
 use crate::shell::text::PartialText;
 use command::SedCommand;
 
@@ -74,6 +75,19 @@ impl SedProgram {
     /// Returns true if the script's effect on each line is independent of all other lines.
     pub(crate) fn edits_lines_independently(&self) -> bool {
         !self.commands.iter().any(SedCommand::depends_on_other_lines)
+    }
+
+    /// Returns the lines of `input` that need more than one quick search: those that match, or are partly unknown.
+    pub(crate) fn select_costly_lines(&self, input: &PartialText) -> PartialText {
+        let mut costly = PartialText::default();
+        for line in split_into_lines(input) {
+            if line.text.as_known_str().is_none()
+                || self.commands.iter().any(|command| command.may_substitute_in(&line.text))
+            {
+                costly.push_text(&line.text_with_line_break());
+            }
+        }
+        costly
     }
 
     /// Returns the output for a fully known input; `None` if the output is uncertain.
