@@ -6,9 +6,9 @@ use crate::report::{ChangeKind, DataOutcome, RedisChange};
 use crate::rules::maxmemory::size;
 use crate::rules::{
     self, BusProtectionCause, ChangeHarm, DataCompatibility, DurableVolume, PredictedDataOutcome, Scene, ServerChange,
-    Severity,
+    Severity, find_volume_shared_during_rollout,
 };
-use crate::workload::Topology;
+use crate::workload::{Persistence, Topology, Workload};
 
 /// Sets `change.data` to the worst outcome for the data among the workload's servers.
 pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
@@ -51,15 +51,50 @@ pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
     if change.restarts && scene.rollout_loses_cluster_membership() {
         change.notes.push("the Cluster has to be created again".to_owned());
     }
-    // After a failed failover, the old master may replicate from an empty server, or from itself.
-    if matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded))
-        && let Some(sentinels) = scene.find_sentinels_of_unknown_master()
-    {
-        (change.data, change.data_in) = (None, None);
-        change
-            .notes
-            .push(format!("it is unknown what the Sentinels of {sentinels} watch, and so whether a master is left"));
+    if change.kind == ChangeKind::Restarted {
+        flag_shared_folder(change, scene.workload());
     }
+    flag_unknown_master(change, scene);
+}
+
+/// Notes a rolling update whose new Pod loads the files before the old one has saved them.
+fn flag_shared_folder(change: &mut RedisChange, workload: &Workload) {
+    if find_volume_shared_during_rollout(workload).is_none()
+        || !matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown))
+    {
+        return;
+    }
+    let mut configs = workload.servers().filter_map(|server| server.config.as_ref());
+    let loss = if configs.all(|config| config.persistence.value() == Some(&Persistence::Rdb)) {
+        "the writes since the last snapshot are lost"
+    } else {
+        "writes can be lost"
+    };
+    change.notes.push(format!("its rolling update puts two servers on one folder, so {loss}"));
+    if change.data == Some(DataOutcome::Loaded) {
+        change.data = Some(DataOutcome::AtRisk);
+    }
+}
+
+/// Notes a restart under Sentinels whose master is unknown. After a failed failover, the old master may replicate from
+/// an empty server, or from itself.
+fn flag_unknown_master(change: &mut RedisChange, scene: &Scene) {
+    let would_come_back = matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded));
+    if !change.restarts && !would_come_back {
+        return;
+    }
+    let sentinels = match scene.find_sentinels_of_unknown_master() {
+        Some(sentinels) => sentinels,
+        None if scene.runs_sentinels_of_unknown_master() => scene.workload().object.clone(),
+        None => return,
+    };
+    if would_come_back {
+        (change.data, change.data_in) = (None, None);
+    }
+    change.may_leave_no_master = change.restarts;
+    change
+        .notes
+        .push(format!("it is unknown what the Sentinels of {sentinels} watch, and so whether a master is left"));
 }
 
 /// Changes the data outcome from restored to unknown if a server gets its first memory limit. An old maxmemory proves

@@ -14,7 +14,7 @@ use crate::engine::{DetailedFinding, judge_manifest_change, with_pod_restart_cha
 use crate::kubernetes::{ObjectRef, list_differing_fields, strip_kustomize_hash_suffix};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
-use crate::report::{DataOutcome, RedisChange};
+use crate::report::RedisChange;
 use crate::rules::{Transition, WorkloadBeforeChange, find_volume_shared_during_rollout};
 
 /// The result of `check --before` for one edited workload.
@@ -61,14 +61,8 @@ fn judge_update(update: WorkloadUpdate, policies: &Policies) -> JudgedEdit {
     let harms = new.judge_with_and_suppress_ignored_findings(policies, |policies, component| {
         judge_manifest_change(policies, component, before, new.inventory_without_operator_objects())
     });
-    let mut change = update.build_change_entry(new.source_file().to_owned(), before, &harms);
+    let change = update.build_change_entry(new.source_file().to_owned(), before, &harms);
     let overlaps = change.restarts && find_volume_shared_during_rollout(&new.workload).is_some();
-    if overlaps {
-        change.notes.push("its rolling update puts two servers on one folder".to_owned());
-        if change.data == Some(DataOutcome::Loaded) {
-            change.data = Some(DataOutcome::AtRisk);
-        }
-    }
     JudgedEdit {
         change,
         harms,

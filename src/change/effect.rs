@@ -41,6 +41,7 @@ pub(super) fn new_change_entry(workload: &ManifestWorkload, file: String, kind: 
         refused: false,
         data_reason: None,
         needs_measuring: false,
+        may_leave_no_master: false,
         notes: Vec::new(),
     }
 }

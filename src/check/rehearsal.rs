@@ -8,6 +8,7 @@ use crate::fix::{FixSelection, SuggestionOptions, fix_project};
 use crate::manifests::{ManifestSet, Project};
 use crate::policy::Policies;
 use crate::report::{FixDryRun, Gate, RunReport};
+use crate::rules::ruleset::should_fix_hold_back_harmful_restarts;
 
 /// The most rendered charts and overlays for which `fix` is dry-run, because a dry run renders each several times.
 const MAX_RENDERINGS: usize = 6;
@@ -33,13 +34,13 @@ pub(crate) fn count_fixes_by_dry_run(
     gate: Gate,
 ) -> FixDryRun {
     let mut selection = FixSelection { edits_files: true, only_counts_fixes: true, ..FixSelection::default() };
-    let count = fix_project(project, editable_files, policies, &selection).applied.len();
-    if count > 0 {
-        return FixDryRun { count, needs_suggested_flag: false };
+    selection.holds_harmful_restarts =
+        should_fix_hold_back_harmful_restarts(policies.newest_ruleset_named_by_any_policy());
+    let mut outcome = fix_project(project, editable_files, policies, &selection);
+    let needs_suggested_flag = outcome.applied.is_empty();
+    if needs_suggested_flag {
+        selection.suggestions = Some(SuggestionOptions { gate, is_new: false });
+        outcome = fix_project(project, editable_files, policies, &selection);
     }
-    selection.suggestions = Some(SuggestionOptions { gate, is_new: false });
-    FixDryRun {
-        count: fix_project(project, editable_files, policies, &selection).applied.len(),
-        needs_suggested_flag: true,
-    }
+    FixDryRun { count: outcome.applied.len(), needs_suggested_flag, data_losses: outcome.list_data_losses() }
 }

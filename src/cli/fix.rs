@@ -19,8 +19,8 @@ use super::output::{print_bytes, print_to_stdout};
 use super::progress::{self, ProgressGuard};
 use super::purposes::warn_if_ruleset_ignores_purposes;
 use crate::fix::{
-    FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
-    fix_project, format_workload_argument, write_redacted_diff, write_short_summary, write_summary,
+    Caution, FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit,
+    fix_manifests, fix_project, format_workload_argument, write_redacted_diff, write_short_summary, write_summary,
 };
 use crate::manifests::{
     ManifestSet, MessageLevel, STDIN, add_namespaces_purposes_and_clients_to_policies, read_stdin_unless_too_large,
@@ -29,7 +29,7 @@ use crate::policy::MemorySize;
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::{should_fix_resize_named_workloads, should_withhold_restarting_fixes_on_stdin};
+use crate::rules::ruleset::{should_fix_hold_back_harmful_restarts, should_fix_resize_named_workloads};
 use crate::rules::{self, GivenMemory, Stage};
 use crate::yaml;
 
@@ -52,8 +52,8 @@ pub(crate) struct FixCommand {
     #[arg(long)]
     suggested: bool,
 
-    /// Say that nothing is deployed yet, or that the printed steps are taken, so that --suggested holds nothing back.
-    #[arg(long, requires = "suggested")]
+    /// Say that nothing is deployed yet, or that the printed steps are taken, so that nothing is held back.
+    #[arg(long)]
     new: bool,
 
     /// With --suggested, list each change with its cost, and each finding that is left.
@@ -129,15 +129,17 @@ impl FixCommand {
         let stdin = read_stdin_if_requested(&input)?;
         let ComputedFixes { mut outcome, has_unread } = match &stdin {
             Some(bytes) => {
-                let selection = FixSelection {
-                    withholds_as_in_0_6: !should_withhold_restarting_fixes_on_stdin(ruleset),
-                    ..selection
-                };
+                let selection = FixSelection { caution: Caution::for_stdin(ruleset), ..selection };
                 fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?
             }
-            None => compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?,
+            None => {
+                selection.holds_harmful_restarts = !self.new && should_fix_hold_back_harmful_restarts(ruleset);
+                compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
+            }
         };
-        outcome.next_runs.add_withheld_findings(&outcome.unfixed);
+        if self.suggested {
+            outcome.next_runs.add_withheld_findings(&outcome.unfixed);
+        }
         outcome.command = self.format_rerun_command(&input);
         outcome.assumes_nothing_is_deployed = self.new;
         self.output_fixes_and_summary(&mut outcome, stdin.as_deref(), &settings_summary)?;
@@ -175,10 +177,14 @@ impl FixCommand {
         stdin: Option<&[u8]>,
         settings_summary: &str,
     ) -> Result<(), CliError> {
+        outcome.drop_servers_that_got_a_limit();
         let write_summary = if self.suggested && !self.details { write_short_summary } else { write_summary };
         // The summary, with the effects on running servers, is printed before the line about the settings.
         let write_all = |page: &mut Page<'_>, outcome: &FixRunOutcome, tense| {
             write_summary(page, outcome, tense)?;
+            if !self.suggested && !outcome.unfixed.is_empty() {
+                page.write_wrapped("If nothing is deployed, or you take that step, --new writes these too.", 0)?;
+            }
             page.write_wrapped(settings_summary, 0)
         };
         if self.diff {

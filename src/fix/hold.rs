@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::danger::{
-    Danger, EditVerdict, EditedWorkload, flag_sentinels_restarting_with_servers, judge_changed_workloads,
-};
+use super::danger::Danger;
 use super::finding_id::FindingId;
 use super::plan::{ObjectChangeByFix, PlannedFindingKey, PlannedFixes};
 use super::selection::FixSelection;
+use super::verdict::{EditVerdict, EditedWorkload, flag_sentinels_restarting_with_servers, judge_changed_workloads};
 use crate::change::{RandomFieldDetector, object_change_restarts_pods};
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload};
 use crate::policy::Policies;
@@ -25,7 +24,7 @@ impl PlannedFixes {
         loop {
             self.apply_fixes_until_stable(set, policies, selection);
             let count = self.withheld_as_harmful.len();
-            if selection.protects_running_servers() && !self.changes.is_empty() {
+            if selection.may_withhold_changes() && !self.changes.is_empty() {
                 let culprits = self.find_dangerous_changes(set, policies, selection);
                 self.withheld_as_harmful.extend(culprits);
             }
@@ -84,15 +83,15 @@ impl PlannedFixes {
             };
             // Withhold harmful changes first, since that may make the restart safe. Without any, withhold each change
             // that triggers the restart.
-            verdict.dangers.retain(|danger| matches!(danger, Danger::Harm { .. }));
+            verdict.dangers.retain(|danger| matches!(danger, Danger::Harm { .. } | Danger::NewFinding(_)));
             if !verdict.dangers.is_empty() {
                 continue;
             }
-            // An operator's resource can have both Sentinels and servers. Only its Sentinels wait for the servers.
-            let is_for_sentinels = matches!(danger, Danger::RestartsWithServers(_));
+            // An operator's resource can have both Sentinels and servers. They restart in different runs.
+            let is_for_component = matches!(danger, Danger::RestartsWithServers(_) | Danger::WaitsForMaxmemory);
             let is_judged = |workload: &&ManifestWorkload| {
                 set.find_document_id_for_workload(workload, workload.name()) == Some(verdict.owner)
-                    && (!is_for_sentinels || workload.workload.object == verdict.workload)
+                    && (!is_for_component || workload.workload.object == verdict.workload)
             };
             for change in self.list_changes_affecting_workload(verdict) {
                 let Some(name) = set.document(change.document).map(|document| &document.name) else { continue };

@@ -9,11 +9,14 @@ use serde_json::Value;
 
 use super::apply::list_objects_created_by_edits;
 use super::danger::Danger;
+use super::plan::takes_new_objects;
 use super::selection::FixSelection;
 use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, to_printable_line};
+use crate::manifests::ManifestWorkload;
 use crate::patch::stages::stage_of_finding;
 use crate::report::Page;
+use crate::rules;
 use crate::rules::Stage;
 use crate::rules::lines::AdviceSnippet;
 use crate::yaml::format_as_block_yaml;
@@ -87,6 +90,32 @@ impl UnfixedFinding {
             lacks_limit: stage_of_finding(finding) == Some(Stage::Limit),
             objects: chosen.iter().flat_map(|chosen| list_objects_created_by_edits(&chosen.edits)).cloned().collect(),
         }
+    }
+
+    /// Like [`Self::new`], but offers no command for a suggestion whose new objects have no place in the files.
+    pub(super) fn in_workload(fixable: &FixableFinding, workload: &ManifestWorkload, selection: &FixSelection) -> Self {
+        let mut unfixed = Self::new(fixable, workload.source_file(), selection);
+        let objects =
+            fixable.suggestions().next().map(|first| list_objects_created_by_edits(&first.edits)).unwrap_or_default();
+        if unfixed.has_manual_step && !objects.is_empty() && !takes_new_objects(workload) {
+            unfixed.reason = UnfixedReason::NotWritten;
+            unfixed.has_manual_step = false;
+            unfixed.objects = objects.into_iter().cloned().collect();
+        }
+        unfixed
+    }
+
+    /// Returns a decision for a finding that does not fail `check`; `None` unless its rule asks to be listed.
+    pub(super) fn if_always_listed(fixable: &FixableFinding, file: &str, selection: &FixSelection) -> Option<Self> {
+        if selection.suggestions.is_none() || !rules::entry(&fixable.finding.rule)?.traits.is_always_listed {
+            return None;
+        }
+        Some(Self {
+            reason: UnfixedReason::Decision,
+            has_manual_step: false,
+            is_in_values: false,
+            ..Self::new(fixable, file, selection)
+        })
     }
 
     pub(super) fn withheld_for_danger(

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 
-use super::danger::{Danger, EditVerdict, RolloutEffect, judge_changed_workloads};
+use super::danger::Danger;
 use super::left::UnfixedFinding;
 use super::measure::MemoryUsageCheck;
 use super::plan::{AppliedFileFix, PlannedFixes};
 use super::selection::{FixSelection, format_workload_argument};
+use super::verdict::{EditVerdict, RolloutEffect, judge_changed_workloads};
 use crate::change::RandomFieldDetector;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::manifests::{DocumentId, ManifestSet};

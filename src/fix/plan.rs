@@ -6,12 +6,13 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::apply::{apply_chosen_alternative, list_objects_created_by_edits};
-use super::danger::{Danger, RolloutEffect};
+use super::danger::Danger;
 use super::directive::DirectiveToWrite;
 use super::growth::sum_memory_request_bytes;
 use super::left::UnfixedFinding;
 use super::round::{FixRound, ObjectAfterFix, PendingFileFix};
 use super::selection::FixSelection;
+use super::verdict::RolloutEffect;
 use super::withheld::{WithheldRiskyFix, disables_snapshots_in_shared_source};
 use crate::engine::{self, Alternative, FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, Pointer};
@@ -281,6 +282,7 @@ impl PlannedFixes {
                     selected.fixes.extend(self.accept_fix_or_record_skip_reason(to_pending(fix), document, selection));
                 }
                 if !selection.should_apply_suggestion_for(fixable) {
+                    self.unfixed.extend(UnfixedFinding::if_always_listed(fixable, workload.source_file(), selection));
                     continue;
                 }
                 match selection.choose_suggestion(fixable).map(to_pending) {
@@ -301,7 +303,7 @@ impl PlannedFixes {
                     }
                     _ => {}
                 }
-                self.unfixed.push(UnfixedFinding::new(fixable, workload.source_file(), selection));
+                self.unfixed.push(UnfixedFinding::in_workload(fixable, workload, selection));
             }
         }
         selected
@@ -439,9 +441,13 @@ fn merged_stage_of_fix(pending: &PendingFileFix) -> Stage {
 /// Returns false if a suggestion can't safely be written into the workload's manifests. A new object can only be added
 /// to a plain YAML file.
 fn can_write_suggestion_to_manifest(pending: &PendingFileFix) -> bool {
-    let takes_objects = !pending.workload.is_rendered() && !pending.workload.file().ends_with(".json");
-    let has_place = takes_objects || list_objects_created_by_edits(&pending.chosen.edits).is_empty();
+    let has_place =
+        takes_new_objects(pending.workload) || list_objects_created_by_edits(&pending.chosen.edits).is_empty();
     has_place && pending.chosen.values.is_empty() && !disables_snapshots_in_shared_source(pending)
+}
+
+pub(super) fn takes_new_objects(workload: &ManifestWorkload) -> bool {
+    !workload.is_rendered() && !workload.file().ends_with(".json")
 }
 
 /// Returns a warning if the API server would refuse the change from `old` to `new` as an update.

@@ -22,8 +22,11 @@ use super::unproved_patch::UnprovedPatch;
 use super::unwritten::UnwrittenReleaseFixes;
 use super::waiting::ServerAwaitingLimit;
 use super::withheld::WithheldRiskyFix;
+use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file_unless_too_large};
+use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
+use crate::rules::Stage;
 use crate::yaml::Diagnostic;
 
 /// The result of fixing a set of manifests.
@@ -86,6 +89,31 @@ impl FixRunOutcome {
         self.next_runs.merge(other.next_runs);
         self.added_memory = self.added_memory.saturating_add(other.added_memory);
         self.is_partial |= other.is_partial;
+    }
+
+    /// Removes from `waiting` the servers whose limit a suggestion has written.
+    pub(crate) fn drop_servers_that_got_a_limit(&mut self) {
+        for applied in &self.applied {
+            let finding = &applied.fixable.finding;
+            if stage_of_finding(finding) == Some(Stage::Limit) {
+                self.waiting.retain(|server| {
+                    server.workload != finding.workload
+                        || server.server != finding.subject
+                        || server.file != applied.file
+                });
+            }
+        }
+    }
+
+    /// Returns the effect of the fixes on each workload that would lose data by them.
+    pub(crate) fn list_data_losses(&self) -> BTreeMap<ObjectRef, String> {
+        let mut losses = BTreeMap::new();
+        for applied in &self.applied {
+            if let Some(effect) = applied.effect.as_ref().filter(|effect| effect.loses_data()) {
+                losses.insert(applied.fixable.finding.workload.clone(), effect.description.clone());
+            }
+        }
+        losses
     }
 
     /// Writes the edited files to disk. A file that can't be replaced is reported as an error, and its fixes are

@@ -11,7 +11,8 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::report::Gate;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Applicability, Finding, OutputBufferClass, Severity, Stage};
+use crate::rules::ruleset::{should_fix_hold_back_harmful_restarts, should_withhold_restarting_fixes_on_stdin};
+use crate::rules::{self, Applicability, Finding, OutputBufferClass, Ruleset, Severity, Stage};
 
 /// The options of `--suggested`.
 #[derive(Debug, Clone, Copy)]
@@ -20,6 +21,28 @@ pub(crate) struct SuggestionOptions {
     pub(crate) gate: Gate,
     /// True if nothing is deployed yet (`--new`), so that the precautions of suggestions don't apply.
     pub(crate) is_new: bool,
+}
+
+/// The changes that `--suggested` withholds. On standard input they depend on the ruleset, because a change that an
+/// earlier version wrote may already be deployed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Caution {
+    AsIn06,
+    AsIn07,
+    #[default]
+    Full,
+}
+
+impl Caution {
+    pub(crate) fn for_stdin(ruleset: Option<Ruleset>) -> Self {
+        if should_fix_hold_back_harmful_restarts(ruleset) {
+            Self::Full
+        } else if should_withhold_restarting_fixes_on_stdin(ruleset) {
+            Self::AsIn07
+        } else {
+            Self::AsIn06
+        }
+    }
 }
 
 /// The options of a `fix` run that select the fixes to apply.
@@ -32,9 +55,9 @@ pub(crate) struct FixSelection {
     pub(crate) workloads: BTreeSet<String>,
     /// The pairs of workload and rule whose manual precautions count as done, so that their fixes are not withheld.
     pub(crate) precautions_done: BTreeSet<(ObjectRef, String)>,
-    /// True for standard input under an older ruleset. Only the changes that version 0.6 withheld are withheld then,
-    /// because the others may already be deployed.
-    pub(crate) withholds_as_in_0_6: bool,
+    pub(crate) caution: Caution,
+    /// True if the restarts that lose writes or a master are withheld even without `--suggested`.
+    pub(crate) holds_harmful_restarts: bool,
     pub(crate) allows_unsafe: bool,
     pub(crate) suggestions: Option<SuggestionOptions>,
     /// The memory limit from `--memory`, in bytes.
@@ -44,7 +67,7 @@ pub(crate) struct FixSelection {
     /// False if standard input is fixed. Helm pipes a release through `fix -` at every upgrade, so omitting an earlier
     /// fix would restart its Pods.
     pub(crate) edits_files: bool,
-    /// True if the fixes are only counted, so their effects need not be computed.
+    /// True if the fixes are only counted, so no follow-up commands are needed.
     pub(crate) only_counts_fixes: bool,
     /// The objects whose own findings are not fixed.
     pub(crate) skipped: BTreeSet<DocumentId>,
@@ -89,12 +112,16 @@ impl FixSelection {
         self.suggestions.is_some() && !self.assumes_nothing_is_deployed()
     }
 
+    pub(super) fn may_withhold_changes(&self) -> bool {
+        self.protects_running_servers() || self.holds_harmful_restarts
+    }
+
     /// Returns true if the output describes the effect of applying the fixes. Without `--suggested`, standard input
     /// gets no prediction, since it may already have been deployed with these fixes.
     pub(super) fn should_predict_effects(&self) -> bool {
         // `--new --rule` is the follow-up command after a manual precaution, so the server may be running.
         let may_run = !self.assumes_nothing_is_deployed() || !self.rules.is_empty();
-        !self.only_counts_fixes && (self.protects_running_servers() || (self.edits_files && may_run))
+        self.protects_running_servers() || (self.edits_files && may_run)
     }
 
     /// Returns true under `--suggested` for a finding that fails `check`.

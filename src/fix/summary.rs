@@ -6,11 +6,11 @@ use std::io;
 
 use anstyle::Style;
 
-use super::danger::RolloutEffect;
 use super::left::{write_unfixed_by_workload, write_unfixed_grouped_by_advice};
 use super::measure::MemoryUsageCheck;
 use super::plan::AppliedFileFix;
 use super::run::FixRunOutcome;
+use super::verdict::RolloutEffect;
 use super::waiting::ServerAwaitingLimit;
 use super::withheld::{FileFixRisk, WithheldRiskyFix};
 use crate::engine::FixTrust;

@@ -271,6 +271,7 @@ impl ClientFacts {
                     );
                 let role = match guess_client_role(container) {
                     ClientRole::Backup => ClientRole::Backup,
+                    _ if is_other_database(container) => continue,
                     _ if runs_redis && name.kind != Kind::CRON_JOB.name => continue,
                     // An init container that names Redis is taken to wait for it and write nothing, so it is no
                     // application.
@@ -435,6 +436,28 @@ fn runs_bgsave_without_copying_rdb_file(container: &Value) -> bool {
 /// Returns a container's command and arguments as one line, in lower case.
 pub(crate) fn join_command_and_args_in_lowercase(container: &Value) -> String {
     [strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" ").to_ascii_lowercase()
+}
+
+/// Returns true for the server of another database, which often shares the application's variables.
+fn is_other_database(container: &Value) -> bool {
+    const IMAGES: [&str; 14] = [
+        "cassandra",
+        "clickhouse-server",
+        "elasticsearch",
+        "mariadb",
+        "memcached",
+        "mongo",
+        "mongodb",
+        "mysql",
+        "pgvector",
+        "postgis",
+        "postgres",
+        "postgresql",
+        "rabbitmq",
+        "timescaledb",
+    ];
+    let name = text_at(container, "/image").rsplit('/').next().and_then(|name| name.split([':', '@']).next());
+    name.is_some_and(|name| IMAGES.contains(&name)) && !join_command_and_args_in_lowercase(container).contains("redis")
 }
 
 fn is_redis_valkey_or_keydb_image(image: &str) -> bool {

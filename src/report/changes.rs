@@ -29,6 +29,7 @@ pub(crate) struct Comparison {
 /// The effect of a change on one Redis.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct RedisChange {
     pub(crate) workload: ObjectRef,
     /// For an operator's resource, the workload that the operator makes.
@@ -49,6 +50,9 @@ pub(crate) struct RedisChange {
     /// exceed.
     #[serde(skip)]
     pub(crate) needs_measuring: bool,
+    /// True if the change restarts servers or Sentinels, and it is unknown which master the Sentinels watch.
+    #[serde(skip)]
+    pub(crate) may_leave_no_master: bool,
     /// Further effects of the change. Each is printed as a clause in the change's line of the report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) notes: Vec<String>,

@@ -178,9 +178,11 @@ impl RunReport {
 }
 
 /// The result of a dry run of `plimsoll fix`: the number of findings that the command would fix.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct FixDryRun {
     pub(crate) count: usize,
     /// True if `plimsoll fix` needs `--suggested` to fix these findings.
     pub(crate) needs_suggested_flag: bool,
+    /// The effect of deploying the fixes, for each workload that would lose data.
+    pub(crate) data_losses: BTreeMap<ObjectRef, String>,
 }

@@ -55,6 +55,8 @@ pub(crate) struct ChartFix<'a> {
     pub(super) container: &'a Container,
     /// The keys in the chart's values that configure `container`.
     pub(super) keys: ChartKeys<'a>,
+    /// True if the chart was rendered under its own name, because no release names it.
+    pub(crate) is_release_name_guessed: bool,
     parent: Option<&'a ParentChart>,
 }
 
@@ -74,7 +76,18 @@ impl<'a> ChartFix<'a> {
             return None;
         }
         let keys = ChartKeys::for_container(release, workload, container, parent.map_or("", |parent| &parent.prefix))?;
-        Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys, parent })
+        Some(Self {
+            context,
+            object,
+            workload,
+            finding,
+            fix: finding.fix.as_ref()?,
+            release,
+            container,
+            keys,
+            is_release_name_guessed: false,
+            parent,
+        })
     }
 
     /// Formats Helm keys with their values, such as `a to 1 and b to 2`, to follow the verb "set" in a message.

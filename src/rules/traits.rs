@@ -74,6 +74,8 @@ pub(crate) struct RuleTraits {
     pub(crate) follows_resources: bool,
     /// True if the rule's advice gives a server the time to load or save its data, so that a resize writes it too.
     pub(crate) follows_data_size: bool,
+    /// True if `fix --suggested` lists the finding as a decision even though it does not fail `check`.
+    pub(crate) is_always_listed: bool,
     /// True if the rule's findings matter only for data that must survive a restart. They are not reported for a cache,
     /// unless the policy denies them.
     pub(crate) is_about_durability: bool,
@@ -105,6 +107,7 @@ impl RuleTraits {
         lists_services: false,
         follows_resources: false,
         follows_data_size: false,
+        is_always_listed: false,
         is_about_durability: false,
         is_never_minor: false,
         finds_no_password: false,

@@ -15,6 +15,7 @@ pub(crate) struct ChartMessages<'a> {
     object: &'a Value,
     workload: &'a Workload,
     release: ChartRelease,
+    is_release_name_guessed: bool,
     parent: Option<&'a ParentChart>,
 }
 
@@ -32,7 +33,15 @@ impl<'a> ChartMessages<'a> {
             .filter(|component| component.expanded.is_none() && component.model.operator.is_none())?;
         let release = ChartRelease::recognise_from_workload(resource.object, &component.model.servers().next()?.name)?;
         let context = assessor.build_rule_context(resource.object, component);
-        Some(Self { context, object: resource.object, workload: &component.model, release, parent })
+        let is_release_name_guessed = assessor.rendering.is_some_and(|facts| facts.guessed_name.is_some());
+        Some(Self {
+            context,
+            object: resource.object,
+            workload: &component.model,
+            release,
+            is_release_name_guessed,
+            parent,
+        })
     }
 
     /// Rewrites the advice of all `assessments` as Helm values, if the resource comes from a known chart.
@@ -103,7 +112,9 @@ impl<'a> ChartMessages<'a> {
     }
 
     fn build_chart_fix<'f>(&'f self, finding: &'f Violation) -> Option<ChartFix<'f>> {
-        ChartFix::new(&self.context, self.object, self.workload, self.release, self.parent, finding)
+        let mut fix = ChartFix::new(&self.context, self.object, self.workload, self.release, self.parent, finding)?;
+        fix.is_release_name_guessed = self.is_release_name_guessed;
+        Some(fix)
     }
 
     /// Returns a hint on how to set maxmemory in Helm values, if Plimsoll can never read the chart's Redis

@@ -10,12 +10,13 @@ use super::state::{RenderedFix, RenderedRelease};
 use super::unwritable::UnwritableReason;
 use super::values::LayeredValues;
 use crate::change::RandomFieldDetector;
-use crate::fix::danger::{
-    Danger, EditVerdict, EditedWorkload, flag_sentinels_restarting_with_servers, judge_changed_workloads,
-};
+use crate::fix::danger::Danger;
 use crate::fix::finding_id::FindingId;
 use crate::fix::proof::{LenientCheckOptions, Rendering, VerificationFailure};
 use crate::fix::selection::FixSelection;
+use crate::fix::verdict::{
+    EditVerdict, EditedWorkload, flag_sentinels_restarting_with_servers, judge_changed_workloads,
+};
 use crate::manifests::{HelmReleases, ManifestSet, ReleaseEdits};
 use crate::policy::Policies;
 
@@ -101,13 +102,16 @@ impl<'a> EditVerifier<'a> {
         set: &ManifestSet,
         state: &RenderedRelease,
     ) -> Option<Danger> {
-        if !self.selection.protects_running_servers() {
+        if !self.selection.may_withhold_changes() {
             return None;
         }
-        let next: Vec<Danger> = state
+        let mut next: Vec<Danger> = state
             .list_planned_fixes_and_suggestions()
             .map(|applied| Danger::NewFinding(FindingId::from_finding(&applied.fixable.finding)))
             .collect();
+        if state.fixes.iter().any(|fix| fix.sets_maxmemory()) {
+            next.push(Danger::WaitsForMaxmemory);
+        }
         let selection = self.selection;
         let mut verdicts =
             self.judge_against_unedited_release(release_index, set, |edited| edited.list_dangers(selection));

@@ -49,11 +49,15 @@ impl Page<'_> {
         let findings =
             report.workloads.iter().flat_map(|checked| &checked.findings).filter(|finding| finding.is_unsuppressed());
         let tried: Vec<Applicability> = findings.filter_map(|finding| finding.tried_fix).collect();
-        match report.rehearsal {
+        match &report.rehearsal {
             Some(FixDryRun { count: 0, .. }) => Ok(()),
-            Some(FixDryRun { count, needs_suggested_flag: are_suggested }) => {
-                let option = if are_suggested { " --suggested" } else { "" };
-                writeln!(self.out, "`{command}{option}` repairs {}.", format_count_with_noun(count, "finding"))
+            Some(FixDryRun { count, needs_suggested_flag, data_losses }) => {
+                let option = if *needs_suggested_flag { " --suggested" } else { "" };
+                writeln!(self.out, "`{command}{option}` repairs {}.", format_count_with_noun(*count, "finding"))?;
+                for (workload, effect) in data_losses {
+                    self.write_wrapped(&format!("{workload}: applying that {effect}."), 2)?;
+                }
+                Ok(())
             }
             None if tried.is_empty() => Ok(()),
             None => {

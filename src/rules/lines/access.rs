@@ -103,7 +103,7 @@ pub(crate) fn build_password_snippets(scene: &Scene, server: &Container) -> Vec<
 
 pub(crate) fn build_client_password_snippet(client: &ObjectRef, password_source: &Value) -> AdviceSnippet {
     let heading = format!(
-        "Add to the container of {} {}, as its first variable, and change each URL to redis://default:$({PASSWORD})@HOST",
+        "Add to the container of {} {}, and let the application log in with this password",
         client.kind, client.name
     );
     AdviceSnippet::for_use_outside_manifest(

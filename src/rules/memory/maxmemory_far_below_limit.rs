@@ -57,6 +57,9 @@ rule! {
         profiles: Profiles::all(AUDIT),
         since: (0, 2),
     }
+    RuleTraits {
+        is_always_listed: true,
+    }
 }
 
 impl SceneRule for MaxmemoryFarBelowLimit {

@@ -165,6 +165,7 @@ fn advise_chart_values(chart: &ChartFix) -> Option<HelmAdvice> {
         _ => vec![chart.build_step_setting_helm_value(&format!("{section}.enabled"), true)],
     };
     steps.push(chart.build_step_setting_helm_value(&format!("{section}.allowExternal"), false));
+    let release = if chart.is_release_name_guessed { "RELEASE" } else { release };
     chart.translate_suggestion_to_helm_advice(
         Suggestion::new(steps).with_condition(format!("its clients' Pods have the label `{release}-client: \"true\"`")),
     )

@@ -88,6 +88,15 @@ impl<'a> Scene<'a> {
         others.filter_map(|other| self.parse_peer_workload(other)).take(MAX_MODELS_PER_SEARCH).collect()
     }
 
+    /// Returns true if the workload runs only Sentinels, and neither they nor an operator show the master's host.
+    pub(crate) fn runs_sentinels_of_unknown_master(&self) -> bool {
+        let own = self.workload();
+        let Some(sentinels) = &own.sentinels else { return false };
+        own.servers().next().is_none()
+            && self.custom_resource_kind().is_none()
+            && sentinels.masters.iter().all(|master| has_placeholder(master.host.as_bytes()))
+    }
+
     /// Finds a Sentinel-only workload in the namespace that may watch these servers, because its master's host is
     /// unknown.
     pub(crate) fn find_sentinels_of_unknown_master(&self) -> Option<ObjectRef> {

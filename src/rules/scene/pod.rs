@@ -3,15 +3,33 @@
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
-use crate::kubernetes::{Pointer, json};
+use crate::kubernetes::{Pointer, json, selector_matches_labels, text_at};
 use crate::operators::format_field_path;
 use crate::workload::Container;
 
+/// The labels whose value is the name of a Helm release.
+const INSTANCE: [&str; 2] = ["app.kubernetes.io/instance", "release"];
+
 impl<'a> Scene<'a> {
+    /// Returns true if a label selector matches the workload's Pods, under any release name if theirs is a guess.
+    pub(crate) fn may_select_own_pods(&self, selector: Option<&Value>) -> bool {
+        let mut selector = selector.cloned();
+        if let Some(selector) = &mut selector
+            && self.rendering_facts().is_some_and(|facts| facts.guessed_name.is_some())
+        {
+            if let Some(Value::Object(labels)) = selector.get_mut("matchLabels") {
+                labels.retain(|key, _| !INSTANCE.contains(&key.as_str()));
+            }
+            if let Some(Value::Array(expressions)) = selector.get_mut("matchExpressions") {
+                expressions.retain(|expression| !INSTANCE.contains(&text_at(expression, "/key")));
+            }
+        }
+        selector_matches_labels(selector.as_ref(), self.pod_labels())
+    }
+
     /// Returns a workload's selector without the labels that contain a guessed Helm release name. Those labels would
     /// select no Pod if the real release has another name.
     pub(crate) fn selector_without_guessed_release_name(&self, workload: &Value) -> Option<Value> {
-        const INSTANCE: [&str; 2] = ["app.kubernetes.io/instance", "release"];
         let mut selector = json::at(workload, "/spec/selector")?.clone();
         let labels = selector.get_mut("matchLabels")?.as_object_mut()?;
         let Some(name) = self.rendering_facts().and_then(|facts| facts.guessed_name.as_deref()) else {

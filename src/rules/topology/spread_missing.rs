@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{array_at, selector_matches_labels, text_at};
+use crate::kubernetes::{array_at, text_at};
 use crate::operators::OperatorFeature;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::{Fix, Severity};
@@ -89,7 +89,7 @@ impl SceneRule for SpreadMissing {
         let selectors = list_anti_affinity_and_spread_selectors(pod_spec);
         if pods == 0
             || uses_host_port_or_network(pod_spec)
-            || selectors.iter().any(|selector| selector_matches_labels(*selector, scene.pod_labels()))
+            || selectors.iter().any(|selector| scene.may_select_own_pods(*selector))
         {
             return;
         }

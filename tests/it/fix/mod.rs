@@ -13,6 +13,7 @@ mod large_steps;
 mod laws;
 mod layouts;
 mod memory;
+mod one_restart;
 mod overlays;
 mod printed;
 mod repository;

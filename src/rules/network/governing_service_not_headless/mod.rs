@@ -2,6 +2,8 @@
 
 mod before_set;
 
+use std::borrow::Cow;
+
 use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, ObjectRef, Place, Pointer, json};
@@ -15,7 +17,7 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::Ruleset;
+use crate::rules::ruleset::{Ruleset, should_fix_hold_back_harmful_restarts};
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
@@ -160,7 +162,18 @@ impl ModelRule for GoverningServiceNotHeadless {
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let earlier_count = findings.len();
-        ModelRule::check(self, scene.context(), findings, scene.workload());
+        let (workload, mut context) = (scene.workload(), Cow::Borrowed(scene.context()));
+        // A Service in a file may be deployed, and replacing it gains a single Pod nothing.
+        if context.door == Door::Files
+            && should_fix_hold_back_harmful_restarts(scene.ruleset())
+            && workload
+                .governing
+                .as_ref()
+                .is_some_and(|governing| is_single_pod_without_need_of_dns_name(workload, governing))
+        {
+            context.to_mut().service_is_new = false;
+        }
+        ModelRule::check(self, &context, findings, workload);
         for finding in findings.iter_mut().skip(earlier_count) {
             if finding.severity == Severity::High && is_sentinel_set_without_pod_dns_names(scene) {
                 finding.severity = Severity::Low;

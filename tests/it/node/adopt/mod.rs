@@ -1,6 +1,7 @@
 //! `plimsoll adopt` on a fleet that ran before the webhook. The node is its own, since `-A` reaches every namespace.
 
 mod effects;
+mod fixed;
 mod printed;
 mod reinstall;
 mod shop;

@@ -45,6 +45,14 @@ fn list_objects(name: &str) -> Vec<Value> {
                 format!("if [ $HOSTNAME = stock-0 ]; then {start}; else {start} --replicaof stock-0.stock 6379; fi");
             with_volume(plain.replicas(3).args(&["sh", "-c", &script]))
         }
+        "baskets" => {
+            objects.push(json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name},
+                "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "8Gi"}}}}));
+            plain
+                .limit("256Mi")
+                .volume("data", "/data", json!({"persistentVolumeClaim": {"claimName": name}}))
+                .build_as("Deployment")
+        }
         _ => unreachable!("{name}"),
     };
     objects.push(workload);
@@ -112,7 +120,7 @@ impl<'a> Shop<'a> {
     /// Starts a client that raises a counter, and logs each answer.
     fn start_client(&mut self, name: &'static str) {
         let cluster = &self.node.cluster;
-        let selector = if WITHOUT_VOLUME.contains(&name) {
+        let selector = if WITHOUT_VOLUME.contains(&name) || name == "baskets" {
             json!({"app": name})
         } else {
             json!({"statefulset.kubernetes.io/pod-name": format!("{name}-0")})

@@ -38,7 +38,7 @@ pub(super) fn copy_lines(site: &mut Site, printed: &str) {
             }
             "Add" if heading.contains("as its first variable") => {
                 let variables = find_target(&mut site.files, &heading)["env"].as_array_mut().unwrap();
-                give_client_password(variables, yaml()["env"][0].clone(), &heading);
+                give_client_password(variables, yaml()["env"][0].clone());
             }
             "Add" => {
                 let target = find_target(&mut site.files, &heading);
@@ -55,9 +55,9 @@ pub(super) fn copy_lines(site: &mut Site, printed: &str) {
     }
 }
 
-/// Changes the client's URL as the heading says. The application then takes its password from there alone.
-fn give_client_password(variables: &mut Vec<Value>, password: Value, heading: &str) {
-    let start = heading.rsplit(' ').next().unwrap().strip_suffix("HOST").unwrap();
+/// Lets the application log in by its URL, which is one of its own variables.
+fn give_client_password(variables: &mut Vec<Value>, password: Value) {
+    let start = "redis://default:$(REDIS_PASSWORD)@";
     for variable in variables.iter_mut() {
         variable["value"] = variable["value"].as_str().unwrap().replace("redis://", start).into();
     }

@@ -45,6 +45,40 @@ fn suggested_fixes_and_steps_preserve_the_keys_of_a_sentinel_set() {
     });
 }
 
+#[test]
+fn set_with_an_unknown_master_restarts_only_in_one_planned_stop() {
+    let programs = match find_programs() {
+        Ok(programs) => programs,
+        Err(why) => return left_out("set_with_an_unknown_master", &format!("no node ({why})")),
+    };
+    let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
+    let node = Node::start_with("planned-stop", &programs);
+    let site = Site::new(&node, "lookup", Shape::Lookup, Tool::Kubectl, "maxmemory-missing");
+    follow_fix_in_planned_stop(&mut RunningSet::open(site, None));
+}
+
+fn follow_fix_in_planned_stop(set: &mut RunningSet) {
+    let printed = assert_fix_restarts_nothing(set);
+    assert!(printed.contains("#a-planned-stop"), "{printed}");
+    for command in list_commands(&printed) {
+        set.run(&command);
+    }
+    set.stop();
+    set.start();
+    set.site.count_keys();
+    assert_eq!(set.find_advice("maxmemory-missing"), None);
+    assert_fix_restarts_nothing(set);
+}
+
+fn assert_fix_restarts_nothing(set: &mut RunningSet) -> String {
+    const PODS: &str = "kubectl get pods -o jsonpath={.items[*].metadata.uid}";
+    let before = set.site.shell(PODS).done();
+    let printed = set.run("plimsoll fix . && plimsoll fix . --suggested --memory 1Gi");
+    set.roll_out("what fix writes at once");
+    assert_eq!(set.site.shell(PODS).done(), before, "{printed}");
+    printed
+}
+
 fn list_releases() -> Vec<Release> {
     let Some(charts) = std::env::var_os("PLIMSOLL_CHARTS") else {
         left_out(TEST, "PLIMSOLL_CHARTS names no folder of unpacked charts");
@@ -64,7 +98,11 @@ fn list_releases() -> Vec<Release> {
 }
 
 fn rehearse(set: &mut RunningSet) {
-    follow_fix(set);
+    if set.release.is_some() {
+        follow_fix(set);
+    } else {
+        follow_fix_in_planned_stop(set);
+    }
     follow_decisions(set);
     require_password(set);
     set.restart_last_server();

@@ -1,0 +1,313 @@
+//! Judges the result of `fix` as `check --before` would, and lists the dangers to servers that are already running.
+
+use std::collections::BTreeMap;
+
+use super::danger::Danger;
+use super::finding_id::FindingId;
+use super::measure::{MemoryCeiling, MemoryUsageCheck};
+use super::restart::{adds_eviction_policy_without_maxmemory, causes_needless_restart, may_sentinels_monitor};
+use super::selection::FixSelection;
+use crate::change::{JudgedEdit, RandomFieldDetector, judge_edit, list_new_findings};
+use crate::engine::{DetailedFinding, FixTrust};
+use crate::fix::Caution;
+use crate::kubernetes::ObjectRef;
+use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
+use crate::policy::{Policies, ShownAdvice};
+use crate::purpose::KnownPurpose;
+use crate::report::DataOutcome;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{self, ChangeHarm, Precaution, Scene, SettingGroup, Severity, setting_group_of_rule};
+use crate::workload::{Container, Workload};
+
+/// The effect of deploying a workload's fixes on its running servers. A more severe effect compares as greater.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct RolloutEffect {
+    /// The effect on the data; `None` if the data is untouched or there is none, as in a Sentinel.
+    data: Option<DataOutcome>,
+    pub(super) memory_check: Option<MemoryUsageCheck>,
+    restarts: bool,
+    pub(super) description: String,
+}
+
+impl RolloutEffect {
+    pub(super) fn loses_data(&self) -> bool {
+        self.data > Some(DataOutcome::Unknown)
+    }
+}
+
+/// The effect and the dangers of deploying one edited workload.
+pub(super) struct EditVerdict {
+    pub(super) owner: DocumentId,
+    pub(super) workload: ObjectRef,
+    /// The changed objects that affect the workload.
+    pub(super) documents: Vec<DocumentId>,
+    pub(super) effect: RolloutEffect,
+    pub(super) dangers: Vec<Danger>,
+    /// The workload's model if the edit restarts its Pods; otherwise `None`.
+    restarted: Option<Box<Workload>>,
+}
+
+/// A workload before and after the edits, with the result of `check --before` for them.
+pub(super) struct EditedWorkload<'a> {
+    pub(super) owner: DocumentId,
+    old: &'a ManifestWorkload<'a>,
+    new: &'a ManifestWorkload<'a>,
+    edit: JudgedEdit,
+    policies: &'a Policies,
+}
+
+/// Judges each workload that differs between the `old` and the `new` manifests. Most of the cost is in `list_dangers`.
+pub(super) fn judge_changed_workloads(
+    [old, new]: [&ManifestSet; 2],
+    random_places: &RandomFieldDetector,
+    policies: &Policies,
+    list_dangers: impl Fn(&EditedWorkload) -> Vec<Danger> + Sync,
+) -> Vec<EditVerdict> {
+    let policies = &policies.with_advice_computed_for(ShownAdvice::None);
+    let identify = |workload: &ManifestWorkload| {
+        (workload.file().to_owned(), workload.name().clone(), workload.workload.object.clone())
+    };
+    let (old_workloads, new_workloads) = (
+        old.redis_workloads_with_image_aliases(Some(policies)),
+        new.redis_workloads_with_image_aliases(Some(policies)),
+    );
+    let old_workloads: BTreeMap<_, _> = old_workloads.iter().map(|workload| (identify(workload), workload)).collect();
+    let verdicts = map_in_parallel(&new_workloads, |new_workload| {
+        let old_workload = old_workloads.get(&identify(new_workload))?;
+        let edit = judge_edit(old_workload, new_workload, random_places, policies)?;
+        let edited = EditedWorkload {
+            owner: new.find_document_id_for_workload(new_workload, new_workload.name())?,
+            old: old_workload,
+            new: new_workload,
+            edit,
+            policies,
+        };
+        let EditedWorkload { owner, edit, .. } = &edited;
+        Some(EditVerdict {
+            owner: *owner,
+            workload: new_workload.workload.object.clone(),
+            effect: RolloutEffect {
+                data: edit.change.data.filter(|data| *data != DataOutcome::Untouched),
+                memory_check: edited.find_required_memory_check(),
+                restarts: edit.change.restarts,
+                description: edit.change.describe_effect_of_applying(),
+            },
+            restarted: edit.change.restarts.then(|| new_workload.workload.clone()),
+            dangers: list_dangers(&edited),
+            documents: edit
+                .objects
+                .iter()
+                .filter_map(|name| new.find_document_id_for_workload(new_workload, name))
+                .collect(),
+        })
+    });
+    verdicts.into_iter().flatten().collect()
+}
+
+/// Adds a danger to each Sentinel workload that restarts together with its servers. Workloads that already have a
+/// danger are ignored, because their changes are about to be planned again.
+pub(super) fn flag_sentinels_restarting_with_servers(verdicts: &mut [EditVerdict], selection: &FixSelection) {
+    if selection.caution == Caution::AsIn06 {
+        return;
+    }
+    let mut restarted = Vec::new();
+    for (index, verdict) in verdicts.iter().enumerate().filter(|(_, verdict)| verdict.dangers.is_empty()) {
+        restarted.extend(verdict.restarted.as_deref().map(|workload| (index, workload)));
+    }
+    let mut joint_restarts = Vec::new();
+    for (index, sentinels) in restarted.iter().filter(|(_, workload)| workload.sentinels.is_some()) {
+        if let Some((_, servers)) = restarted.iter().find(|(_, servers)| may_sentinels_monitor(sentinels, servers)) {
+            joint_restarts.push((*index, Danger::RestartsWithServers(servers.object.clone())));
+        }
+    }
+    for (index, danger) in joint_restarts {
+        if let Some(verdict) = verdicts.get_mut(index) {
+            verdict.dangers.push(danger);
+        }
+    }
+}
+
+impl EditedWorkload<'_> {
+    /// Lists all dangers of the edit. New findings and the reasons to wait are listed only if there is no other danger,
+    /// because any other danger leads to a new plan.
+    pub(super) fn list_dangers(&self, selection: &FixSelection) -> Vec<Danger> {
+        let change = &self.edit.change;
+        let mut dangers = Vec::new();
+        if selection.suggestions.is_none() {
+            dangers.extend(self.edit.overlaps_on_data_directory.then_some(Danger::SharesFolder));
+            dangers.extend(change.may_leave_no_master.then_some(Danger::MayLeaveNoMaster));
+            return dangers;
+        }
+        dangers.extend(self.list_dangers_unrelated_to_restart(selection));
+        dangers.extend(self.find_danger_of_restart(selection));
+        if !dangers.is_empty() {
+            return dangers;
+        }
+        dangers.extend(self.list_new_failing_findings(selection));
+        if change.may_leave_no_master && selection.caution == Caution::Full {
+            dangers.push(Danger::MayLeaveNoMaster);
+        } else if change.restarts && self.waits_for_maxmemory(selection) {
+            dangers.push(Danger::WaitsForMaxmemory);
+        }
+        dangers
+    }
+
+    /// Lists the dangers that a single edit can cause, apart from the restart and from new findings.
+    pub(super) fn list_dangers_unrelated_to_restart(&self, selection: &FixSelection) -> Vec<Danger> {
+        let mut dangers = Vec::new();
+        for DetailedFinding { judged, .. } in self.edit.harms.iter().filter(|harm| harm.judged.suppressed_by.is_none())
+        {
+            let finding = &judged.finding;
+            // A rejected update counts at any severity: the severity is lower if the files don't show how they are
+            // deployed.
+            let is_refused =
+                rules::entry(&finding.rule).is_some_and(|entry| entry.traits.change_harm == Some(ChangeHarm::Refused));
+            if is_refused || finding.severity >= Severity::Medium {
+                let step = finding.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
+                let (id, message) = (FindingId::from_finding(finding), finding.message.clone());
+                dangers.push(Danger::Harm { id, message, step, is_refused });
+            }
+        }
+        if self
+            .pair_old_and_new_servers()
+            .any(|(old_server, new_server)| self.needs_memory_check(old_server, new_server, selection))
+        {
+            dangers.push(Danger::DataMayNotFit);
+        }
+        if selection.caution != Caution::AsIn06
+            && self
+                .pair_old_and_new_servers()
+                .any(|(old_server, new_server)| adds_eviction_policy_without_maxmemory(old_server, new_server))
+        {
+            dangers.push(Danger::EvictionPolicyWithoutMaxmemory);
+        }
+        let was_known_cache =
+            self.old.find_purpose(self.policies).is_some_and(|purpose| purpose.is_cache_by_declaration_or_labels());
+        if selection.caution != Caution::AsIn06 && self.is_known_cache() && !was_known_cache {
+            dangers.push(Danger::DeclaresCache);
+        }
+        dangers
+    }
+
+    pub(super) fn list_new_failing_findings(&self, selection: &FixSelection) -> Vec<Danger> {
+        let mut findings = list_new_findings(self.old, self.new, self.policies);
+        findings.retain(|new| selection.finding_fails_check(new));
+        findings.iter().map(|new| Danger::NewFinding(FindingId::from_finding(&new.judged.finding))).collect()
+    }
+
+    fn find_danger_of_restart(&self, selection: &FixSelection) -> Option<Danger> {
+        let change = &self.edit.change;
+        if !change.restarts {
+            return None;
+        }
+        if self.edit.overlaps_on_data_directory {
+            return Some(Danger::SharesFolder);
+        }
+        if self.edit.dissolves_cluster && selection.caution != Caution::AsIn06 {
+            return Some(Danger::LosesCluster);
+        }
+        let purpose = self.new.find_purpose(self.policies);
+        let empties = change.data > Some(DataOutcome::Unknown);
+        let is_in_doubt =
+            change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
+        let key_keeping_purpose =
+            purpose.as_ref().filter(|purpose| purpose.is_queue_or_store()).map(|purpose| purpose.value);
+        let may_be_emptied = selection.caution == Caution::AsIn06
+            || purpose.as_ref().is_some_and(KnownPurpose::is_cache_by_declaration_or_labels);
+        if (key_keeping_purpose.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
+            return Some(Danger::LosesData {
+                purpose: key_keeping_purpose,
+                effect: change.describe_effect_of_applying(),
+            });
+        }
+        if has_pending_aof_precaution(self.new, self.policies, selection) {
+            return Some(Danger::UndoesAofPrecaution);
+        }
+        if selection.caution == Caution::AsIn06 {
+            return None;
+        }
+        // An eviction policy without a maxmemory is withheld separately: it waits for the maxmemory, not for any
+        // restart.
+        let has_idle_policy = self
+            .pair_old_and_new_servers()
+            .any(|(old_server, new_server)| adds_eviction_policy_without_maxmemory(old_server, new_server));
+        (!has_idle_policy && causes_needless_restart(self.old, self.new)).then_some(Danger::NeedlessRestart)
+    }
+
+    /// Returns each server container before and after the edits.
+    fn pair_old_and_new_servers(&self) -> impl Iterator<Item = (&Container, &Container)> {
+        self.old.workload.servers().zip(self.new.workload.servers())
+    }
+
+    /// Returns true if the server's purpose allows it to lose keys. An eviction policy alone does not prove that,
+    /// because stores and queues often have one by mistake.
+    fn is_known_cache(&self) -> bool {
+        self.new.find_purpose(self.policies).is_some_and(|purpose| purpose.is_cache_by_declaration_or_labels())
+    }
+
+    fn find_required_memory_check(&self) -> Option<MemoryUsageCheck> {
+        let may_evict = self.is_known_cache();
+        self.pair_old_and_new_servers().find_map(|(old_server, new_server)| {
+            Some(MemoryUsageCheck::new(
+                MemoryCeiling::find_new_or_lowered(old_server, new_server, may_evict)?,
+                self.old,
+                old_server,
+            ))
+        })
+    }
+
+    fn needs_memory_check(&self, old: &Container, new: &Container, selection: &FixSelection) -> bool {
+        if selection.caution == Caution::AsIn06 {
+            let keeps_keys = self.new.find_purpose(self.policies).is_some_and(|purpose| purpose.is_queue_or_store());
+            let may_evict =
+                self.is_known_cache() || (!keeps_keys && Scene::has_disposable_data(&self.new.workload, new));
+            return MemoryCeiling::find_new_or_lowered(old, new, may_evict).is_some();
+        }
+        match MemoryCeiling::find_new_or_lowered(old, new, self.is_known_cache()) {
+            // With `--memory`, the user has chosen the size.
+            Some(MemoryCeiling::Both { .. }) => selection.memory.is_none(),
+            Some(MemoryCeiling::Maxmemory { limit, .. }) if limit > old.memory.limit_bytes() => {
+                limit != selection.memory
+            }
+            ceiling => ceiling.is_some(),
+        }
+    }
+
+    /// Returns true if a later run can write a maxmemory that `check` demands, and would restart the server again.
+    fn waits_for_maxmemory(&self, selection: &FixSelection) -> bool {
+        let empties = self.edit.change.data > Some(DataOutcome::Unknown);
+        let lacks_limit = self.new.workload.servers().any(|server| server.memory.limit_bytes().is_none());
+        for fixable in self.new.list_fixable_findings(self.policies, FixTrust::Suggested) {
+            if !selection.should_apply_suggestion_for(&fixable) || !selection.includes_rule_of(&fixable.finding) {
+                continue;
+            }
+            let group = setting_group_of_rule(&fixable.finding.rule);
+            let is_missing =
+                rules::entry(&fixable.finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY));
+            let can_be_written =
+                lacks_limit || fixable.automatic_fix().is_some() || fixable.suggestions().next().is_some();
+            let waits = match selection.caution {
+                Caution::AsIn06 => false,
+                Caution::AsIn07 => is_missing && empties,
+                Caution::Full => {
+                    (can_be_written || empties) && (is_missing || group == Some(SettingGroup::MaxmemoryValue))
+                }
+            };
+            if waits {
+                return true;
+            }
+        }
+        false
+    }
+}
+
+/// Returns true if a suggestion asks the user to turn on the append-only file at run time, which a restart undoes.
+fn has_pending_aof_precaution(workload: &ManifestWorkload, policies: &Policies, selection: &FixSelection) -> bool {
+    let fixable_findings = workload.list_fixable_findings(policies, FixTrust::Suggested);
+    let mut first_suggestions = fixable_findings
+        .iter()
+        .filter(|fixable| selection.should_apply_suggestion_for(fixable))
+        .filter_map(|fixable| fixable.suggestions().next());
+    first_suggestions
+        .any(|first| first.trust == FixTrust::Suggested && first.precautions.contains(&Precaution::TurnOnAof))
+}

@@ -1,0 +1,136 @@
+//! Under the settings of `init`, `fix` restarts a server once, and all commands say the same of its data.
+
+use serde_json::Value;
+
+use super::commands_law::{list_commands, run_printed};
+use super::deployed::{input, read};
+use crate::support::command::piped;
+use crate::support::releases::documents;
+use crate::support::repository::Repository;
+use crate::support::settings::TestSettings;
+use crate::support::statefulset::{read_memory, statefulset};
+
+fn open(manifest: &str) -> Repository {
+    Repository::new(&[("plimsoll.toml", &TestSettings::recommended().toml()), ("redis.yaml", manifest)])
+}
+
+fn list_templates(repository: &Repository) -> Vec<Value> {
+    documents(&read(repository, "redis.yaml"))
+        .iter()
+        .filter_map(|object| object.pointer("/spec/template").cloned())
+        .collect()
+}
+
+/// Runs a command that must change no Pod template, and returns its output.
+#[track_caller]
+fn assert_restarts_nothing(repository: &Repository, command: &str, words: &str) -> String {
+    let before = list_templates(repository);
+    let said = repository.plimsoll(command).out;
+    assert!(list_templates(repository) == before && said.contains(words), "{command}: {said}");
+    said
+}
+
+#[test]
+fn template_waits_for_a_first_or_lower_maxmemory_and_changes_once() {
+    let manifest = input("restart-without-maxmemory");
+    let too_high = manifest.replace("--appendonly,", "--maxmemory, 512mb, --appendonly,");
+    let unlimited = manifest.replace("limits: {memory: 512Mi}", "");
+    for (manifest, limit, maxmemory) in
+        [(manifest, "512Mi", "238mb"), (too_high, "512Mi", "238mb"), (unlimited, "256Mi", "116mb")]
+    {
+        let repository = open(&manifest);
+        let said = assert_restarts_nothing(&repository, "fix . --suggested", "waits for the maxmemory");
+        let command = list_commands(&said).into_iter().find(|command| command.contains("--workload")).unwrap();
+        run_printed(&repository, &command);
+        assert_eq!(read_memory(&list_templates(&repository)[0]), [limit, limit, maxmemory], "{said}");
+        assert_restarts_nothing(&repository, "fix . --suggested", "");
+    }
+}
+
+#[test]
+fn post_renderer_waits_only_from_ruleset_0_8() {
+    for (ruleset, request) in [("0.7", "512Mi"), ("0.8", "256Mi")] {
+        let fixed = piped(
+            &["fix", "-", "--suggested", "--profile=bounded", "--ruleset", ruleset],
+            input("restart-without-maxmemory"),
+        );
+        assert_eq!(read_memory(&documents(&fixed.out)[0]["spec"]["template"])[1], request);
+    }
+}
+
+#[test]
+fn harmful_restart_is_written_only_with_new_or_under_an_older_ruleset() {
+    for (fixture, words) in [("unknown-master", "planned stop"), ("snapshot-on-claim", "Recreate")] {
+        for command in ["fix .", "fix . --suggested", "fix . --suggested --memory 1Gi"] {
+            let said = assert_restarts_nothing(&open(&input(fixture)), command, words);
+            assert!(!said.contains("data comes back"), "{said}");
+        }
+        for command in ["fix . --new", "fix . --ruleset 0.7"] {
+            let repository = open(&input(fixture));
+            let before = list_templates(&repository);
+            repository.plimsoll(command);
+            assert_ne!(list_templates(&repository), before, "{fixture}: {command}");
+        }
+    }
+}
+
+#[test]
+fn check_fix_and_the_gate_name_the_same_loss() {
+    let without_volume = statefulset("pages").build().to_string();
+    for (manifest, loss) in [
+        (input("snapshot-on-claim"), "the writes since the last snapshot are lost"),
+        (without_volume, "its data is lost"),
+    ] {
+        let repository = open(&manifest);
+        repository.shell("cp -R . ../old");
+        for command in ["check .", "fix .", "check . --before ../old"] {
+            let said = repository.plimsoll(&format!("{command} --ruleset 0.7")).out;
+            assert!(said.contains(loss) && !said.contains("data comes back"), "{command}: {said}");
+        }
+    }
+}
+
+#[test]
+fn plain_fix_bounds_a_server_in_one_run_and_leaves_its_service() {
+    let repository = open(&input("plain"));
+    repository.plimsoll("fix .");
+    let fixed = read(&repository, "redis.yaml");
+    for written in ["maxmemory 969mb", "requests: {memory: 2Gi}", "timeoutSeconds"] {
+        assert!(fixed.contains(written) && !fixed.contains("clusterIP"), "{fixed}");
+    }
+    repository.write("redis.yaml", &fixed.replace("2Gi", "8Gi"));
+    assert!(repository.plimsoll("fix . --suggested").out.contains("maxmemory-far-below-limit"));
+}
+
+#[test]
+fn server_that_has_just_got_a_limit_waits_for_none() {
+    let set = statefulset("cart").container("resources", serde_json::json!({})).args(&["--maxmemory", "100mb"]).build();
+    let said = open(&set.to_string()).plimsoll("fix . --suggested --new").out;
+    assert!(said.contains("memory-limit-missing") && !said.contains("for a memory limit"), "{said}");
+}
+
+#[test]
+fn password_is_advised_for_no_database_and_no_url() {
+    let said = open(&input("url-in-config-map")).plimsoll("fix . --suggested --details").out;
+    assert!(
+        said.contains("container of Deployment web") && !said.contains("Deployment database") && !said.contains(")@"),
+        "{said}"
+    );
+}
+
+#[test]
+fn claim_that_an_overlay_has_no_place_for_is_in_no_command() {
+    let manifest = serde_saphyr::to_string(&statefulset("cart").build_as("Deployment")).unwrap();
+    let settings = TestSettings::recommended().toml();
+    let files = [
+        ("plimsoll.toml", settings.as_str()),
+        ("redis.yaml", &manifest),
+        ("kustomization.yaml", "resources: [redis.yaml]"),
+    ];
+    let Some(repository) = Repository::with_tools("claim_that_an_overlay_has_no_place_for", &files) else { return };
+    let said = repository.plimsoll("fix . --suggested").out;
+    assert!(
+        said.contains("yourself:\n  storage-ephemeral") && !list_commands(&said).concat().contains("storage-ephemeral"),
+        "{said}"
+    );
+}
