@@ -39,7 +39,7 @@ impl Baseline {
         // unknown facts.
         let mut compared = Difference::new(&self.0, &current).findings.into_iter();
         let mut accepted = HashSet::new();
-        for (finding, facts) in current.findings.iter().zip(&current.unsaved) {
+        for (position, finding) in current.findings.iter().enumerate() {
             if !finding.counts() {
                 continue;
             }
@@ -49,7 +49,7 @@ impl Baseline {
                 compared.next().is_some_and(|compared| compared.status == DiffStatus::Unchanged)
             };
             if is_accepted {
-                accepted.insert(facts.position_in_run);
+                accepted.extend(current.details_at(position).and_then(|details| details.position_in_run));
             }
         }
         accepted

@@ -28,8 +28,9 @@ pub(super) struct FindingsWithSameCause<'a> {
 
 impl<'a> FindingCounter<'a> {
     pub(super) fn new(report: &'a SavedReport) -> Self {
-        if report.counted_with.iter().any(Option::is_some) {
-            return Self { report, links: report.counted_with.clone() };
+        let links = report.list_cause_links();
+        if links.iter().any(Option::is_some) {
+            return Self { report, links };
         }
         // A cluster's report objects and the files of earlier releases store no links between findings, so the links
         // are computed here.
@@ -103,26 +104,21 @@ impl DisplayedFindingCounts {
 }
 
 impl SavedReport {
-    /// Fills `counted_with`: for each finding, the finding with which the run's text output counts it.
-    pub(super) fn link_findings_with_same_cause(&mut self, run: &RunReport) {
-        let repeats = RepeatedFindings::find_for_counting_totals(run);
-        let in_run = || self.unsaved.iter().map(|facts| facts.position_in_run);
-        let positions: HashMap<usize, usize> = in_run().zip(0..).collect();
-        self.counted_with = in_run()
-            .map(|position| positions.get(&repeats.find_first_occurrence_position(position)?).copied())
-            .collect();
+    fn list_cause_links(&self) -> Vec<Option<usize>> {
+        (0..self.findings.len()).map(|position| self.details_at(position)?.counted_with).collect()
     }
 
     /// Returns the new value of `counted_with` after all findings except those at `kept_positions` are removed.
     pub(super) fn reindex_cause_links_for_kept_findings(&self, kept_positions: &[usize]) -> Vec<Option<usize>> {
         let positions: HashMap<usize, usize> = kept_positions.iter().copied().zip(0..).collect();
+        let old_links = self.list_cause_links();
         let mut order = kept_positions.to_vec();
-        order.sort_by_key(|position| follow_cause_links(&self.counted_with, *position).count());
+        order.sort_by_key(|position| follow_cause_links(&old_links, *position).count());
         let (mut leads, mut links) = (HashMap::new(), HashMap::new());
         for position in order {
-            let root = follow_cause_links(&self.counted_with, position).last().unwrap_or(position);
+            let root = follow_cause_links(&old_links, position).last().unwrap_or(position);
             let lead = *leads.entry(root).or_insert(position);
-            let nearest = follow_cause_links(&self.counted_with, position).find(|other| positions.contains_key(other));
+            let nearest = follow_cause_links(&old_links, position).find(|other| positions.contains_key(other));
             if lead != position {
                 links.insert(position, nearest.unwrap_or(lead));
             }

@@ -223,24 +223,14 @@ impl Difference<'_> {
             .filter(|saved| affected.contains(&(&saved.object, &saved.file)))
             .cloned()
             .collect();
-        let mut added = SavedReport::from_findings(
-            self.new_or_worse_findings().cloned().collect(),
-            workloads,
-            summary.objects,
-            *time,
-        );
-        added.gate_adjustments = self
-            .list_new_or_worse_with_positions()
-            .iter()
-            .map(|finding| self.new.find_gate_adjustment(finding))
-            .collect();
+        let mut added = SavedReport::from_findings(Vec::new(), workloads, summary.objects, *time);
+        let positions: Vec<usize> =
+            self.list_new_or_worse_with_positions().iter().map(|finding| finding.position).collect();
+        added.copy_findings_from(self.new, &positions);
         added.sections.namespace_labels.clone_from(&self.new.sections.namespace_labels);
-        SavedReport {
-            unread: unread.clone(),
-            unread_redis: self.new.unread_redis,
-            not_judged: not_judged.clone(),
-
-            ..added
-        }
+        added.unread.clone_from(unread);
+        added.unread_redis = self.new.unread_redis;
+        added.not_judged.clone_from(not_judged);
+        added
     }
 }

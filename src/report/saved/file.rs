@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::finding_list::FindingDetails;
 use super::purpose::WorkloadPurposes;
 use super::sections::Sections;
 use super::{SavedFinding, SavedReport, SavedRollout, SavedSummary, SavedUnread, SavedWorkload};
@@ -64,8 +65,8 @@ impl Serialize for SavedReport {
         }
         let mut findings = Vec::with_capacity(self.findings.len());
         for finding in attach_positions(&self.findings, 0) {
-            let (counting, counted_with) =
-                (self.find_gate_adjustment(&finding), self.counted_with.get(finding.position).copied().flatten());
+            let counting = self.find_gate_adjustment(&finding);
+            let counted_with = self.details_at(finding.position).and_then(|details| details.counted_with);
             findings.push(FindingEntry { finding: Cow::Borrowed(finding.item), counting, counted_with });
         }
         let file = ReportFile {
@@ -94,13 +95,12 @@ impl<'de> Deserialize<'de> for SavedReport {
             purposes.add_purpose(&workload, purpose);
             workloads.push(workload.into_owned());
         }
-        let (mut findings, mut countings, mut links) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut findings, mut details) = (Vec::new(), Vec::new());
         for FindingEntry { finding, mut counting, counted_with } in file.findings {
             // Reports up to 0.5.0 mark advisory findings only in the list `sections.advisory`, not on each finding.
             counting.advisory |= file.sections.advisory.contains(&finding.fingerprint);
             findings.push(finding.into_owned());
-            countings.push(counting);
-            links.push(counted_with);
+            details.push(FindingDetails { gate_adjustment: counting, counted_with, ..FindingDetails::default() });
         }
         Ok(Self {
             version: file.version,
@@ -115,9 +115,7 @@ impl<'de> Deserialize<'de> for SavedReport {
             repairs: file.repairs.into_owned(),
             sections: file.sections.into_owned(),
             purposes,
-            gate_adjustments: countings,
-            counted_with: links,
-            unsaved: Vec::new(),
+            details,
         })
     }
 }

@@ -1,35 +1,49 @@
 //! Lists the findings of a run for its saved report.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use super::finding::SavedFinding;
 use crate::engine::MessageWithAssumptions;
 use crate::report::RunReport;
 use crate::report::gate::GateAdjustment;
+use crate::report::repeats::RepeatedFindings;
 
-/// The facts about a finding that output formats need, but that have no field in the public [`SavedFinding`] or in the
-/// JSON.
-#[derive(Debug, Clone)]
-pub(in crate::report) struct UnsavedFacts {
-    /// The finding's position in [`RunReport::all_findings`].
-    pub(in crate::report) position_in_run: usize,
+/// The facts about a finding that have no field in the public [`SavedFinding`].
+#[derive(Debug, Clone, Default)]
+pub(in crate::report) struct FindingDetails {
+    pub(super) gate_adjustment: GateAdjustment,
+    /// The position of another finding with which this one counts as one in the printed totals.
+    pub(in crate::report) counted_with: Option<usize>,
+    /// The finding's position in [`RunReport::all_findings`]; `None` if the report was read from a file.
+    pub(in crate::report) position_in_run: Option<usize>,
     pub(super) assumed: Option<MessageWithAssumptions>,
 }
 
-/// Lists the findings, the fatal findings first. The three vectors have one entry for each finding, in the same order.
-pub(super) fn list_saved_findings_fatal_first(
-    report: &RunReport,
-) -> (Vec<SavedFinding>, Vec<UnsavedFacts>, Vec<GateAdjustment>) {
+/// Lists the findings and their details, the fatal findings first.
+pub(super) fn list_saved_findings_fatal_first(report: &RunReport) -> (Vec<SavedFinding>, Vec<FindingDetails>) {
     let workload_findings = report
         .workloads
         .iter()
         .flat_map(|workload| workload.findings.iter().map(move |checked| (checked, workload.spot.as_ref())));
     let mut entries = Vec::new();
     for (checked, spot) in workload_findings.chain(report.exceptions.iter().map(|checked| (checked, None))) {
-        let facts = UnsavedFacts { position_in_run: entries.len(), assumed: checked.detailed.assumed.clone() };
-        entries.push((SavedFinding::new(checked, spot), facts, GateAdjustment::new(checked.detailed.fail_adjustments)));
+        let details = FindingDetails {
+            gate_adjustment: GateAdjustment::new(checked.detailed.fail_adjustments),
+            counted_with: None,
+            position_in_run: Some(entries.len()),
+            assumed: checked.detailed.assumed.clone(),
+        };
+        entries.push((SavedFinding::new(checked, spot), details));
     }
-    entries.sort_by_cached_key(|(finding, ..)| !finding.is_fatal());
+    entries.sort_by_cached_key(|(finding, _)| !finding.is_fatal());
+
+    let repeats = RepeatedFindings::find_for_counting_totals(report);
+    let positions: HashMap<usize, usize> =
+        entries.iter().filter_map(|(_, details)| details.position_in_run).zip(0..).collect();
+    for (_, details) in &mut entries {
+        let first = details.position_in_run.and_then(|position| repeats.find_first_occurrence_position(position));
+        details.counted_with = first.and_then(|first| positions.get(&first).copied());
+    }
     entries.into_iter().collect()
 }
 

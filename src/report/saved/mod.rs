@@ -37,7 +37,7 @@ pub use self::unread::SavedUnread;
 pub(crate) use self::unread::{UNREAD_REDIS, describe_unreadable_redis_inputs};
 pub use self::workload::SavedWorkload;
 
-use self::finding_list::{UnsavedFacts, list_saved_findings_fatal_first};
+use self::finding_list::{FindingDetails, list_saved_findings_fatal_first};
 use self::purpose::WorkloadPurposes;
 use self::sections::Sections;
 use super::gate::{Gate, GateAdjustment};
@@ -76,14 +76,8 @@ pub struct SavedReport {
     pub repairs: Vec<Repair>,
     pub(crate) sections: Sections,
     pub(super) purposes: WorkloadPurposes,
-    /// For each finding, the adjustments that decide whether it fails a run. They are stored here because the public
-    /// [`SavedFinding`] can't gain a field.
-    pub(super) gate_adjustments: Vec<GateAdjustment>,
-    /// For each finding, the position of another finding with which it counts as one in the printed totals. The vector
-    /// may be empty.
-    pub(super) counted_with: Vec<Option<usize>>,
-    /// For each finding, the facts that the JSON omits; empty if the report was read from a file.
-    pub(super) unsaved: Vec<UnsavedFacts>,
+    /// The details of each finding, in the order of `findings`. The public [`SavedFinding`] can't gain a field.
+    details: Vec<FindingDetails>,
 }
 
 /// The counts of a report. A suppressed finding counts only in `suppressed`. An unknown fact counts in `unknown`, and
@@ -155,7 +149,7 @@ pub struct BySeverity {
 impl SavedReport {
     /// Converts the report of a run into its saved form, with `time` as the time of its creation.
     pub(crate) fn from_run_report(report: &RunReport, time: Timestamp) -> Self {
-        let (mut findings, unsaved, countings) = list_saved_findings_fatal_first(report);
+        let (mut findings, details) = list_saved_findings_fatal_first(report);
         assign_repair_order_to_fixes(&mut findings, &report.repairs);
         let workloads: Vec<SavedWorkload> = report.workloads.iter().map(SavedWorkload::new).collect();
         let mut purposes = WorkloadPurposes::default();
@@ -163,7 +157,7 @@ impl SavedReport {
             purposes.add_purpose(saved, checked.purpose.clone());
         }
         let sections = Sections::new(report, &workloads);
-        let mut saved = Self {
+        Self {
             version: VERSION,
             time: Timestamp::from_second(time.as_second()).unwrap_or(time),
             summary: SavedSummary {
@@ -182,16 +176,39 @@ impl SavedReport {
             repairs: report.repairs.clone(),
             sections,
             purposes,
-            gate_adjustments: countings,
-            counted_with: Vec::new(),
-            unsaved,
-        };
-        saved.link_findings_with_same_cause(report);
-        saved
+            details,
+        }
+    }
+
+    /// Returns the details of the finding at `position`; `None` if it has none, as in a cluster's report objects.
+    pub(super) fn details_at(&self, position: usize) -> Option<&FindingDetails> {
+        self.details.get(position)
+    }
+
+    /// Replaces the findings with those of `source` at `positions`, together with their details.
+    pub(super) fn copy_findings_from(&mut self, source: &Self, positions: &[usize]) {
+        (self.findings, self.details) = source.select_findings(positions);
+        self.recount_findings();
+    }
+
+    fn select_findings(&self, positions: &[usize]) -> (Vec<SavedFinding>, Vec<FindingDetails>) {
+        let (mut findings, mut details) = (Vec::new(), Vec::new());
+        for (position, counted_with) in positions.iter().zip(self.reindex_cause_links_for_kept_findings(positions)) {
+            let Some(finding) = self.findings.get(*position) else { continue };
+            findings.push(finding.clone());
+            details.push(FindingDetails { counted_with, ..self.details_at(*position).cloned().unwrap_or_default() });
+        }
+        (findings, details)
+    }
+
+    fn recount_findings(&mut self) {
+        let SavedSummary { workloads, objects, not_judged, unreadable, .. } = self.summary;
+        self.summary =
+            SavedSummary { workloads, objects, not_judged, unreadable, ..SavedSummary::from_findings(&self.findings) };
     }
 
     pub(super) fn find_gate_adjustment(&self, finding: &Numbered<SavedFinding>) -> GateAdjustment {
-        self.gate_adjustments.get(finding.position).copied().unwrap_or_default()
+        self.details_at(finding.position).map(|details| details.gate_adjustment).unwrap_or_default()
     }
 
     /// Returns true if `finding`, which must not be suppressed, fails a run under `gate`.
@@ -203,7 +220,7 @@ impl SavedReport {
         &self,
         finding: &Numbered<SavedFinding>,
     ) -> Option<&MessageWithAssumptions> {
-        self.unsaved.get(finding.position)?.assumed.as_ref()
+        self.details_at(finding.position)?.assumed.as_ref()
     }
 
     /// Builds a report from findings and workloads that are already in saved form. `object_count` is the number of
@@ -233,9 +250,7 @@ impl SavedReport {
             repairs: Vec::new(),
             sections: Sections::default(),
             purposes: WorkloadPurposes::default(),
-            gate_adjustments: Vec::new(),
-            counted_with: Vec::new(),
-            unsaved: Vec::new(),
+            details: Vec::new(),
         }
     }
 

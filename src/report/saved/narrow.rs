@@ -81,16 +81,9 @@ impl SavedReport {
             }
         }
         kept.sort_by_key(|finding| finding.position);
-        let countings = kept.iter().map(|finding| self.find_gate_adjustment(finding)).collect();
-        let links = self
-            .reindex_cause_links_for_kept_findings(&kept.iter().map(|finding| finding.position).collect::<Vec<_>>());
-        self.findings = kept.iter().map(|finding| finding.item.clone()).collect();
-        self.gate_adjustments = countings;
-        self.counted_with = links;
-        self.unsaved.clear();
-
-        let SavedSummary { objects, not_judged, unreadable, .. } = self.summary;
-        self.summary = SavedSummary { objects, not_judged, unreadable, ..SavedSummary::from_findings(&self.findings) };
+        let positions: Vec<usize> = kept.iter().map(|finding| finding.position).collect();
+        (self.findings, self.details) = self.select_findings(&positions);
+        self.recount_findings();
         let fingerprints: HashSet<&String> = self.findings.iter().map(|finding| &finding.fingerprint).collect();
         self.sections.advisory.retain(|fingerprint| fingerprints.contains(fingerprint));
         if let Some(gaps) = &mut self.sections.gaps {
