@@ -113,7 +113,7 @@ impl LookupResponseReader<'_> {
     }
 }
 
-fn log_and_convert_transport_error(error: &dyn std::error::Error) -> LookupResponseError {
+fn log_and_convert_transport_error(error: &(dyn std::error::Error + 'static)) -> LookupResponseError {
     tracing::debug!(%error, "look-up failed");
-    LookupResponseError::Other(ApiError::Unreachable.to_string())
+    LookupResponseError::Other(ApiError::from_transport_error(error).to_string())
 }

@@ -18,13 +18,31 @@ use super::api_error::ApiError;
 /// The initial and the maximum delay before a failed watch is retried.
 const RETRY_DELAYS: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));
 
+/// The reason why the watch of one kind fails.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct WatchError {
+    pub(super) resource_url: String,
+    pub(crate) cause: ApiError,
+}
+
+impl std::fmt::Display for WatchError {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.cause {
+            ApiError::Answered(403) => {
+                write!(out, "{}: forbidden; deploy/manifests/rbac.yaml grants the right", self.resource_url)
+            }
+            cause => write!(out, "{}: {cause}", self.resource_url),
+        }
+    }
+}
+
 /// The latest state of the watch of one kind.
 #[derive(Debug)]
 pub(crate) struct KindWatchState<T> {
     /// The objects by namespace and name; `None` until the first list has completed.
     pub(crate) objects: Option<Arc<BTreeMap<(String, String), T>>>,
     /// The error with which the watch currently fails, so that `objects` may be stale; `None` if there is no error.
-    pub(crate) watch_error: Option<String>,
+    pub(crate) watch_error: Option<WatchError>,
     /// The HTTP status with which the API server refused the list or watch, such as 404 for a kind that is not
     /// installed; `None` if it did not refuse.
     pub(crate) refusal_status: Option<u16>,
@@ -34,7 +52,7 @@ impl<T> KindWatchState<T> {
     /// Returns the watch's error, or a message that the first list is still pending; `None` if the objects are current.
     pub(crate) fn explain_staleness(&self, plural_kind_name: &str) -> Option<String> {
         if self.has_first_list_completed_or_failed() {
-            self.watch_error.clone()
+            self.watch_error.as_ref().map(WatchError::to_string)
         } else {
             Some(format!("{plural_kind_name} were not listed yet"))
         }
@@ -165,12 +183,12 @@ fn record_watch_failure<T>(state_sender: &Sender<KindWatchState<T>>, resource_ur
         | watcher::Error::WatchError(status) => status.code,
         _ => 0,
     };
-    let trouble = match code {
+    let cause = match code {
         404 => None,
-        403 => Some(format!("{resource_url}: forbidden; deploy/manifests/rbac.yaml grants the right")),
-        0 => Some(format!("{resource_url}: {}", ApiError::Unreachable)),
-        code => Some(format!("{resource_url}: {}", ApiError::Answered(code))),
+        0 => Some(ApiError::from_transport_error(error)),
+        code => Some(ApiError::Answered(code)),
     };
+    let trouble = cause.map(|cause| WatchError { resource_url: resource_url.to_owned(), cause });
     state_sender.send_if_modified(|state| {
         let is_absent = code == 404;
         let had_objects = state.objects.as_ref().is_none_or(|objects| !objects.is_empty());

@@ -54,7 +54,7 @@ impl QuotaWatch {
 
     /// Returns the error with which the watch currently fails; `None` if it has no error.
     pub(crate) fn watch_error(&self) -> Option<String> {
-        self.quotas.borrow().watch_error.clone()
+        self.quotas.borrow().watch_error.as_ref().map(ToString::to_string)
     }
 }
 
@@ -63,6 +63,8 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
+    use crate::cluster::ApiError;
+    use crate::cluster::observed::WatchError;
 
     #[tokio::test]
     async fn does_not_serve_quotas_that_may_be_stale() {
@@ -81,7 +83,7 @@ mod tests {
         assert_eq!(watch.look_up_quotas_if_watch_is_current("sho"), Some(Seen::Absent));
         sender.send_replace(KindWatchState {
             objects,
-            watch_error: Some("the API server is away".to_owned()),
+            watch_error: Some(WatchError { resource_url: "resourcequotas".to_owned(), cause: ApiError::Answered(503) }),
             refusal_status: None,
         });
         assert_eq!(watch.look_up_quotas_if_watch_is_current("shop"), None);

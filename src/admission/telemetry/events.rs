@@ -85,8 +85,8 @@ impl EventWriter {
         let mut last_error = None;
         while let Some(event) = self.receiver.recv().await {
             let error = await_request_with_timeout(WRITE_TIMEOUT, event.create_unless_exists(&client)).await.err();
-            if let Some(error) = error
-                && last_error != Some(error)
+            if let Some(error) = &error
+                && last_error.as_ref() != Some(error)
             {
                 log_write_error(error);
             }
@@ -97,7 +97,7 @@ impl EventWriter {
     }
 }
 
-fn log_write_error(error: ApiError) {
+fn log_write_error(error: &ApiError) {
     let advice = match error {
         ApiError::Answered(403) => ": allow `create` on events.events.k8s.io, or serve with --no-events",
         _ => "",

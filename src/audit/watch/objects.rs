@@ -122,7 +122,7 @@ impl WatchedObjects {
                 Some(_) if observed.is_forbidden() => unread.push((*kind, ReadError::Forbidden)),
                 // If the watch on policies fails, the last known policies stay in force, as they do in the webhook.
                 Some(_) if kind.role == KindRole::Policy => objects.extend(cached.cloned()),
-                Some(trouble) => unread.push((*kind, ReadError::Unreachable(trouble.clone()))),
+                Some(trouble) => unread.push((*kind, ReadError::Unreachable(trouble.to_string()))),
             }
         }
         self.remove_uninstalled_kinds(&mut unread).await;

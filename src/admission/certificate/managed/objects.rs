@@ -238,7 +238,7 @@ impl CertificateWatch {
 }
 
 fn watch_error<T>(observed: &KindWatchState<T>) -> Option<ApiError> {
-    observed.watch_error.as_ref().map(|_| observed.refusal_status.map_or(ApiError::Unreachable, ApiError::Answered))
+    observed.watch_error.as_ref().map(|error| error.cause.clone())
 }
 
 /// Returns a watch configuration that selects one object by name. An RBAC rule with `resourceNames` allows a list or
