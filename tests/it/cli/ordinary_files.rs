@@ -38,7 +38,9 @@ fn block_scalar_may_begin_directly_below_its_key() {
     let repository = Repository::new(&[("redis.yaml", &manifest)]);
     assert_eq!(repository.places(".", "maxmemory-above-ratio").len(), 1);
     repository.plimsoll("fix . --unsafe");
-    assert!(repository.shell("cat redis.yaml").contains("    a:\n    |\n  redis.conf:"));
+    assert!(
+        std::fs::read_to_string(repository.root().join("redis.yaml")).unwrap().contains("    a:\n    |\n  redis.conf:")
+    );
 }
 
 #[test]

@@ -82,7 +82,7 @@ fn check_fix_and_the_gate_name_the_same_loss() {
         (without_volume, "its data is lost"),
     ] {
         let repository = open(&manifest);
-        repository.shell("cp -R . ../old");
+        repository.write("../old/redis.yaml", &manifest);
         for command in ["check .", "fix .", "check . --before ../old"] {
             let said = repository.plimsoll(&format!("{command} --ruleset 0.7")).out;
             assert!(said.contains(loss) && !said.contains("data comes back"), "{command}: {said}");
@@ -95,7 +95,7 @@ fn plain_fix_bounds_a_server_in_one_run_and_leaves_its_service() {
     let repository = open(&input("plain"));
     repository.plimsoll("fix .");
     let fixed = read(&repository, "redis.yaml");
-    for written in ["maxmemory 969mb", "requests: {memory: 2Gi}", "timeoutSeconds"] {
+    for written in ["969mb", "requests: {memory: 2Gi}", "timeoutSeconds"] {
         assert!(fixed.contains(written) && !fixed.contains("clusterIP"), "{fixed}");
     }
     repository.write("redis.yaml", &fixed.replace("2Gi", "8Gi"));

@@ -159,8 +159,10 @@ fn fixes_that_restart_a_cluster_without_a_claim_are_held_back() {
 fn sentinels_restart_in_another_run_than_their_servers() {
     let unknown = input("sentinels-apart");
     let known = unknown.replace("main $LEADER", "main store-0.store");
-    for (manifest, doubt) in [(unknown, "whether a master is left"), (known, "fits the first memory limit")] {
-        let fixed = Fixed::new(&manifest, "--memory 512Mi");
+    for (manifest, ruleset, doubt) in
+        [(unknown, "0.7", "whether a master is left"), (known, "latest", "fits the first memory limit")]
+    {
+        let fixed = Fixed::new(&manifest, &format!("--memory 512Mi --ruleset {ruleset}"));
         let (written, _) = fixed.said.split_once("Held back").unwrap();
         assert!(written.contains("shop/store in ./redis.yaml: applying this restarts it"), "{}", fixed.said);
         assert_eq!(written.matches("restarts it").count(), 1, "{}", fixed.said);

@@ -2,7 +2,7 @@
 //! module only reports the other releases as not rendered.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::actions::{ACTION_MASK, overwrite_go_template_actions_with_filler};
 use super::chart::{ChartSource, LocalChart};
@@ -104,6 +104,12 @@ impl LiteralHelmfileReleases {
     }
 }
 
+/// Returns the name of the lock file that chooses the versions of a helmfile's remote charts.
+pub(in crate::manifests::render) fn name_lock_of_helmfile(helmfile: &Path) -> String {
+    let name = helmfile.file_name().unwrap_or_default().to_string_lossy();
+    format!("{}.lock", name.trim_end_matches(".gotmpl").trim_end_matches(".yaml").trim_end_matches(".yml"))
+}
+
 impl Helmfile {
     /// Reads a helmfile; `None` if the file is not one, or if Go templating, `helmDefaults` or an unknown key may add
     /// values or post-renderers to all of its releases.
@@ -144,7 +150,9 @@ impl Helmfile {
             return None;
         }
         let chart = self.resolve_chart_address(&address, find_first_nonempty_field(&parts, "version"))?;
-        if matches!(chart, ChartSource::Remote(_)) && self.has_lock() {
+        if matches!(chart, ChartSource::Remote(_))
+            && self.folder.join_existing(&name_lock_of_helmfile(&self.file.canonical)).is_some()
+        {
             return None;
         }
         let mut invocation = HelmInvocation::new(chart, &name, &namespace);
@@ -161,13 +169,6 @@ impl Helmfile {
         release.installer = Some(release_entry.clone());
         let location = release_entry.locate_value(&[], None).unwrap_or_else(|| self.file.first_line_location());
         Some(HelmJob::new(format!("the helmfile release {name}"), location, release, None))
-    }
-
-    /// Returns true if a lock file chooses the versions of the remote charts.
-    fn has_lock(&self) -> bool {
-        let name = self.file.canonical.file_name().unwrap_or_default().to_string_lossy();
-        let stem = name.trim_end_matches(".gotmpl").trim_end_matches(".yaml").trim_end_matches(".yml");
-        self.folder.join_existing(&format!("{stem}.lock")).is_some()
     }
 
     fn resolve_chart_address(&self, address: &str, version: String) -> Option<ChartSource> {

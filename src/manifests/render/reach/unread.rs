@@ -9,6 +9,7 @@ use super::files::{ChangedFiles, is_documentation_file};
 use crate::manifests::boundary::find_repository_root;
 use crate::manifests::files::{CHART, KUSTOMIZATIONS, has_extension, parent_folder};
 use crate::manifests::read_bounded::read_file_unless_too_large;
+use crate::manifests::render::helm::helmfile::name_lock_of_helmfile;
 use crate::manifests::render::sources::paths::normalize_path_lexically;
 
 /// The file extensions, grouped by language, of files that may import each other from any folder.
@@ -59,6 +60,7 @@ impl ChangedFiles {
                 .iter()
                 .any(|endings| has_extension(changed, endings) && has_extension(&canonical_path, endings))
                 || (is_alike && parent_folder(changed) == folder)
+                || *changed == folder.join(name_lock_of_helmfile(&canonical_path))
                 || ((is_alike || may_be_values_or_variables_file(changed)) && is_caller())
         })
     }
