@@ -11,7 +11,6 @@ use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::quote_for_shell;
 use crate::policy::{Action, Policies};
-use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
 
@@ -45,7 +44,6 @@ pub(super) fn format_brief_finding_warnings(
     });
     let reported = [denied.as_slice(), &warned].concat();
     let written = list_newly_owned_values(review.request).entries;
-    let gets_maxmemory = written.keys().any(|key| key.path == MAXMEMORY);
     let command = format_command_to_show_findings(policies, review, denied.is_empty() && !review.is_dry_run);
 
     let mut unseen = Vec::new();
@@ -55,7 +53,7 @@ pub(super) fn format_brief_finding_warnings(
         match grouped {
             ReportedFinding::Unseen(text) => unseen.push(format!("{UNKNOWN_FACT}: {text}")),
             ReportedFinding::Finding(finding) => {
-                let is_repeated = is_implied_by_finding_or_maxmemory_warning(finding, &reported, gets_maxmemory)
+                let is_repeated = is_implied_by_another_finding(finding, &reported)
                     || (!is_only_reported_at_admission(finding)
                         && causes.iter().any(|cause| cause.rule == finding.rule));
                 if is_repeated { others.push(finding) } else { causes.push(finding) }
@@ -111,11 +109,10 @@ fn can_cause_outage_or_data_loss(finding: &Finding) -> bool {
     rules::entry(&finding.rule).is_some_and(|entry| entry.traits.harm.is_some() || entry.info.group == "storage")
 }
 
-/// Returns true if another reported finding is the cause of `finding`, or if the warning on the cost of a new maxmemory
-/// already covers `finding`.
-fn is_implied_by_finding_or_maxmemory_warning(finding: &Finding, reported: &[&Finding], gets_maxmemory: bool) -> bool {
+/// Returns true if another reported finding is the cause of `finding`.
+fn is_implied_by_another_finding(finding: &Finding, reported: &[&Finding]) -> bool {
     match rules::entry(&finding.rule).and_then(|entry| entry.traits.same_cause) {
-        Some(SameCause::After(rule)) => gets_maxmemory || reported.iter().any(|cause| cause.rule == *rule),
+        Some(SameCause::After(rule)) => reported.iter().any(|cause| cause.rule == *rule),
         _ => reported.iter().any(|cause| is_caused_by(finding, cause)),
     }
 }

@@ -84,43 +84,46 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     let existing =
         review.prior.leftover.clone().filter(|_| waiver_warning.is_some() || judged.iter().any(has_withheld_fix));
 
-    let mut leading_warnings = match check_update_for_missed_mutation(policies, review) {
+    let mut warnings = match check_update_for_missed_mutation(policies, review) {
         // The denial omits the findings, because the retry will be mutated and so have different findings.
         Some(MissedUpdate::Denied(denial)) => return Verdict { denial: Some(denial), ..Verdict::default() }.into(),
         Some(MissedUpdate::Warned(warning)) => vec![warning],
         None => Vec::new(),
     };
-    leading_warnings.extend(warn_of_unbounded_server(policies, review, &judged));
-    leading_warnings.extend(warn_of_unchecked_workloads(policies, review));
-    leading_warnings.extend(warn_of_lower_maxmemory(policies, review));
-    leading_warnings.extend(warn_of_small_replicas(policies, review));
-    let mut trailing_warnings = warn_of_side_effects(policies, review, &judged);
-    trailing_warnings.extend(waiver_warning.into_iter().chain(dry_run_warning));
-    let is_brief = review.uses_brief_messages(policies);
     let mut all_warnings = None;
-    let finding_warnings = if is_brief && review.kind == RequestKind::Workload {
-        if Notices::is_request_from_service_account(review.request) {
-            let full_warnings = format_finding_warnings(review, &quotes, &judged, &violations);
-            all_warnings = Some([leading_warnings.as_slice(), &full_warnings, &trailing_warnings].concat());
-        }
-        format_brief_finding_warnings(policies, review, &quotes, &judged, &violations)
-    } else {
-        format_finding_warnings(review, &quotes, &judged, &violations)
-    };
-
+    if !is_update_without_change(review) {
+        warnings.extend(warn_of_unbounded_server(policies, review, &judged));
+        warnings.extend(warn_of_unchecked_workloads(policies, review));
+        warnings.extend(warn_of_lower_maxmemory(policies, review));
+        warnings.extend(warn_of_small_replicas(policies, review));
+        let mut trailing_warnings = warn_of_side_effects(policies, review, &judged);
+        trailing_warnings.extend(waiver_warning.into_iter().chain(dry_run_warning));
+        let finding_warnings = if review.uses_brief_messages(policies) && review.kind == RequestKind::Workload {
+            if Notices::is_request_from_service_account(review.request) {
+                let full_warnings = format_finding_warnings(review, &quotes, &judged, &violations);
+                all_warnings = Some([warnings.as_slice(), &full_warnings, &trailing_warnings].concat());
+            }
+            format_brief_finding_warnings(policies, review, &quotes, &judged, &violations)
+        } else {
+            format_finding_warnings(review, &quotes, &judged, &violations)
+        };
+        warnings.extend(finding_warnings.into_iter().chain(trailing_warnings));
+    }
     let denial = DenialFormatter { policies, review, quotes: &quotes };
-    let mut verdict = build_verdict(
-        judged,
-        &violations,
-        [leading_warnings, finding_warnings, trailing_warnings].concat(),
-        &denial,
-        policies,
-    );
+    let mut verdict = build_verdict(judged, &violations, warnings, &denial, policies);
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread_related {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
     }
     Answer { verdict, all_warnings }
+}
+
+/// Returns true for an update that leaves the object as it is stored, as when the same manifest is deployed again.
+fn is_update_without_change(review: &Review) -> bool {
+    let (Some(old), new) = (&review.request.old, &review.request.object) else { return false };
+    ["/spec", "/data", "/binaryData", "/metadata/labels", "/metadata/annotations"]
+        .iter()
+        .all(|field| old.pointer(field) == new.pointer(field))
 }
 
 /// Gives each finding its action, and drops those whose action is `Off`. Adds to `violations` each denied finding, and
