@@ -6,6 +6,9 @@ use serde_json::Value;
 
 use super::json::{at, get};
 
+/// The annotation that `kubectl rollout restart` sets.
+pub(crate) const RESTARTED_AT_ANNOTATION: &str = "kubectl.kubernetes.io/restartedAt";
+
 /// Returns the value under `key` in a JSON object; `None` if the key is absent or `value` is no object.
 pub(crate) fn json_member<'a>(value: &'a Value, key: &str) -> Option<&'a Value> {
     get(value.as_object()?, key)

@@ -47,8 +47,8 @@ pub(crate) use self::custom_workloads::{
 pub(crate) use self::defaults::strip_defaults_and_normalize_for_comparison;
 pub(crate) use self::differences::list_differing_fields;
 pub(crate) use self::fields::{
-    array_at, is_being_deleted, is_exposed_outside_cluster, iter_strings_at, json_member, scalar_to_string,
-    string_in_map, strings_at, text_at,
+    RESTARTED_AT_ANNOTATION, array_at, is_being_deleted, is_exposed_outside_cluster, iter_strings_at, json_member,
+    scalar_to_string, string_in_map, strings_at, text_at,
 };
 pub(crate) use self::hosts::find_possible_service_hosts_in_config_line;
 pub(crate) use self::immutable::{CLAIM_SIZE, RefusalCause, RefusedChange, list_changes_api_server_would_reject};

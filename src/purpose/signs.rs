@@ -273,6 +273,9 @@ fn ends_with_whole_segment(text: &str, suffix: &str, separator: char) -> bool {
 /// Returns true if `name` contains `word`, delimited by hyphens or by the ends of `name`. `word` may contain hyphens
 /// itself.
 fn contains_hyphen_delimited_word(name: &str, word: &str) -> bool {
+    if !name.contains(word) {
+        return false;
+    }
     let mut ends = name.match_indices('-').map(|(index, _)| index).chain([name.len()]);
     ends.any(|end| name.get(..end).is_some_and(|start| ends_with_whole_segment(start, word, '-')))
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::kubernetes::{array_at, json, text_at};
+use crate::kubernetes::{RESTARTED_AT_ANNOTATION, array_at, json, string_in_map, text_at};
 
 /// The container fields that a model can update without simulating the server's startup again. In a probe's command,
 /// only numbers may change.
@@ -26,6 +26,12 @@ pub(super) enum ModelDifference {
 pub(super) fn compare_object_versions(before: &Value, after: &Value) -> ModelDifference {
     if std::ptr::eq(before, after) {
         return ModelDifference::Same;
+    }
+    // A container can read the time of a restart only through the downward API.
+    let [old_restart, new_restart] = [before, after]
+        .map(|object| string_in_map(object, "/spec/template/metadata/annotations", RESTARTED_AT_ANNOTATION));
+    if old_restart != new_restart && json::mentions(&after["spec"], "metadata.annotations") {
+        return ModelDifference::Other;
     }
     classify_difference_between_json_values(
         if text_at(after, "/kind") == "Pod" { ObjectSection::Pod } else { ObjectSection::Object },
@@ -51,6 +57,8 @@ enum ObjectSection {
     /// annotation, and none is ignored.
     Pod,
     PodMetadata,
+    TemplateMetadata,
+    TemplateAnnotations,
     Container,
     ResourcesOrProbe,
     ProbeCommand,
@@ -64,7 +72,10 @@ impl ObjectSection {
             Self::Object | Self::Pod => key == "status",
             Self::Metadata | Self::PodMetadata => SERVER_SET_METADATA.contains(&key),
             Self::Annotations => key.starts_with("plimsoll.dev/"),
-            Self::Container | Self::ResourcesOrProbe | Self::ProbeCommand | Self::Other => false,
+            Self::TemplateAnnotations => key == RESTARTED_AT_ANNOTATION,
+            Self::TemplateMetadata | Self::Container | Self::ResourcesOrProbe | Self::ProbeCommand | Self::Other => {
+                false
+            }
         }
     }
 
@@ -75,6 +86,8 @@ impl ObjectSection {
             (Self::Object, "metadata") => Self::Metadata,
             (Self::Pod, "metadata") => Self::PodMetadata,
             (Self::Metadata, "annotations") => Self::Annotations,
+            (Self::Other, "metadata") => Self::TemplateMetadata,
+            (Self::TemplateMetadata, "annotations") => Self::TemplateAnnotations,
             (Self::Container, _) if RESOURCE_FIELDS.contains(&key) => Self::ResourcesOrProbe,
             // A probe's `exec` command is compared more strictly than its timing, since the command may change the
             // server's configuration.
@@ -89,7 +102,7 @@ impl ObjectSection {
     /// Returns how much the model changes if `value` is added to or removed from this part of the object. For example,
     /// a new memory limit gives `ResourcesOrProbes`, and a new argument gives `Other`.
     fn classify_added_or_removed_value(self, value: &Value) -> ModelDifference {
-        if let (Self::Annotations, Value::Object(annotations)) = (self, value) {
+        if let (Self::Annotations | Self::TemplateAnnotations, Value::Object(annotations)) = (self, value) {
             return classify_difference_between_json_objects(self, annotations, &Map::new());
         }
         let runs_command = value.as_object().is_some_and(|probe| json::get(probe, "exec").is_some());
@@ -262,6 +275,20 @@ mod tests {
         after = before.clone();
         after["spec"]["template"]["metadata"]["annotations"]["generation"] = json!("y");
         assert_eq!(compare_object_versions(&before, &after), ModelDifference::Other);
+    }
+
+    #[test]
+    fn restart_keeps_the_model_unless_a_container_reads_annotations() {
+        for (field, expected) in
+            [("metadata.name", ModelDifference::Same), ("metadata.annotations", ModelDifference::Other)]
+        {
+            let volume = json!({"downwardAPI": {"items": [{"fieldRef": {"fieldPath": field}}]}});
+            let before = json!({"spec": {"template": {"metadata": {}, "spec": {"volumes": [volume]}}}});
+            let mut after = before.clone();
+            after["spec"]["template"]["metadata"]["annotations"] = json!({RESTARTED_AT_ANNOTATION: "now"});
+            assert_eq!(compare_object_versions(&before, &after), expected);
+            assert_eq!(compare_object_versions(&after, &before), expected);
+        }
     }
 
     #[test]

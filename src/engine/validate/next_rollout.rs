@@ -10,14 +10,11 @@ use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::simulate::simulate_admission;
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Layered, ObjectRef, json};
+use crate::kubernetes::{Layered, ObjectRef, RESTARTED_AT_ANNOTATION, json};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, SettingGroup, ruleset, setting_group_of_rule};
-
-/// The annotation that `kubectl rollout restart` sets.
-const RESTARTED_AT_ANNOTATION: &str = "kubectl.kubernetes.io/restartedAt";
 
 /// The maximum number of workloads whose rollout is simulated. A thousand workloads may read one ConfigMap.
 const MAX_SIMULATED_WORKLOADS: usize = 8;

@@ -158,11 +158,18 @@ impl<'a> Scene<'a> {
         if master.custom_resource_kind().is_some() {
             return None;
         }
-        master.find_login_refusal_by_master(self.login_attempt_to_master(
-            redis,
-            link.start_variant,
-            self.resolve_master_pod_port(link, &master),
-        ))
+        let (variant, port) = (link.start_variant, self.resolve_master_pod_port(link, &master));
+        // Proving that a Sentinel names no user reads all scripts, and matters only if the default user is refused.
+        if redis.role != Role::Server && variant.directive_lines("sentinel").is_none() {
+            master.find_login_refusal_by_master(self.login_attempt_to_master(
+                redis,
+                variant,
+                port,
+                Some(DEFAULT_USER),
+            ))?;
+        }
+        let user = self.read_user_for_master_login(redis, variant);
+        master.find_login_refusal_by_master(self.login_attempt_to_master(redis, variant, port, user))
     }
 
     fn login_attempt_to_master(
@@ -170,13 +177,13 @@ impl<'a> Scene<'a> {
         redis: &'a Container,
         variant: StartVariant<'a>,
         port: Option<u16>,
+        mut user: Option<&'a [u8]>,
     ) -> LoginAttempt<'a> {
         let mut uses_tls = match variant.directive_value("tls-replication") {
             written if written.equals_ignoring_case("yes") => Tristate::Yes,
             ConfiguredValue::Unset | ConfiguredValue::Text(_) => Tristate::No,
             ConfiguredValue::WithPlaceholder(_) | ConfiguredValue::Unknown => Tristate::Unknown,
         };
-        let mut user = self.read_user_for_master_login(redis, variant);
         if variant.is_started_by_image_script(self.container_json(redis)) {
             let variables = ImageEnvironment::for_container(self, redis, variant);
             uses_tls = variables.connects_to_master_with_tls(uses_tls);

@@ -1,9 +1,11 @@
 //! Determines the workload's purpose, such as cache or queue: the strictest declared purpose, or else the strictest
 //! inferred purpose.
 
+use serde_json::Value;
+
 use super::lists::Scene;
 use crate::kubernetes::{
-    ClientRole, ObjectRef, Pointer, array_at, join_command_and_args_in_lowercase, json_member, string_in_map, text_at,
+    ClientRole, ObjectRef, Pointer, array_at, join_command_and_args_in_lowercase, json, json_member, text_at,
 };
 use crate::purpose::{
     ClientEvidence, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingNameHint,
@@ -101,8 +103,9 @@ impl Scene<'_> {
     }
 
     fn infer_purpose_from_labels(&self) -> Option<KnownPurpose> {
+        let labels = [json::at(self.object(), "/metadata/labels").and_then(Value::as_object), self.pod_labels()];
         infer_purpose_from_server_labels(&self.workload().object.name, |key| {
-            string_in_map(self.object(), "/metadata/labels", key).or_else(|| self.pod_labels()?.get(key)?.as_str())
+            labels.iter().flatten().find_map(|labels| json::get(labels, key)?.as_str())
         })
     }
 
