@@ -6,7 +6,7 @@
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
 
 .PHONY: try image dist
-.PHONY: test test-slow test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-soak bench-survival fuzz
+.PHONY: test test-slow test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-report bench-soak bench-survival fuzz
 .PHONY: programs control-plane kubernetes-from-source debian-packages servers newest-servers kustomize krew coredns prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
@@ -17,7 +17,7 @@ export PLIMSOLL_LEFT_OUT ?= $(LEFT_OUT)
 # With `--examples` the dependencies get the features that the tests give them, so `make test` compiles none of this again.
 try:
 	@cargo build --bins --examples
-	@$(or $(CARGO_TARGET_DIR),target)/debug/plimsoll try --ruleset latest
+	@$(or $(CARGO_TARGET_DIR),target)/debug/plimsoll try
 
 # Many tests wait for a server, so even two processors have room for four, or for six of the slow suite.
 test test-all: LEAST_THREADS := 4
@@ -75,6 +75,9 @@ bench-audit: control-plane
 
 bench-check:
 	cargo bench --profile $(PROFILE) --bench check
+
+bench-report:
+	cargo bench --profile $(PROFILE) --bench report
 
 # Two replicas under steady writes, policy changes, a renewal, a restart and kills. It takes an hour, or `MINUTES=3`.
 bench-soak: control-plane

@@ -115,7 +115,7 @@ impl CheckArgs {
         report.settings = Some(settings.run_settings_with_their_sources(&policies));
         threshold.store_threshold_in_report(&mut report);
         outputs.write_findings(&report, threshold.failure_threshold())?;
-        print_note_if_newer_ruleset_exists(policies.newest_ruleset_named_by_any_policy());
+        print_note_if_newer_ruleset_exists(report.settings.as_ref());
         let code = threshold.exit_code_for_report(&report, is_whole);
         std::mem::forget(report); // The process is about to exit, and a large report is slow to free.
         Ok(ExitCode::from(code))

@@ -28,6 +28,7 @@ use crate::manifests::{
 use crate::policy::MemorySize;
 use crate::policy::Policies;
 use crate::report::Page;
+use crate::report::RunSettings;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::ruleset::{should_fix_hold_back_harmful_restarts, should_fix_resize_named_workloads};
 use crate::rules::{self, GivenMemory, Stage};
@@ -125,7 +126,7 @@ impl FixCommand {
         let mut input = self.input.resolve_input(&settings)?;
         input.set_ruleset(ruleset);
         input.exclude_file_from_manifests(settings.file.baseline.as_ref());
-        let settings_summary = settings.run_settings_with_their_sources(&policies).describe_as_sentence();
+        let run_settings = settings.run_settings_with_their_sources(&policies);
         let stdin = read_stdin_if_requested(&input)?;
         let ComputedFixes { mut outcome, has_unread } = match &stdin {
             Some(bytes) => {
@@ -142,8 +143,8 @@ impl FixCommand {
         }
         outcome.command = self.format_rerun_command(&input);
         outcome.assumes_nothing_is_deployed = self.new;
-        self.output_fixes_and_summary(&mut outcome, stdin.as_deref(), &settings_summary)?;
-        print_note_if_newer_ruleset_exists(ruleset);
+        self.output_fixes_and_summary(&mut outcome, stdin.as_deref(), &run_settings)?;
+        print_note_if_newer_ruleset_exists(Some(&run_settings));
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
     }
@@ -175,7 +176,7 @@ impl FixCommand {
         &self,
         outcome: &mut FixRunOutcome,
         stdin: Option<&[u8]>,
-        settings_summary: &str,
+        run_settings: &RunSettings,
     ) -> Result<(), CliError> {
         outcome.drop_servers_that_got_a_limit();
         let write_summary = if self.suggested && !self.details { write_short_summary } else { write_summary };
@@ -185,7 +186,7 @@ impl FixCommand {
             if !self.suggested && !outcome.unfixed.is_empty() {
                 page.write_wrapped("If nothing is deployed, or you take that step, --new writes these too.", 0)?;
             }
-            page.write_wrapped(settings_summary, 0)
+            page.write_run_settings(run_settings)
         };
         if self.diff {
             print_to_stdout(|page| outcome.files.iter().try_for_each(|file| write_redacted_diff(page, file)))?;

@@ -26,7 +26,7 @@ use crate::yaml::Diagnostic;
 const OLDER_FIRST_LIMIT: u64 = 1 << 30;
 
 const HEADING: &str = "These commands write what waits. For one workload at a time, deploy the earlier changes, take its \
-                       steps, and run its command without the rules whose steps you skip:";
+                       steps, and run its command. If you skip a step, leave its rule out of the command:";
 
 /// A function that edits the files of a plan in memory, and returns the errors of those that can't be edited.
 pub(super) type FileCheck<'a> = &'a dyn Fn(&ManifestSet, &PlannedFixes) -> Vec<Diagnostic>;

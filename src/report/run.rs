@@ -39,6 +39,8 @@ pub(crate) struct RunReport {
     pub(crate) namespace: Option<String>,
     /// Descriptions of the options, other than the namespace, that restricted the audit.
     pub(crate) selection: Vec<String>,
+    /// True if the user named the workloads to audit.
+    pub(crate) has_named_workloads: bool,
     /// The name of the cluster that was audited.
     pub(crate) cluster: Option<String>,
     /// For `check --before`, the effect of the change on each Redis.

@@ -77,6 +77,15 @@ impl RunSettings {
             || (self.policies.is_empty() && self.profile == "baseline")
     }
 
+    /// Returns the line that names the recommended settings; `None` if the user has chosen any.
+    pub(crate) fn advise_better_defaults(&self) -> Option<&'static str> {
+        let is_default = self.profile_from.is_none()
+            && self.profile == "baseline"
+            && self.ruleset.is_none()
+            && self.policies.is_empty();
+        is_default.then_some("These defaults admit unbounded servers. `plimsoll init` chooses the profile bounded.")
+    }
+
     /// Returns the line `Judged by …` that a command prints about these settings.
     pub(crate) fn describe_as_sentence(&self) -> String {
         let options = self.forecast_options.as_ref();

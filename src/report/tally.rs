@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use super::RunReport;
 use super::numbered::{Numbered, attach_positions};
 use super::repeats::RepeatedFindings;
 use super::saved::{BySeverity, SavedFinding, SavedReport};

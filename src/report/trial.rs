@@ -6,7 +6,6 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::redis::Redacted;
-use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// The record of a whole `plimsoll try` run.
@@ -19,8 +18,8 @@ pub struct Trial {
 /// A `plimsoll try` run, with the settings that its text output mentions.
 pub(crate) struct TrialWithSettings<'a> {
     pub(crate) trial: &'a Trial,
-    /// The ruleset under which the built-in demo release is applied with a stricter profile.
-    pub(crate) demo_ruleset: Ruleset,
+    /// The line that names better settings, for a run on the defaults.
+    pub(crate) advice: Option<&'a str>,
     /// The options that make a suggested command use the same rules as this run. Each starts with a space.
     pub(crate) options: &'a str,
 }
@@ -73,11 +72,11 @@ pub enum TrialStage {
     Manifests(String),
     /// The built-in demo release is applied. The string names the policies in use.
     Release(String),
-    /// The demo release is applied under a stricter profile.
+    /// The demo release is applied under a stricter profile. The built-in demo has no such stage.
     Production,
-    /// The demo release is edited as the webhook's denial advises.
+    /// The demo release is applied with a typo in its ConfigMap.
     Edited,
-    /// The edited demo release is applied.
+    /// The repaired ConfigMap is applied.
     Applied,
     /// The edited demo release is applied a second time, as by the next `helm upgrade`.
     AppliedAgain,

@@ -154,11 +154,6 @@ pub(crate) fn should_use_settings_file_in_try_audit_and_adopt(ruleset: Option<Ru
     ruleset >= Some(Ruleset::V0_4)
 }
 
-/// Returns true if the whole demo of `plimsoll try` runs under the configured ruleset, not only its first part.
-pub(crate) fn should_run_whole_try_demo_under_ruleset(ruleset: Option<Ruleset>) -> bool {
-    ruleset >= Some(Ruleset::V0_4)
-}
-
 /// Returns true if a server's purpose is inferred, and older rules and their fixes take the purpose into account.
 pub(crate) fn should_infer_and_respect_server_purpose(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
@@ -229,11 +224,6 @@ pub(crate) fn should_use_self_contained_answers(ruleset: Option<Ruleset>) -> boo
 
 /// Returns true if a cache gets `save ""` under every profile, and is never denied because it could lose its data.
 pub(crate) fn should_exempt_caches_from_data_loss_denials(ruleset: Option<Ruleset>) -> bool {
-    ruleset >= Some(Ruleset::V0_7)
-}
-
-/// Returns true if the stricter part of the `plimsoll try` demo uses the profile `bounded` instead of `production`.
-pub(crate) fn should_try_demo_use_bounded_profile(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 

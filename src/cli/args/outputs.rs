@@ -17,8 +17,8 @@ use crate::cli::failure::CliError;
 use crate::cli::output::print_to_stdout;
 use crate::cli::progress;
 use crate::report::{
-    ChangesSinceReport, Difference, DifferenceFormat, Findings, FindingsFormat, FormatOptions, Gate, GroupBy, Overview,
-    Page, ReportText, RunReport, SavedReport, ShortText, ToText,
+    ChangesSinceReport, CombinedReport, Difference, DifferenceFormat, Findings, FindingsFormat, FormatOptions, Gate,
+    Overview, Page, ReportText, RunReport, SavedReport, ShortText, ToText,
 };
 use crate::rules::Severity;
 
@@ -35,12 +35,12 @@ pub(crate) struct OutputArgs {
     #[arg(long, value_name = "FILE")]
     output_file: Option<PathBuf>,
     /// Show `audit` findings of low and info in the text output, instead of counting them; and all findings of an
-    /// audit of more than ten workloads, instead of one line for each workload.
+    /// audit of several workloads, instead of one line for each workload.
     #[arg(long)]
     all: bool,
     /// Show each finding with its source lines, the reasons for its fix, and the webhook's action.
     ///
-    /// Under rulesets before 0.4, the text always has them. In an audit of more than ten workloads, it implies `--all`.
+    /// Under rulesets before 0.4, the text always has them. In an audit of several workloads, it implies `--all`.
     #[arg(long)]
     details: bool,
     #[command(flatten)]
@@ -157,9 +157,8 @@ impl Outputs {
 
     /// Writes the report to every output.
     pub(crate) fn write_findings(&self, report: &RunReport, gate: Gate) -> Result<(), CliError> {
-        // `--details` implies `--all` for a large audit, because its summary table can't show details.
-        let is_folded =
-            self.hides_minor_findings(gate) && !(self.shows_details && report.has_too_many_workloads_for_details());
+        // `--details` implies `--all` for an audit of several workloads, because its table can't show details.
+        let is_folded = self.hides_minor_findings(gate) && !(self.shows_details && report.has_workload_table());
         let text = ReportText {
             report,
             is_collapsed: is_folded,
@@ -185,15 +184,21 @@ impl Outputs {
         overview: &Overview,
         previous: Option<&SavedReport>,
     ) -> Result<(), CliError> {
-        let mut options = self.options.clone();
+        let mut options = self.options.with_team_label_of(&overview.by);
         options.progress =
             previous.map(|previous| ChangesSinceReport::new(&Difference::new(previous, overview.report)));
-        if let GroupBy::Label(key) = &overview.by {
-            options.team_label.get_or_insert_with(|| key.clone());
-        }
         let gate = overview.report.sections.gate.unwrap_or_default().to_gate();
         let findings = Findings { text: overview, saved: overview.report, gate, trend: overview.trend };
         self.write_to_each_target(|output, page| output.write_findings(&findings, &options, page))
+    }
+
+    /// Writes a report of several clusters to every output. Writes nothing if a format can hold only one cluster.
+    pub(crate) fn write_combined_report(&self, combined: &CombinedReport) -> Result<(), CliError> {
+        if self.targets.iter().any(|output| output.is_short || !CombinedReport::FORMATS.contains(&output.format)) {
+            let message = "--combine needs -o text, markdown, csv or html; the other formats hold one cluster, so write them from each file";
+            return Err(CliError::Usage(message.to_owned()));
+        }
+        self.write_to_each_target(|output, page| combined.write(output.format, &self.options, page))
     }
 
     pub(crate) fn write_report_difference(&self, difference: &Difference, gate: Gate) -> Result<(), CliError> {

@@ -16,6 +16,9 @@ use crate::policy::{self, EnforceLabel, ImageAlias, InstallationDefaults, Memory
 use crate::rules::Ruleset;
 use crate::rules::ruleset::should_policies_inherit_install_defaults;
 
+/// The profile that `init` chooses.
+pub(crate) const RECOMMENDED_PROFILE: &str = "bounded";
+
 /// Which policies hold. The flag wins over its environment variable.
 #[derive(Debug, Clone, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -174,6 +177,12 @@ impl PolicyArgs {
         merged.policy = merged.policy.iter().map(|file| settings.redirect_to_base_checkout(file)).collect();
         reject_symlinks_leaving_repository(&merged.policy)?;
         Ok(merged)
+    }
+
+    /// Returns these flags with the profile and the ruleset that `init` chooses, unless the user has given others.
+    pub(crate) fn with_defaults_of_init(&self, given: &ExplicitArguments) -> Self {
+        let profile = if given.contains("profile") { &self.profile } else { RECOMMENDED_PROFILE };
+        Self { profile: profile.to_owned(), ruleset: self.ruleset.or(Some(Ruleset::CURRENT)), ..self.clone() }
     }
 
     /// Describes the chosen policies for messages, such as `profile baseline`.

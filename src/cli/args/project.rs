@@ -76,6 +76,8 @@ pub(crate) struct ProjectInput {
     config_files: BTreeSet<PathBuf>,
     /// True to print a separate note for each skipped overlay or chart, instead of merging the notes.
     pub(crate) shows_all: bool,
+    /// True if input without any object is normal, and gets no message.
+    pub(crate) may_be_empty: bool,
 }
 
 /// Distinguishes a command that only reads a project's files from one that edits them.
@@ -112,6 +114,10 @@ impl ProjectArgs {
 
     pub(crate) fn load_settings(&self) -> Result<Settings, CliError> {
         self.settings.load_nearest_settings_file(self.manifests.paths())
+    }
+
+    pub(crate) fn settings_without_file(&self) -> Settings {
+        self.settings.without_file()
     }
 
     /// Reads the plimsoll.toml nearest to the working directory, regardless of the paths on the command line.
@@ -242,7 +248,7 @@ impl ProjectArgs {
             renders_all: false,
         };
         let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
-        Ok(ProjectInput { paths, options, config_files: own_files, shows_all: false })
+        Ok(ProjectInput { paths, options, config_files: own_files, shows_all: false, may_be_empty: false })
     }
 }
 
@@ -415,6 +421,7 @@ impl ProjectInput {
             paths,
             config_files: own_files,
             shows_all: false,
+            may_be_empty: false,
         }
     }
 
@@ -423,7 +430,7 @@ impl ProjectInput {
         let paths = vec![path.to_owned()];
         let options =
             RenderOptions { boundary: PathBoundary::from_enclosing_repositories(&paths), ..self.options.clone() };
-        Self { paths, options, config_files: self.config_files.clone(), shows_all: false }
+        Self { paths, options, config_files: self.config_files.clone(), shows_all: false, may_be_empty: false }
     }
 
     pub(crate) fn find_manifests_overlays_and_charts(&self, excludes: &Excludes) -> ProjectSources {
@@ -475,7 +482,8 @@ impl ProjectInput {
             print_diagnostics(&project.unjudged.list_notes_with_clients_summarized());
         }
         print_all_diagnostics(&project.unjudged.list_messages(&[MessageLevel::Warning, MessageLevel::Error]));
-        let is_explained = project.has_sources
+        let is_explained = self.may_be_empty
+            || project.has_sources
             || project.unjudged.has_message_of_level(MessageLevel::Warning)
             || !undeployed.is_empty()
             || !project.plain.diagnostics.is_empty()

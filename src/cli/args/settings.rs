@@ -53,10 +53,14 @@ pub(crate) struct Settings {
 }
 
 impl SettingsArgs {
+    pub(crate) fn without_file(&self) -> Settings {
+        Settings { given: self.given.clone(), ..Settings::default() }
+    }
+
     /// Reads the plimsoll.toml that is nearest to the first of `paths`, or else to the working directory.
     pub(crate) fn load_nearest_settings_file(&self, paths: &[PathBuf]) -> Result<Settings, CliError> {
         reject_symlinks_leaving_repository(paths)?;
-        let mut settings = Settings { given: self.given.clone(), ..Settings::default() };
+        let mut settings = self.without_file();
         let typed = settings.excludes.set_command_line_patterns(&self.exclude);
         typed.map_err(|error| CliError::Usage(format!("--exclude: {error}")))?;
         let named = paths.first().map(|path| if path.is_dir() { path.clone() } else { parent_folder(path) });

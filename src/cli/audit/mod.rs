@@ -117,7 +117,7 @@ impl Audit {
         {
             print_note(format!("{unknown}; the verdict `unknown` passes --fail-on outage"));
         }
-        print_note_if_newer_ruleset_exists(report.ruleset);
+        print_note_if_newer_ruleset_exists(report.settings.as_ref());
         Ok(ExitCode::from(self.threshold.exit_code_for_report(&report, is_whole)))
     }
 
@@ -179,6 +179,7 @@ impl Audit {
         }
         report.cluster = if self.reads_cluster() { self.cluster.cluster_name() } else { None };
         report.selection = self.describe_selection(namespace.as_deref());
+        report.has_named_workloads = !self.names.is_empty();
         report.namespace = namespace;
         let (used, forecast) = (policies.installation_defaults(), enforced.installation_defaults());
         if used.profile != forecast.profile || used.ruleset != forecast.ruleset {

@@ -79,6 +79,7 @@ impl PathExclusions {
 pub(super) struct ComparisonCoverage {
     uncompared_inputs: Vec<String>,
     has_servers: bool,
+    has_objects: bool,
 }
 
 impl ComparisonCoverage {
@@ -94,8 +95,14 @@ impl ComparisonCoverage {
         }
         Self {
             uncompared_inputs: lines,
+            has_objects: project.count_objects() > 0 || project.has_sources,
             has_servers: project.manifest_sets().any(|set| !set.redis_workloads().is_empty()),
         }
+    }
+
+    /// Returns true if the folder has anything for `check` and `fix` to read.
+    pub(super) fn has_manifests(&self) -> bool {
+        self.has_objects || !self.uncompared_inputs.is_empty()
     }
 
     /// Explains `check --before`, and prints which servers it compares. `has_existing_excludes` is true if an existing

@@ -25,6 +25,7 @@ use self::images::PrivateImages;
 use self::new_file::NewFile;
 use self::questions::{Prompter, print_indented, print_paragraph};
 use self::servers::{DiscoveredServer, PurposeFlag, describe_profile_memory_cost, scan_repository};
+use super::args::policies::RECOMMENDED_PROFILE;
 use super::args::project::ProjectArgs;
 use super::args::settings::{SETTINGS_FILE_NAME, Settings};
 use super::args::text_file;
@@ -38,8 +39,6 @@ use crate::rules::ruleset::{
     Ruleset, RulesetParseError, should_infer_and_respect_server_purpose,
     should_use_settings_file_in_try_audit_and_adopt,
 };
-
-const DEFAULT_PROFILE: &str = "bounded";
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -131,7 +130,12 @@ impl InitCommand {
                 workflow::write_github_workflow(&workflow_file, &settings.file, subfolder, self.allow_download)?;
             }
         }
-        steps.extend(self.list_next_steps(&settings, &charts));
+        let has_excludes = is_kept && settings.excludes.has_settings_file_patterns();
+        let has_manifests = coverage.has_manifests() || has_excludes || !steps.is_empty();
+        if has_manifests {
+            steps.extend(self.list_steps_for_files(&settings, &charts));
+        }
+        steps.extend(list_steps_for_cluster(&settings));
         if folder != start_folder {
             steps.insert(
                 0,
@@ -139,7 +143,9 @@ impl InitCommand {
             );
         }
         print_to_stdout(|page| writeln!(page.out, "\nNext steps\n  {}", steps.join("\n  ")))?;
-        coverage.print_uncompared_servers(is_kept && settings.excludes.has_settings_file_patterns())?;
+        if has_manifests {
+            coverage.print_uncompared_servers(has_excludes)?;
+        }
         Ok(ExitCode::SUCCESS)
     }
 
@@ -207,14 +213,14 @@ impl InitCommand {
         } else if !self.purpose.is_empty() {
             warn_that_purposes_need_newer_ruleset();
         }
-        let offered = self.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
-        if [DEFAULT_PROFILE, "resilient"].contains(&offered) {
+        let offered = self.profile.as_deref().unwrap_or(RECOMMENDED_PROFILE);
+        if [RECOMMENDED_PROFILE, "resilient"].contains(&offered) {
             print_paragraph("")?;
             print_paragraph(&describe_profile_memory_cost(offered, &survey.servers))?;
         }
         let profile = match &self.profile {
             Some(profile) => profile.as_str(),
-            None => questions.ask_profile(DEFAULT_PROFILE)?,
+            None => questions.ask_profile(RECOMMENDED_PROFILE)?,
         };
         let default_memory = match self.default_memory {
             Some(size) => Some(size),
@@ -242,8 +248,8 @@ impl InitCommand {
         Ok(ComparisonCoverage::new(&survey.project, &exclusions))
     }
 
-    /// Returns the commands that the user should run next. All of them use the same ruleset and profile.
-    fn list_next_steps(&self, settings: &Settings, chart_folders: &[PathBuf]) -> Vec<String> {
+    /// Returns the commands that check and fix the manifests.
+    fn list_steps_for_files(&self, settings: &Settings, chart_folders: &[PathBuf]) -> Vec<String> {
         let file = &settings.file;
         let mut input = Vec::new();
         if file.paths.is_empty() {
@@ -256,23 +262,28 @@ impl InitCommand {
         if self.allow_download {
             input.push(" --allow-download".to_owned());
         }
-        let mut steps =
-            vec![format!("plimsoll check{}", input.concat()), format!("plimsoll fix{} --suggested", input.concat())];
-        if should_use_settings_file_in_try_audit_and_adopt(file.ruleset)
-            || file.to_webhook_defaults() == InstallationDefaults::default()
-        {
-            steps.push("plimsoll audit -A".to_owned());
-        } else {
-            steps.push(format!("plimsoll audit -A {}", file.to_webhook_defaults().format_as_cli_flags()));
-        }
-        if Path::new(VALUES).exists() {
-            steps.push(format!("helm install plimsoll CHART -n plimsoll-system --create-namespace -f {VALUES}"));
-            steps.extend(file.policy.iter().map(|policy| format!("kubectl apply -f {}", quote_path_for_shell(policy))));
-        } else {
-            steps.push("plimsoll init --webhook".to_owned());
-        }
-        steps
+        vec![format!("plimsoll check{}", input.concat()), format!("plimsoll fix{} --suggested", input.concat())]
     }
+}
+
+/// Returns the commands that audit a cluster and install the webhook, under the same ruleset and profile.
+fn list_steps_for_cluster(settings: &Settings) -> Vec<String> {
+    let file = &settings.file;
+    let mut steps = Vec::new();
+    if should_use_settings_file_in_try_audit_and_adopt(file.ruleset)
+        || file.to_webhook_defaults() == InstallationDefaults::default()
+    {
+        steps.push("plimsoll audit -A".to_owned());
+    } else {
+        steps.push(format!("plimsoll audit -A {}", file.to_webhook_defaults().format_as_cli_flags()));
+    }
+    if Path::new(VALUES).exists() {
+        steps.push(format!("helm install plimsoll CHART -n plimsoll-system --create-namespace -f {VALUES}"));
+        steps.extend(file.policy.iter().map(|policy| format!("kubectl apply -f {}", quote_path_for_shell(policy))));
+    } else {
+        steps.push("plimsoll init --webhook".to_owned());
+    }
+    steps
 }
 
 /// Prints which entries of a new plimsoll.toml the user should review or complete.

@@ -77,6 +77,7 @@ pub(super) fn scan_repository(
     settings.excludes.set_settings_file_patterns(Path::new("."), excluded_patterns).map_err(CliError::Run)?;
     let mut input = args.resolve_input(&settings)?;
     input.options.charts = charts;
+    input.may_be_empty = true;
     input.set_ruleset(Some(ruleset));
     let policies = Policies::load_profile_with_ruleset("baseline", Some(ruleset))
         .map_err(|error| CliError::Run(error.to_string()))?;

@@ -43,6 +43,8 @@ pub(super) fn format_plimsoll_toml(
             "# baseline, bounded, production, resilient or cache. `plimsoll explain profiles` compares them.\nprofile = \"{profile}\""
         ),
         format!("# The memory limit of a new server that names none.\n{default_memory}"),
+        "# The lowest severity that fails `plimsoll check`: info, low, medium or high.\nthreshold = \"medium\""
+            .to_owned(),
     ];
     if !chart_folders.is_empty() {
         let folders: Vec<String> =

@@ -1,11 +1,13 @@
 //! `plimsoll report`: shows, counts and compares the saved findings of `check` and `audit`.
 
+mod clusters;
 mod delete;
 mod diff;
 mod objects;
 mod saved;
 mod selection;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -17,7 +19,7 @@ use self::selection::{NO_NAMESPACE_LABELS_NOTE, SelectionArgs, lacks_namespace_l
 use super::args::diagnostics::print_note;
 use super::args::outputs::OutputArgs;
 use super::failure::CliError;
-use crate::report::{GroupBy, Overview, TrendPoint};
+use crate::report::{CombinedReport, GroupBy, Overview, SavedReport, TrendPoint};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -28,6 +30,9 @@ pub(crate) struct ReportCommand {
     /// Files that `plimsoll audit -o json=FILE` or `check` wrote; the newest is shown, with the others as its history.
     #[arg(value_name = "FILE", required_unless_present = "from_cluster")]
     files: Vec<PathBuf>,
+    /// Show the files as one report of several clusters, with one file for each; as text, markdown, csv or html.
+    #[arg(long, conflicts_with = "from_cluster")]
+    combine: bool,
     /// What findings are counted by: namespace, rule, severity, or a label of their workloads or Namespaces (label=KEY).
     #[arg(long, value_name = "WHAT", value_parser = parse_group_by, default_value = "namespace")]
     by: GroupBy,
@@ -74,6 +79,12 @@ impl ReportCommand {
         for file in &self.files {
             reports.push(read_saved_report(file)?);
         }
+        if self.combine {
+            clusters::name_clusters(&self.files, &mut reports)?;
+            self.selection.filter_reports(&mut reports)?;
+            outputs.write_combined_report(&CombinedReport::new(&reports, self.by))?;
+            return Ok(ExitCode::SUCCESS);
+        }
         reports.extend(self.objects.read_cluster_reports_if_requested(&self.selection.namespace)?);
         reports.sort_by_key(|report| report.time);
         // With `-l`, `filter_reports` prints the same note about missing Namespace labels.
@@ -90,6 +101,12 @@ impl ReportCommand {
         let mut warnings = earlier.iter().rev().map(|report| newest.list_comparability_warnings(report));
         for warning in warnings.find(|warnings| !warnings.is_empty()).unwrap_or_default() {
             print_note(warning);
+        }
+        let clusters: BTreeSet<&str> = reports.iter().filter_map(SavedReport::audited_cluster).collect();
+        if clusters.len() > 1 {
+            print_note(
+                "the files are of several clusters, and only the newest is shown; --combine shows all".to_owned(),
+            );
         }
         outputs.write_saved_report(&overview, earlier.last())?;
         Ok(ExitCode::SUCCESS)

@@ -45,12 +45,15 @@ impl SelectionArgs {
         if self.selector.is_some() && reports.iter().all(|report| report.sections.namespace_labels.is_empty()) {
             message.push_str("; the labels of Namespaces were not saved, so try -n");
         }
-        WorkloadSelection {
+        let selection = WorkloadSelection {
             namespaces: &self.namespace,
             matches_labels: &|labels| selector.matches(labels),
             descriptions: criteria,
+        };
+        // Only the reports of one cluster share their labels.
+        for history in reports.chunk_by_mut(|one, next| one.sections.combined_as == next.sections.combined_as) {
+            selection.filter_reports(history);
         }
-        .filter_reports(reports);
         if reports.iter().all(|report| report.workloads.is_empty() && report.findings.is_empty()) {
             return Err(CliError::Usage(to_printable_line(&message)));
         }

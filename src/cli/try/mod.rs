@@ -14,7 +14,6 @@ use clap::Args;
 
 use super::args::policies::PolicyArgs;
 use super::args::project::ProjectArgs;
-use super::args::settings::Settings;
 use super::failure::CliError;
 use super::output::print_text;
 use crate::report::{Trial, TrialWithSettings};
@@ -39,21 +38,22 @@ impl TryCommand {
     /// Sends the objects to a local webhook and prints the results. The exit code is 0 whatever the verdicts are, and 3
     /// if there are no objects.
     pub(crate) fn run(self) -> Result<ExitCode, CliError> {
-        let settings = if self.input.has_path_arguments() { self.input.load_settings()? } else { Settings::default() };
-        let is_shared = should_use_settings_file_in_try_audit_and_adopt(settings.file.ruleset);
-        let policy_args =
-            if is_shared { self.policies.with_defaults_from_settings(&settings)? } else { self.policies.clone() };
-        let policies = policy_args.load_policies()?;
-        // Each of the demo's three steps prints its own settings, so the demo needs only the name of the policies.
-        let policies_name = if self.input.has_path_arguments() {
-            settings.run_settings_with_their_sources(&policies).describe_profile_and_policies()
+        let is_demo = !self.input.has_path_arguments();
+        let settings = if is_demo { self.input.settings_without_file() } else { self.input.load_settings()? };
+        let policy_args = if is_demo {
+            self.policies.with_defaults_of_init(&settings.given)
+        } else if should_use_settings_file_in_try_audit_and_adopt(settings.file.ruleset) {
+            self.policies.with_defaults_from_settings(&settings)?
         } else {
-            policy_args.describe_policy_source()
+            self.policies.clone()
         };
-        let demo_ruleset = demo::choose_demo_ruleset(&policies);
+        let policies = policy_args.load_policies()?;
+        let run_settings = settings.run_settings_with_their_sources(&policies);
+        let policies_name =
+            if is_demo { policy_args.describe_policy_source() } else { run_settings.describe_profile_and_policies() };
         let mut trial = Trial::default();
         let mut manifests = None;
-        if self.input.has_path_arguments() {
+        if !is_demo {
             manifests = Some(rendered::read_and_render_manifest_groups(&mut trial, &self.input, &settings, &policies)?);
         }
         hide_panic_messages();
@@ -68,7 +68,11 @@ impl TryCommand {
             }
         });
         let options = policy_args.format_as_cli_options_with_file_overrides(&settings.given);
-        print_text(&TrialWithSettings { trial: &trial, demo_ruleset, options: &options })?;
+        print_text(&TrialWithSettings {
+            trial: &trial,
+            advice: run_settings.advise_better_defaults(),
+            options: &options,
+        })?;
         match tried {
             Ok(true) => Ok(ExitCode::SUCCESS),
             Ok(false) => Ok(ExitCode::from(EXIT_NO_OBJECTS)),

@@ -1,6 +1,5 @@
 //! Builds the output of `plimsoll try` for an applied object: its result, warnings, denial and changes.
 
-use crate::patch;
 use crate::report::{ApplyResult, Denial, ObjectChange, Remark, StoredAs, TriedObject, WebhookEffect};
 use crate::sandbox::{ApplyOutcome, helm_order};
 
@@ -19,42 +18,6 @@ pub(crate) fn describe_applied_object(file: &str, applied: &ApplyOutcome) -> Tri
         object.change = ObjectChange::between(&applied.received, &applied.patched);
     } else if applied.is_fixed && !applied.warnings.is_empty() {
         object.remark = Some(Remark::FixNotStored);
-    }
-    object
-}
-
-/// Returns the output for an applied object, without the warnings and changes that `earlier_results` already showed.
-pub(crate) fn describe_without_repeats(
-    file: &str,
-    applied: &ApplyOutcome,
-    earlier_results: &[ApplyOutcome],
-) -> TriedObject {
-    let mut object = describe_result_without_details(applied);
-    let before = earlier_results.iter().find(|other| other.object == applied.object);
-    let known = before.map_or(&[][..], |before| &before.warnings);
-    let has_same_changes =
-        before.is_some_and(|before| list_webhook_patch_operations(before) == list_webhook_patch_operations(applied));
-    // With identical fixes, warnings count as repeated even if their text differs, since they may cite other replica
-    // counts.
-    let is_repeated = has_same_changes && applied.refusal.is_none() && applied.warnings.len() <= known.len();
-    for warning in &applied.warnings {
-        if !is_repeated && !known.contains(warning) {
-            object.warnings.push(warning.clone());
-        }
-    }
-    let known_warnings = applied.warnings.len() - object.warnings.len();
-    object.denial = describe_denial(file, applied);
-    if object.denial.is_some() {
-        object.remark = build_repeated_output_remark(known_warnings, 0);
-    } else if applied.received == applied.patched {
-        // The webhook changed nothing, so there is no remark or diff to show.
-    } else if compare_with_stored_object(applied) == StoredAs::Unchanged {
-        object.remark = Some(Remark::ChangesStored);
-    } else if has_same_changes {
-        object.remark = build_repeated_output_remark(known_warnings, list_webhook_patch_operations(applied).len());
-    } else {
-        object.remark = build_repeated_output_remark(known_warnings, 0);
-        object.change = ObjectChange::between(&applied.received, &applied.patched);
     }
     object
 }
@@ -103,13 +66,4 @@ fn compare_with_stored_object(applied: &ApplyOutcome) -> StoredAs {
 fn describe_denial(file: &str, applied: &ApplyOutcome) -> Option<Denial> {
     let refusal = applied.refusal.as_ref()?;
     Some(Denial { file: file.to_owned(), webhook: refusal.webhook.clone(), message: refusal.message.clone() })
-}
-
-/// Returns a remark with the numbers of warnings and changes that are omitted as repeats; `None` if both are zero.
-fn build_repeated_output_remark(warning_count: usize, change_count: usize) -> Option<Remark> {
-    (warning_count + change_count > 0).then_some(Remark::Repeated { warnings: warning_count, changes: change_count })
-}
-
-fn list_webhook_patch_operations(applied: &ApplyOutcome) -> Vec<json_patch::PatchOperation> {
-    patch::diff(&applied.received, &applied.patched)
 }

@@ -4,7 +4,9 @@ use std::collections::HashMap;
 use std::io::{self, Write};
 
 use crate::kubernetes::to_printable_line;
+use crate::report::combined::CombinedReport;
 use crate::report::forecast::WebhookForecast;
+use crate::report::page::format_count_with_noun;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, UNREAD_REDIS};
 
 const COLUMNS: [&str; 18] = [
@@ -36,10 +38,45 @@ pub(super) fn write_findings_as_csv(
 ) -> io::Result<()> {
     let mut table = csv::Writer::from_writer(out);
     table.write_record(COLUMNS)?;
+    write_rows(&mut table, report, forecast, team_label)?;
+    table.flush()
+}
+
+/// Writes a row with the totals of each cluster, and then all findings. The last column names the cluster.
+pub(super) fn write_combined_csv(out: &mut dyn Write, combined: &CombinedReport, team_label: &str) -> io::Result<()> {
+    let mut table = csv::Writer::from_writer(out);
+    table.write_record(COLUMNS.iter().chain(&["cluster"]))?;
+    for cluster in &combined.clusters {
+        let mut totals = vec![
+            format_count_with_noun(cluster.concerns.workloads, "Redis workload"),
+            cluster.concerns.describe_counts(),
+        ];
+        totals.extend(cluster.findings.format_counts_by_severity());
+        let cells = COLUMNS.map(|column| match column {
+            "rule" => "cluster-totals".to_owned(),
+            "message" => format!("{}. {}", totals.join(", "), cluster.list_notes().join(" ")),
+            _ => String::new(),
+        });
+        write_row(&mut table, &cells, cluster.report)?;
+    }
+    for cluster in &combined.clusters {
+        write_rows(&mut table, cluster.report, &WebhookForecast::new(cluster.report), team_label)?;
+    }
+    table.flush()
+}
+
+fn write_row(table: &mut csv::Writer<&mut dyn Write>, cells: &[String], report: &SavedReport) -> csv::Result<()> {
+    table.write_record(cells.iter().chain(&report.sections.combined_as).map(|cell| escape_spreadsheet_formula(cell)))
+}
+
+fn write_rows(
+    table: &mut csv::Writer<&mut dyn Write>,
+    report: &SavedReport,
+    forecast: &WebhookForecast,
+    team_label: &str,
+) -> csv::Result<()> {
     for unread in report.split_unreadable_into_redis_and_other().0 {
-        table.write_record(
-            COLUMNS.map(|column| escape_spreadsheet_formula(&format_cell_for_unreadable_input(unread, column))),
-        )?;
+        write_row(table, &COLUMNS.map(|column| format_cell_for_unreadable_input(unread, column)), report)?;
     }
     let mut incidents = HashMap::new();
     for incident in report.current_incidents() {
@@ -48,9 +85,9 @@ pub(super) fn write_findings_as_csv(
     for (finding, team) in report.findings.iter().zip(report.list_label_value_of_each_finding(team_label)) {
         let incident = incidents.get(&finding.workload).map_or("", String::as_str);
         let cells = build_finding_row(finding, forecast, incident, team);
-        table.write_record(cells.iter().map(|cell| escape_spreadsheet_formula(cell)))?;
+        write_row(table, &cells, report)?;
     }
-    table.flush()
+    Ok(())
 }
 
 /// Returns one cell of the row for an unreadable input that may contain Redis. Without such a row the table would

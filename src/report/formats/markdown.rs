@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use crate::kubernetes::is_control_or_line_break_or_bidi_char;
 use crate::report::changes::Comparison;
+use crate::report::combined::CombinedReport;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::forecast::WebhookForecast;
 use crate::report::numbered::{Numbered, attach_positions};
@@ -70,19 +71,48 @@ pub(super) fn write_markdown_report(
     report: &SavedReport,
     forecast: &WebhookForecast,
 ) -> io::Result<()> {
+    writeln!(out, "## Plimsoll: {}", format_headline(report))?;
+    write_findings(out, report, forecast, 1)
+}
+
+/// Writes the totals of several clusters, and then the findings of each.
+pub(super) fn write_combined_markdown(out: &mut dyn Write, combined: &CombinedReport) -> io::Result<()> {
+    let totals = combined.tabulate_totals();
+    writeln!(out, "## Plimsoll: {}\n", combined.describe_size())?;
+    writeln!(out, "| {} |\n|{}", totals.header.join(" | "), "---|".repeat(totals.header.len()))?;
+    for row in totals.rows {
+        let cells: Vec<String> = row.iter().map(|cell| escape_markdown(cell)).collect();
+        writeln!(out, "| {} |", cells.join(" | "))?;
+    }
+    for note in combined.list_notes() {
+        writeln!(out, "\n{}", escape_markdown(&note))?;
+    }
+    for cluster in &combined.clusters {
+        writeln!(out, "\n## Cluster {}: {}", escape_markdown(cluster.cluster()), format_headline(cluster.report))?;
+        write_findings(out, cluster.report, &WebhookForecast::new(cluster.report), combined.clusters.len())?;
+    }
+    Ok(())
+}
+
+/// Writes the findings of one of `report_count` reports, which share the byte budgets equally.
+fn write_findings(
+    out: &mut dyn Write,
+    report: &SavedReport,
+    forecast: &WebhookForecast,
+    report_count: usize,
+) -> io::Result<()> {
     let groups = report.group_findings_by_workload();
     let mut unsuppressed = attach_positions(&report.findings, 0);
     unsuppressed.retain(|finding| finding.counts());
     let repeats =
         RepeatedFindings::find_among_saved(&unsuppressed).with_saved_findings_merged_by_cause(report, &groups);
-    writeln!(out, "## Plimsoll: {}", format_headline(report))?;
     let mut bytes = MAX_BYTES;
     if let Some(comparison) = &report.sections.comparison {
         write_comparison_section(out, comparison)?;
         bytes -= MAX_CHANGE_BYTES;
     }
     let sections = groups.workloads.into_iter().map(|(workload, findings)| (workload.display_name(), findings));
-    let mut budget = ByteBudget::new(bytes);
+    let mut budget = ByteBudget::new(bytes / report_count);
     let incidents =
         report.list_incidents_as_notes().into_iter().map(|note| format!("- {}", escape_markdown(&note.why)));
     budget.write_lines_that_fit(out, "\n### What has happened\n\n", incidents)?;
@@ -91,12 +121,17 @@ pub(super) fn write_markdown_report(
             .iter()
             .filter(|finding| belongs_in_findings_table(finding) && repeats.is_first_occurrence(finding));
         let rows = shown.map(|finding| format_finding_table_row(finding, forecast, &repeats));
-        budget.write_lines_that_fit(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
+        budget.write_lines_that_fit(
+            out,
+            &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&report.name_with_cluster(&title))),
+            rows,
+        )?;
     }
     budget.write_omitted_lines_note(out, "html")?;
-    write_unreadable_inputs_section(out, "Could not be read", &report.unread)?;
-    write_unreadable_inputs_section(out, "Not judged", &report.not_judged)?;
-    write_unknown_facts_section(out, report)
+    let list_bytes = MAX_LIST_BYTES / report_count;
+    write_unreadable_inputs_section(out, "Could not be read", &report.unread, list_bytes)?;
+    write_unreadable_inputs_section(out, "Not judged", &report.not_judged, list_bytes)?;
+    write_unknown_facts_section(out, report, list_bytes)
 }
 
 fn write_comparison_section(out: &mut dyn Write, comparison: &Comparison) -> io::Result<()> {
@@ -210,15 +245,20 @@ fn format_finding_table_row(
     format!("| {severity} | {rule} | {message}{advice} | {place} | {action} |")
 }
 
-fn write_unreadable_inputs_section(out: &mut dyn Write, title: &str, unread: &[SavedUnread]) -> io::Result<()> {
-    let mut budget = ByteBudget::new(MAX_LIST_BYTES);
+fn write_unreadable_inputs_section(
+    out: &mut dyn Write,
+    title: &str,
+    unread: &[SavedUnread],
+    max_bytes: usize,
+) -> io::Result<()> {
+    let mut budget = ByteBudget::new(max_bytes);
     let lines = unread.iter().map(|unread| format!("- {}", escape_markdown(&unread.text())));
     budget.write_lines_that_fit(out, &format!("\n### {title}\n\n"), lines)?;
     budget.write_omitted_lines_note(out, "html")
 }
 
 /// Lists the unknown facts in a collapsed section, because they are neither passes nor failures.
-fn write_unknown_facts_section(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
+fn write_unknown_facts_section(out: &mut dyn Write, report: &SavedReport, max_bytes: usize) -> io::Result<()> {
     let unknown: Vec<&SavedFinding> = report.counted().filter(|finding| finding.is_unknown()).collect();
     if unknown.is_empty() {
         return Ok(());
@@ -229,7 +269,7 @@ fn write_unknown_facts_section(out: &mut dyn Write, report: &SavedReport) -> io:
         format_count_with_noun(unknown.len(), "fact")
     )?;
     let lines = unknown.iter().map(|finding| format!("{}: {}", finding.workload, finding.message));
-    let mut budget = ByteBudget::new(MAX_LIST_BYTES);
+    let mut budget = ByteBudget::new(max_bytes);
     budget.write_lines_that_fit(out, "", lines.map(|line| format!("- {}", escape_markdown(&line))))?;
     budget.write_omitted_lines_note(out, "html")?;
     writeln!(out, "\n</details>")

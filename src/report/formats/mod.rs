@@ -16,6 +16,7 @@ use std::io;
 use clap::ValueEnum;
 
 pub(crate) use self::checkout::RepositoryCheckout;
+use super::combined::CombinedReport;
 use super::difference::Difference;
 use super::forecast::WebhookForecast;
 use super::format::{ToJson as _, ToText, write_terminal_safe_json};
@@ -24,6 +25,7 @@ use super::page::Page;
 use super::saved::SavedReport;
 use super::summary::ChangesSinceReport;
 use super::trend::TrendPoint;
+use crate::report::GroupBy;
 
 /// How findings are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -62,6 +64,15 @@ pub(crate) struct FormatOptions {
 }
 
 impl FormatOptions {
+    /// Returns these options with the label of `--by` as the team's label, unless the user has chosen another.
+    pub(crate) fn with_team_label_of(&self, by: &GroupBy) -> Self {
+        let mut options = self.clone();
+        if let GroupBy::Label(key) = by {
+            options.team_label.get_or_insert_with(|| key.clone());
+        }
+        options
+    }
+
     fn team_label(&self) -> &str {
         self.team_label.as_deref().unwrap_or("team")
     }
@@ -116,7 +127,7 @@ impl Findings<'_> {
             FindingsFormat::Markdown => markdown::write_markdown_report(page.out, self.saved, forecast),
             FindingsFormat::Csv => csv::write_findings_as_csv(page.out, self.saved, forecast, options.team_label()),
             FindingsFormat::Html => {
-                html::write_html_page(page.out, self.saved, forecast, &options.to_html_page_options(self.trend))
+                html::write_html_page(page.out, self.saved, &options.to_html_page_options(self.trend))
             }
             FindingsFormat::Github => {
                 github::write_report_annotations(page.out, self.saved, forecast, &options.checkout)
@@ -125,6 +136,23 @@ impl Findings<'_> {
                 page.out,
                 &gitlab::build_code_quality_issues(self.saved, forecast, &options.checkout),
             ),
+        }
+    }
+}
+
+impl CombinedReport<'_> {
+    /// The formats that can hold several clusters.
+    pub(crate) const FORMATS: [FindingsFormat; 4] =
+        [FindingsFormat::Text, FindingsFormat::Markdown, FindingsFormat::Csv, FindingsFormat::Html];
+
+    /// Writes the report in `format`, which is one of [`Self::FORMATS`].
+    pub(crate) fn write(&self, format: FindingsFormat, options: &FormatOptions, page: &mut Page<'_>) -> io::Result<()> {
+        let options = options.with_team_label_of(&self.by);
+        match format {
+            FindingsFormat::Markdown => markdown::write_combined_markdown(page.out, self),
+            FindingsFormat::Csv => csv::write_combined_csv(page.out, self, options.team_label()),
+            FindingsFormat::Html => html::write_combined_page(page.out, self, &options.to_html_page_options(&[])),
+            _ => self.write_text(page),
         }
     }
 }
@@ -203,7 +231,6 @@ impl Difference<'_> {
                 html::write_html_page(
                     page.out,
                     self.new,
-                    forecast,
                     &options.to_html_page_options(&TrendPoint::of_all([self.old, self.new])),
                 )
             }

@@ -42,7 +42,7 @@ use self::purpose::WorkloadPurposes;
 use self::sections::Sections;
 use super::gate::{Gate, GateAdjustment};
 use super::numbered::{Numbered, attach_positions};
-use super::triage::Incident;
+use super::triage::{AuditNextStep, Incident};
 use super::{Repair, RunReport};
 use crate::engine::MessageWithAssumptions;
 use crate::rules::Severity;
@@ -338,6 +338,10 @@ impl SavedReport {
         self.sections.audit.iter().flat_map(|audit| &audit.incidents).filter(|incident| incident.is_current)
     }
 
+    pub(super) fn next_steps(&self) -> &[AuditNextStep] {
+        self.sections.audit.as_ref().map_or(&[], |audit| &audit.next_steps)
+    }
+
     /// Returns the rules that `audit --rule` selected.
     pub(super) fn rules_selected_for_audit(&self) -> &[String] {
         self.sections.audit.as_ref().map_or(&[], |audit| &audit.rules)
@@ -350,7 +354,11 @@ impl SavedReport {
             notes.push(SavedUnread {
                 file: None,
                 line: None,
-                why: format!("{}: {}", incident.workload, incident.message_with_explanation()),
+                why: format!(
+                    "{}: {}",
+                    self.name_with_cluster(&incident.workload.to_string()),
+                    incident.message_with_explanation()
+                ),
             });
         }
         notes
@@ -398,6 +406,13 @@ impl SavedSummary {
 }
 
 impl BySeverity {
+    pub(super) fn add_counts(&mut self, other: Self) {
+        self.high += other.high;
+        self.medium += other.medium;
+        self.low += other.low;
+        self.info += other.info;
+    }
+
     /// Adds 1 to the count for `severity`.
     pub fn add(&mut self, severity: Severity) {
         match severity {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::audit::SavedAudit;
-use super::{SavedReport, SavedSummary, SavedWorkload};
+use super::{SavedReport, SavedWorkload};
 use crate::kubernetes::ObjectRef;
 use crate::policy::Labels;
 

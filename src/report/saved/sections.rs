@@ -74,6 +74,9 @@ pub(crate) struct Sections {
     /// The namespace and label conditions by which the report was filtered, as human-readable text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) selection: Vec<String>,
+    /// The name of the report's cluster while it is shown together with other clusters.
+    #[serde(skip)]
+    pub(crate) combined_as: Option<String>,
 }
 
 impl Sections {
@@ -103,6 +106,7 @@ impl Sections {
             advisory: list_advisory_fingerprints(report),
             namespace_labels: list_namespace_labels(report),
             selection: report.selection.clone(),
+            combined_as: None,
             snapshots: list_safe_snapshot_write_rates(report, workloads),
         }
     }

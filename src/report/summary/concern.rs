@@ -141,6 +141,15 @@ impl ConcernTotals {
         totals
     }
 
+    /// Returns the totals of the same concerns for some of the workloads.
+    pub(in crate::report) fn recount<'a>(&self, workloads: impl IntoIterator<Item = &'a BTreeSet<Concern>>) -> Self {
+        let mut totals = Self { workloads: 0, counts: self.counts.keys().map(|concern| (*concern, 0)).collect() };
+        for concerns in workloads {
+            totals.add_workload(concerns);
+        }
+        totals
+    }
+
     pub(super) fn add_workload(&mut self, concerns: &BTreeSet<Concern>) {
         self.workloads += 1;
         for (concern, count) in &mut self.counts {

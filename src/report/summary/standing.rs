@@ -13,6 +13,7 @@ use crate::workload::FactName;
 
 /// A workload of a saved report, with its findings, memory headroom, purpose and concerns.
 pub(in crate::report) struct WorkloadSummary<'a> {
+    pub(in crate::report) report: &'a SavedReport,
     pub(in crate::report) workload: &'a SavedWorkload,
     pub(in crate::report) findings: Vec<&'a SavedFinding>,
     /// The workload's unsuppressed findings, grouped by cause.
@@ -39,6 +40,7 @@ pub(in crate::report) fn summarise_workloads(report: &SavedReport) -> Vec<Worklo
             .or_else(|| has_container_with_unknown_role(workload, &findings).then_some(Headroom::Unknown));
         let (audited, purpose) = (audit.find_for_workload(workload), purposes.take_purpose(workload));
         let mut summary = WorkloadSummary {
+            report,
             workload,
             findings,
             cause_groups: counted,
@@ -47,7 +49,7 @@ pub(in crate::report) fn summarise_workloads(report: &SavedReport) -> Vec<Worklo
             purpose,
             concerns: BTreeSet::new(),
         };
-        summary.concerns = summary.find_concerns(report);
+        summary.concerns = summary.find_concerns();
         summaries.push(summary);
     }
     summaries
@@ -78,7 +80,8 @@ pub(in crate::report) fn count_workloads_by_concern<'a, 'r: 'a>(
 
 /// Names the first three workloads, and counts the others.
 pub(super) fn format_first_workload_names(summaries: &[&WorkloadSummary]) -> String {
-    let names: Vec<String> = summaries.iter().take(3).map(|summary| summary.namespaced_name()).collect();
+    let names: Vec<String> =
+        summaries.iter().take(3).map(|summary| summary.report.name_with_cluster(&summary.namespaced_name())).collect();
     match summaries.len() - names.len() {
         0 => names.join(", "),
         others => format!("{} and {others} more", names.join(", ")),
@@ -116,8 +119,8 @@ impl<'a> WorkloadSummary<'a> {
         if object.namespace.is_empty() { name.to_owned() } else { format!("{}/{name}", object.namespace) }
     }
 
-    fn find_concerns(&self, report: &SavedReport) -> BTreeSet<Concern> {
-        let mut verdicts = report.sections.audit.iter().flat_map(|audit| &audit.verdicts);
+    fn find_concerns(&self) -> BTreeSet<Concern> {
+        let mut verdicts = self.report.sections.audit.iter().flat_map(|audit| &audit.verdicts);
         let verdict = verdicts.find(|verdict| self.workload.is_deployed_as(&verdict.workload));
         let is_down = |audited: &WorkloadAuditResults| {
             is_outage(audited.incidents.iter().copied(), verdict, self.workload.replicas)

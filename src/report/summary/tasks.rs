@@ -28,7 +28,7 @@ pub(in crate::report) enum TaskSubject<'a> {
     Rule(Urgency, &'a str),
 }
 
-pub(in crate::report) fn choose_most_useful_tasks<'a>(summaries: &[WorkloadSummary<'a>]) -> Vec<Task<'a>> {
+pub(in crate::report) fn choose_most_useful_tasks<'a>(summaries: &[&WorkloadSummary<'a>]) -> Vec<Task<'a>> {
     let mut affected: BTreeMap<TaskSubject, Vec<&WorkloadSummary>> = BTreeMap::new();
     let mut denied = BTreeSet::new();
     for summary in summaries.iter().filter(|summary| summary.risk_level() != WorkloadRisk::Idle) {

@@ -10,7 +10,7 @@ use crate::policy::Action;
 use crate::report::page::{BOLD, DIM, Page, format_count_with_noun, wrap_with_indent};
 use crate::report::summary::{Concern, list_workload_concerns};
 use crate::report::triage::{
-    DataGrowthOutlook, Incident, IncidentKind, RiskAssessment, WorkloadRisk, group_findings_by_cause,
+    AuditNextStep, DataGrowthOutlook, Incident, IncidentKind, RiskAssessment, WorkloadRisk, group_findings_by_cause,
     kubectl_short_kind,
 };
 use crate::report::{CheckedFinding, CheckedWorkload, RunReport};
@@ -30,14 +30,27 @@ const UNTIL_RESTART_NOTE: &str = "\"bounded now\": the running servers have a ma
 
 impl RunReport {
     /// Returns true if an audit has too many workloads to show their findings in full.
-    pub(crate) fn has_too_many_workloads_for_details(&self) -> bool {
+    fn has_too_many_workloads_for_details(&self) -> bool {
         self.list_shown_workloads().count() > MAX_WORKLOADS_IN_FULL
+    }
+
+    /// Returns true if the text begins with the table of workloads, which stands for their findings. A user who names a
+    /// few workloads or a rule has asked for the findings.
+    pub(crate) fn has_workload_table(&self) -> bool {
+        if self.has_named_workloads || !self.selected_rule_ids().is_empty() {
+            return self.has_too_many_workloads_for_details();
+        }
+        self.list_shown_workloads().count() > 1
     }
 
     /// Returns true if an audit may have problems even without findings: there are incidents, or `--rule` hid findings.
     pub(super) fn has_incidents_or_rule_filter(&self) -> bool {
         !self.selected_rule_ids().is_empty()
             || self.list_workloads_with_risk().any(|(_, assessed)| !assessed.incidents.is_empty())
+    }
+
+    pub(super) fn next_steps(&self) -> &[AuditNextStep] {
+        self.triage.as_ref().map_or(&[], |triage| &triage.steps)
     }
 
     /// Returns the rule ids that the user passed to `--rule`.
@@ -128,7 +141,7 @@ impl Page<'_> {
                 explained = incident.fault.filter(|_| incident.explanation.is_some());
             }
             let aside = checked.findings.iter().filter(|finding| finding.is_unrelated_to_incident).count();
-            if is_collapsed && aside > 0 && !report.has_too_many_workloads_for_details() {
+            if is_collapsed && aside > 0 && !report.has_workload_table() {
                 self.write_wrapped(
                     &format!("{} not shown; `--all` shows each", format_count_with_noun(aside, "other finding")),
                     4,
@@ -165,8 +178,8 @@ impl Page<'_> {
         let mut verdicts: Vec<&ServerSetVerdict> =
             report.list_shown_workloads().filter_map(|(_, assessment)| assessment.verdict.as_ref()).collect();
         verdicts.retain(|verdict| !verdict.diagnosis.should_report_as_incident());
-        if is_collapsed && report.has_too_many_workloads_for_details() {
-            // Servers that are serving are only counted, below the table of workloads.
+        if is_collapsed && report.has_workload_table() {
+            // Servers that are serving are only counted, at the end.
             verdicts.retain(|verdict| !is_serving(verdict));
         }
         if verdicts.is_empty() {
@@ -219,20 +232,23 @@ impl Page<'_> {
                 line.unwrap_or_else(|| format!("{start}  {}", summarise_workload_problems(checked, assessment, 1)))
             )?;
         }
-        writeln!(self.out)?;
         if report.list_shown_workloads().any(|(_, assessment)| assessment.risk == WorkloadRisk::UntilRestart) {
             self.write_wrapped(UNTIL_RESTART_NOTE, 0)?;
         }
+        writeln!(self.out)
+    }
+
+    /// Writes how to see the findings that the table only names.
+    pub(super) fn write_details_hint(&mut self, report: &RunReport) -> io::Result<()> {
         match report
             .list_shown_workloads()
             .filter(|(_, assessment)| assessment.verdict.as_ref().is_some_and(is_serving))
             .count()
         {
-            0 => self.write_wrapped(DETAILS_HINT, 0)?,
-            1 => self.write_wrapped(&format!("1 set of servers is serving. {DETAILS_HINT}"), 0)?,
-            serving => self.write_wrapped(&format!("{serving} sets of servers are serving. {DETAILS_HINT}"), 0)?,
+            0 => self.write_wrapped(DETAILS_HINT, 0),
+            1 => self.write_wrapped(&format!("1 set of servers is serving. {DETAILS_HINT}"), 0),
+            serving => self.write_wrapped(&format!("{serving} sets of servers are serving. {DETAILS_HINT}"), 0),
         }
-        writeln!(self.out)
     }
 
     /// Writes the workloads that will run out of memory as their data grows, now or after a restart, the most urgent
@@ -268,16 +284,18 @@ impl Page<'_> {
         writeln!(self.out)
     }
 
-    /// Writes the next steps. Commands are never wrapped, so that the user can copy them.
     pub(super) fn write_next_steps(&mut self, report: &RunReport) -> io::Result<()> {
-        let Some(triage) = &report.triage else { return Ok(()) };
-        if !triage.rules.is_empty() {
-            self.write_wrapped(&format!("Only the findings of {} are counted.", triage.rules.join(", ")), 0)?;
+        if report.next_steps().is_empty() {
+            return Ok(());
         }
-        if !triage.steps.is_empty() {
-            writeln!(self.out, "\n{BOLD}Next steps{BOLD:#}")?;
-        }
-        for (step, number) in triage.steps.iter().zip(1..) {
+        writeln!(self.out)?;
+        self.write_numbered_steps("Next steps", report.next_steps())
+    }
+
+    /// Writes steps under `title`. Commands are never wrapped, so that the user can copy them.
+    pub(super) fn write_numbered_steps(&mut self, title: &str, steps: &[AuditNextStep]) -> io::Result<()> {
+        writeln!(self.out, "{BOLD}{}{BOLD:#}", to_printable_line(title))?;
+        for (step, number) in steps.iter().zip(1..) {
             let message = to_printable_line(&step.message);
             let message = self.width.map_or_else(|| message.clone(), |width| wrap_with_hanging_indent(&message, width));
             writeln!(self.out, "  {0}{number}.{0:#} {message}", style_for_risk(step.risk))?;

@@ -17,7 +17,7 @@ use crate::report::page::{BOLD, DIM, Page, format_count_with_noun, wrap_with_ind
 use crate::report::repeats::RepeatedFindings;
 use crate::report::saved::{choose_fix_label, describe_unreadable_redis_inputs};
 use crate::report::summary::{ConcernTotals, list_undercount_warnings};
-use crate::report::{CheckedFinding, CheckedWorkload, Gate, NewerRulesetAction, RunReport};
+use crate::report::{CheckedFinding, CheckedWorkload, Gate, NewerRulesetAction, RunReport, RunSettings};
 use crate::rules::{self, Finding, Ruleset, Severity};
 
 /// The indentation of a finding's message and advice, which aligns them with the rule id.
@@ -46,17 +46,20 @@ impl RunReport {
         if let Some(comparison) = &self.comparison {
             page.write_change_summary(comparison)?;
         }
+        if self.has_workload_table() {
+            page.write_workload_table(self)?;
+        }
         page.write_incidents(self, is_collapsed)?;
         page.write_server_verdicts(self, is_collapsed)?;
-        if is_collapsed && self.has_too_many_workloads_for_details() {
-            return self.write_large_audit_as_table(page, text);
+        if is_collapsed && self.has_workload_table() {
+            return self.write_audit_without_findings(page, text);
         }
         // Findings that the user selected with `--rule` are always listed, even if they are minor.
         let is_collapsed = is_collapsed && self.selected_rule_ids().is_empty();
         let mut minor_counts: BTreeMap<&str, usize> = BTreeMap::new();
         let repeats = RepeatedFindings::find_among_unsuppressed(self, is_collapsed);
-        // Findings with the same cause are also merged in an audit with `--all`, since a large audit lists findings in
-        // full only under that option.
+        // Findings with the same cause are also merged in an audit with `--all`, since an audit with a table lists
+        // findings only under that option.
         let repeats = if is_collapsed || (self.triage.is_some() && self.selected_rule_ids().is_empty()) {
             repeats.with_findings_merged_by_cause(self, text.is_brief, |finding| {
                 !(is_collapsed && finding.is_unrelated_to_incident)
@@ -131,15 +134,18 @@ impl RunReport {
         page.write_next_steps(self)
     }
 
-    /// Writes the short form of a large audit, with one table row for each workload.
-    fn write_large_audit_as_table(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
-        page.write_workload_table(self)?;
+    /// Writes the rest of an audit whose table stands for the findings.
+    fn write_audit_without_findings(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
+        if !self.next_steps().is_empty() {
+            page.write_numbered_steps("Next steps", self.next_steps())?;
+            writeln!(page.out)?;
+        }
         page.write_policy_exception_findings(text)?;
         page.write_fix_dry_run_results(&self.repairs)?;
         page.write_rollout_forecast(self, RolloutsToList::DeniedOrHarmful)?;
         page.write_namespace_modes(&self.namespace_modes)?;
         page.write_summary(text)?;
-        page.write_next_steps(self)
+        page.write_details_hint(self)
     }
 }
 
@@ -377,10 +383,18 @@ impl Page<'_> {
         }
     }
 
+    pub(crate) fn write_run_settings(&mut self, settings: &RunSettings) -> io::Result<()> {
+        self.write_wrapped(&settings.describe_as_sentence(), 0)?;
+        match settings.advise_better_defaults() {
+            Some(advice) => self.write_wrapped(advice, 0),
+            None => Ok(()),
+        }
+    }
+
     fn write_summary(&mut self, text: &ReportText) -> io::Result<()> {
         let report = text.report;
         if let Some(settings) = &report.settings {
-            self.write_wrapped(&settings.describe_as_sentence(), 0)?;
+            self.write_run_settings(settings)?;
         }
         let parts = format_finding_counts(report);
         let workloads = format_count_with_noun(report.workloads.len(), "Redis workload");
@@ -389,9 +403,10 @@ impl Page<'_> {
         let namespace = report.namespace.as_ref().map_or(String::new(), |name| format!(" of namespace {name}"));
         let summary = format!("{BOLD}{workloads}{BOLD:#} in {objects}{}{counts}", to_printable_line(&namespace));
         writeln!(self.out, "{}", self.width.map(|width| wrap_with_indent(&summary, width, "")).unwrap_or(summary))?;
-        if report.has_too_many_workloads_for_details() && report.selected_rule_ids().is_empty() {
+        if report.has_workload_table() && report.selected_rule_ids().is_empty() {
             self.write_wrapped(&ConcernTotals::from_audit_report(report).describe_counts(), 0)?;
-            let caveats = list_undercount_warnings(report.settings.as_ref(), report.count_unknown_facts());
+            let chosen = report.settings.as_ref().filter(|settings| settings.advise_better_defaults().is_none());
+            let caveats = list_undercount_warnings(chosen, report.count_unknown_facts());
             if !caveats.is_empty() {
                 self.write_wrapped(&caveats.join(" "), 0)?;
             }
@@ -416,6 +431,12 @@ impl Page<'_> {
                 "why a rule matters and how to fix it"
             };
             writeln!(self.out, "{DIM}`plimsoll explain RULE` says {offer}.{DIM:#}")?;
+        }
+        if !report.selected_rule_ids().is_empty() {
+            self.write_wrapped(
+                &format!("Only the findings of {} are counted.", report.selected_rule_ids().join(", ")),
+                0,
+            )?;
         }
         self.write_download_command_hint(report)
     }

@@ -5,6 +5,7 @@ mod advice;
 mod audit;
 mod cases;
 mod changes;
+mod combined;
 mod difference;
 mod examples;
 mod excerpts;

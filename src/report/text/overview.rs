@@ -18,6 +18,7 @@ use crate::report::summary::{
 use crate::report::tally::{FindingCounter, FindingsWithSameCause};
 use crate::report::trend::TrendPoint;
 use crate::report::triage::AuditNextStep;
+use crate::report::{Group, GroupBy};
 use crate::rules::Severity;
 
 impl ToText for Overview<'_> {
@@ -62,9 +63,9 @@ impl ToText for Overview<'_> {
         if let Some(refusals) = &self.report.sections.refusals {
             page.write_creation_refusals(refusals, summary.workloads)?;
         }
-        writeln!(page.out, "{}", self.format_finding_counts_table())?;
+        writeln!(page.out, "{}", format_finding_counts_table(&self.by, group(self.report, &self.by)))?;
         if !selection.is_empty() {
-            write_workload_problems_and_tasks(page, self.report, &summaries)?;
+            write_workload_problems_and_tasks(page, &Vec::from_iter(&summaries))?;
         }
         if self.trend.len() > 1 {
             writeln!(page.out, "\n{}", format_trend_table(self.trend))?;
@@ -73,33 +74,26 @@ impl ToText for Overview<'_> {
     }
 }
 
-impl Overview<'_> {
-    fn format_finding_counts_table(&self) -> String {
-        let groups = group(self.report, &self.by);
-        if groups.is_empty() {
-            return "Nothing was found.".to_owned();
-        }
-        let mut table = empty_table([self.by.title(), "with findings", "high", "medium", "low", "info"]);
-        for group in groups {
-            let name = if group.name.is_empty() { "(none)".to_owned() } else { to_printable_line(&group.name) };
-            let [high, medium, low, info] = format_severity_count_cells(group.findings);
-            table.add_row([name, group.workloads.to_string(), high, medium, low, info]);
-        }
-        table.trim_fmt()
+pub(super) fn format_finding_counts_table(by: &GroupBy, groups: Vec<Group>) -> String {
+    if groups.is_empty() {
+        return "Nothing was found.".to_owned();
     }
+    let mut table = empty_table([by.title(), "with findings", "high", "medium", "low", "info"]);
+    for group in groups {
+        let name = if group.name.is_empty() { "(none)".to_owned() } else { to_printable_line(&group.name) };
+        let [high, medium, low, info] = format_severity_count_cells(group.findings);
+        table.add_row([name, group.workloads.to_string(), high, medium, low, info]);
+    }
+    table.trim_fmt()
 }
 
 /// Writes each workload with its incidents, its high, medium and denied findings, and then the first tasks.
-fn write_workload_problems_and_tasks(
-    page: &mut Page<'_>,
-    report: &SavedReport,
-    summaries: &[WorkloadSummary],
-) -> io::Result<()> {
-    let steps = report.sections.audit.as_ref().map(|audit| audit.next_steps.as_slice()).unwrap_or_default();
+pub(super) fn write_workload_problems_and_tasks(page: &mut Page<'_>, summaries: &[&WorkloadSummary]) -> io::Result<()> {
     for workload_summary in summaries {
-        let title = to_printable_line(&workload_summary.workload.display_name());
+        let report = workload_summary.report;
+        let title = to_printable_line(&report.name_with_cluster(&workload_summary.workload.display_name()));
         writeln!(page.out, "\n{BOLD}{title}{BOLD:#} (risk: {})", workload_summary.risk_level().display_label())?;
-        write_incidents(page, workload_summary, steps)?;
+        write_incidents(page, workload_summary, report.next_steps())?;
         let mut minor = 0;
         for cause_group in workload_summary.cause_groups.iter().filter(|cause_group| !cause_group.lead.is_unknown()) {
             let is_refusing = cause_group
@@ -194,7 +188,7 @@ fn format_trend_table(points: &[TrendPoint]) -> String {
     table.trim_fmt()
 }
 
-fn empty_table<const N: usize>(header: [&str; N]) -> Table {
+pub(super) fn empty_table(header: impl Into<comfy_table::Row>) -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_header(header);
     table

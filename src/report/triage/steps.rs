@@ -350,10 +350,11 @@ fn list_steps_for_remaining_high_findings(
     commands: &SuggestedCommandBuilder,
 ) -> Vec<AuditNextStep> {
     let mut by_rule: BTreeMap<&str, Vec<&ObjectRef>> = BTreeMap::new();
+    let mut troubled = BTreeSet::new();
     for workload in workloads.iter().filter(|workload| workload.assessment.risk != WorkloadRisk::Idle) {
         let RiskAssessment { growth, incidents, .. } = workload.assessment;
         if incidents.iter().any(|incident| incident.is_current) {
-            continue;
+            troubled.insert(workload.object_ref());
         }
         for finding in
             list_unsuppressed_known_findings(workload.checked).filter(|finding| finding.severity == Severity::High)
@@ -371,6 +372,10 @@ fn list_steps_for_remaining_high_findings(
     }
     let mut steps = Vec::with_capacity(by_rule.len());
     for (rule, mut objects) in by_rule {
+        // While a server is in trouble, its other findings are counted in a step, but start none.
+        if objects.iter().all(|object| troubled.contains(object)) {
+            continue;
+        }
         objects.dedup();
         let summary = rules::entry(rule).map_or(rule, |entry| entry.info.summary.trim());
         let message = format!("{summary} ({})", format_count_with_noun(objects.len(), "workload"));

@@ -142,6 +142,17 @@ fn outline(dom: &str) -> Vec<&str> {
 }
 
 #[test]
+fn combined_page_groups_and_filters_by_cluster() {
+    let Some(browser) = Browser::find("combined_page_groups_and_filters_by_cluster") else { return };
+    let repository = super::report_clusters::save_audits(&json!("eu"));
+    let page = repository.plimsoll("report --combine prod.json staging.json -o html").out;
+    let folder = tempfile::tempdir().unwrap();
+    let grouped = browser.open(folder.path(), &page, "#group=cluster");
+    assert_eq!(outline(&grouped), ["eu", "cart", "pages", "staging", "cart"]);
+    assert_eq!(outline(&browser.open(folder.path(), &page, "#cluster=staging")), ["cart"]);
+}
+
+#[test]
 fn the_page_groups_and_filters_by_team_and_namespace() {
     let Some(browser) = Browser::find("the_page_groups_and_filters_by_team_and_namespace") else { return };
     let page = piped(&["check", "-", "-o", "html", "--team-label", "team"], json!(company()).to_string()).out;

@@ -90,7 +90,7 @@ fn newer_ruleset_note_is_shown_only_on_a_terminal() {
     let repository = Repository::new(&[("redis.yaml", REDIS)]);
     let note = format!("the newest is {NEWEST_RULESET}");
     for command in ["check .", "fix . --diff", "audit --from-dump redis.yaml"] {
-        for (options, notes) in [("", 1), ("--ruleset 0.3", 1), ("--ruleset latest", 0)] {
+        for (options, notes) in [("", 0), ("--profile bounded", 1), ("--ruleset 0.3", 1), ("--ruleset latest", 0)] {
             let command = format!("{command} {options}");
             let screen = at_terminal(&repository, &command, b"");
             assert_eq!(screen.text.matches(&note).count(), notes, "{command}: {}", screen.text);

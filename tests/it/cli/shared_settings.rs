@@ -21,7 +21,7 @@ fn try_follows_only_a_file_that_names_ruleset_0_4() {
         assert!(out.contains(maxmemory), "{settings}{options}: {out}");
         assert!(out.lines().any(|line| line.starts_with("  plimsoll check") && line.contains(options)), "{out}");
     }
-    assert!(with_settings(SETTINGS).plimsoll("try").out.contains("(profile baseline)"));
+    assert!(with_settings(SETTINGS).plimsoll("try").out.contains("(profile bounded, "));
 }
 
 #[test]

@@ -48,24 +48,34 @@ fn scrubbed(text: &str) -> String {
 fn built_in_demo_output_matches_the_snapshot() {
     let told = tries(&[], "");
     assert_eq!((told.code, told.errors.as_str()), (0, ""));
-    assert!(told.text.lines().count() <= 120);
+    assert!(told.text.lines().count() <= 80);
     assert!(told.text.lines().all(|line| line.chars().count() <= 100), "{}", told.text);
     insta::assert_snapshot!("story", scrubbed(&told.text));
 }
 
 #[test]
-fn make_try_runs_the_full_demo_under_the_newest_ruleset() {
-    let makefile = std::fs::read_to_string(root().join("Makefile")).unwrap();
-    let options = makefile.lines().find_map(|line| line.split_once("/plimsoll try")).unwrap().1;
-    let text = tries(&options.split_whitespace().collect::<Vec<_>>(), "").text;
-    assert_eq!(text.matches(&format!(", ruleset {NEWEST_RULESET})\n")).count(), 3, "{text}");
-    let verdicts: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  statefulset.apps/cart ")).collect();
-    let created = "created, changed on its way in";
-    assert_eq!(verdicts, [created, "refused", created, "unchanged"]);
-    assert!(text.contains("  service/cart in your manifest:\n"), "{text}");
-    assert!(text.contains("maxmemory 481mb"), "{text}");
-    assert!(text.lines().count() <= 90, "{text}");
-    assert!(text.contains("Warning: Plimsoll changed cart: ") && text.contains("Warning: cost: cart: "), "{text}");
+fn demo_patches_refuses_and_then_changes_nothing() {
+    let text = tries(&[], "").text;
+    assert!(text.contains(&format!("(profile bounded, ruleset {NEWEST_RULESET})")), "{text}");
+    for patch in ["+ clusterIP: None", "+ - 481mb", "+ memory: 1Gi", "+ timeoutSeconds: 5"] {
+        assert!(text.contains(patch), "{patch}: {text}");
+    }
+    let verdicts: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  configmap/cart ")).collect();
+    assert_eq!(verdicts, ["created", "refused", "configured", "unchanged"]);
+    let (_, again) = text.split_once("\n4. ").unwrap();
+    assert!(again.matches(" unchanged\n").count() == 3 && !again.contains("Warning"), "{again}");
+}
+
+#[test]
+fn demo_follows_the_flags() {
+    assert!(tries(&["--profile", "baseline", "--ruleset", "0.1"], "").text.contains("+ - 768mb"));
+    assert!(!tries(&["--mode", "warn"], "").text.contains(" refused\n"));
+}
+
+#[test]
+fn warnings_are_spent_by_severity() {
+    let text = tries(&["tests/fixtures/deployed/plain.yaml", "--profile", "bounded", "--ruleset", "latest"], "").text;
+    assert!(text.contains("Warning: maxmemory-policy-missing") && !text.contains("Warning: cpu-request-low"), "{text}");
 }
 
 #[test]
@@ -209,7 +219,7 @@ fn an_api_server_takes_the_built_in_release() {
         assert!(said.contains(name), "{said}");
     }
     let replicas = &cluster.get("statefulset", &namespace, "cart")["spec"]["replicas"];
-    assert_eq!(replicas, 2);
+    assert_eq!(replicas, 1);
 }
 
 const NAMESPACES: &str = "

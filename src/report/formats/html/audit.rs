@@ -34,14 +34,10 @@ impl WorkloadAuditResults<'_> {
     }
 }
 
-pub(super) fn find_cluster_name(report: &SavedReport) -> Option<&str> {
-    report.sections.audit.as_ref()?.cluster.as_deref()
-}
-
 /// Renders the name of the cluster, and the namespace and other conditions to which the report is restricted.
 pub(super) fn render_cluster_and_selection(report: &SavedReport) -> Markup {
     html! {
-        @if let Some(cluster) = find_cluster_name(report) { "Cluster " strong { bdi { (cluster) } } " · " }
+        @if let Some(cluster) = report.audited_cluster() { "Cluster " strong { bdi { (cluster) } } " · " }
         @if let Some(namespace) = report.sections.audit.as_ref().and_then(|audit| audit.namespace.as_ref()) {
             "namespace " bdi { (namespace) } " · "
         }
@@ -49,19 +45,12 @@ pub(super) fn render_cluster_and_selection(report: &SavedReport) -> Markup {
     }
 }
 
-pub(super) fn render_link_to_next_steps(report: &SavedReport) -> Markup {
-    let has_steps = report.sections.audit.as_ref().is_some_and(|audit| !audit.next_steps.is_empty());
-    html! { @if has_steps { " " a href="#steps" { "Next steps" } " ·" } }
-}
-
 pub(super) fn render_next_steps(report: &SavedReport) -> Markup {
-    let Some(audit) = report.sections.audit.as_ref().filter(|audit| !audit.next_steps.is_empty()) else {
+    if report.next_steps().is_empty() {
         return html! {};
-    };
-    html! {
-        section aria-labelledby="steps" {
-            h2 #steps { "Next steps" }
-            ol.steps { @for step in &audit.next_steps { li { bdi { (step.message) } @if !step.command.is_empty() { pre { code { (step.command) } } } } } }
-        }
     }
+    let steps = html! {
+        ol.steps { @for step in report.next_steps() { li { bdi { (step.message) } @if !step.command.is_empty() { pre { code { (step.command) } } } } } }
+    };
+    super::render_section(report, "steps", "Next steps", &steps)
 }

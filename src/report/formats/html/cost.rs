@@ -6,20 +6,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use maud::{Markup, html};
 
 use super::amount::format_bytes;
-use super::row::WorkloadRow;
 use crate::kubernetes::ObjectRef;
+use crate::report::combined::SummarisedReport;
 use crate::report::forecast::{PredictedOutcome, WebhookForecast};
 use crate::report::page::format_count_with_noun;
 use crate::report::saved::{Headroom, SavedNamespace, SavedReport, SavedServer};
+use crate::report::summary::WorkloadSummary;
 
 /// The number of findings of each rule.
 type RuleCounts<'a> = BTreeMap<&'a str, usize>;
 
-pub(super) fn render_fix_cost_section(
-    report: &SavedReport,
-    rows: &[WorkloadRow],
-    forecast: &WebhookForecast,
-) -> Markup {
+pub(super) fn render_fix_cost_section(summarised: &SummarisedReport, forecast: &WebhookForecast) -> Markup {
+    let report = summarised.report;
     let mut groups: BTreeMap<PredictedOutcome, RuleCounts> = BTreeMap::new();
     for finding in report.counted().filter(|finding| !finding.is_unknown()) {
         let outlook = forecast.predict_outcome(finding).unwrap_or(PredictedOutcome::Stays);
@@ -31,21 +29,19 @@ pub(super) fn render_fix_cost_section(
     // A report without the section `gaps` comes from an earlier release, which did not save how much the fixes of
     // manifests raise the memory requests.
     let lacks_requests = groups.contains_key(&PredictedOutcome::FixedAtCreation) && report.sections.gaps.is_none();
-    html! {
-        section aria-labelledby="cost" {
-            h2 #cost { "What it takes to fix" }
-            p { "With the webhook installed and its policies enforced:" }
-            ul.costs {
-                @for (outlook, rules) in &groups { (render_findings_with_outcome(*outlook, rules)) }
-                (render_rollout_outcome_counts(report))
-                (render_total_request_change(report))
-                @if lacks_requests { li { "Fixes may raise memory requests; these saved findings don't say by how much." } }
-                (render_needed_limit_increase(rows))
-            }
-            (render_namespace_request_table(report.sections.namespaces.as_deref().unwrap_or_default()))
-            (render_node_memory_after_rollouts(report))
+    let costs = html! {
+        p { "With the webhook installed and its policies enforced:" }
+        ul.costs {
+            @for (outlook, rules) in &groups { (render_findings_with_outcome(*outlook, rules)) }
+            (render_rollout_outcome_counts(report))
+            (render_total_request_change(report))
+            @if lacks_requests { li { "Fixes may raise memory requests; these saved findings don't say by how much." } }
+            (render_needed_limit_increase(&summarised.workloads))
         }
-    }
+        (render_namespace_request_table(report.sections.namespaces.as_deref().unwrap_or_default()))
+        (render_node_memory_after_rollouts(report))
+    };
+    super::render_section(report, "cost", "What it takes to fix", &costs)
 }
 
 fn render_findings_with_outcome(outlook: PredictedOutcome, rules: &RuleCounts) -> Markup {
@@ -89,13 +85,13 @@ fn render_total_request_change(report: &SavedReport) -> Markup {
 }
 
 /// Renders the total by which the memory limits must rise to cover the peak memory of every server.
-fn render_needed_limit_increase(rows: &[WorkloadRow]) -> Markup {
+fn render_needed_limit_increase(standings: &[WorkloadSummary]) -> Markup {
     let (mut missing, mut pods) = (0_u64, 0_u64);
-    for row in rows {
+    for standing in standings {
         let missing_per_pod =
-            row.standing.workload.servers.iter().filter_map(SavedServer::missing_bytes).fold(0, u64::saturating_add);
+            standing.workload.servers.iter().filter_map(SavedServer::missing_bytes).fold(0, u64::saturating_add);
         // A workload with one Pod on each node counts as one replica, because the number of nodes is unknown.
-        let replicas = row.standing.workload.replicas.unwrap_or(1);
+        let replicas = standing.workload.replicas.unwrap_or(1);
         if missing_per_pod > 0 && replicas > 0 {
             missing = missing.saturating_add(missing_per_pod.saturating_mul(replicas));
             pods = pods.saturating_add(replicas);
@@ -106,7 +102,7 @@ fn render_needed_limit_increase(rows: &[WorkloadRow]) -> Markup {
             li {
                 strong { (format_bytes(missing)) } " more in memory limits, over " (pods) @if pods == 1 { " Pod" } @else { " Pods" }
                 ", would hold the peak of each server that has a maxmemory. Lowering maxmemory costs nothing, but holds less data."
-                @if rows.iter().any(|row| row.standing.headroom == Some(Headroom::Unbounded)) {
+                @if standings.iter().any(|standing| standing.headroom == Some(Headroom::Unbounded)) {
                     " No limit is high enough for a server without one."
                 }
             }

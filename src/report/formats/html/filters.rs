@@ -37,12 +37,17 @@ pub(super) fn render_filter_controls(
     let namespaces: BTreeSet<&str> =
         rows.iter().map(|row| group_name_or_placeholder(&row.standing.workload.object.namespace)).collect();
     let teams: BTreeSet<&str> = rows.iter().map(|row| group_name_or_placeholder(row.team)).collect();
+    let clusters: BTreeSet<&str> = rows.iter().filter_map(WorkloadRow::cluster).collect();
     html! {
         // The filters need JavaScript, so they start hidden. Without it, the browser's own search still finds every
         // row.
         div #filters hidden {
             input #search type="search" autocomplete="off" spellcheck="false" aria-label="Search"
                 placeholder="Search name, label, rule";
+            select #cluster aria-label="Cluster" hidden[clusters.is_empty()] {
+                option value="" { "Any cluster" }
+                @for name in &clusters { option value=(name) { (name) } }
+            }
             select #namespace aria-label="Namespace" {
                 option value="" { "Any namespace" }
                 @for name in namespaces { option value=(name) { (name) } }
@@ -57,6 +62,7 @@ pub(super) fn render_filter_controls(
             }
             select #group aria-label="Order" {
                 option value="" { "Worst first" }
+                @if !clusters.is_empty() { option value="cluster" { "By cluster" } }
                 option value="namespace" { "By namespace" }
                 @if has_teams { option value="team" selected[groups_by_team] { "By " (team_label) } }
                 option value="risk" { "By risk" }

@@ -22,11 +22,12 @@ use sha2::{Digest, Sha256};
 
 use self::filters::{group_name_or_placeholder, render_filter_controls};
 use self::row::{WorkloadRow, build_rows_worst_first, render_column_headings};
-use crate::kubernetes::{ObjectRef, to_printable_text_keeping_line_feeds};
+use crate::kubernetes::to_printable_text_keeping_line_feeds;
+use crate::report::combined::{CombinedReport, SummarisedReport, sum_concerns};
 use crate::report::forecast::WebhookForecast;
 use crate::report::page::format_count_with_noun;
 use crate::report::saved::{SavedReport, format_time};
-use crate::report::summary::{ChangesSinceReport, ConcernTotals, count_workloads_by_concern, summarise_workloads};
+use crate::report::summary::{ChangesSinceReport, ConcernTotals, WorkloadSummary};
 use crate::report::trend::TrendPoint;
 
 const STYLE: &str = include_str!("page.css");
@@ -41,21 +42,55 @@ pub(super) struct PageOptions<'a> {
     pub(super) groups_by_team: bool,
 }
 
-pub(super) fn write_html_page(
-    out: &mut dyn Write,
-    report: &SavedReport,
-    forecast: &WebhookForecast,
-    options: &PageOptions,
-) -> io::Result<()> {
-    writeln!(out, "{}", to_printable_text_keeping_line_feeds(&render_page(report, forecast, options).into_string()))
+pub(super) fn write_html_page(out: &mut dyn Write, report: &SavedReport, options: &PageOptions) -> io::Result<()> {
+    let heading = PageHeading {
+        place: report.audited_cluster().unwrap_or("Kubernetes").to_owned(),
+        about: render_report_metadata(report),
+        cluster_totals: html! {},
+    };
+    write_page(out, &[SummarisedReport::new(report)], &heading, options)
 }
 
-fn render_page(report: &SavedReport, forecast: &WebhookForecast, options: &PageOptions) -> Markup {
-    let standings = summarise_workloads(report);
-    let totals = count_workloads_by_concern(report, &standings);
-    let rows = build_rows_worst_first(report, &standings, options.team_label);
-    let (_, exception_findings) = report.by_workload();
-    html! {
+pub(super) fn write_combined_page(
+    out: &mut dyn Write,
+    combined: &CombinedReport,
+    options: &PageOptions,
+) -> io::Result<()> {
+    let heading = PageHeading {
+        place: format_count_with_noun(combined.clusters.len(), "cluster"),
+        about: html! { (combined.describe_size()) " · Plimsoll " (env!("CARGO_PKG_VERSION")) },
+        cluster_totals: teams::render_totals_by_cluster(combined),
+    };
+    write_page(out, &combined.clusters, &heading, options)
+}
+
+/// The parts in which the page of one report differs from the page of several clusters.
+struct PageHeading {
+    /// What follows "Redis on" in the title.
+    place: String,
+    about: Markup,
+    cluster_totals: Markup,
+}
+
+fn write_page(
+    out: &mut dyn Write,
+    reports: &[SummarisedReport],
+    heading: &PageHeading,
+    options: &PageOptions,
+) -> io::Result<()> {
+    let forecasts: Vec<WebhookForecast> =
+        reports.iter().map(|summarised| WebhookForecast::new(summarised.report)).collect();
+    let totals = sum_concerns(reports);
+    let mut rows = Vec::with_capacity(totals.workloads);
+    for (summarised, forecast) in reports.iter().zip(&forecasts) {
+        rows.extend(build_rows_worst_first(summarised, forecast, options.team_label));
+    }
+    let mut standings: Vec<&WorkloadSummary> = reports.iter().flat_map(|summarised| &summarised.workloads).collect();
+    if reports.len() > 1 {
+        rows.sort_by_cached_key(|row| row.standing.risk_level());
+        standings.sort_by_cached_key(|standing| standing.risk_level());
+    }
+    let page = html! {
         (DOCTYPE)
         html lang="en" {
             head {
@@ -63,30 +98,41 @@ fn render_page(report: &SavedReport, forecast: &WebhookForecast, options: &PageO
                 meta http-equiv="Content-Security-Policy" content=(build_content_security_policy());
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
-                title { "Redis on " (audit::find_cluster_name(report).unwrap_or("Kubernetes")) ": " (overview::format_worst_problem_headline(report, &rows, &totals)) }
+                title { "Redis on " (heading.place) ": " (overview::format_worst_problem_headline(reports, &rows, &totals)) }
                 style { (PreEscaped(STYLE)) }
             }
             body {
                 header {
                     h1 { "Redis on Kubernetes" }
-                    p.about { (render_report_metadata(report)) }
+                    p.about { (heading.about) }
                 }
                 main {
-                    (render_changes_since_earlier_state(report))
-                    (overview::render_overview_section(report, &rows, &totals, options.progress))
-                    div.brief.printed { (overview::render_most_helpful_tasks(&standings)) (teams::render_totals_by_team(report, &rows, options.team_label)) }
-                    (render_workload_table(&rows, &totals, forecast, options))
-                    (audit::render_next_steps(report))
-                    (cost::render_fix_cost_section(report, &rows, forecast))
-                    (trend::render_trend_section(options.trend))
-                    (workload::render_exception_findings(&exception_findings, forecast))
-                    (render_unreadable_and_unjudged_inputs(report))
+                    @for summarised in reports { (render_changes_since_earlier_state(summarised.report)) }
+                    (overview::render_overview_section(reports, &rows, &totals, options.progress))
+                    (heading.cluster_totals)
+                    div.brief.printed { (overview::render_most_helpful_tasks(&standings)) (teams::render_totals_by_team(&totals, &rows, options.team_label)) }
+                    (render_workload_table(&rows, &totals, options))
+                    @for (summarised, forecast) in reports.iter().zip(&forecasts) {
+                        @let report = summarised.report;
+                        (audit::render_next_steps(report))
+                        (cost::render_fix_cost_section(summarised, forecast))
+                        (trend::render_trend_section(options.trend))
+                        (workload::render_exception_findings(report, forecast))
+                        (render_unreadable_and_unjudged_inputs(report))
+                    }
                 }
                 footer { (render_memory_estimate_explanation()) }
                 script { (PreEscaped(SCRIPT)) }
             }
         }
-    }
+    };
+    writeln!(out, "{}", to_printable_text_keeping_line_feeds(&page.into_string()))
+}
+
+/// Renders a section about one report. Among several clusters, its title names the cluster, and it has no `id`.
+fn render_section(report: &SavedReport, id: &str, title: &str, content: &Markup) -> Markup {
+    let id = report.sections.combined_as.is_none().then_some(id);
+    html! { section aria-labelledby=[id] { h2 id=[id] { (report.name_with_cluster(title)) } (content) } }
 }
 
 /// Builds a Content Security Policy that forbids all network access and embedding. Only the page's own script and style
@@ -113,33 +159,26 @@ fn render_report_metadata(report: &SavedReport) -> Markup {
     }
 }
 
-fn render_workload_table(
-    rows: &[WorkloadRow],
-    totals: &ConcernTotals,
-    forecast: &WebhookForecast,
-    options: &PageOptions,
-) -> Markup {
-    if rows.is_empty() {
-        return html! {};
-    }
+fn render_workload_table(rows: &[WorkloadRow], totals: &ConcernTotals, options: &PageOptions) -> Markup {
+    let Some(first) = rows.first() else { return html! {} };
     // Environments of one application repeat workload names, so a row shows its file if its name is not unique.
-    let mut namesakes: HashMap<(&ObjectRef, Option<&str>), usize> = HashMap::new();
+    let mut namesakes: HashMap<_, usize> = HashMap::new();
     for row in rows {
-        *namesakes.entry((&row.standing.workload.object, row.standing.workload.component_name())).or_default() += 1;
+        *namesakes.entry(row.identity()).or_default() += 1;
     }
     html! {
         section.workloads.printed aria-label="Workloads, worst first" {
             (render_filter_controls(rows, totals, options.team_label, options.groups_by_team))
             (memory::render_color_legend())
-            (render_column_headings(forecast))
+            (render_column_headings(first.forecast))
             div #rows {
                 @for (index, row) in rows.iter().enumerate() {
                     @let saved = row.standing.workload;
                     @let concerns = row.standing.concerns.iter().map(|concern| concern.html_link_name()).collect::<Vec<_>>();
-                    details.workload id=(format!("w{index}")) data-namespace=(group_name_or_placeholder(&saved.object.namespace))
+                    details.workload id=(format!("w{index}")) data-namespace=(group_name_or_placeholder(&saved.object.namespace)) data-cluster=[row.cluster()]
                         data-team=(group_name_or_placeholder(row.team)) data-risk=(row.standing.risk_level().display_label()) data-show=(concerns.join(" ")) {
-                        (row.render_summary_line(forecast, namesakes.get(&(&saved.object, saved.component_name())) > Some(&1)))
-                        (workload::render_workload_details(row, forecast))
+                        (row.render_summary_line(namesakes.get(&row.identity()) > Some(&1)))
+                        (workload::render_workload_details(row, row.forecast))
                     }
                 }
             }
@@ -162,16 +201,9 @@ fn render_changes_since_earlier_state(report: &SavedReport) -> Markup {
 
 fn render_unreadable_and_unjudged_inputs(report: &SavedReport) -> Markup {
     html! {
-        @if !report.unread.is_empty() {
-            section aria-labelledby="unread" {
-                h2 #unread { "Could not be read" }
-                ul { @for unread in &report.unread { li { bdi { (unread.text()) } } } }
-            }
-        }
-        @if !report.not_judged.is_empty() {
-            section aria-labelledby="unjudged" {
-                h2 #unjudged { "Not judged" }
-                ul { @for object in &report.not_judged { li { bdi { (object.text()) } } } }
+        @for (id, title, inputs) in [("unread", "Could not be read", &report.unread), ("unjudged", "Not judged", &report.not_judged)] {
+            @if !inputs.is_empty() {
+                (render_section(report, id, title, &html! { ul { @for input in inputs { li { bdi { (input.text()) } } } } }))
             }
         }
     }

@@ -3,28 +3,31 @@
 
 use maud::{Markup, html};
 
-use super::audit::render_link_to_next_steps;
 use super::filters::build_filter_link;
 use super::row::WorkloadRow;
+use crate::report::combined::SummarisedReport;
 use crate::report::page::format_count_with_noun;
 use crate::report::refusals::{
     describe_denied_creation_total, describe_denied_creations_by_rule, suggest_bounded_profile,
 };
-use crate::report::saved::{Headroom, SavedFinding, SavedReport, describe_unreadable_redis_inputs, format_time};
+use crate::report::saved::{
+    BySeverity, Headroom, SavedFinding, SavedReport, describe_unreadable_redis_inputs, format_time,
+};
 use crate::report::summary::{
     ChangesSinceReport, Concern, ConcernTotals, TaskSubject, WorkloadSummary, choose_most_useful_tasks,
     list_undercount_warnings,
 };
-use crate::report::tally::{DisplayedFindingCounts, FindingCounter};
 use crate::report::triage::WorkloadRisk;
 
 /// Returns one sentence that states the worst problem in the report and the number of workloads that have it.
 pub(super) fn format_worst_problem_headline(
-    report: &SavedReport,
+    reports: &[SummarisedReport],
     rows: &[WorkloadRow],
     totals: &ConcernTotals,
 ) -> String {
-    if let Some(why) = describe_unreadable_redis_inputs(report.unread_redis) {
+    if let Some(why) =
+        describe_unreadable_redis_inputs(reports.iter().map(|summarised| summarised.report.unread_redis).sum())
+    {
         return format!("Incomplete: {why}");
     }
     let with_risk = |risk| rows.iter().filter(|row| row.standing.risk_level() == risk).count();
@@ -62,45 +65,56 @@ pub(super) fn format_worst_problem_headline(
     match problems.into_iter().find(|(count, ..)| *count > 0) {
         Some((1, phrase, _)) => format!("1 of {workload_total} {phrase}"),
         Some((count, _, phrase)) => format!("{count} of {workload_total} {phrase}"),
-        None => format_headline_when_none_at_risk(report, rows, &workload_total),
+        None => format_headline_when_none_at_risk(reports, rows, &workload_total),
     }
 }
 
 /// Returns the headline of a report in which no workload is at risk.
-fn format_headline_when_none_at_risk(report: &SavedReport, rows: &[WorkloadRow], workload_total: &str) -> String {
+fn format_headline_when_none_at_risk(
+    reports: &[SummarisedReport],
+    rows: &[WorkloadRow],
+    workload_total: &str,
+) -> String {
     let count = |headroom| rows.iter().filter(|row| row.standing.headroom == Some(headroom)).count();
     let (tight, unknown) = (count(Headroom::Tight) + count(Headroom::NoLimit), count(Headroom::Unknown));
     // Even the recommended maxmemory leaves too little memory for a replica's full output buffer, so that alone is no
     // cause for alarm.
     let slow_replicas = rows.iter().filter(|row| row.exceeds_limit_only_with_replica_buffer()).count();
     let with_findings = rows.iter().filter(|row| row.counts.high + row.counts.medium + row.counts.low > 0).count();
+    let has_unreadable = reports.iter().any(|summarised| summarised.report.summary.unreadable > 0);
+    let has_unjudged = reports.iter().any(|summarised| summarised.report.summary.not_judged > 0);
     match rows {
-        [] if report.summary.unreadable > 0 => "No Redis workload was read".to_owned(),
+        [] if has_unreadable => "No Redis workload was read".to_owned(),
         [] => "No Redis workload was found".to_owned(),
         _ if tight > slow_replicas => format!("{tight} of {workload_total} may run short of memory under load"),
         _ if unknown > 0 => format!("The memory of {unknown} of {workload_total} is unknown"),
         _ if with_findings > 0 => format!("Findings remain in {with_findings} of {workload_total}"),
         _ if rows.iter().all(|row| row.standing.headroom.is_none()) => "No workload runs a Redis server".to_owned(),
-        _ if report.summary.unreadable + report.summary.not_judged > 0 => {
-            "Every server that was checked fits its memory limit".to_owned()
-        }
+        _ if has_unreadable || has_unjudged => "Every server that was checked fits its memory limit".to_owned(),
         _ if slow_replicas > 0 => "Every server fits its memory limit, unless a replica falls far behind".to_owned(),
         _ => "Every server fits its memory limit".to_owned(),
     }
 }
 
 pub(super) fn render_overview_section(
-    report: &SavedReport,
+    reports: &[SummarisedReport],
     rows: &[WorkloadRow],
     totals: &ConcernTotals,
     progress: Option<&ChangesSinceReport>,
 ) -> Markup {
-    let summary = &report.summary;
-    let DisplayedFindingCounts { known: counts, unknown } = FindingCounter::new(report).count_all_findings();
+    let (mut counts, mut unknown, mut suppressed) = (BySeverity::default(), 0, 0);
+    for summarised in reports {
+        counts.add_counts(summarised.findings.known);
+        unknown += summarised.findings.unknown;
+        suppressed += summarised.report.summary.suppressed;
+    }
+    // The refusals and the caveats of several clusters stand with their totals.
+    let single =
+        reports.iter().map(|summarised| summarised.report).find(|report| report.sections.combined_as.is_none());
     let info = counts.info;
     html! {
         section.printed aria-labelledby="overview" {
-            h2 #overview { (format_worst_problem_headline(report, rows, totals)) }
+            h2 #overview { (format_worst_problem_headline(reports, rows, totals)) }
             @for warning in progress.iter().flat_map(|progress| &progress.warnings) {
                 p.tight { strong { "Warning:" } " " bdi { (warning) } "." }
             }
@@ -111,17 +125,19 @@ pub(super) fn render_overview_section(
                     @if !progress.worsened_workloads.is_empty() { " New trouble in " bdi { (progress.worsened_workloads) } "." }
                 }
             }
-            @if !rows.is_empty() { (render_denied_creations(report)) }
+            @if let Some(report) = single { @if !rows.is_empty() { (render_denied_creations(report)) } }
             p.facts {
                 "Findings: " (counts.high) " high, " (counts.medium) " medium, " (counts.low) " low"
                 @if info > 0 { ", " (info) " info" }
-                @if summary.suppressed > 0 { ", " (summary.suppressed) " suppressed" }
+                @if suppressed > 0 { ", " (suppressed) " suppressed" }
                 @if unknown > 0 { ", " (unknown) " undetermined" }
                 "."
-                @for caveat in list_undercount_warnings(report.sections.settings.as_ref(), summary.unknown) { " " (caveat) }
-                span.unprinted {
-                    (render_link_to_next_steps(report))
-                    @if counts.high + counts.medium + counts.low + info > 0 { " " a href="#cost" { "What it takes to fix them" } }
+                @if let Some(report) = single {
+                    @for caveat in list_undercount_warnings(report.sections.settings.as_ref(), report.summary.unknown) { " " (caveat) }
+                    span.unprinted {
+                        @if !report.next_steps().is_empty() { " " a href="#steps" { "Next steps" } " ·" }
+                        @if counts != BySeverity::default() { " " a href="#cost" { "What it takes to fix them" } }
+                    }
                 }
             }
         }
@@ -165,7 +181,7 @@ fn render_count_change(count: usize, previous_count: Option<usize>) -> Markup {
     }
 }
 
-pub(super) fn render_most_helpful_tasks(standings: &[WorkloadSummary]) -> Markup {
+pub(super) fn render_most_helpful_tasks(standings: &[&WorkloadSummary]) -> Markup {
     let tasks = choose_most_useful_tasks(standings);
     let link = |subject| match subject {
         TaskSubject::Concern(concern) => build_filter_link("show", concern.html_link_name()),

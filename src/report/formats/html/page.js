@@ -2,8 +2,8 @@
 const element = (id) => document.getElementById(id);
 const all = [...document.querySelectorAll("details.workload")];
 const texts = new Map(all.map((row) => [row, row.textContent.toLowerCase()]));
-const controls = ["search", "namespace", "team", "show", "group"].map(element);
-const [search, namespace, team, show, group] = controls;
+const controls = ["search", "cluster", "namespace", "team", "show", "group"].map(element);
+const [search, cluster, namespace, team, show, group] = controls;
 const firstGroup = group?.querySelector("[selected]")?.value ?? "";
 // A long table would hide what follows it.
 const FIRST_ROWS = 25;
@@ -13,7 +13,7 @@ let isUnfolded = false;
 
 function matches(row) {
   return (
-    [namespace, team].every((control) => !control.value || row.dataset[control.id] === control.value) &&
+    [cluster, namespace, team].every((control) => !control.value || row.dataset[control.id] === control.value) &&
     row.dataset.show.includes(show.value) &&
     search.value.toLowerCase().split(/\s+/).every((word) => texts.get(row).includes(word))
   );
@@ -84,7 +84,7 @@ function update() {
   }
   table.dataset.group = group.value;
   for (const heading of headings) heading.remove();
-  const chosen = [search.value.trim(), namespace.value, team.value, show.value && show.selectedOptions[0].text].filter(Boolean);
+  const chosen = [search.value.trim(), cluster.value, namespace.value, team.value, show.value && show.selectedOptions[0].text].filter(Boolean);
   element("shown").textContent = chosen.length ? `${rows.length} of ${all.length} shown: ${chosen.join(", ")}` : "";
 }
 

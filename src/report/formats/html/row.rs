@@ -8,10 +8,10 @@ use super::memory::{
     exceeds_limit_only_with_replica_buffer, format_peak_and_limit, label_memory_risk, render_memory_bar,
     scaled_peak_to_limit_ratio,
 };
+use crate::kubernetes::ObjectRef;
+use crate::report::combined::SummarisedReport;
 use crate::report::forecast::{PredictedOutcome, WebhookForecast};
-use crate::report::saved::{
-    BySeverity, Headroom, OutgrowsMemory, SavedFinding, SavedReport, SavedServer, SavedSnapshot,
-};
+use crate::report::saved::{BySeverity, Headroom, OutgrowsMemory, SavedFinding, SavedServer, SavedSnapshot};
 use crate::report::summary::{Concern, WorkloadSummary};
 use crate::report::tally::DisplayedFindingCounts;
 use crate::report::triage::WorkloadRisk;
@@ -20,6 +20,7 @@ use crate::rules::maxmemory::headroom::SafeWriteRate;
 /// A workload with everything reported about it.
 pub(super) struct WorkloadRow<'a> {
     pub(super) standing: &'a WorkloadSummary<'a>,
+    pub(super) forecast: &'a WebhookForecast<'a>,
     /// The workload's team; empty if it has no team label.
     pub(super) team: &'a str,
     server: Option<&'a SavedServer>,
@@ -30,10 +31,11 @@ pub(super) struct WorkloadRow<'a> {
 
 /// Returns one table row for each workload, the worst first.
 pub(super) fn build_rows_worst_first<'a>(
-    report: &'a SavedReport,
-    standings: &'a [WorkloadSummary<'a>],
+    summarised: &'a SummarisedReport<'a>,
+    forecast: &'a WebhookForecast<'a>,
     team_label: &str,
 ) -> Vec<WorkloadRow<'a>> {
+    let SummarisedReport { report, workloads: standings, .. } = summarised;
     let mut rows = Vec::with_capacity(standings.len());
     for (index, standing) in standings.iter().enumerate() {
         let workload = standing.workload;
@@ -46,6 +48,7 @@ pub(super) fn build_rows_worst_first<'a>(
         let counts = DisplayedFindingCounts::from_cause_groups(&standing.cause_groups).known;
         rows.push(WorkloadRow {
             standing,
+            forecast,
             team: report.find_workload_or_namespace_label(workload, team_label),
             server: if standing.headroom.is_some() { server } else { None },
             snapshots: report.sections.snapshots.get(start..end).unwrap_or_default(),
@@ -77,6 +80,16 @@ pub(super) fn render_column_headings(forecast: &WebhookForecast) -> Markup {
 }
 
 impl WorkloadRow<'_> {
+    /// Returns the workload's cluster, if the page shows several.
+    pub(super) fn cluster(&self) -> Option<&str> {
+        self.standing.report.sections.combined_as.as_deref()
+    }
+
+    /// Returns what the row shows to tell its workload from the others.
+    pub(super) fn identity(&self) -> (Option<&str>, &ObjectRef, Option<&str>) {
+        (self.cluster(), &self.standing.workload.object, self.standing.workload.component_name())
+    }
+
     /// Returns the write rate above which a snapshot takes `server` over its memory limit; `None` if the report has no
     /// such rate, as in reports from earlier releases.
     pub(super) fn find_max_write_rate_during_snapshot(&self, server: &SavedServer) -> Option<SafeWriteRate> {
@@ -90,7 +103,8 @@ impl WorkloadRow<'_> {
             && self.server.is_some_and(exceeds_limit_only_with_replica_buffer)
     }
 
-    pub(super) fn render_summary_line(&self, forecast: &WebhookForecast, shows_file: bool) -> Markup {
+    pub(super) fn render_summary_line(&self, shows_file: bool) -> Markup {
+        let forecast = self.forecast;
         let object = &self.standing.workload.object;
         html! {
             summary {
@@ -98,6 +112,7 @@ impl WorkloadRow<'_> {
                     bdi { (self.standing.workload.component_name().unwrap_or(&object.name)) }
                     span.kind {
                         (object.kind) @if !object.namespace.is_empty() { " in " bdi { (object.namespace) } }
+                        @if let Some(cluster) = self.cluster() { " on " strong { bdi { (cluster) } } }
                         @if !self.team.is_empty() { " · " bdi { (self.team) } }
                     }
                     @if shows_file {

@@ -9,7 +9,7 @@ use crate::policy::Action;
 use crate::report::forecast::{PredictedOutcome, WebhookForecast};
 use crate::report::page::format_count_with_noun;
 use crate::report::rollout::REQUEST_LOWERED_MESSAGE;
-use crate::report::saved::{Headroom, SavedFinding, SavedRollout, SavedServer};
+use crate::report::saved::{Headroom, SavedFinding, SavedReport, SavedRollout, SavedServer};
 use crate::report::tally::FindingsWithSameCause;
 use crate::rules::{self, Harm};
 
@@ -149,10 +149,12 @@ fn render_with_inline_code(text: &str) -> Markup {
 }
 
 /// Renders the findings that belong to no workload, which are the findings on exceptions.
-pub(super) fn render_exception_findings(findings: &[&SavedFinding], forecast: &WebhookForecast) -> Markup {
+pub(super) fn render_exception_findings(report: &SavedReport, forecast: &WebhookForecast) -> Markup {
+    let (_, findings) = report.by_workload();
+    let title = format!("{} on exceptions", format_count_with_noun(findings.len(), "finding"));
     html! {
         @if !findings.is_empty() {
-            section { h2 { (format_count_with_noun(findings.len(), "finding")) " on exceptions" } (render_findings(findings, &[], forecast)) }
+            section { h2 { (report.name_with_cluster(&title)) } (render_findings(&findings, &[], forecast)) }
         }
     }
 }

@@ -13,11 +13,10 @@ use super::wrapping::write_wrapped;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
 use crate::report::trial::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage, TrialWithSettings};
-use crate::rules::ruleset::{Ruleset, should_try_demo_use_bounded_profile};
 
 impl ToText for Trial {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        TrialWithSettings { trial: self, demo_ruleset: Ruleset::FIRST, options: "" }.write_text(page)
+        TrialWithSettings { trial: self, advice: None, options: "" }.write_text(page)
     }
 }
 
@@ -37,13 +36,16 @@ fn write_event(page: &mut Page<'_>, trial_text: &TrialWithSettings, event: &Tria
                 "This is the webhook that `plimsoll serve` runs, on {address} with a temporary certificate, called as an API server would call it. Nothing is installed, no cluster is touched."
             ),
         ),
-        TrialEvent::Stage(stage) => write_stage_introduction(page, stage, trial_text.demo_ruleset),
+        TrialEvent::Stage(stage) => write_stage_introduction(page, stage),
         TrialEvent::Object(object) => write_apply_result(page, object),
         TrialEvent::PassedUnchanged(number) => write_paragraph(page, &format!("{number} objects pass as they are.")),
         TrialEvent::KeptAway(reasons) => write_counts_of_unsent_objects(page, reasons),
         TrialEvent::NotReviewed(kinds) => write_counts_of_unreviewed_kinds(page, kinds),
         TrialEvent::Counted(counts) => write_counts(page, *counts),
         TrialEvent::Ended { tried, reviews, took } => {
+            if let Some(advice) = trial_text.advice {
+                write_paragraph(page, advice)?;
+            }
             write_next_steps_and_duration(page, *tried, trial_text.options, *reviews, *took)
         }
     }
@@ -57,52 +59,21 @@ fn write_heading(page: &mut Page<'_>, text: &str) -> io::Result<()> {
     writeln!(page.out, "\n{BOLD}{text}{BOLD:#}")
 }
 
-fn write_stage_introduction(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io::Result<()> {
-    let production = format!("profile production, ruleset {ruleset}");
-    let bounded =
-        should_try_demo_use_bounded_profile(Some(ruleset)).then(|| format!("profile bounded, ruleset {ruleset}"));
+fn write_stage_introduction(page: &mut Page<'_>, stage: &TrialStage) -> io::Result<()> {
     match stage {
         TrialStage::Manifests(settings) => {
             write_heading(page, &format!("Your manifests, in the order that Helm uses ({settings})"))
         }
         TrialStage::Release(settings) => {
-            write_heading(page, &format!("1. A release that looks reasonable ({settings})"))?;
-            write_paragraph(
-                page,
-                "Two Redis with a Sentinel beside each, in the order that Helm applies them, then an operator's resource. \
-                 A Warning is what kubectl and helm print; the diff is what the webhook changes before the object is stored.",
-            )
+            write_heading(page, &format!("1. You install an ordinary Redis ({settings})"))?;
+            write_paragraph(page, "A Warning is what kubectl and helm print. A diff is what the webhook changes.")
         }
-        TrialStage::Production => {
-            match &bounded {
-                Some(settings) => {
-                    write_heading(
-                        page,
-                        &format!("2. The same release under the profile that `init` chooses ({settings})"),
-                    )?;
-                }
-                None => write_heading(page, &format!("2. The same release where data must survive ({production})"))?,
-            }
-            write_paragraph(
-                page,
-                match bounded {
-                    Some(_) => "This profile refuses a server that can't work or can't be bounded. kubectl prints:",
-                    None => "What the webhook can't fix safely, this profile refuses. kubectl prints:",
-                },
-            )
+        TrialStage::Production => write_heading(page, "The same release under a stricter profile"),
+        TrialStage::Edited => {
+            write_heading(page, "2. You edit its ConfigMap, with a typo that would stop the server at its next start")
         }
-        TrialStage::Edited => match bounded {
-            Some(settings) => write_heading(page, &format!("3. One line changed, as the refusal says ({settings})")),
-            None => write_heading(page, &format!("3. Two lines changed, as the refusal says ({production})")),
-        },
-        TrialStage::Applied => {
-            writeln!(page.out)?;
-            write_paragraph(page, "Applied:")
-        }
-        TrialStage::AppliedAgain => {
-            writeln!(page.out)?;
-            write_paragraph(page, "Applied once more, as the next `helm upgrade` does:")
-        }
+        TrialStage::Applied => write_heading(page, "3. You repair the line: maxmemory-policy volatile-lru"),
+        TrialStage::AppliedAgain => write_heading(page, "4. You apply everything again, as the next deployment does"),
     }
 }
 
@@ -142,7 +113,8 @@ fn write_next_steps_and_duration(
     let check = format!("plimsoll check PATH...{check_options}");
     let steps: &[(&str, &str)] = match input {
         TrialInput::Release => &[
-            ("plimsoll init", "sets up your repository: ruleset, profile, purposes"),
+            ("plimsoll init", "writes the recommended settings for the other commands"),
+            ("plimsoll audit -A", "the servers at risk in your cluster; only reads"),
             ("plimsoll try PATH...", "yours: files, folders, helm template … | plimsoll try -"),
             ("plimsoll check PATH...", "every finding with its line, and an exit code for CI"),
         ],
