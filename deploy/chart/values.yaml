@@ -108,6 +108,9 @@ affinity: {}
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
+# For every object of the chart, Pods included. They change no selector, and replace none of the chart's own keys.
+commonLabels: {}
+commonAnnotations: {}
 # No user id is set: the image's is 65532, and OpenShift assigns its own.
 podSecurityContext:
   runAsNonRoot: true

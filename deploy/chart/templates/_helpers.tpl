@@ -7,7 +7,7 @@
 {{/* The rulesets, oldest first. Not every version brings one. */}}
 {{- define "plimsoll.rulesets" -}}0.1 0.2 0.3 0.4 0.6 0.7 0.8{{- end -}}
 
-{{/* The labels of an object. Takes (list $ APP). Selectors use only APP, as the plain manifests do: they are immutable. */}}
+{{/* The standard labels. Takes (list $ APP). Selectors use only APP, as the plain manifests do: they are immutable. */}}
 {{- define "plimsoll.labels" -}}
 {{- $ := first . -}}
 app.kubernetes.io/name: {{ last . }}
@@ -16,14 +16,26 @@ app.kubernetes.io/version: {{ $.Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ $.Release.Service }}
 {{- end -}}
 
-{{/* The name and labels of a cluster-scoped object. Takes (list $ APP SUFFIX). */}}
-{{- define "plimsoll.clusterMetadata" -}}
-name: {{ include "plimsoll.name" (first .) }}{{ last . }}
+{{/* The labels and annotations of an object. Takes (list $ APP OWN). OWN may have `labels` and `annotations`, which win over the common ones. */}}
+{{- define "plimsoll.labelsAndAnnotations" -}}
+{{- $ := first . -}}
+{{- $own := last . -}}
+{{- $standard := include "plimsoll.labels" (initial .) | fromYaml -}}
 labels:
-  {{- include "plimsoll.labels" (initial .) | nindent 2 }}
+  {{- merge dict (default dict $own.labels) $standard (default dict $.Values.commonLabels) | toYaml | nindent 2 }}
+{{- with merge dict (default dict $own.annotations) (default dict $.Values.commonAnnotations) }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- end -}}
 
-{{/* The same with the release's namespace. It ends with the labels, so a caller can append more. */}}
+{{/* The metadata of a cluster-scoped object. Takes (list $ APP SUFFIX), and OWN as above if it has any. */}}
+{{- define "plimsoll.clusterMetadata" -}}
+name: {{ include "plimsoll.name" (first .) }}{{ index . 2 }}
+{{ include "plimsoll.labelsAndAnnotations" (list (first .) (index . 1) (index (append . dict) 3)) }}
+{{- end -}}
+
+{{/* The same with the release's namespace. */}}
 {{- define "plimsoll.metadata" -}}
 namespace: {{ (first .).Release.Namespace | quote }}
 {{ include "plimsoll.clusterMetadata" . }}
@@ -54,12 +66,8 @@ subjects:
 {{/* The metadata of a Pod. Takes (list $ APP). */}}
 {{- define "plimsoll.podMetadata" -}}
 {{- $ := first . -}}
-labels:
-  {{- merge (include "plimsoll.labels" . | fromYaml) (default dict $.Values.podLabels) | toYaml | nindent 2 }}
-{{- with $.Values.podAnnotations }}
-annotations:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
+{{- $labels := merge (include "plimsoll.labels" . | fromYaml) (default dict $.Values.podLabels) -}}
+{{ include "plimsoll.labelsAndAnnotations" (append . (dict "labels" $labels "annotations" $.Values.podAnnotations)) }}
 {{- end -}}
 
 {{/* The fields that all Pods share. */}}

@@ -1,10 +1,14 @@
 {{- /* Templates rather than a crds/ folder, which Helm never upgrades. */ -}}
+{{- $common := dict }}
+{{- with .Values.commonLabels }}{{ $_ := set $common "labels" . }}{{ end }}
+{{- with .Values.commonAnnotations }}{{ $_ := set $common "annotations" . }}{{ end }}
 {{- if .Values.crds.install }}
 {{- range $path, $_ := .Files.Glob "files/crds/*.yaml" }}
 {{- $definition := $.Files.Get $path | fromYaml }}
 {{- if $.Values.crds.keep }}
 {{- $_ := set $definition.metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}
 {{- end }}
+{{- $_ := merge $definition.metadata $common }}
 ---
 {{ toYaml $definition }}
 {{- end }}
@@ -26,6 +30,7 @@ with an object that exists and is missing from the current one. So they are part
 {{- end }}
 {{- if $annotations }}
 {{- $_ := merge $definition.metadata (dict "annotations" $annotations) }}
+{{- $_ := merge $definition.metadata $common }}
 ---
 {{ toYaml $definition }}
 {{- end }}

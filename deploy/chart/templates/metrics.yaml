@@ -17,8 +17,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  {{- include "plimsoll.metadata" (list $ $app $suffix) | nindent 2 }}
-    {{- with $.Values.metrics.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "plimsoll.metadata" (list $ $app $suffix (dict "labels" $.Values.metrics.serviceMonitor.labels)) | nindent 2 }}
 spec:
   # The alerts and the dashboard select job="plimsoll".
   jobLabel: app.kubernetes.io/name

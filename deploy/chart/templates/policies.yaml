@@ -47,12 +47,7 @@ apiVersion: plimsoll.dev/v1alpha1
 kind: RedisPolicy
 metadata:
   name: {{ index . 1 | quote }}
-  labels:
-    {{- include "plimsoll.labels" (list (first .) "plimsoll") | nindent 4 }}
-  {{- with last . }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "plimsoll.labelsAndAnnotations" (list (first .) "plimsoll" (dict "annotations" (last .))) | nindent 2 }}
 spec:
   {{- index . 2 | toYaml | nindent 2 }}
 {{- end }}

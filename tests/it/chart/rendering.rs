@@ -237,6 +237,25 @@ fn chart_values_appear_in_the_rendered_objects() {
 }
 
 #[test]
+fn common_labels_and_annotations_reach_every_object_and_no_selector() {
+    let common = r"commonLabels.team=data,commonLabels.app\.kubernetes\.io/name=other,commonAnnotations.owner=ops";
+    for helm in helms("common_labels_and_annotations_reach_every_object_and_no_selector") {
+        let plain = by_name(&template(helm, "plimsoll", "guard", &["--set", EVERYTHING]).done());
+        let labelled = by_name(&template(helm, "plimsoll", "guard", &["--set", EVERYTHING, "--set", common]).done());
+        assert_eq!(plain.len(), labelled.len());
+        for (name, object) in labelled {
+            assert_eq!(object["spec"]["selector"], plain[&name]["spec"]["selector"], "{name}");
+            for pointer in ["/metadata", "/spec/template/metadata"] {
+                let Some(own) = plain[&name].pointer(pointer) else { continue };
+                let mut expected = json!({"labels": {"team": "data", "app.kubernetes.io/name": "other"}, "annotations": {"owner": "ops"}});
+                json_patch::merge(&mut expected, own);
+                assert_eq!(object.pointer(pointer), Some(&expected), "{name}");
+            }
+        }
+    }
+}
+
+#[test]
 fn egress_rules_cover_every_pod_for_as_long_as_it_runs() {
     for helm in helms("egress_rules_cover_every_pod_for_as_long_as_it_runs") {
         assert_eq!(render(helm, EVERYTHING)["NetworkPolicy/plimsoll"]["spec"]["policyTypes"], json!(["Ingress"]));

@@ -16,16 +16,12 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- include "plimsoll.metadata" (list . "plimsoll-cleanup" "-cleanup") | nindent 2 }}
-  annotations:
-    {{- include "plimsoll.hook" (list $event 0) | nindent 4 }}
+  {{- include "plimsoll.metadata" (list . "plimsoll-cleanup" "-cleanup" (dict "annotations" (include "plimsoll.hook" (list $event 0) | fromYaml))) | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  {{- include "plimsoll.clusterMetadata" (list . "plimsoll-cleanup" "-cleanup") | nindent 2 }}
-  annotations:
-    {{- include "plimsoll.hook" (list $event 0) | nindent 4 }}
+  {{- include "plimsoll.clusterMetadata" (list . "plimsoll-cleanup" "-cleanup" (dict "annotations" (include "plimsoll.hook" (list $event 0) | fromYaml))) | nindent 2 }}
 rules:
   - apiGroups: [openreports.io]
     resources: [reports]
@@ -37,18 +33,14 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  {{- include "plimsoll.clusterMetadata" (list . "plimsoll-cleanup" "-cleanup") | nindent 2 }}
-  annotations:
-    {{- include "plimsoll.hook" (list $event 1) | nindent 4 }}
+  {{- include "plimsoll.clusterMetadata" (list . "plimsoll-cleanup" "-cleanup" (dict "annotations" (include "plimsoll.hook" (list $event 1) | fromYaml))) | nindent 2 }}
 {{ include "plimsoll.binding" (list . "ClusterRole" "-cleanup" "-cleanup") }}
 {{- if dig "egress" "enabled" false .Values.networkPolicy }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  {{- include "plimsoll.metadata" (list . "plimsoll-cleanup" "-cleanup") | nindent 2 }}
-  annotations:
-    {{- include "plimsoll.hook" (list $event 0) | nindent 4 }}
+  {{- include "plimsoll.metadata" (list . "plimsoll-cleanup" "-cleanup" (dict "annotations" (include "plimsoll.hook" (list $event 0) | fromYaml))) | nindent 2 }}
 spec:
   {{- include "plimsoll.hookEgress" (list . "plimsoll-cleanup") | nindent 2 }}
 {{- end }}
@@ -56,9 +48,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "plimsoll.metadata" (list . "plimsoll-cleanup" "-cleanup") | nindent 2 }}
-  annotations:
-    {{- include "plimsoll.hook" (list $event 2) | nindent 4 }}
+  {{- include "plimsoll.metadata" (list . "plimsoll-cleanup" "-cleanup" (dict "annotations" (include "plimsoll.hook" (list $event 2) | fromYaml))) | nindent 2 }}
 spec:
   backoffLimit: 3
   # Below Helm's timeout, so that a Job that can't start fails and Helm removes its rights.

@@ -60,7 +60,6 @@ kind: Lease
 metadata:
   name: plimsoll-audit
   namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "plimsoll.labels" (list . "plimsoll-audit") | nindent 4 }}
+  {{- include "plimsoll.labelsAndAnnotations" (list . "plimsoll-audit" dict) | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -50,12 +50,11 @@
 apiVersion: {{ $configuration.apiVersion }}
 kind: {{ $configuration.kind }}
 metadata:
-  {{- include "plimsoll.clusterMetadata" (list $ "plimsoll" "") | nindent 2 }}
-  annotations:
-    {{- toYaml $configuration.metadata.annotations | nindent 4 }}
+  {{- $annotations := $configuration.metadata.annotations }}
   {{- if eq $.Values.certificates.source "cert-manager" }}
-    cert-manager.io/inject-ca-from: {{ $.Release.Namespace }}/{{ $name }}-tls
+  {{- $_ := set $annotations "cert-manager.io/inject-ca-from" (printf "%s/%s-tls" $.Release.Namespace $name) }}
   {{- end }}
+  {{- include "plimsoll.clusterMetadata" (list $ "plimsoll" "" (dict "annotations" $annotations)) | nindent 2 }}
 {{ dict "webhooks" $webhooks | toYaml }}
 {{- end }}
 {{- end }}

@@ -2,8 +2,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  {{- include "plimsoll.metadata" (list . "plimsoll" "") | nindent 2 }}
-    {{- with .Values.alerts.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "plimsoll.metadata" (list . "plimsoll" "" (dict "labels" .Values.alerts.labels)) | nindent 2 }}
 spec:
   {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
 {{- end }}
@@ -12,8 +11,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "plimsoll.metadata" (list . "plimsoll" "-dashboard") | nindent 2 }}
-    {{- with .Values.dashboard.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "plimsoll.metadata" (list . "plimsoll" "-dashboard" (dict "labels" .Values.dashboard.labels)) | nindent 2 }}
 data:
   plimsoll.json: {{ .Files.Get "files/dashboard.json" | toJson }}
 {{- end }}

@@ -15,37 +15,27 @@
 {{- $mode := index . 2 }}
 {{- $namespaceLabels := last . }}
 {{- with first . }}
-{{- $labels := include "plimsoll.labels" (list . "plimsoll-test") }}
 ---
 # The dry runs need a namespace that the webhook sees, and the right to create there. Both exist only during the test.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: {{ $test }}
-  labels:
-    {{- merge $namespaceLabels (fromYaml $labels) | toYaml | nindent 4 }}
-  annotations:
-    {{- include "plimsoll.hook" (list "test" 0) | nindent 4 }}
+  {{- include "plimsoll.labelsAndAnnotations" (list . "plimsoll-test" (dict "labels" $namespaceLabels "annotations" (include "plimsoll.hook" (list "test" 0) | fromYaml))) | nindent 2 }}
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $test }}
   namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- $labels | nindent 4 }}
-  annotations:
-    {{- include "plimsoll.hook" (list "test" 1) | nindent 4 }}
+  {{- include "plimsoll.labelsAndAnnotations" (list . "plimsoll-test" (dict "annotations" (include "plimsoll.hook" (list "test" 1) | fromYaml))) | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $test }}
   namespace: {{ $test }}
-  labels:
-    {{- $labels | nindent 4 }}
-  annotations:
-    {{- include "plimsoll.hook" (list "test" 1) | nindent 4 }}
+  {{- include "plimsoll.labelsAndAnnotations" (list . "plimsoll-test" (dict "annotations" (include "plimsoll.hook" (list "test" 1) | fromYaml))) | nindent 2 }}
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
@@ -59,10 +49,7 @@ kind: RoleBinding
 metadata:
   name: {{ $test }}
   namespace: {{ $test }}
-  labels:
-    {{- $labels | nindent 4 }}
-  annotations:
-    {{- include "plimsoll.hook" (list "test" 2) | nindent 4 }}
+  {{- include "plimsoll.labelsAndAnnotations" (list . "plimsoll-test" (dict "annotations" (include "plimsoll.hook" (list "test" 2) | fromYaml))) | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $test }}}
 subjects:
   - {kind: ServiceAccount, name: {{ $test }}, namespace: {{ .Release.Namespace | quote }}}
@@ -73,10 +60,7 @@ kind: NetworkPolicy
 metadata:
   name: {{ $test }}
   namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- $labels | nindent 4 }}
-  annotations:
-    {{- include "plimsoll.hook" (list "test" 1) | nindent 4 }}
+  {{- include "plimsoll.labelsAndAnnotations" (list . "plimsoll-test" (dict "annotations" (include "plimsoll.hook" (list "test" 1) | fromYaml))) | nindent 2 }}
 spec:
   {{- include "plimsoll.hookEgress" (list . "plimsoll-test") | nindent 2 }}
 {{- end }}
@@ -86,13 +70,9 @@ kind: Pod
 metadata:
   name: {{ $test }}
   namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- $labels | nindent 4 }}
-    {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
-  annotations:
-    {{- include "plimsoll.hook" (list "test" 3) | nindent 4 }}
-    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
-    {{- with .Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- $annotations := merge dict (default dict .Values.podAnnotations) (include "plimsoll.hook" (list "test" 3) | fromYaml) }}
+  {{- $_ := set $annotations "helm.sh/hook-output-log-policy" "hook-succeeded,hook-failed" }}
+  {{- include "plimsoll.labelsAndAnnotations" (list . "plimsoll-test" (dict "labels" .Values.podLabels "annotations" $annotations)) | nindent 2 }}
 spec:
   serviceAccountName: {{ $test }}
   restartPolicy: Never
