@@ -36,6 +36,7 @@ mod secret;
 mod selector;
 mod snapshot;
 mod tree_size;
+mod with_masters;
 
 pub(crate) use self::clients::{
     ClientFacts, ClientIndex, ClientRole, HostMention, NamedClient, format_namespace_slash_service_key,
@@ -84,3 +85,4 @@ pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys};
 pub(crate) use self::selector::{SelectorOperator, selector_matches_labels, service_selects_labels};
 pub use self::snapshot::Snapshot;
 pub(crate) use self::tree_size::estimate_parsed_json_bytes;
+pub(crate) use self::with_masters::WithMasters;

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::budget::Budget;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::message::warning::format_brief_violation_warnings;
 use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
@@ -15,7 +14,8 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::workload_lookups;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{
-    Inventory, Kind, KindRole, Lookup, LookupRecorder, ObjectRef, Seen, has_container_named_after_redis, text_at,
+    Inventory, Kind, KindRole, Lookup, LookupRecorder, ObjectRef, Seen, WithMasters, has_container_named_after_redis,
+    text_at,
 };
 use crate::patch::ownership;
 use crate::policy::{Action, Policies, Policy};
@@ -27,30 +27,6 @@ use crate::workload::Workload;
 
 /// The maximum number of workloads that are read to find a master's replicas.
 const MAX_REPLICA_CANDIDATES: usize = 8;
-
-/// An inventory in which a replica can search for its master.
-struct WithMasters<'a> {
-    inner: &'a dyn Inventory,
-    /// The workloads that may be the master, sorted by name.
-    masters: Vec<Arc<Value>>,
-}
-
-impl Inventory for WithMasters<'_> {
-    fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        match lookup {
-            Lookup::All(kind, _) if **kind == Kind::REDIS_CANDIDATES => Seen::Found(&self.masters),
-            Lookup::Object(name) => match self.masters.iter().find(|master| ObjectRef::of(master) == *name) {
-                Some(master) => Seen::Found(std::slice::from_ref(master)),
-                None => self.inner.look(lookup),
-            },
-            _ => self.inner.look(lookup),
-        }
-    }
-
-    fn budget(&self) -> Option<&Budget> {
-        self.inner.budget()
-    }
-}
 
 pub(crate) fn small_replica_lookups(policies: &Policies, review: &Review) -> Vec<Lookup> {
     let recorder = LookupRecorder::new(review.surroundings.inventory);

@@ -9,7 +9,6 @@ use crate::kubernetes::{Place, text_at};
 use crate::needs::Needs;
 use crate::redis::{self, Loaded, Origin, RefusalKind, Server};
 use crate::shell::{AfterServerStart, SEVERAL_SERVERS};
-use crate::workload::ConfigProblem;
 use crate::workload::start::Startup;
 use crate::workload::start::way::{FilesAtStart, StartCommand};
 
@@ -129,17 +128,17 @@ impl ExecutionPathConfig {
             && self.missing_input.is_none()
     }
 
-    /// Returns true if the container exits on this execution path at the line of `problem`, with a refusal of `kind`.
-    pub(super) fn exits_at(&self, problem: &ConfigProblem, kind: RefusalKind) -> bool {
+    /// Returns true if the container exits on this execution path at this line, with a refusal of `kind`.
+    pub(super) fn exits_at(&self, directive: Option<&str>, line: &Place, kind: RefusalKind) -> bool {
         let mut origins = self
             .loaded
             .problems
             .iter()
-            .filter(|own| own.directive == problem.directive)
+            .filter(|own| own.directive.as_deref() == directive)
             .filter_map(|own| own.origin.as_ref());
         let is_refused = origins.any(|origin| {
-            let place = Place { column: problem.place.column, ..self.places.place_of_directive(origin) };
-            place == problem.place && self.refusals.contains(&(origin.clone(), kind))
+            let place = Place { column: line.column, ..self.places.place_of_directive(origin) };
+            place == *line && self.refusals.contains(&(origin.clone(), kind))
         });
         is_refused && self.after != AfterServerStart::ContinuesAfterExit && self.missing_input.is_none()
     }

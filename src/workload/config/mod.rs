@@ -113,7 +113,10 @@ impl Config {
     /// Returns true if the server exits at the line of `problem` on every execution path, with a refusal of `kind`.
     pub(crate) fn exits_at(&self, problem: &ConfigProblem, kind: RefusalKind) -> bool {
         let path_configs = &self.directives.path_configs;
-        !path_configs.is_empty() && path_configs.iter().all(|path_config| path_config.exits_at(problem, kind))
+        !path_configs.is_empty()
+            && path_configs
+                .iter()
+                .all(|path_config| path_config.exits_at(problem.directive.as_deref(), &problem.place, kind))
     }
 
     /// Estimates the memory of the configuration in bytes, including the findings that its problems will produce.
