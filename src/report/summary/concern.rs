@@ -116,7 +116,9 @@ pub(in crate::report) fn list_undercount_warnings(
     unknown_fact_count: usize,
 ) -> Vec<&'static str> {
     let mut caveats = Vec::new();
-    if settings.is_some_and(RunSettings::can_miss_data_loss_risks) {
+    if settings.and_then(RunSettings::advise_better_defaults).is_some() {
+        caveats.push("These settings miss some servers that can lose data.");
+    } else if settings.is_some_and(RunSettings::can_miss_data_loss_risks) {
         caveats.push("These settings miss some servers that can lose data: add --profile bounded --ruleset latest.");
     }
     if unknown_fact_count > 0 {

@@ -405,8 +405,7 @@ impl Page<'_> {
         writeln!(self.out, "{}", self.width.map(|width| wrap_with_indent(&summary, width, "")).unwrap_or(summary))?;
         if report.has_workload_table() && report.selected_rule_ids().is_empty() {
             self.write_wrapped(&ConcernTotals::from_audit_report(report).describe_counts(), 0)?;
-            let chosen = report.settings.as_ref().filter(|settings| settings.advise_better_defaults().is_none());
-            let caveats = list_undercount_warnings(chosen, report.count_unknown_facts());
+            let caveats = list_undercount_warnings(report.settings.as_ref(), report.count_unknown_facts());
             if !caveats.is_empty() {
                 self.write_wrapped(&caveats.join(" "), 0)?;
             }

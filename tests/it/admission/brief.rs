@@ -107,7 +107,7 @@ fn first_limit_for_a_large_maxmemory_names_the_added_request_once() {
     assert_eq!(created.stored.pointer(SERVER).unwrap()["resources"]["requests"]["memory"], "2163Mi");
     // Each of the two Pods asked for 1024Mi.
     assert!(created.warnings.concat().contains("its Pods request 2278Mi more memory"), "{:#?}", created.warnings);
-    let reapplied = ask(&mut namespace, &pages, Some(&created.stored));
+    let reapplied = ask(&mut namespace, &edited(&pages, "metadata: {labels: {team: web}}"), Some(&created.stored));
     assert!(!reapplied.warnings.concat().contains("more memory"), "{:#?}", reapplied.warnings);
 }
 

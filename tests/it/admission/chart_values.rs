@@ -56,7 +56,9 @@ fn denial_names_the_helm_key_that_sets_maxmemory() {
 #[test]
 fn running_server_warning_names_helm_values_and_why_the_fix_is_withheld() {
     let release = release();
-    let stored = Arc::new(release[2].clone());
+    let mut stored = Arc::new(release[2].clone());
+    assert_eq!(namespace_of("baseline", &release).apply(&release[2], Some(&stored)).1.warnings, [""; 0]);
+    Arc::make_mut(&mut stored)["metadata"]["labels"]["team"] = json!("web");
     let told = namespace_of("baseline", &release).apply(&release[2], Some(&stored)).1.warnings.join("\n");
     assert!(told.contains("set `maxmemory 768mb` in master.configuration (Helm values of redis)"), "{told}");
     assert!(told.contains("set master.resources.requests.memory and master.resources.limits.memory to 1Gi"), "{told}");

@@ -42,7 +42,7 @@ fn low_findings_fail_no_check_after_init() {
     let release = include_str!("../../../src/cli/try/release.yaml");
     let repository = Repository::new(&[("redis.yaml", release)]);
     repository.plimsoll("init");
-    repository.plimsoll("fix . --new");
+    repository.plimsoll("fix . --new --memory 1Gi");
     let checked = repository.check(".");
     assert_eq!((checked.code, repository.check(". --threshold low").code), (0, 12), "{}", checked.out);
 }

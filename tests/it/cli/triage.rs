@@ -166,17 +166,19 @@ fn fleet(size: usize) -> Vec<Value> {
 }
 
 #[test]
-fn audit_text_starts_with_incidents_and_ends_with_next_steps() {
+fn audit_text_starts_with_the_table_and_the_incidents() {
     for (size, more) in [(10, &[][..]), (11, &[]), (30, &["--all"])] {
         let out = audit(&fleet(size), more).out;
-        let first: Vec<&str> = out.lines().take(4).collect();
+        assert!(out.starts_with("RISK"), "{out}");
+        let first: Vec<&str> = out.lines().skip(size + 2).take(4).collect();
         assert_eq!(first[..2], ["What has happened", "  StatefulSet shop/wiki"], "{out}");
         assert!(first[2].contains("OOMKilled") && first[3].contains("likely cause: maxmemory-missing"), "{out}");
-        let steps: Vec<&str> = out.rsplit_once("\nNext steps\n").unwrap().1.lines().collect();
+        let steps: Vec<&str> =
+            out.rsplit_once("\nNext steps\n").unwrap().1.lines().take_while(|line| !line.is_empty()).collect();
         let commands: Vec<&str> = steps.iter().skip(1).step_by(2).map(|line| line.trim()).collect();
         assert!(commands.len() <= 5 && commands[0].starts_with("kubectl set resources sts/wiki -n shop"), "{out}");
         assert_eq!(commands[1..3], ["kubectl edit service/tokens -n shop", "plimsoll adopt -n shop"], "{out}");
-        assert_eq!(out.contains("webhook: "), size == 10 || !more.is_empty(), "{out}");
+        assert_eq!(out.contains("webhook: "), !more.is_empty(), "{out}");
     }
 }
 
@@ -231,10 +233,18 @@ fn a_healthy_workload_adds_nothing_but_its_row_of_the_table() {
             objects.extend(with_pod(&bounded(&format!("healthy-{number}")), running()));
         }
         let out = audit(&objects, &[]).out;
-        assert!(out.starts_with("What has happened\n  StatefulSet shop/wiki\n"), "{out}");
+        assert!(out.contains("What has happened\n  StatefulSet shop/wiki\n"), "{out}");
         out.lines().count() - healthy
     });
     assert_eq!(few, many);
+}
+
+#[test]
+fn step_counts_the_same_workloads_as_the_total() {
+    let mut objects = Vec::from_iter(with_pod(&set("wiki"), looping("OOMKilled", 137)));
+    objects.push(bounded("cart").build());
+    let out = audit(&objects, &[]).out;
+    assert!(out.contains("requires no password (2 workloads)") && out.contains("2 without a password"), "{out}");
 }
 
 #[test]
