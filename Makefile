@@ -51,8 +51,9 @@ bless-cluster: control-plane debian-packages
 
 DIST := $(or $(CARGO_TARGET_DIR),target)/dist
 
+image: PROFILE := release
 image:
-	@binary=$$(deploy/dist/static.sh) && deploy/dist/image.py "$$binary" "$(DIST)/plimsoll-image.tar"
+	@binary=$$(PROFILE=$(PROFILE) deploy/dist/static.sh) && deploy/dist/image.py "$$binary" "$(DIST)/plimsoll-image.tar"
 
 dist:
 	@binary=$$(deploy/dist/static.sh) && deploy/dist/tarball.py "$$binary" "$(DIST)"

@@ -1,9 +1,9 @@
-# The image of `make image`, for those who have Docker: `docker build -f deploy/Dockerfile -t plimsoll:0.8.0 .` in the project's folder.
+# The image of `make image`, for those who have Docker. docs/install.md has the commands.
 FROM rust:1.95-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends musl-tools
 WORKDIR /source
 COPY . .
-RUN binary=$(deploy/dist/static.sh) && cp "$binary" /plimsoll && mkdir /links && ln -s /plimsoll /links/plimsoll
+RUN binary=$(PROFILE=release deploy/dist/static.sh) && cp "$binary" /plimsoll && mkdir /links && ln -s /plimsoll /links/plimsoll
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

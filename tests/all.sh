@@ -24,7 +24,7 @@ long_tests() {
     local folder image='' binary=''
     folder=$(tests/programs/install.sh kubernetes-newest) || return
     if [ "$(uname -s)" = Linux ]; then
-        make image || return
+        make image PROFILE=dist || return
         image=$(realpath "${CARGO_TARGET_DIR:-target}/dist/plimsoll-image.tar")
         binary=$(realpath "$(deploy/dist/static.sh)")
     fi

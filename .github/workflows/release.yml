@@ -29,7 +29,7 @@ jobs:
         if: runner.os == 'Linux'
         run: |
           sudo apt-get update -qq && sudo apt-get install -y musl-tools
-          make image
+          make image PROFILE=dist
           mv target/dist/plimsoll-image.tar "target/dist/image-$(dpkg --print-architecture).tar"
       - name: Build the tarball and run it
         run: |
