@@ -143,6 +143,9 @@ fn each_cause_has_advice_in_the_manual_or_in_the_table_of_messages() {
     assert!(faults.len() > 40);
     for fault in faults {
         let has_message = messages.contains(&format!("fault = \"{fault}\"\n"));
-        assert!(has_message || page.contains(&format!("| `{fault}` |\n")), "{fault}");
+        assert!(
+            has_message || page.contains(&format!("| `{fault}` |\n")) || page.contains(&format!("is then `{fault}`.")),
+            "{fault}"
+        );
     }
 }

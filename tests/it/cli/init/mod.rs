@@ -54,7 +54,9 @@ fn defaults_pin_the_newest_ruleset_and_declare_no_purpose() {
     init(&repository, "");
     assert_eq!(
         settings(&repository),
-        format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'bounded'\ndefault-memory = '512Mi'").parse().unwrap()
+        format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'bounded'\ndefault-memory = '512Mi'\nthreshold = 'medium'")
+            .parse()
+            .unwrap()
     );
     assert_eq!(fs::read_dir(repository.root()).unwrap().count(), 3, "nothing else is written");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "", ""]);

@@ -3,6 +3,7 @@
 mod effects;
 mod fixed;
 mod printed;
+mod readme;
 mod reinstall;
 mod shop;
 

@@ -1,0 +1,58 @@
+//! Runs the five steps of the README beside three running servers.
+
+use std::sync::PoisonError;
+
+use super::shop::Shop;
+use crate::docs::blocks_of;
+use crate::node::rehearsals::find_programs;
+use crate::node::{BUSY, Node};
+use crate::support::chart::CHART;
+use crate::support::command::root;
+use crate::support::left_out::left_out;
+
+fn list_commands_from_init_to_adopt() -> Vec<String> {
+    let mut commands = Vec::new();
+    for block in
+        blocks_of(&root().join("README.md")).iter().skip_while(|block| !block.text.starts_with("plimsoll init"))
+    {
+        commands.extend(block.text.lines().map(str::to_owned));
+        if block.text.starts_with("plimsoll adopt") {
+            break;
+        }
+    }
+    commands
+}
+
+#[test]
+fn steps_of_the_readme_bound_running_servers() {
+    let mut programs = match find_programs() {
+        Ok(programs) => programs,
+        Err(why) => return left_out("steps_of_the_readme_bound_running_servers", &format!("no node ({why})")),
+    };
+    programs.retain(|program| !program.ends_with("redis_exporter"));
+    let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
+    let node = Node::start_with("readme", &programs);
+    let shop = Shop::open(&node, &["pages", "carts", "jobs"]);
+    let before = shop.await_servers();
+    shop.shell("mkdir ../empty").done();
+    for command in list_commands_from_init_to_adopt() {
+        // This answers the question that a terminal would show.
+        let consent = if command.contains("--apply") { " --yes" } else { "" };
+        let ran = shop.shell(&format!("cd ../empty; CHART='{CHART}' IMAGE=plimsoll; {command}{consent}"));
+        let is_expected =
+            if command.contains(" audit ") { ran.stdout.matches("\nwill die").count() == 3 } else { ran.ok };
+        assert!(is_expected, "{command}\n{}{}", ran.stdout, ran.stderr);
+    }
+    let bounded = shop.await_servers();
+    for (pod, info) in &bounded {
+        assert!(before[pod]["maxmemory"] == "0" && info["maxmemory"] != "0", "{pod}");
+        assert_eq!(info["run_id"], before[pod]["run_id"], "{pod} has restarted");
+    }
+    shop.shell("kubectl rollout restart statefulsets -n shop").done();
+    for (pod, info) in shop.await_servers() {
+        assert_eq!(info["maxmemory"], bounded[&pod]["maxmemory"], "{pod}");
+    }
+    for name in shop.names {
+        shop.assert_lost_nothing(name);
+    }
+}
