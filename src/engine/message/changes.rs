@@ -136,7 +136,9 @@ fn list_costs_of_fixes(fixed: &[Violation], quota: Option<&str>) -> Vec<String> 
     if to_schedule > 0 {
         let added = size::format_mi_rounded_up(to_schedule);
         costs.push(match quota {
-            Some(quota) => format!("its Pods request {added} more memory of ResourceQuota {quota}"),
+            Some(quota) => {
+                format!("its Pods request {added} more memory of ResourceQuota {quota}, which later workloads may lack")
+            }
             None => format!("its Pods request {added} more memory, and stay Pending without it"),
         });
     }

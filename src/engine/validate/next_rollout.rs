@@ -14,7 +14,7 @@ use crate::kubernetes::{Layered, ObjectRef, RESTARTED_AT_ANNOTATION, json};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, SettingGroup, ruleset, setting_group_of_rule};
+use crate::rules::{self, Harm, SettingGroup, ruleset, setting_group_of_rule};
 
 /// The maximum number of workloads whose rollout is simulated. A thousand workloads may read one ConfigMap.
 const MAX_SIMULATED_WORKLOADS: usize = 8;
@@ -50,7 +50,13 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
         let ruleset = policies.of(&Target::workload(workload, object)).ruleset;
         let may_fit = ruleset::should_deny_config_maps_that_crash_servers(ruleset)
             && rules.iter().all(|rule| is_maxmemory_too_high_rule(rule) || !outcome.denied.contains(*rule));
-        let denied = if may_fit { "will be denied unless it raises the limit" } else { "will be denied" };
+        let denied = if may_fit {
+            "will be denied unless it raises the limit"
+        } else if rules.iter().any(|rule| outcome.denied.contains(*rule) && predicts_failed_start(rule)) {
+            "will be denied unless its new Pod template can start with this"
+        } else {
+            "will be denied"
+        };
         for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, "fixes it")] {
             let matching: Vec<&str> = rules.iter().copied().filter(|rule| outcome_rules.contains(*rule)).collect();
             if !matching.is_empty() {
@@ -75,6 +81,10 @@ fn is_maxmemory_missing_rule(rule: &str) -> bool {
 
 fn is_unsuppressed_warning(judged: &Judged) -> bool {
     judged.action == Action::Warn && judged.suppressed_by.is_none()
+}
+
+fn predicts_failed_start(rule: &str) -> bool {
+    rules::entry(rule).is_some_and(|entry| entry.traits.harm == Some(Harm::FailedStart))
 }
 
 /// Returns a copy of `object` with a change that restarts its Pods; `None` if the object has no Pod template to change.

@@ -14,8 +14,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::workload_lookups;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{
-    Inventory, Kind, KindRole, Lookup, LookupRecorder, ObjectRef, Seen, WithMasters, has_container_named_after_redis,
-    text_at,
+    Inventory, Kind, KindRole, Lookup, LookupRecorder, ObjectRef, WithMasters, has_container_named_after_redis, text_at,
 };
 use crate::patch::ownership;
 use crate::policy::{Action, Policies, Policy};

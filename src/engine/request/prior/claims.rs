@@ -106,7 +106,7 @@ pub(crate) fn describe_claim_proving_prior_run(
 fn was_claim_used_before(claim: &Value) -> bool {
     let had_pod = string_in_map(claim, "/metadata/annotations", SELECTED_NODE).is_some();
     let takes_old_volume =
-        selects_existing_volume(claim) && text_at(claim, "/spec/volumeName").starts_with(PROVISIONED_VOLUME_PREFIX);
+        names_its_volume(claim) && text_at(claim, "/spec/volumeName").starts_with(PROVISIONED_VOLUME_PREFIX);
     had_pod || takes_old_volume || has_data_source(claim) || has_velero_restore_label(claim)
 }
 
@@ -191,16 +191,19 @@ fn had_data_at_creation(claim: &Value) -> bool {
     has_data_source(claim) || (selects_existing_volume(claim) && !is_stripped)
 }
 
-/// Returns true if the user gave the claim a selector or a `volumeName`. The volume binder sets `volumeName` on every
+/// Returns true if the user gave the claim a `volumeName`. The volume binder sets `volumeName` on every
 /// other claim, and adds `BOUND_BY_CONTROLLER`. A claim that was exported and applied again has that annotation too, so
 /// its last applied configuration is checked.
-fn selects_existing_volume(claim: &Value) -> bool {
+fn names_its_volume(claim: &Value) -> bool {
     let annotation = |key| string_in_map(claim, "/metadata/annotations", key);
     let is_applied = annotation(LAST_APPLIED)
         .is_some_and(|applied| applied.contains(&format!(r#""volumeName":"{}""#, text_at(claim, "/spec/volumeName"))));
-    let is_named =
-        !text_at(claim, "/spec/volumeName").is_empty() && (annotation(BOUND_BY_CONTROLLER).is_none() || is_applied);
-    is_named
+    !text_at(claim, "/spec/volumeName").is_empty() && (annotation(BOUND_BY_CONTROLLER).is_none() || is_applied)
+}
+
+/// Returns true if the user gave the claim a selector or a `volumeName`.
+fn selects_existing_volume(claim: &Value) -> bool {
+    names_its_volume(claim)
         || ["matchLabels", "matchExpressions"].iter().any(|terms| match &claim["spec"]["selector"][terms] {
             Value::Object(labels) => !labels.is_empty(),
             Value::Array(expressions) => !expressions.is_empty(),
