@@ -39,6 +39,8 @@ pub(crate) struct UnfixedFinding {
     pub(super) is_postponed: bool,
     /// True if the change restarts Sentinels, and must wait until their servers are deployed.
     pub(super) waits_for_server_rollout: bool,
+    /// True if a rollout of the change may leave no master.
+    pub(super) needs_planned_stop: bool,
     pub(super) lacks_limit: bool,
     /// True if the chosen suggestion changes a chart's values.
     pub(super) is_in_values: bool,
@@ -86,6 +88,7 @@ impl UnfixedFinding {
             has_manual_step: reason == UnfixedReason::Precaution,
             is_postponed: false,
             waits_for_server_rollout: false,
+            needs_planned_stop: false,
             is_in_values: chosen.is_some_and(|chosen| !chosen.values.is_empty()),
             lacks_limit: stage_of_finding(finding) == Some(Stage::Limit),
             objects: chosen.iter().flat_map(|chosen| list_objects_created_by_edits(&chosen.edits)).cloned().collect(),
@@ -142,6 +145,7 @@ impl UnfixedFinding {
         let unfixed = Self {
             has_manual_step: has_step,
             waits_for_server_rollout: follows_servers,
+            needs_planned_stop: matches!(danger, Danger::MayLeaveNoMaster),
             is_postponed: danger.only_waits_for_another_change(),
             ..Self::new(fixable, file, selection)
         };

@@ -25,8 +25,8 @@ use crate::yaml::Diagnostic;
 /// The memory limit that rulesets before 0.8 propose for a server that has none.
 const OLDER_FIRST_LIMIT: u64 = 1 << 30;
 
-const HEADING: &str = "These commands write what waits. For one workload at a time, deploy the earlier changes, take its \
-                       steps, and run its command. If you skip a step, leave its rule out of the command:";
+const HEADING: &str = "These commands write what waits. Deploy the earlier changes. Then, for each workload, take its \
+                       steps above and below, and run its command. If you skip a step, leave its rule out of the command:";
 
 /// A function that edits the files of a plan in memory, and returns the errors of those that can't be edited.
 pub(super) type FileCheck<'a> = &'a dyn Fn(&ManifestSet, &PlannedFixes) -> Vec<Diagnostic>;
@@ -37,6 +37,7 @@ pub(crate) struct FollowUpRun {
     rules: BTreeSet<String>,
     /// True if the command needs `--new`; false if it needs only `--memory` or an earlier deployment.
     needs_new_flag: bool,
+    needs_planned_stop: bool,
     /// The size that the command passes to `--memory`.
     memory: Option<u64>,
     /// The danger of the restart with its manual step, unless a withheld change has already reported one.
@@ -234,6 +235,7 @@ impl FollowUpRuns {
             let run = self.0.entry(workload).or_default();
             run.rules.extend(added.rules);
             run.needs_new_flag |= added.needs_new_flag;
+            run.needs_planned_stop |= added.needs_planned_stop;
             run.memory = run.memory.max(added.memory);
             run.manual_step = run.manual_step.take().or(added.manual_step);
             run.effects.extend(added.effects);
@@ -250,6 +252,7 @@ impl FollowUpRuns {
                 run.rules.insert(withheld.rule.clone());
             }
             run.needs_new_flag |= run.memory.is_none() || !withheld.is_postponed;
+            run.needs_planned_stop |= withheld.needs_planned_stop;
         }
         for withheld in unfixed.iter().filter(|finding| finding.is_postponed && !finding.has_manual_step) {
             if let Some(run) = self.0.get_mut(&withheld.workload) {
@@ -274,7 +277,7 @@ impl FollowUpRuns {
         }
         for (workload, run) in &self.0 {
             let loses_data = run.effects.iter().any(RolloutEffect::loses_data);
-            let loss = if loses_data { " (its restart may lose the keys that you have not moved)" } else { "" };
+            let loss = if loses_data { " (its restart may lose keys, so take its steps above first)" } else { "" };
             let prefix = format!("{workload}{loss}");
             let measures: BTreeSet<&MemoryUsageCheck> =
                 run.effects.iter().filter_map(|effect| effect.memory_check.as_ref()).collect();
@@ -284,6 +287,9 @@ impl FollowUpRuns {
             measures.into_iter().try_for_each(|measure| measure.print_for_pending_edit(page, &prefix))?;
             if let Some(step) = &run.manual_step {
                 page.write_wrapped(step, 4)?;
+            }
+            if run.needs_planned_stop {
+                page.write_wrapped("don't roll this out: deploy the servers and the Sentinels together in a planned stop (docs/fix.md#a-planned-stop)", 4)?;
             }
             for rule in &run.unwritable_rules {
                 page.write_wrapped(

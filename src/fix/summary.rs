@@ -139,6 +139,8 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
     let total = describe_fixed_total(outcome, tense);
     let large_steps = outcome.withheld.iter().filter(|fix| matches!(fix.risk, FileFixRisk::LargeStep(_))).count();
     let more = match unsafe_left + large_steps {
+        // A restart that is held back would hold back the unsafe fixes too.
+        _ if applied.is_empty() && !outcome.unfixed.is_empty() => String::new(),
         0 => String::new(),
         count => format!(" --unsafe would fix {count} more."),
     };

@@ -99,7 +99,11 @@ pub(crate) fn list_fixable_findings(
     }
     let resource = Resource { object, components: &components };
     with_assessor_outside_admission(policies, resource, inventory, |assessor| {
-        let chart = ChartMessages::for_resource(&assessor, resource, provenance.parent_chart);
+        let chart = ChartMessages::for_resource(
+            &Assessor { rendering: provenance.rendering, ..assessor },
+            resource,
+            provenance.parent_chart,
+        );
         let assess = |scope| {
             let mut assessments = Assessor { scope, rendering: provenance.rendering, ..assessor }.assess(resource);
             assessments.retain(|assessment| {

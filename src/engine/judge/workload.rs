@@ -57,7 +57,8 @@ pub(super) fn judge_first_component(
     provenance: &Provenance,
 ) -> Vec<DetailedFinding> {
     let (policies, object) = (assessor.policies, resource.object);
-    let mut assessments = Assessor { rendering: provenance.rendering, ..*assessor }.assess(resource);
+    let with_rendering = Assessor { rendering: provenance.rendering, ..*assessor };
+    let mut assessments = with_rendering.assess(resource);
     assessments.retain(|assessment| assessment.component_index == 0);
     let (Some(component_model), false) = (resource.components.first(), assessments.is_empty()) else {
         return Vec::new();
@@ -68,7 +69,7 @@ pub(super) fn judge_first_component(
     } else {
         SimulatedCreate::simulate(assessor, object, component_model, &assessments)
     };
-    let chart = ChartMessages::for_resource(assessor, resource, provenance.parent_chart);
+    let chart = ChartMessages::for_resource(&with_rendering, resource, provenance.parent_chart);
     let mut findings = Vec::with_capacity(assessments.len());
     for mut assessment in assessments {
         let action = creation.action_for_finding(&assessment, component_model);

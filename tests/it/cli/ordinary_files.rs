@@ -74,3 +74,28 @@ fn spread_for_a_release_counts_while_its_name_is_a_guess() {
         assert_eq!(repository.places(". --ruleset latest", "spread-missing").len(), findings);
     }
 }
+
+#[test]
+fn values_are_reported_under_any_name_and_with_a_key_that_the_chart_lacks() {
+    let template = statefulset("cart").build().to_string();
+    let files = [
+        ("charts/redis/Chart.yaml", CHART),
+        ("charts/redis/values.yaml", "{image: {repository: redis}, resources: {}, persistence: {}}"),
+        ("charts/redis/templates/server.yaml", &template),
+        ("data/features.yaml", "resources: {}\npersistence: {}\nfullnameOverride: features"),
+    ];
+    let Some(repository) = Repository::with_tools("values_are_reported_under_any_name", &files) else { return };
+    let said = repository.check(". --ruleset latest").err;
+    assert!(said.contains("features.yaml") && said.contains("are not judged"), "{said}");
+}
+
+#[test]
+fn advice_has_a_placeholder_for_a_guessed_release_name() {
+    let template = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
+    let files = [("redis/Chart.yaml", CHART), ("redis/templates/server.yaml", template)];
+    let Some(repository) = Repository::with_tools("advice_has_a_placeholder", &files) else { return };
+    for (options, is_guessed) in [("", true), ("--release-name cache", false)] {
+        let said = repository.check(&format!("redis --all --profile bounded --ruleset latest {options}")).out;
+        assert_eq!(said.contains("`RELEASE-client: "), is_guessed, "{said}");
+    }
+}

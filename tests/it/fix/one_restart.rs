@@ -75,6 +75,13 @@ fn harmful_restart_is_written_only_with_new_or_under_an_older_ruleset() {
 }
 
 #[test]
+fn each_command_for_a_set_with_an_unknown_master_names_the_planned_stop() {
+    let said = open(&input("unknown-master")).plimsoll("fix . --suggested").out;
+    let (_, commands) = said.split_once("These commands").expect(&said);
+    assert_eq!((commands.matches("run `").count(), commands.matches("in a planned stop").count()), (2, 2), "{said}");
+}
+
+#[test]
 fn check_fix_and_the_gate_name_the_same_loss() {
     let without_volume = statefulset("pages").build().to_string();
     for (manifest, loss) in [

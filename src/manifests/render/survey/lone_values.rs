@@ -56,7 +56,7 @@ pub(super) fn report_unused_redis_values_files(
             continue;
         }
         let is_of_server = looks_like_redis_chart_values(&values.value, &names, &text)
-            || (is_named_values && fits_own_redis_chart(context, &values.value));
+            || fits_own_redis_chart(context, &values.value, is_named_values);
         if is_of_server || (is_named_values && values_likely_enable_redis(&values, &names)) {
             let charts = if is_of_server {
                 PublicChart::list_best_matches_for_values_file(&values.value, &names.join("/"))
@@ -138,23 +138,28 @@ fn describe_unjudged_values_file(
     )
 }
 
-/// Returns true if the values name no other image, and only Redis charts of the repository have all their keys.
-fn fits_own_redis_chart(context: &UnrenderedRedisSearch, values: &Value) -> bool {
+/// Returns true if the values name no other image, and only Redis charts of the repository have most of their keys.
+/// A file that is not named like values needs several keys.
+fn fits_own_redis_chart(context: &UnrenderedRedisSearch, values: &Value, is_named_values: bool) -> bool {
+    let key_count = values.as_object().map_or(0, serde_json::Map::len);
     let image = values.pointer("/image/repository").or(values.get("image")).and_then(Value::as_str);
     if !should_report_values_that_fit_a_redis_chart(context.options.ruleset)
-        || values.as_object().is_none_or(serde_json::Map::is_empty)
+        || key_count < if is_named_values { 1 } else { 2 }
         || image.is_some_and(|image| !is_redis_server_name(image))
     {
         return false;
     }
-    let fitting = list_charts_with_all_value_keys(context.charts, values);
+    let mut fitting = list_charts_with_value_keys(context.charts, values, 0);
+    if fitting.is_empty() {
+        fitting = list_charts_with_value_keys(context.charts, values, key_count / 3);
+    }
     !fitting.is_empty() && fitting.iter().all(|chart| is_redis_server_name(&chart.name))
 }
 
 /// Finds the only chart whose defaults have all top-level keys of `values`: in the repository, or else in the folders
 /// of `--charts`.
 fn find_unique_chart_with_all_value_keys(context: &UnrenderedRedisSearch, values: &Value) -> Option<LocalChart> {
-    let mut fitting = list_charts_with_all_value_keys(context.charts, values);
+    let mut fitting = list_charts_with_value_keys(context.charts, values, 0);
     if fitting.is_empty() {
         let stored: Vec<LocalChart> = context
             .options
@@ -163,17 +168,17 @@ fn find_unique_chart_with_all_value_keys(context: &UnrenderedRedisSearch, values
             .into_iter()
             .map(LocalChart::from_folder)
             .collect();
-        fitting = list_charts_with_all_value_keys(&stored, values);
+        fitting = list_charts_with_value_keys(&stored, values, 0);
     }
     if fitting.len() == 1 { fitting.pop() } else { None }
 }
 
-fn list_charts_with_all_value_keys(charts: &[LocalChart], values: &Value) -> Vec<LocalChart> {
+fn list_charts_with_value_keys(charts: &[LocalChart], values: &Value, max_unknown_keys: usize) -> Vec<LocalChart> {
     let mut fitting = Vec::new();
     for chart in charts {
         let defaults = read_default_values(chart);
-        let mut keys = values.as_object().into_iter().flat_map(|map| map.keys());
-        if keys.all(|key| defaults.iter().any(|layer| layer.value.get(key).is_some())) {
+        let keys = values.as_object().into_iter().flat_map(|map| map.keys());
+        if keys.filter(|key| defaults.iter().all(|layer| layer.value.get(key).is_none())).count() <= max_unknown_keys {
             fitting.push(chart.clone());
         }
     }
