@@ -29,8 +29,9 @@ pub(super) fn warn_of_overridden_user_changes(review: &Review, patched: &Value, 
     };
     let mut warnings: Vec<String> =
         find_requests(stored, received, patched).iter().map(warn_that_memory_request_stays_raised).collect();
-    if intent.is_planned {
-        warnings.clear(); // With a plan, the Pod template keeps the user's memory request.
+    // A manifest has the user's own request at each deployment, and so does a Pod template with a plan.
+    if intent.is_planned || intent.is_apply {
+        warnings.clear();
     }
     if intent.is_edit {
         let (stored_values, received_values) =

@@ -28,6 +28,8 @@ pub(crate) fn is_opted_out(object: &Value) -> bool {
 pub(crate) struct Intent {
     /// True if a person edits the stored object with kubectl, instead of applying a manifest.
     pub(crate) is_edit: bool,
+    /// True if the sender is known to apply a manifest.
+    pub(crate) is_apply: bool,
     /// True if the owned values are in a plan, so that the Pod template of a request never contains them.
     pub(crate) is_planned: bool,
     /// True if this update adds the annotation [`OPT_OUT`].
@@ -117,7 +119,15 @@ impl Intent {
             let content = MarkContent { listed: mark, ..stored.mark.content.clone() };
             Arc::new(ParsedMark::from_content(stored.object, content))
         });
-        Self { is_edit, is_planned: false, opts_out, lowers_request, mark_after_takeover, manifests: manifests.into() }
+        Self {
+            is_edit,
+            is_apply: sender.is_some_and(Sender::applies_manifest),
+            is_planned: false,
+            opts_out,
+            lowers_request,
+            mark_after_takeover,
+            manifests: manifests.into(),
+        }
     }
 
     /// Returns true if Plimsoll may change the Pod template even though the user left it unchanged.

@@ -40,6 +40,12 @@ impl Sender {
         matches!(self.manager.as_str(), "kubectl-edit" | "kubectl-patch")
     }
 
+    /// Returns true for a tool that deploys a manifest.
+    pub(crate) fn applies_manifest(&self) -> bool {
+        self.is_apply
+            || ["kubectl-client-side-apply", "helm", "argocd"].iter().any(|tool| self.manager.starts_with(tool))
+    }
+
     /// Returns true if a person changes the stored object, as opposed to applying a manifest again.
     pub(crate) fn is_manual_edit_of_marked_object(&self, request: &Request) -> bool {
         EDITING_FIELD_MANAGERS.contains(&self.manager.as_str()) && mark_text(&request.object).is_some()

@@ -8,7 +8,7 @@ use super::overview::{empty_table, format_finding_counts_table, write_workload_p
 use crate::kubernetes::to_printable_line;
 use crate::report::combined::{CombinedReport, sum_concerns};
 use crate::report::format::ToText;
-use crate::report::page::{BOLD, Page, wrap_with_indent};
+use crate::report::page::{BOLD, Page};
 use crate::report::summary::WorkloadSummary;
 use crate::report::{Group, group};
 
@@ -26,7 +26,7 @@ impl ToText for CombinedReport<'_> {
             writeln!(page.out, "{BOLD}incident{BOLD:#}: {}", to_printable_line(&note.why))?;
         }
         let totals = self.tabulate_totals();
-        let mut table = empty_table(totals.header.iter().map(|heading| wrap_with_indent(heading, HEADING_WIDTH, "")));
+        let mut table = empty_table(totals.header.iter().map(|heading| textwrap::fill(heading, HEADING_WIDTH)));
         for row in totals.rows {
             table.add_row(row.iter().map(|cell| to_printable_line(cell)));
         }
@@ -67,7 +67,10 @@ fn format_workload_table(workloads: &[&WorkloadSummary]) -> String {
     let mut table = empty_table(["risk", "cluster", "workload", "problems"]);
     for summary in workloads {
         let cluster = summary.report.sections.combined_as.as_deref().unwrap_or_default();
-        let problems: Vec<&str> = summary.concerns.iter().map(|concern| concern.display_phrase()).collect();
+        let mut problems: Vec<&str> = summary.concerns.iter().map(|concern| concern.display_phrase()).collect();
+        if problems.is_empty() {
+            problems.extend(summary.list_unsuppressed_known_findings().next().map(|finding| finding.rule.as_str()));
+        }
         let cells =
             [summary.risk_level().display_label(), cluster, &summary.workload.display_name(), &problems.join(", ")];
         table.add_row(cells.map(to_printable_line));

@@ -108,9 +108,10 @@ pub(super) fn write_workload_problems_and_tasks(page: &mut Page<'_>, summaries: 
             }
         }
         if minor > 0 {
+            let format = if report.sections.combined_as.is_some() { "html" } else { "short" };
             writeln!(
                 page.out,
-                "  {DIM}{}; `-o short` shows each{DIM:#}",
+                "  {DIM}{}; `-o {format}` shows each{DIM:#}",
                 format_count_with_noun(minor, "minor finding")
             )?;
         }

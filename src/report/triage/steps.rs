@@ -329,7 +329,11 @@ fn list_steps_to_prevent_oom_kills(
                 Some(fill) => format!(", and {} uses {fill}% of its limit", fullest.checked.display_name()),
                 None => String::new(),
             };
-            let message = format!("No maxmemory in {}{urgent}; {plan}", format_count_with_noun(all.len(), "workload"));
+            // A dying workload has its own step.
+            let total =
+                workloads.iter().filter(|workload| workload.assessment.growth == DataGrowthOutlook::Unbounded).count();
+            let noun = if total > all.len() { "more workload" } else { "workload" };
+            let message = format!("No maxmemory in {}{urgent}; {plan}", format_count_with_noun(all.len(), noun));
             let objects: Vec<&ObjectRef> = all.iter().map(TriagedWorkload::object_ref).collect();
             Some(new_step_for_workloads(
                 WorkloadRisk::WillDie,

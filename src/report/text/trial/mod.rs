@@ -69,9 +69,7 @@ fn write_stage_introduction(page: &mut Page<'_>, stage: &TrialStage) -> io::Resu
             write_paragraph(page, "A Warning is what kubectl and helm print. A diff is what the webhook changes.")
         }
         TrialStage::Production => write_heading(page, "The same release under a stricter profile"),
-        TrialStage::Edited => {
-            write_heading(page, "2. You edit its ConfigMap, with a typo that would stop the server at its next start")
-        }
+        TrialStage::Edited => write_heading(page, "2. You make a typo in its ConfigMap: maxmemory-policy volatile-lur"),
         TrialStage::Applied => write_heading(page, "3. You repair the line: maxmemory-policy volatile-lru"),
         TrialStage::AppliedAgain => write_heading(page, "4. You apply everything again, as the next deployment does"),
     }
