@@ -128,15 +128,12 @@ impl FixCommand {
         input.exclude_file_from_manifests(settings.file.baseline.as_ref());
         let run_settings = settings.run_settings_with_their_sources(&policies);
         let stdin = read_stdin_if_requested(&input)?;
-        let ComputedFixes { mut outcome, has_unread } = match &stdin {
-            Some(bytes) => {
-                let selection = FixSelection { caution: Caution::for_stdin(ruleset), ..selection };
-                fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?
-            }
-            None => {
-                selection.holds_harmful_restarts = !self.new && should_fix_hold_back_harmful_restarts(ruleset);
-                compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
-            }
+        let ComputedFixes { mut outcome, has_unread } = if let Some(bytes) = &stdin {
+            let selection = FixSelection { caution: Caution::for_stdin(ruleset), ..selection };
+            fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?
+        } else {
+            selection.holds_harmful_restarts = !self.new && should_fix_hold_back_harmful_restarts(ruleset);
+            compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
         };
         if self.suggested {
             outcome.next_runs.add_withheld_findings(&outcome.unfixed);

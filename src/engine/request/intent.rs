@@ -73,10 +73,8 @@ impl Intent {
         let is_edit = sender.is_some_and(|sender| sender.is_manual_edit_of_marked_object(request));
         let opts_out = is_opted_out(received) && !is_opted_out(stored.object);
         let mut manifests: Vec<Value> = read_last_applied_configuration(received).into_iter().chain(manifest).collect();
-        if !is_resource {
-            manifests.extend(
-                sender.and_then(|sender| sender.extract_users_manifest(stored, marks.received(request), opts_out)),
-            );
+        if !is_resource && let Some(sender) = sender {
+            manifests.extend(sender.extract_users_manifest(stored, marks.received(request), opts_out));
         }
         let mut is_taken_over = !is_resource && clear_awaited_values_set_by_user(&mut mark, &owned, &manifests);
         if owned.entries.is_empty() && !is_taken_over {

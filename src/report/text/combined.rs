@@ -57,7 +57,7 @@ impl CombinedReport<'_> {
             sum.workloads += workloads;
             sum.findings.add_counts(findings);
         }
-        let mut groups = Vec::from_iter(sums.into_values());
+        let mut groups: Vec<Group> = sums.into_values().collect();
         groups.sort_by_key(|group| Reverse(group.findings));
         groups
     }

@@ -85,7 +85,7 @@ fn random_waits_bindings_retries_and_reinstalls_admit_no_unbounded_server() {
                     is_sound = true;
                 }
                 _ if is_sound => {
-                    release.claim["metadata"]["annotations"] = json!({"volume.kubernetes.io/selected-node": "node"})
+                    release.claim["metadata"]["annotations"] = json!({"volume.kubernetes.io/selected-node": "node"});
                 }
                 _ => {}
             }
@@ -94,6 +94,14 @@ fn random_waits_bindings_retries_and_reinstalls_admit_no_unbounded_server() {
             assert!(!is_sound || read_memory(&pod)[2] == "481mb", "{fixture} after {steps:?}: {pod}");
         }
     }
+}
+
+#[test]
+fn volume_that_the_binder_chose_lifts_no_refusal_whatever_its_name() {
+    let mut release = Release::over_old_claim("static-volume");
+    release.claim = edited(&release.claim, "spec: {volumeName: pvc-0b1c, selector: {matchLabels: {app: ledger}}}");
+    release.claim["metadata"]["annotations"] = json!({"pv.kubernetes.io/bound-by-controller": "yes"});
+    assert!(release.install().1.denial.is_some());
 }
 
 #[test]

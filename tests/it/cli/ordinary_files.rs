@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use crate::support::releases::documents;
 use crate::support::repository::Repository;
 use crate::support::statefulset::{config_map, statefulset};
 
@@ -91,8 +92,12 @@ fn values_are_reported_under_any_name_and_with_a_key_that_the_chart_lacks() {
 
 #[test]
 fn advice_has_a_placeholder_for_a_guessed_release_name() {
-    let template = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
-    let files = [("redis/Chart.yaml", CHART), ("redis/templates/server.yaml", template)];
+    let mut objects = documents(include_str!("../../fixtures/releases/bitnami-standalone.yaml"));
+    objects[3]["metadata"]["labels"] =
+        json!({"helm.sh/chart": "redis-23.1.1", "app.kubernetes.io/component": "master"});
+    let template =
+        objects.iter().map(|object| serde_saphyr::to_string(object).unwrap()).collect::<Vec<_>>().join("---\n");
+    let files = [("redis/Chart.yaml", CHART), ("redis/templates/server.yaml", &template)];
     let Some(repository) = Repository::with_tools("advice_has_a_placeholder", &files) else { return };
     for (options, is_guessed) in [("", true), ("--release-name cache", false)] {
         let said = repository.check(&format!("redis --all --profile bounded --ruleset latest {options}")).out;

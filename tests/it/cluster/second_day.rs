@@ -10,7 +10,7 @@ use super::takeover_walk::{Tool, send};
 use super::webhook::{Serve, Webhook, recommended, with_controllers};
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
 use crate::support::operators::edited;
-use crate::support::releases::second_day;
+use crate::support::releases::{documents, second_day};
 use crate::support::settings::TestSettings;
 use crate::support::statefulset::{read_memory, statefulset};
 
@@ -228,4 +228,12 @@ fn only_a_restore_passes_while_the_webhook_is_down() {
         );
         assert!(ran.ok == passes && ran.stderr.contains("failed calling webhook") != passes, "{user}: {}", ran.stderr);
     }
+}
+
+#[test]
+fn unchanged_manifest_is_deployed_again_without_a_warning() {
+    let Some(team) = Team::new("unchanged") else { return };
+    let objects = documents(include_str!("../../fixtures/deployed/plain.yaml"));
+    team.admits(&objects, "memory request 2Gi");
+    assert_eq!(team.admits(&objects, ""), "");
 }

@@ -41,7 +41,7 @@ fn template_waits_for_a_first_or_lower_maxmemory_and_changes_once() {
         let repository = open(&manifest);
         let said = assert_restarts_nothing(&repository, "fix . --suggested", "waits for the maxmemory");
         let command = list_commands(&said).into_iter().find(|command| command.contains("--workload")).unwrap();
-        run_printed(&repository, &command);
+        run_printed(&repository, command);
         assert_eq!(read_memory(&list_templates(&repository)[0]), [limit, limit, maxmemory], "{said}");
         assert_restarts_nothing(&repository, "fix . --suggested", "");
     }

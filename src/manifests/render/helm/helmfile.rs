@@ -151,7 +151,7 @@ impl Helmfile {
         }
         let chart = self.resolve_chart_address(&address, find_first_nonempty_field(&parts, "version"))?;
         if matches!(chart, ChartSource::Remote(_))
-            && self.folder.join_existing(&name_lock_of_helmfile(&self.file.canonical)).is_some()
+            && self.folder.join_existing(name_lock_of_helmfile(&self.file.canonical)).is_some()
         {
             return None;
         }
