@@ -10,7 +10,6 @@ use super::request::kind::RequestKind;
 use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::review::Review;
 use super::validate::existing_data::warn_of_unbounded_server;
-use super::validate::validate;
 use super::verdict::{Answer, FIXED_RULES_ANNOTATION, Hook, Judged, Request, Verdict};
 use super::{message, planned};
 use crate::patch::ownership::receipt::{compute_receipt_for_update, is_template_and_mark_unchanged};
@@ -118,7 +117,7 @@ impl<'a> UpcomingValidation<'a> {
             prior: PriorSource::Inventory,
         };
         let review = Review::read(Hook::Validate, &request, self.surroundings, options, CachedReads::default());
-        let judged = validate(policies, &review).verdict.judged;
+        let judged = review.list_validated_findings(policies);
         if judged.iter().any(Judged::is_denied) {
             mutation.warnings.clear(); // A denied object is not stored, so nothing was changed.
         } else {

@@ -5,7 +5,7 @@ use super::mutate::mutate;
 use super::request::exempt::is_user_exempt;
 use super::request::review::Review;
 use super::validate::validate;
-use super::verdict::{Answer, Hook, Verdict};
+use super::verdict::{Answer, Hook, Judged, Verdict};
 use crate::policy::Policies;
 
 impl Review<'_> {
@@ -15,8 +15,17 @@ impl Review<'_> {
         self.decide_with_all_warnings(policies).verdict
     }
 
+    /// Returns the findings of a validation with their actions.
+    pub(super) fn list_validated_findings(&self, policies: &Policies) -> Vec<Judged> {
+        if self.is_exempt(policies) { Vec::new() } else { validate(policies, self).verdict.judged }
+    }
+
+    fn is_exempt(&self, policies: &Policies) -> bool {
+        self.is_allowed_unchanged || is_user_exempt(policies, self)
+    }
+
     pub(super) fn decide_with_all_warnings(self, policies: &Policies) -> Answer {
-        if self.is_allowed_unchanged || is_user_exempt(policies, &self) {
+        if self.is_exempt(policies) {
             return Answer::default();
         }
         let made_by = if self.new.is_empty() || self.operator.is_some() { None } else { self.maker };

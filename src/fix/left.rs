@@ -9,7 +9,6 @@ use serde_json::Value;
 
 use super::apply::list_objects_created_by_edits;
 use super::danger::Danger;
-use super::plan::takes_new_objects;
 use super::selection::FixSelection;
 use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, to_printable_line};
@@ -167,6 +166,10 @@ impl UnfixedFinding {
     pub(super) fn is_same_finding(&self, other: &Self) -> bool {
         (&self.workload, &self.file, &self.rule) == (&other.workload, &other.file, &other.rule)
     }
+}
+
+pub(super) fn takes_new_objects(workload: &ManifestWorkload) -> bool {
+    !workload.is_rendered() && !workload.file().ends_with(".json")
 }
 
 /// Prints each danger and each piece of advice once, with the workloads that share it.

@@ -9,7 +9,7 @@ use super::apply::{apply_chosen_alternative, list_objects_created_by_edits};
 use super::danger::Danger;
 use super::directive::DirectiveToWrite;
 use super::growth::sum_memory_request_bytes;
-use super::left::UnfixedFinding;
+use super::left::{UnfixedFinding, takes_new_objects};
 use super::round::{FixRound, ObjectAfterFix, PendingFileFix};
 use super::selection::FixSelection;
 use super::verdict::RolloutEffect;
@@ -444,10 +444,6 @@ fn can_write_suggestion_to_manifest(pending: &PendingFileFix) -> bool {
     let has_place =
         takes_new_objects(pending.workload) || list_objects_created_by_edits(&pending.chosen.edits).is_empty();
     has_place && pending.chosen.values.is_empty() && !disables_snapshots_in_shared_source(pending)
-}
-
-pub(super) fn takes_new_objects(workload: &ManifestWorkload) -> bool {
-    !workload.is_rendered() && !workload.file().ends_with(".json")
 }
 
 /// Returns a warning if the API server would refuse the change from `old` to `new` as an update.

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use super::RunReport;
 use super::numbered::{Numbered, attach_positions};
 use super::repeats::RepeatedFindings;
 use super::saved::{BySeverity, SavedFinding, SavedReport};
@@ -99,6 +100,15 @@ impl DisplayedFindingCounts {
         let BySeverity { high, medium, low, info } = self.known;
         let counts = [(high, "high"), (medium, "medium"), (low, "low"), (info, "info")];
         counts.iter().filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")).collect()
+    }
+}
+
+impl RunReport {
+    /// Lists, for each position in `order`, the index in `order` of the finding with which the text output counts it.
+    pub(super) fn list_cause_links_in_order(&self, order: &[usize]) -> Vec<Option<usize>> {
+        let repeats = RepeatedFindings::find_for_counting_totals(self);
+        let indexes: HashMap<usize, usize> = order.iter().copied().zip(0..).collect();
+        order.iter().map(|position| indexes.get(&repeats.find_first_occurrence_position(*position)?).copied()).collect()
     }
 }
 

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use regex::Regex;
 
 use super::new_file::NewFile;
+use super::questions::OFFERED_MEMORY;
 use super::questions::print_indented;
-use super::settings_text::OFFERED_MEMORY;
 use crate::cli::args::ruleset_notes::warn_of_unknown_rulesets;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;

@@ -3,11 +3,13 @@
 use std::io::{self, BufRead as _, IsTerminal as _};
 
 use super::servers::DiscoveredServer;
-use super::settings_text::OFFERED_MEMORY;
 use crate::cli::failure::CliError;
 use crate::cli::output::{print_bytes, print_to_stdout};
 use crate::kubernetes::to_printable_line;
 use crate::policy::{ALL_PROFILE_NAMES, MemorySize};
+
+/// The value of `default-memory` unless the user chooses another.
+pub(super) const OFFERED_MEMORY: &str = "512Mi";
 
 const PURPOSES: &str = "
 A cache evicts keys when it is full. A store (sessions, locks, data) drops

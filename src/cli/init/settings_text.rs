@@ -5,15 +5,13 @@ use std::path::Path;
 use super::charts::ChartPairing;
 use super::gate::PathExclusions;
 use super::images::PrivateImages;
+use super::questions::OFFERED_MEMORY;
 use super::servers::DiscoveredServer;
 use crate::kubernetes::to_printable_line;
 use crate::manifests::{SettingsChartEntry, quote_toml_string};
 use crate::policy::MemorySize;
 use crate::purpose::Purpose;
 use crate::rules::Ruleset;
-
-/// The value of `default-memory` unless the user chooses another.
-pub(super) const OFFERED_MEMORY: &str = "512Mi";
 
 /// The settings that plimsoll.toml shares with the webhook.
 pub(super) struct WebhookSettings<'a> {

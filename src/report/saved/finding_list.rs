@@ -1,12 +1,11 @@
 //! Lists the findings of a run for its saved report.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
 use super::finding::SavedFinding;
 use crate::engine::MessageWithAssumptions;
 use crate::report::RunReport;
 use crate::report::gate::GateAdjustment;
-use crate::report::repeats::RepeatedFindings;
 
 /// The facts about a finding that have no field in the public [`SavedFinding`].
 #[derive(Debug, Clone, Default)]
@@ -37,12 +36,9 @@ pub(super) fn list_saved_findings_fatal_first(report: &RunReport) -> (Vec<SavedF
     }
     entries.sort_by_cached_key(|(finding, _)| !finding.is_fatal());
 
-    let repeats = RepeatedFindings::find_for_counting_totals(report);
-    let positions: HashMap<usize, usize> =
-        entries.iter().filter_map(|(_, details)| details.position_in_run).zip(0..).collect();
-    for (_, details) in &mut entries {
-        let first = details.position_in_run.and_then(|position| repeats.find_first_occurrence_position(position));
-        details.counted_with = first.and_then(|first| positions.get(&first).copied());
+    let order: Vec<usize> = entries.iter().filter_map(|(_, details)| details.position_in_run).collect();
+    for ((_, details), link) in entries.iter_mut().zip(report.list_cause_links_in_order(&order)) {
+        details.counted_with = link;
     }
     entries.into_iter().collect()
 }

@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
-use super::Recovery;
 use super::pods::first_pod_ordinal;
 use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::verdict::Request;
@@ -34,6 +33,14 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The kinds of volume whose content Kubernetes writes itself.
 const CONFIGURATION_VOLUME_KINDS: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
+
+/// Evidence that a workload ran before it was created again, as a clause for messages.
+#[derive(Debug, Clone)]
+pub(crate) enum Recovery {
+    Proved(String),
+    /// Only older rulesets accept this, since many storage classes bind a claim without a Pod.
+    ClaimIsBound(String),
+}
 
 /// Returns the look-ups for the claims of a workload's first Pod.
 pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
+pub(crate) use self::claims::{Recovery, describe_claim_proving_prior_run, describe_claim_that_may_have_data};
 use self::claims::{claim_lookups, describe_data_volume_without_claim, describe_unreadable_claim};
-pub(crate) use self::claims::{describe_claim_proving_prior_run, describe_claim_that_may_have_data};
 use self::pods::{OrphanedPods, orphaned_pod_and_revision_lookups, read_orphaned_pods, uses_replica_sets_as_revisions};
 pub(crate) use self::recent_pods::{
     find_last_pod_or_revision, last_pod_or_revision_lookups, may_have_unscheduled_pod, unscheduled_pod_lookups,
@@ -25,14 +25,6 @@ use crate::engine::verdict::{Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, Seen, find_controller_owner, is_being_deleted};
 use crate::rules::ruleset::should_bound_servers_over_old_volumes;
 use crate::rules::{Lifecycle, Ruleset};
-
-/// Evidence that a workload ran before it was created again, as a clause for messages.
-#[derive(Debug, Clone)]
-pub(crate) enum Recovery {
-    Proved(String),
-    /// Only older rulesets accept this, since many storage classes bind a claim without a Pod.
-    ClaimIsBound(String),
-}
 
 /// The state of a workload before a request.
 #[derive(Debug, Clone)]

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::amount::format_bytes;
+use super::section::render_section;
 use crate::report::saved::SavedReport;
 use crate::report::summary::WorkloadAuditResults;
 
@@ -52,5 +53,5 @@ pub(super) fn render_next_steps(report: &SavedReport) -> Markup {
     let steps = html! {
         ol.steps { @for step in report.next_steps() { li { bdi { (step.message) } @if !step.command.is_empty() { pre { code { (step.command) } } } } } }
     };
-    super::render_section(report, "steps", "Next steps", &steps)
+    render_section(report, "steps", "Next steps", &steps)
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use maud::{Markup, html};
 
 use super::amount::format_bytes;
+use super::section::render_section;
 use crate::kubernetes::ObjectRef;
 use crate::report::combined::SummarisedReport;
 use crate::report::forecast::{PredictedOutcome, WebhookForecast};
@@ -41,7 +42,7 @@ pub(super) fn render_fix_cost_section(summarised: &SummarisedReport, forecast: &
         (render_namespace_request_table(report.sections.namespaces.as_deref().unwrap_or_default()))
         (render_node_memory_after_rollouts(report))
     };
-    super::render_section(report, "cost", "What it takes to fix", &costs)
+    render_section(report, "cost", "What it takes to fix", &costs)
 }
 
 fn render_findings_with_outcome(outlook: PredictedOutcome, rules: &RuleCounts) -> Markup {

@@ -8,6 +8,7 @@ mod filters;
 mod memory;
 mod overview;
 mod row;
+mod section;
 mod teams;
 mod trend;
 mod workload;
@@ -22,6 +23,7 @@ use sha2::{Digest, Sha256};
 
 use self::filters::{group_name_or_placeholder, render_filter_controls};
 use self::row::{WorkloadRow, build_rows_worst_first, render_column_headings};
+use self::section::render_section;
 use crate::kubernetes::to_printable_text_keeping_line_feeds;
 use crate::report::combined::{CombinedReport, SummarisedReport, sum_concerns};
 use crate::report::forecast::WebhookForecast;
@@ -127,12 +129,6 @@ fn write_page(
         }
     };
     writeln!(out, "{}", to_printable_text_keeping_line_feeds(&page.into_string()))
-}
-
-/// Renders a section about one report. Among several clusters, its title names the cluster, and it has no `id`.
-fn render_section(report: &SavedReport, id: &str, title: &str, content: &Markup) -> Markup {
-    let id = report.sections.combined_as.is_none().then_some(id);
-    html! { section aria-labelledby=[id] { h2 id=[id] { (report.name_with_cluster(title)) } (content) } }
 }
 
 /// Builds a Content Security Policy that forbids all network access and embedding. Only the page's own script and style
