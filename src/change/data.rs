@@ -52,13 +52,14 @@ pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
         change.notes.push("the Cluster has to be created again".to_owned());
     }
     if change.kind == ChangeKind::Restarted {
-        flag_shared_folder(change, scene.workload());
+        flag_shared_folder(change, scene);
     }
     flag_unknown_master(change, scene);
 }
 
 /// Notes a rolling update whose new Pod loads the files before the old one has saved them.
-fn flag_shared_folder(change: &mut RedisChange, workload: &Workload) {
+fn flag_shared_folder(change: &mut RedisChange, scene: &Scene) {
+    let workload = scene.workload();
     if find_volume_shared_during_rollout(workload).is_none()
         || !matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown))
     {
@@ -71,6 +72,8 @@ fn flag_shared_folder(change: &mut RedisChange, workload: &Workload) {
         "writes can be lost"
     };
     change.notes.push(format!("its rolling update puts two servers on one folder, so {loss}"));
+    // Data that may not fit a first limit must still be measured.
+    flag_risk_of_first_memory_limit(change, scene);
     if change.data == Some(DataOutcome::Loaded) {
         change.data = Some(DataOutcome::AtRisk);
     }

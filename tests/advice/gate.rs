@@ -24,10 +24,11 @@ const STEPS: [(&str, &str); 5] = [
 const FAILS_ANY_RESTART: &str = "cluster-loses-slots";
 
 /// The rules whose example under *Fixed* fails the gate for another reason than their advice.
-const EXCUSED: [(&str, &str); 7] = [
+const EXCUSED: [(&str, &str); 8] = [
     ("config-not-accepted", "the old server never starts, so its other faults show for the first time"),
     ("pod-cannot-start", "the old Pod never starts, so its volume is judged for the first time"),
     ("purpose-not-readable", "the example declares a queue, and keeps no files"),
+    ("governing-service-not-headless", "the example is a single Pod, whose advice is to leave a deployed Service"),
     ("exporter-missing", "the example is a bare Pod"),
     ("no-failover", "the example is another workload, reduced to its topology"),
     ("operator-field-ignored", "the example is a Cluster without volumes, which no restart keeps"),

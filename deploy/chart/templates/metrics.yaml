@@ -4,8 +4,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "plimsoll.metadata" (list $ $app (print $suffix "-metrics")) | nindent 2 }}
-    app.kubernetes.io/component: metrics
+  {{- include "plimsoll.metadata" (list $ $app (print $suffix "-metrics") (dict "labels" (dict "app.kubernetes.io/component" "metrics"))) | nindent 2 }}
 spec:
   ipFamilyPolicy: PreferDualStack
   selector: {app.kubernetes.io/name: {{ $app }}}

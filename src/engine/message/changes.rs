@@ -125,7 +125,7 @@ fn list_costs_of_fixes(fixed: &[Violation], quota: Option<&str>) -> Vec<String> 
                 to_schedule = to_schedule.saturating_add(bytes.saturating_mul(pods.unwrap_or(1)));
             }
             ViolationRemark::Assumption(_) | ViolationRemark::FixAssumption(_) => {
-                push_if_absent(&mut assumptions, "these values rest on assumptions about how it starts".to_owned());
+                push_if_absent(&mut assumptions, "Plimsoll assumed how it starts".to_owned());
             }
             ViolationRemark::Condition { field, condition } => {
                 push_if_absent(&mut assumptions, format!("{field} was changed, but {condition}"));
@@ -139,7 +139,7 @@ fn list_costs_of_fixes(fixed: &[Violation], quota: Option<&str>) -> Vec<String> 
             Some(quota) => {
                 format!("its Pods request {added} more memory of ResourceQuota {quota}, which later workloads may lack")
             }
-            None => format!("its Pods request {added} more memory, and stay Pending without it"),
+            None => format!("its Pods request {added} more memory and may stay Pending"),
         });
     }
     costs.extend(assumptions);

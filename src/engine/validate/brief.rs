@@ -61,16 +61,16 @@ pub(super) fn format_brief_finding_warnings(
         }
     }
 
-    let mut max_warnings =
+    let max_warnings =
         if written.is_empty() { USUAL_WARNING_COUNT } else { USUAL_WARNING_COUNT - MUTATION_WARNING_COUNT }
             .saturating_sub(unseen.len());
-    if causes.len() > max_warnings || !others.is_empty() {
-        max_warnings = max_warnings.saturating_sub(1); // The list of the other rules takes one warning.
-    }
+    let cause_count = causes.len();
     let mut warnings = Vec::new();
-    for finding in causes {
+    for (index, finding) in causes.into_iter().enumerate() {
         let must_show = is_only_reported_at_admission(finding);
-        if !must_show && warnings.len() >= max_warnings.max(1) {
+        // The list of the other rules takes one warning.
+        let may_need_list = !others.is_empty() || index + 1 < cause_count;
+        if !must_show && warnings.len() >= max_warnings.saturating_sub(usize::from(may_need_list)).max(1) {
             others.push(finding);
             continue;
         }

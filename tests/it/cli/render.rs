@@ -182,11 +182,12 @@ fn a_failed_rendering_of_redis_fails_the_run_and_quotes_no_secret() {
 #[test]
 fn a_syntax_error_in_a_rendering_is_not_blamed_on_the_chart_file() {
     let Some(repository) = Repository::with_tools("render::syntax_error", &CHART) else { return };
-    // Helm accepts a `|` that is not indented, although YAML does not.
-    let config_map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: sql}\ndata:\n  init.sql:\n  |\n    SELECT 1;\n";
+    // Helm accepts a comment without a space before it, although YAML does not.
+    let config_map =
+        "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: sql}\ndata:\n  init.sql: |#first\n    SELECT 1;\n";
     repository.write("chart/templates/sql.yaml", config_map);
     let stderr = repository.check("chart").err;
-    assert!(stderr.contains("chart/Chart.yaml:1:1: in the rendered output: expected `key: value`"), "{stderr}");
+    assert!(stderr.contains("chart/Chart.yaml:1:1: in the rendered output: comments must be separated"), "{stderr}");
 }
 
 #[test]

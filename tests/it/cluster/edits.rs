@@ -108,9 +108,9 @@ fn user_args_are_kept_and_user_maxmemory_replaces_the_owned_value() {
         }
         // The user's own, above what we would allow: it stands, and is warned of.
         bare.args = json!(["--appendonly", "no", "--maxmemory", "900mb"]);
-        for _ in 0..2 {
+        for is_change in [true, false] {
             let told = apply(webhook, how, &namespace, &[bare.set()]);
-            assert!(told.contains("maxmemory-above-ratio"), "{told}");
+            assert_eq!(told.contains("maxmemory-above-ratio"), is_change, "{told}");
             words(bare.args.clone(), 3);
         }
         let ours = mark(webhook, "statefulset", &namespace, "cart");

@@ -36,6 +36,7 @@ fn commands_quoted_in_messages_run_without_error() {
         let mut line = any_namespace.replace(&command, format!("-n {namespace}")).into_owned();
         for (placeholder, value) in [
             ("KIND/NAME", "sts/cart"),
+            ("{workload}", "sts/cart"),
             ("NAME", "resilient"),
             ("RULE", "maxmemory-missing"),
             ("{0}", "maxmemory-missing"),
