@@ -8,7 +8,7 @@ use crate::rules::{
     self, BusProtectionCause, ChangeHarm, DataCompatibility, DurableVolume, PredictedDataOutcome, Scene, ServerChange,
     Severity, find_volume_shared_during_rollout,
 };
-use crate::workload::{Persistence, Topology, Workload};
+use crate::workload::{Persistence, Topology};
 
 /// Sets `change.data` to the worst outcome for the data among the workload's servers.
 pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {

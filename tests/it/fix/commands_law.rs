@@ -46,18 +46,26 @@ fn find_option(command: &str, name: &str) -> Option<String> {
 }
 
 /// Lists the rules that a command was to end, and that its workload still has findings of.
-fn list_staying(repository: &Repository, command: &str, workload: &str) -> Vec<String> {
+fn list_staying(repository: &Repository, command: &str, workload: &str, kind: Option<&str>) -> Vec<String> {
     let rules = find_option(command, "--rule").unwrap_or_else(|| "memory-limit-missing,maxmemory-missing".to_owned());
     let mut staying = Vec::new();
     for finding in repository.check(". -o json").json()["findings"].as_array().unwrap() {
         let [namespace, name] = ["namespace", "name"].map(|key| finding["workload"][key].as_str().unwrap_or_default());
         let rule = finding["rule"].as_str().unwrap();
-        let is_its_own = format!("{namespace}/{name}").trim_start_matches('/') == workload;
+        let is_its_own = format!("{namespace}/{name}").trim_start_matches('/') == workload
+            && kind.is_none_or(|kind| finding["workload"]["kind"] == kind);
         if is_its_own && finding["suppressedBy"].is_null() && rules.split(',').any(|named| named == rule) {
             staying.push(rule.to_owned());
         }
     }
     staying
+}
+
+/// Returns the kind of the workload for which a closing command is printed. Another kind may have the same name.
+fn find_kind_above<'a>(printed: &'a str, command: &str) -> Option<&'a str> {
+    let (_, closing) = printed.split_once("These commands")?;
+    let (above, _) = closing.split_once(&format!("`{command}`"))?;
+    above.lines().rfind(|line| !line.starts_with("   "))?.split_whitespace().next()
 }
 
 /// Runs a command of `fix` on a copy of the files, and returns the promise that it breaks.
@@ -74,7 +82,8 @@ fn try_fix(files: [(&str, &str); 2], command: &str, printed: &str) -> Option<Str
         let promise = format!("Fixed {} finding", rest.split(' ').next().unwrap());
         return (!said.contains(&promise)).then(|| format!("it does not say `{promise}`: {said}"));
     }
-    let staying = list_staying(&repository, command, &find_option(command, "--workload")?);
+    let workload = find_option(command, "--workload")?;
+    let staying = list_staying(&repository, command, &workload, find_kind_above(printed, command));
     (!staying.is_empty()).then(|| format!("it leaves {staying:?}: {said}"))
 }
 

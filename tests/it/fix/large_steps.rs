@@ -62,7 +62,7 @@ fn small_memory_change_is_applied_and_summed_over_replicas_and_overlays() {
             ("chart/templates/cache.yaml", &marked),
         ];
         let Some(answer) = fixes_marked("fix::a_small_step", ".", &files) else { return };
-        let last = answer.out.lines().rfind(|line| !line.starts_with("Judged by")).unwrap();
+        let last = answer.out.lines().take_while(|line| !line.starts_with("Judged by")).last().unwrap();
         assert!(last.starts_with(&format!("This run adds {added} memory requests")), "{}", answer.out);
     }
 }

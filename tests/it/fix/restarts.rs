@@ -158,22 +158,20 @@ fn fixes_that_restart_a_cluster_without_a_claim_are_held_back() {
 #[test]
 fn sentinels_restart_in_another_run_than_their_servers() {
     let unknown = input("sentinels-apart");
-    let known = unknown.replace("main $LEADER", "main store-0.store");
-    for (manifest, ruleset, doubt) in
-        [(unknown, "0.7", "whether a master is left"), (known, "latest", "fits the first memory limit")]
-    {
-        let fixed = Fixed::new(&manifest, &format!("--memory 512Mi --ruleset {ruleset}"));
-        let (written, _) = fixed.said.split_once("Held back").unwrap();
-        assert!(written.contains("shop/store in ./redis.yaml: applying this restarts it"), "{}", fixed.said);
-        assert_eq!(written.matches("restarts it").count(), 1, "{}", fixed.said);
-        assert!(written.contains(doubt) && !written.contains("comes back"), "{}", fixed.said);
-        fixed.says("Sentinels would restart together with StatefulSet shop/store");
+    let held = Fixed::new(&unknown, "--memory 512Mi");
+    assert!(!held.said.contains("restarts it") && held.said.contains("planned stop"), "{}", held.said);
 
-        let commands = list_commands(&fixed.said);
-        let command = commands.iter().find(|command| command.contains("shop/watchers")).expect(&fixed.said);
-        let said = run_printed(&fixed.repository, command).out;
-        assert!(said.starts_with("StatefulSet shop/watchers in ./redis.yaml: applying this restarts it"), "{said}");
-    }
+    let fixed = Fixed::new(&unknown.replace("main $LEADER", "main store-0.store"), "--memory 512Mi");
+    let (written, _) = fixed.said.split_once("Held back").unwrap();
+    assert!(written.contains("shop/store in ./redis.yaml: applying this restarts it"), "{}", fixed.said);
+    assert_eq!(written.matches("restarts it").count(), 1, "{}", fixed.said);
+    assert!(written.contains("fits the first memory limit") && !written.contains("comes back"), "{}", fixed.said);
+    fixed.says("Sentinels would restart together with StatefulSet shop/store");
+
+    let commands = list_commands(&fixed.said);
+    let command = commands.iter().find(|command| command.contains("shop/watchers")).expect(&fixed.said);
+    let said = run_printed(&fixed.repository, command).out;
+    assert!(said.starts_with("StatefulSet shop/watchers in ./redis.yaml: applying this restarts it"), "{said}");
 }
 
 fn read_fixture(path: &str) -> String {

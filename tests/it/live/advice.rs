@@ -62,6 +62,6 @@ fn audit_lists_the_fullest_server_first() {
     write(&full, (0..600).map(|key| key.to_string()), VALUE);
     let sets = ["a", "b"].map(|name| statefulset(name).namespace("shop").limit("64Mi").build());
     let addresses = [format!("--live-address=a={}", empty.address()), format!("--live-address=b={}", full.address())];
-    let out = piped(&["audit", &addresses[0], &addresses[1], "--from-dump", "-"], json!(sets).to_string()).out;
+    let out = piped(&["audit", &addresses[0], &addresses[1], "--all", "--from-dump", "-"], json!(sets).to_string()).out;
     assert!(out.contains("their data grows\n  StatefulSet shop/b: no maxmemory; "), "{out}");
 }

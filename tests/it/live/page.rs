@@ -7,7 +7,8 @@ use crate::support::command::{plimsoll, root};
 use crate::support::redis::Redis;
 use crate::support::renewal::assert_file_holds;
 
-const COMMAND: &str = "$ plimsoll audit --from-dump tests/fixtures/stored --live-address shop/cart=localhost:6379\n";
+const COMMAND: &str =
+    "$ plimsoll audit sts/cart --from-dump tests/fixtures/stored --live-address shop/cart=localhost:6379\n";
 const SHOWN: &str = "localhost:6379";
 
 #[test]
@@ -26,7 +27,7 @@ fn documented_live_finding_matches_a_real_server() {
     let Some(program) = installed("documented_live_finding_matches_a_real_server") else { return };
     let server = Redis::start(&program, "save \"\"\nmaxmemory 100mb");
     let its = format!("shop/cart={}", server.address());
-    let said = plimsoll(&["audit", "--from-dump", "tests/fixtures/stored", "--live-address", &its]).out;
+    let said = plimsoll(&["audit", "sts/cart", "--from-dump", "tests/fixtures/stored", "--live-address", &its]).out;
     let start = said.find("  medium  live-maxmemory-differs").unwrap();
     let finding = said[start..].split("\n\n").next().unwrap().replace(&server.address(), SHOWN);
     let file = root().join("docs/audit.md");

@@ -63,7 +63,8 @@ impl Walk<'_> {
     /// Deletes the workload, and creates it from its manifest, as `kubectl replace --force` does.
     pub(super) fn create_again(&mut self, remains: Remains) -> Result<(), String> {
         let manifest = self.subject.render(self.running.template);
-        if self.mode != Mode::Enforce || self.namespace.apply(&manifest, None).1.denial.is_some() {
+        let (as_new, first_verdict) = self.namespace.apply(&manifest, None);
+        if self.mode != Mode::Enforce || first_verdict.denial.is_some() {
             return Ok(());
         }
         let ran_with = read_maxmemory(&self.namespace, &self.running.stored, &self.subject.server);
@@ -81,7 +82,11 @@ impl Walk<'_> {
             Remains { has_old_claim: false, .. } => maxmemory.is_some(),
             _ if is_users => true,
             Remains { has_terminating_pod: true, .. } if ran_with.is_some() => maxmemory >= ran_with,
-            _ => maxmemory.is_none(),
+            Remains { has_terminating_pod: true, .. } => maxmemory.is_none(),
+            _ if maxmemory.is_none() => {
+                verdict.warnings.first().is_some_and(|first| first.contains("stays without a maxmemory"))
+            }
+            _ => maxmemory == read_maxmemory(&self.namespace, &as_new, &self.subject.server),
         };
         if !is_right {
             return Err(format!("it ran with {ran_with:?}, and is created with {maxmemory:?}"));
@@ -101,7 +106,8 @@ impl Walk<'_> {
         let made = if remains.has_old_claim { "2026-01-01T11:00:00Z" } else { NOW };
         let claim = json!({
             "apiVersion": "v1", "kind": "PersistentVolumeClaim", "status": {"phase": "Bound"},
-            "metadata": {"name": CLAIM, "namespace": name.namespace, "creationTimestamp": made},
+            "metadata": {"name": CLAIM, "namespace": name.namespace, "creationTimestamp": made,
+                "annotations": {"volume.kubernetes.io/selected-node": "node"}},
         });
         let mut found = vec![(Lookup::Object(ObjectRef::of(&claim)), claim)];
         if remains.has_terminating_pod {

@@ -125,7 +125,7 @@ fn undo_and_adopt_again(shop: &Shop) {
 /// The limit of `pages` is only recorded so far.
 fn give_memory_without_a_restart(shop: &Shop) {
     let runs = read_field(shop, "run_id");
-    assert!(!shop.fill("pages", "more", 2000));
+    assert!(!shop.fill("pages", "more", 3000));
     let too_large = shop.shell("plimsoll adopt deploy/pages -n shop --memory 900Gi --apply --now --yes").stdout;
     assert!(too_large.contains("rules out a limit of 900Gi") && !shop.fill("pages", "newer", 100), "{too_large}");
     follow(shop, &shop.shell("plimsoll audit deploy/pages -n shop --live").stdout, "--memory");
@@ -141,7 +141,7 @@ fn fill_past_the_limits(shop: &Shop) {
     }
     let runs = read_field(shop, "run_id");
     for name in shop.names {
-        assert!(!shop.fill(name, "more", 7000), "{name} took 700 MB");
+        assert!(!shop.fill(name, "more", 11_000), "{name} took 1.1 GB");
     }
     assert_eq!(read_field(shop, "run_id"), runs, "a server was killed");
 }

@@ -36,7 +36,7 @@ pub(super) fn copy_lines(site: &mut Site, printed: &str) {
             "Add" if heading.contains("the script") => {
                 edit_script(&mut site.files, &heading, |start| format!("{body}{start}"));
             }
-            "Add" if heading.contains("as its first variable") => {
+            "Add" if heading.contains("let the application log in") => {
                 let variables = find_target(&mut site.files, &heading)["env"].as_array_mut().unwrap();
                 give_client_password(variables, yaml()["env"][0].clone());
             }
