@@ -101,6 +101,7 @@ struct Way {
 /// One workload on its way through a sequence.
 struct Walk<'a> {
     subject: &'a Subject,
+    settings: TestSettings,
     namespace: Namespace,
     enforced: Policies,
     write_to: &'static str,
@@ -118,7 +119,8 @@ struct Walk<'a> {
 }
 
 impl<'a> Walk<'a> {
-    fn start(subject: &'a Subject, mut namespace: Namespace, ran_without_us: bool, way: &Way) -> Self {
+    fn start(subject: &'a Subject, settings: TestSettings, objects: &[Value], ran_without_us: bool, way: &Way) -> Self {
+        let mut namespace = surround(settings, objects);
         namespace.policies = way.policies.clone();
         let template = Template::default();
         let manifest = subject.render(template);
@@ -129,6 +131,7 @@ impl<'a> Walk<'a> {
         let (enforced, mode) = (namespace.policies.clone(), Mode::Enforce);
         Self {
             subject,
+            settings,
             namespace,
             enforced,
             write_to: way.write_to,
@@ -338,7 +341,7 @@ fn walk_all(settings: TestSettings, places: &[&'static str], mut random: Random)
                 if seed >= QUICK_SEEDS && !is_test_all() {
                     continue;
                 }
-                let mut walk = Walk::start(&subject, surround(settings, &objects), seed == 0, &ways[0]);
+                let mut walk = Walk::start(&subject, settings, &objects, seed == 0, &ways[0]);
                 for (index, (step, route)) in steps.iter().enumerate() {
                     walk.change_way(&ways[index / 3 % ways.len()]);
                     let taken = walk.take(*step, *route);
