@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::message;
 use super::message::warning::warn_of_unfixed_finding_unshortened;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator};
+use super::request::marks::RequestMarks;
 use super::verdict::{Answer, Request, Verdict};
 use crate::kubernetes::to_printable_line;
 use crate::patch::{Entry, Key, Mark};
@@ -39,7 +40,7 @@ impl Notices {
         {
             return Self::default();
         }
-        let new_values_mark = list_newly_owned_values(request);
+        let new_values_mark = list_newly_owned_values(request, &RequestMarks::read(request));
         let mut warnings = answer.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
         for finding in find_findings_tied_to_added_directives(&new_values_mark, verdict) {
             warnings.extend(warn_of_unfixed_finding_unshortened(finding, &request.target));
@@ -69,11 +70,11 @@ fn spec_or_data(object: &Value) -> Option<&Value> {
 }
 
 /// Returns the owned values that the stored object does not have.
-pub(super) fn list_newly_owned_values(request: &Request) -> Mark {
-    let before = request.old.as_deref().map(Mark::of).unwrap_or_default();
-    let mut mark = Mark::of(&request.object);
+pub(super) fn list_newly_owned_values(request: &Request, marks: &RequestMarks) -> Mark {
+    let mut mark = marks.received(request).all_mark_entries().clone();
     mark.entries.retain(|key, entry| {
-        !entry.set.is_null() && before.entries.get(key).is_none_or(|before| before.set != entry.set)
+        let before = marks.stored(request).and_then(|stored| stored.all_mark_entries().entries.get(key));
+        !entry.set.is_null() && before.is_none_or(|before| before.set != entry.set)
     });
     mark
 }

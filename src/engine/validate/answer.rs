@@ -42,7 +42,7 @@ pub(super) fn build_verdict(
     if is_self_contained && !lines.is_empty() {
         lines.insert(0, denial.format_first_line());
         warnings.clear();
-    } else if is_self_contained && list_newly_owned_values(review.request).entries.is_empty() {
+    } else if is_self_contained && list_newly_owned_values(review.request, &review.marks).entries.is_empty() {
         message::prefix_with_plimsoll_name(&mut warnings); // Otherwise the mutation's first warning names Plimsoll.
     }
     if !lines.is_empty() {

@@ -43,7 +43,7 @@ pub(super) fn format_brief_finding_warnings(
         ))
     });
     let reported = [denied.as_slice(), &warned].concat();
-    let written = list_newly_owned_values(review.request).entries;
+    let written = list_newly_owned_values(review.request, &review.marks).entries;
     let command = format_command_to_show_findings(policies, review, denied.is_empty() && !review.is_dry_run);
 
     let mut unseen = Vec::new();
