@@ -45,6 +45,7 @@ pub struct Scene<'a> {
     /// The cached port and credential settings, with one entry for each container of the workload.
     pub(super) auths: OnceCell<Vec<Auth>>,
     pub(super) services: OnceCell<Vec<&'a Value>>,
+    pub(super) has_external_replicas: OnceCell<bool>,
     /// The cached script texts, with one entry for each variant of `CommandScope`.
     pub(super) scripts: [OnceCell<ScriptText>; 3],
 }
@@ -75,6 +76,7 @@ impl<'a> Scene<'a> {
             before: None,
             auths: OnceCell::new(),
             services: OnceCell::new(),
+            has_external_replicas: OnceCell::new(),
             scripts: Default::default(),
         }
     }
@@ -90,6 +92,7 @@ impl<'a> Scene<'a> {
             deleted_workload: self.deleted_workload,
             before: self.before,
             purpose: self.purpose.clone(),
+            has_external_replicas: self.has_external_replicas.clone(),
             ..scene
         }
     }

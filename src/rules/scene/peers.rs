@@ -152,12 +152,14 @@ impl<'a> Scene<'a> {
 
     /// Returns true if another workload is known to replicate from this workload.
     pub(crate) fn has_replicas_in_other_workloads(&self) -> bool {
-        let mut candidates = self
-            .list_possible_replica_workloads(QUICK_SEARCH_LIMIT)
-            .take(MAX_MODELS_PER_SEARCH)
-            .filter(|other| self.may_be_named_by_workload(other))
-            .filter_map(|other| self.parse_peer_workload(other));
-        candidates.any(|other| self.is_master_of_workload(&other) == Some(true))
+        *self.has_external_replicas.get_or_init(|| {
+            let mut candidates = self
+                .list_possible_replica_workloads(QUICK_SEARCH_LIMIT)
+                .take(MAX_MODELS_PER_SEARCH)
+                .filter(|other| self.may_be_named_by_workload(other))
+                .filter_map(|other| self.parse_peer_workload(other));
+            candidates.any(|other| self.is_master_of_workload(&other) == Some(true))
+        })
     }
 
     /// Lists all workloads that replicate from this workload; `None` if the list may be incomplete.
