@@ -11,8 +11,8 @@ use super::custom_rules::CustomRule;
 use super::memory_size::MemorySize;
 use crate::purpose::{Purpose, PurposeSource};
 use crate::rules::{
-    self, ConfiguredRule, Derivation, Door, GivenMemory, OutputBufferClass, RuleInfo, Ruleset, Severity, Violation,
-    Writes,
+    self, ConfiguredRule, Derivation, Door, GivenMemory, OutputBufferClass, RuleInfo, RuleTraits, Ruleset, Severity,
+    Violation, Writes,
 };
 
 /// A loaded and validated `RedisPolicy` or profile.
@@ -56,6 +56,7 @@ pub struct Policy {
 #[derive(Debug, Clone)]
 pub(crate) struct RuleSetting {
     pub(crate) info: &'static RuleInfo,
+    pub(crate) traits: &'static RuleTraits,
     pub(crate) check: Arc<dyn ConfiguredRule>,
     pub(super) response: FindingActions,
     pub(super) severities: BTreeMap<Severity, FindingActions>,

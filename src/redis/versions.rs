@@ -1,6 +1,7 @@
 //! Parses `versions.txt`, which lists the known releases and the directives that each accepts. The file is generated
 //! from the servers' sources.
 
+use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use super::kind::ValueKind;
@@ -168,10 +169,11 @@ pub fn is_directive(name: &str) -> bool {
 /// Returns the rows of `versions.txt` for the lower-case name `spelling`. There are several rows if releases differ in
 /// the values that they accept.
 pub(crate) fn find_version_table_rows_of_directive(spelling: &str) -> &'static [DirectiveSpec] {
-    let all = TABLE.directives.as_slice();
-    let start = all.partition_point(|directive| directive.spelling < spelling);
-    let count = all.iter().skip(start).take_while(|directive| directive.spelling == spelling).count();
-    all.get(start..start + count).unwrap_or_default()
+    static BY_SPELLING: LazyLock<HashMap<&str, &[DirectiveSpec]>> = LazyLock::new(|| {
+        let groups = TABLE.directives.chunk_by(|first, second| first.spelling == second.spelling);
+        groups.filter_map(|rows| Some((rows.first()?.spelling, rows))).collect()
+    });
+    BY_SPELLING.get(spelling).copied().unwrap_or_default()
 }
 
 /// Returns every directive row of `versions.txt`.

@@ -120,7 +120,7 @@ pub(crate) use self::scene::{
 };
 pub(crate) use self::step::AdviceStep;
 pub(crate) use self::step_edits::SuggestionTarget;
-pub(crate) use self::traits::{GivenMemory, SettingGroup};
+pub(crate) use self::traits::{GivenMemory, RuleTraits, SettingGroup};
 pub(crate) use self::transition::{
     ApplyMode, DeployOptions, DeployTool, DroppedObject, RefusedUpdateAction, Relocation, Teardown, TeardownCause,
     Transition,

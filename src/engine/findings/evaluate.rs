@@ -12,7 +12,7 @@ use crate::policy::{Action, CustomRuleInput, MemorySize, Policies, Policy, RuleS
 use crate::purpose::KnownPurpose;
 use crate::rules::{
     Door, Edit, Harm, Identity, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation, ViolationMessage,
-    ViolationRemark, ruleset, setting_group_of_rule,
+    ViolationRemark, ruleset,
 };
 use crate::workload::{Container, FactName, Needs, Workload};
 
@@ -51,17 +51,14 @@ impl Scope<'_> {
             Self::All | Self::Builtin | Self::Changes => true,
             Self::Staged => rule.stage.is_some(),
             Self::Denying => setting.denies_findings_of_some_severity(),
-            Self::FailedStart => {
-                let harm = crate::rules::entry(rule.id).and_then(|entry| entry.traits.harm);
-                harm == Some(Harm::FailedStart) && !rule.doors.include(Door::Admission)
-            }
+            Self::FailedStart => setting.traits.harm == Some(Harm::FailedStart) && !rule.doors.include(Door::Admission),
             Self::Patching => {
                 rule.reported_with.is_some()
                     || setting.actions_match_for_any_severity(|response| response.action == Action::Mutate)
             }
             Self::Outcome(ids) => {
                 rule.adds_directive.is_some()
-                    || setting_group_of_rule(rule.id) == Some(SettingGroup::Request)
+                    || setting.traits.settings == Some(SettingGroup::Request)
                     || setting.actions_match_for_any_severity(|response| {
                         matches!(response.action, Action::Mutate | Action::Deny)
                     })
@@ -258,8 +255,8 @@ fn list_rules_with_unknown_input(
     }
     for setting in policy.list_rules_active_at(scene.context().door) {
         let id = setting.info.id;
-        let input = crate::rules::entry(id).and_then(|entry| entry.traits.input);
-        let is_hidden = input.is_some_and(|input| input.is_unknown_for_same_reason_as(unknown_facts, scene));
+        let is_hidden =
+            setting.traits.input.is_some_and(|input| input.is_unknown_for_same_reason_as(unknown_facts, scene));
         if is_hidden && assessments.iter().all(|assessment| assessment.violation.rule != id) {
             unchecked_rules.push(id);
         }

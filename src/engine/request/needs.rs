@@ -7,7 +7,7 @@ use crate::kubernetes::{Kind, KindRole, Lookup};
 use crate::patch;
 use crate::patch::ownership::MarkedObject;
 use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
-use crate::rules::{self, Door, FixSafety, SettingGroup, ruleset, setting_group_of_rule};
+use crate::rules::{Door, FixSafety, SettingGroup, ruleset};
 use crate::workload;
 
 /// The objects that a policy's active rules need, in addition to the workload and its configuration.
@@ -75,7 +75,7 @@ impl LookupNeeds {
             policy.list_rules_active_at(Door::Admission).filter(|setting| setting.denies_findings_of_some_severity())
         {
             self.kinds.extend(setting.info.needs);
-            self.services |= rules::entry(setting.info.id).is_some_and(|entry| entry.traits.lists_services);
+            self.services |= setting.traits.lists_services;
         }
         self.custom_rules = policy.custom.iter().any(|rule| rule.action() == Action::Deny);
     }
@@ -86,22 +86,13 @@ impl LookupNeeds {
         let claims = mode == Mode::Enforce && has_fixes_safe_only_on_create(policy);
         let mut needs = Self { pods: claims, claims, ..Self::default() };
         for setting in policy.list_rules_active_at(Door::Admission) {
-            if !setting.info.needs.is_empty()
-                && setting.actions_match_for_any_severity(|response| response.action != Action::Off)
-            {
+            if setting.actions_match_for_any_severity(|response| response.action != Action::Off) {
                 needs.kinds.extend(setting.info.needs);
+                needs.services |= setting.traits.lists_services;
             }
             needs.pods |= setting.actions_match_for_any_severity(|response| match response.action {
                 Action::Mutate => response.otherwise == Action::Deny,
                 action => action == Action::Deny,
-            });
-        }
-        for entry in
-            rules::entries().filter(|entry| entry.traits.lists_services && entry.info.doors.include(Door::Admission))
-        {
-            let setting = policy.rules.get(entry.info.id);
-            needs.services |= setting.is_some_and(|setting| {
-                setting.actions_match_for_any_severity(|response| response.action != Action::Off)
             });
         }
         needs.custom_rules = policy.custom.iter().any(|rule| rule.action() != Action::Off);
@@ -184,9 +175,9 @@ fn has_fixes_safe_only_on_create(policy: &Policy) -> bool {
 
 /// Returns true if `policy` applies fixes to memory requests or limits. The namespace's capacity must then be checked.
 pub(crate) fn fixes_requests_or_limits(policy: &Policy) -> bool {
-    policy.list_rules_that_mutate_workloads().any(|setting| {
-        matches!(setting_group_of_rule(setting.info.id), Some(SettingGroup::Limit | SettingGroup::Request))
-    })
+    policy
+        .list_rules_that_mutate_workloads()
+        .any(|setting| matches!(setting.traits.settings, Some(SettingGroup::Limit | SettingGroup::Request)))
 }
 
 #[cfg(test)]

@@ -286,8 +286,14 @@ fn apply_rule_setting_and_return_errors(
     };
     match check {
         Ok(check) => {
-            let setting =
-                RuleSetting { info: rule_definition.info, check, response, severities, is_only_for_caches: false };
+            let setting = RuleSetting {
+                info: rule_definition.info,
+                traits: rule_definition.traits,
+                check,
+                response,
+                severities,
+                is_only_for_caches: false,
+            };
             policy.rules.insert(rule_definition.info.id, setting);
         }
         Err(error) => diagnostics.push(Diagnostic::new(field_path.key("params"), error.to_string())),
