@@ -154,6 +154,12 @@ fn measure_creates(output: &mut impl Write, load: &Load, hooks: &[Hook], objects
         let costs = measure(load, hooks, &Work { namespace: "", object, clients, count: CREATES, is_busy });
         write_rows(output, &format!("{name} | {clients}"), hooks, &costs)?;
     }
+    writeln!(output)?;
+    for hook in hooks {
+        if let Some(process) = &hook.process {
+            writeln!(output, "{} peaks at {} MiB", hook.namespace, process.peak_memory() >> 20)?;
+        }
+    }
     Ok(())
 }
 
