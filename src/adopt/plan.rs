@@ -44,6 +44,8 @@ pub(crate) struct AdoptCommand {
     pub(crate) scope: String,
     /// The other options, each after a space.
     pub(crate) options: String,
+    /// Those of `options` that choose the cluster, which kubectl accepts too.
+    pub(crate) cluster_options: String,
 }
 
 impl AdoptCommand {
@@ -52,9 +54,13 @@ impl AdoptCommand {
     }
 
     pub(super) fn for_workload(&self, workload: &ObjectRef) -> String {
-        let name = quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name));
-        format!("plimsoll adopt {name} -n {}{}", quote_for_shell(&workload.namespace), self.options)
+        format!("plimsoll adopt {}{}", format_workload_arguments(workload), self.options)
     }
+}
+
+pub(super) fn format_workload_arguments(workload: &ObjectRef) -> String {
+    let name = quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name));
+    format!("{name} -n {}", quote_for_shell(&workload.namespace))
 }
 
 /// The part of an adoption plan that concerns one workload.

@@ -96,15 +96,16 @@ impl AdoptionPlan {
                 page.write_wrapped(&format!("{label}: {line}"), 2)?;
             }
         }
-        if self.is_undo {
-            return Ok(());
-        }
+        if self.is_undo { Ok(()) } else { self.write_next_step(page, entry) }
+    }
+
+    fn write_next_step(&self, page: &mut Page<'_>, entry: &WorkloadAdoptionPlan) -> io::Result<()> {
         for line in entry.list_maxmemory_edits_user_must_make_in_manifest() {
             let place =
                 entry.subject.workload.gitops.map_or("to keep it".to_owned(), |tool| format!("in Git ({tool})"));
             page.write_wrapped(&format!("{place}: {line}"), 2)?;
         }
-        if let Some(effect) = entry.describe_restart() {
+        if let Some(effect) = entry.describe_restart().or_else(|| entry.describe_loss_after_adoption()) {
             page.write_wrapped(&format!("a rollout {effect}"), 2)?;
         }
         if let Some(command) = entry.format_resize_command(&self.command) {
@@ -115,6 +116,13 @@ impl AdoptionPlan {
             };
             page.write_wrapped(how, 2)?;
             writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&command))?;
+            if let Some(command) = entry.format_resize_without_manifests(&self.command) {
+                page.write_wrapped(
+                    "or run this if it has no manifests; deploying the old limit again could kill it:",
+                    2,
+                )?;
+                writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&command))?;
+            }
         }
         Ok(())
     }

@@ -183,9 +183,9 @@ impl Adopt {
         }
         let secrets = if self.live_secrets { " --live-secrets" } else { "" };
         let policies = self.policies.format_as_cli_options_with_file_overrides(&self.settings.given);
-        let options =
-            [secrets, &self.access.format_as_cli_options(), &self.cluster.format_as_cli_options(), &policies].concat();
-        AdoptCommand { scope: words.join(" "), options }
+        let cluster_options = self.cluster.format_as_cli_options();
+        let options = [secrets, &self.access.format_as_cli_options(), &cluster_options, &policies].concat();
+        AdoptCommand { scope: words.join(" "), options, cluster_options }
     }
 
     async fn connect_to_cluster(

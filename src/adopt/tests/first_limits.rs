@@ -45,8 +45,12 @@ fn plan_without_limit(server: QueriedServer) -> WorkloadAdoptionPlan {
     plan_under(&policies("bounded"), &stateful_set_with("resources", json!({})), server)
 }
 
+fn adopt_command(options: &str) -> AdoptCommand {
+    AdoptCommand { scope: "-A".to_owned(), options: options.to_owned(), cluster_options: options.to_owned() }
+}
+
 fn resize_command(entry: &WorkloadAdoptionPlan) -> String {
-    entry.format_resize_command(&AdoptCommand { scope: "-A".to_owned(), options: String::new() }).unwrap()
+    entry.format_resize_command(&adopt_command("")).unwrap()
 }
 
 #[test]
@@ -104,6 +108,29 @@ fn a_small_limit_gets_the_whole_command_and_the_cost_of_its_restart() {
     let settings = format!("--profile bounded --ruleset {}", Ruleset::CURRENT);
     assert_eq!(resize_command(&entry), format!("plimsoll fix . --workload shop/a --memory 256Mi {settings}"));
     assert!(entry.describe_restart().unwrap().contains("its data is lost"));
+}
+
+#[test]
+fn a_limit_is_raised_in_the_cluster_only_where_that_is_enough() {
+    let adopt = adopt_command(" --context prod");
+    let entry = plan_under(&policies("bounded"), &super::stateful_set(1), server(0, 60));
+    assert_eq!(
+        entry.format_resize_without_manifests(&adopt).unwrap(),
+        "kubectl set resources statefulset/a -n shop --context prod -c redis --limits=memory=256Mi --requests=memory=256Mi \
+         && kubectl rollout status statefulset/a -n shop --context prod \
+         && plimsoll adopt statefulset/a -n shop --context prod --apply --now"
+    );
+    for change in [
+        json!({"metadata": {"labels": {"argocd.argoproj.io/instance": "shop"}}}),
+        json!({"spec": {"updateStrategy": {"type": "OnDelete"}}}),
+        json!({"spec": {"template": {"spec": {"resources": {"limits": {"memory": "128Mi"}}}}}}),
+    ] {
+        let mut set = super::stateful_set(1);
+        json_patch::merge(&mut set, &change);
+        let entry = plan_under(&policies("bounded"), &set, server(0, 60));
+        assert!(entry.decision.needed_limit.is_some(), "{change}");
+        assert_eq!(entry.format_resize_without_manifests(&adopt), None, "{change}");
+    }
 }
 
 #[test]

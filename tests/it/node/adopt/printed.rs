@@ -13,7 +13,7 @@ const AUDIT: &str = "plimsoll audit -A";
 /// Runs the only printed command that has these words, and returns its output.
 #[track_caller]
 #[expect(clippy::print_stdout, reason = "a failure shows the commands that led to it")]
-fn follow(shop: &Shop, printed: &str, words: &str) -> String {
+pub(super) fn follow(shop: &Shop, printed: &str, words: &str) -> String {
     let is_command = |line: &&str| line.starts_with("plimsoll ") || line.starts_with("kubectl ");
     let commands: Vec<&str> =
         printed.lines().map(str::trim).filter(is_command).filter(|line| line.contains(words)).collect();

@@ -2,6 +2,7 @@
 
 use std::sync::PoisonError;
 
+use super::printed::follow;
 use super::shop::Shop;
 use crate::docs::blocks_of;
 use crate::node::rehearsals::find_programs;
@@ -32,7 +33,7 @@ fn steps_of_the_readme_bound_running_servers() {
     programs.retain(|program| !program.ends_with("redis_exporter"));
     let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
     let node = Node::start_with("readme", &programs);
-    let shop = Shop::open(&node, &["pages", "carts", "jobs"]);
+    let shop = Shop::open(&node, &["pages", "orders", "jobs"]);
     let before = shop.await_servers();
     shop.shell("mkdir ../empty").done();
     for command in list_commands_from_init_to_adopt() {
@@ -42,11 +43,17 @@ fn steps_of_the_readme_bound_running_servers() {
         let is_expected =
             if command.contains(" audit ") { ran.stdout.matches("\nwill die").count() == 3 } else { ran.ok };
         assert!(is_expected, "{command}\n{}{}", ran.stdout, ran.stderr);
+        if command.contains(" adopt ") {
+            assert!(ran.stdout.contains("its data is lost"), "{}", ran.stdout);
+            follow(&shop, &ran.stdout, "kubectl set resources");
+        }
     }
+    let summary = shop.shell("cd ../empty; plimsoll adopt -A").done();
+    assert!(summary.contains("3 workloads: 3 bounded."), "{summary}");
     let bounded = shop.await_servers();
     for (pod, info) in &bounded {
         assert!(before[pod]["maxmemory"] == "0" && info["maxmemory"] != "0", "{pod}");
-        assert_eq!(info["run_id"], before[pod]["run_id"], "{pod} has restarted");
+        assert_eq!(info["run_id"] != before[pod]["run_id"], pod == "orders-0", "the restart of {pod}");
     }
     shop.shell("kubectl rollout restart statefulsets -n shop").done();
     for (pod, info) in shop.await_servers() {
