@@ -278,7 +278,9 @@ fn list_steps_for_cluster(settings: &Settings) -> Vec<String> {
         steps.push(format!("plimsoll audit -A {}", file.to_webhook_defaults().format_as_cli_flags()));
     }
     if Path::new(VALUES).exists() {
-        steps.push(format!("helm install plimsoll CHART -n plimsoll-system --create-namespace -f {VALUES}"));
+        steps.push(format!(
+            "helm install plimsoll CHART -n plimsoll-system --create-namespace -f {VALUES} --set image.repository=IMAGE"
+        ));
         steps.extend(file.policy.iter().map(|policy| format!("kubectl apply -f {}", quote_path_for_shell(policy))));
     } else {
         steps.push("plimsoll init --webhook".to_owned());

@@ -172,7 +172,7 @@ impl RepositoryScan {
                 return writeln!(page.out, "Found Helm values for Redis, but not their chart.");
             }
             0 if self.project.list_unchecked_inputs_with_suggested_settings().is_empty() => {
-                writeln!(page.out, "Found no Redis.")?;
+                writeln!(page.out, "Found no Redis in the files here.")?;
             }
             0 => writeln!(page.out, "Judged no Redis. The last lines name the inputs that may hold one.")?,
             count => writeln!(page.out, "Found {}:", format_count_with_noun(count, "Redis workload"))?,

@@ -118,7 +118,10 @@ async fn detect_webhook_mode_with_evidence(client: &Client, namespace: &str) -> 
         return Err(CliError::Run(format!("the dry run of a Redis was refused: {}", redis.error_message())));
     }
     if let Some(maxmemory) = redis.find_maxmemory_argument() {
-        return Ok((Mode::Enforce, format!("a Redis with a limit of 1Gi was given --maxmemory {maxmemory}")));
+        return Ok((
+            Mode::Enforce,
+            format!("a cache without snapshots and with a limit of 1Gi was given --maxmemory {maxmemory}"),
+        ));
     }
     if redis.warnings.iter().any(|warning| warning.contains("maxmemory")) {
         return Ok((Mode::Warn, "a Redis without maxmemory was left unchanged, with a warning".to_owned()));

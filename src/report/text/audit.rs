@@ -209,10 +209,12 @@ impl Page<'_> {
             widths.filter(|width| *width <= widest).max().unwrap_or(0)
         });
         let mut names = names.iter().map(|[namespace, name]| format!("{namespace:namespaces$}  {name:workloads$}"));
-        writeln!(self.out, "{BOLD}{:10}  {}  FINDINGS{BOLD:#}", "RISK", names.next().unwrap_or_default())?;
+        let labels = report.list_shown_workloads().map(|(_, assessment)| assessment.risk.display_label().len());
+        let risks = labels.fold(10, usize::max);
+        writeln!(self.out, "{BOLD}{:risks$}  {}  FINDINGS{BOLD:#}", "RISK", names.next().unwrap_or_default())?;
         for ((checked, assessment), name) in report.list_shown_workloads().zip(names) {
             let start =
-                format!("{0}{1:10}{0:#}  {name}", style_for_risk(assessment.risk), assessment.risk.display_label());
+                format!("{0}{1:risks$}{0:#}  {name}", style_for_risk(assessment.risk), assessment.risk.display_label());
             if !report.selected_rule_ids().is_empty() {
                 let first = group_findings_by_cause(checked).into_iter().next();
                 writeln!(

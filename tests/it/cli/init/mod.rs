@@ -159,7 +159,10 @@ fn an_empty_folder_gets_settings_that_check_reads() {
     let repository = Repository::new(&[]);
     fs::remove_dir(repository.root().join(".git")).unwrap();
     let out = init(&repository, "--webhook --workflow").out;
-    assert!(out.starts_with("Found no Redis.\n\n") && out.contains("481mb of data instead of 768mb"), "{out}");
+    assert!(
+        out.starts_with("Found no Redis in the files here.\n\n") && out.contains("481mb of data instead of 768mb"),
+        "{out}"
+    );
     repository.write("redis.yaml", REDIS);
     let checked = repository.check(". --all");
     assert!(checked.out.contains("152mb") && checked.err.is_empty(), "{}{}", checked.out, checked.err);
