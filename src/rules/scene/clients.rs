@@ -22,6 +22,22 @@ impl<'a> Scene<'a> {
         self.select_connections_to_workload(&self.list_client_summaries(), &[role])
     }
 
+    /// Returns false if no client connects in `role` to any Service of the workload's namespace.
+    pub(crate) fn may_have_client_in_namespace(&self, role: ClientRole) -> bool {
+        let Some(services) = self.list_in_own_namespace(&Kind::SERVICE) else { return true };
+        for service in services {
+            let name = text_at(service, "/metadata/name");
+            let key = format_namespace_slash_service_key(&self.workload().object.namespace, name);
+            for summary in self.list_in_namespace(&Kind::CLIENTS, &key).unwrap_or_default() {
+                let client = NamedClient::from_workload_or_stub_object(summary).client;
+                if client.mentions.iter().any(|mention| mention.role == role) {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+
     /// Lists the workload's clients of all roles, without duplicates.
     pub(crate) fn list_all_clients(&self) -> Vec<NamedClient> {
         let roles = [ClientRole::Application, ClientRole::Gateway, ClientRole::Exporter, ClientRole::Backup];

@@ -119,8 +119,11 @@ impl SceneRule for BackupMissing {
             return;
         }
         let mut backups = scene.list_client_connections(ClientRole::Backup);
-        for replicas in scene.list_replica_workloads().unwrap_or_default() {
-            backups.extend(scene.scene_for_peer_workload(&replicas).list_client_connections(ClientRole::Backup));
+        // The search for replicas reads every neighbour's manifest.
+        if scene.may_have_client_in_namespace(ClientRole::Backup) {
+            for replicas in scene.list_replica_workloads().unwrap_or_default() {
+                backups.extend(scene.scene_for_peer_workload(&replicas).list_client_connections(ClientRole::Backup));
+            }
         }
         let is_complete = backups.iter().any(|backup| backup.from.client.visits_all_nodes || backup.mentions.len() > 1);
         let message = match backups.as_slice() {
@@ -200,6 +203,18 @@ mod tests {
         let cluster = CLAIMED.replace("args: [", "args: [--cluster-enabled, 'yes', ");
         finds::<BackupMissing>(&with_job(&cluster, "redis-cli -h cache-0.cache --rdb /out"), "one node");
         passes::<BackupMissing>(&with_job(&cluster, "redis-cli --cluster backup cache:6379 /out"));
+    }
+
+    #[test]
+    fn counts_the_backup_of_a_replica_in_another_workload() {
+        let replica = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: copy, namespace: shop}, \
+                       spec: {template: {metadata: {labels: {app: copy}}, spec: {containers: \
+                       [{name: redis, image: 'redis:7.4', args: [--replicaof, cache, '6379']}]}}}}\n---\n\
+                       {apiVersion: v1, kind: Service, metadata: {name: copy, namespace: shop}, \
+                       spec: {selector: {app: copy}, ports: [{port: 6379}]}}";
+        let servers = format!("{CLAIMED}\n---\n{replica}");
+        passes::<BackupMissing>(&with_job(&servers, "redis-cli -h copy --rdb /out"));
+        finds::<BackupMissing>(&with_job(&servers, "redis-cli -h copy del x"), "no CronJob");
     }
 
     #[test]
