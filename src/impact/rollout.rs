@@ -11,7 +11,9 @@ use crate::engine::{
 use crate::kubernetes::Lookup;
 use crate::kubernetes::capacity::strip_fields_irrelevant_to_quota;
 use crate::manifests::ManifestWorkload;
-use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
+use crate::policy::{Policies, ShownAdvice, Target, WebhookNamespaceSelectors};
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::rule_adds_maxmemory;
 
 /// The predicted result of a workload's next rollout.
 pub(crate) struct SimulatedRollout {
@@ -34,10 +36,11 @@ pub(crate) fn forecast_admission_of_rollout_and_recreation(
     policies: &Policies,
     namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
+    shown: ShownAdvice,
 ) -> AdmissionForecast {
     let cache = WorkloadCache::default();
     AdmissionForecast {
-        rollout: simulate_next_rollout(policies, namespace_selectors, workload, &cache),
+        rollout: simulate_next_rollout(policies, namespace_selectors, workload, &cache, shown),
         creation: simulate_recreation_if_webhook_is_called(policies, namespace_selectors, workload, &cache),
     }
 }
@@ -79,6 +82,7 @@ fn simulate_next_rollout(
     namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
     cache: &WorkloadCache,
+    shown: ShownAdvice,
 ) -> Option<SimulatedRollout> {
     if !workload.is_plain_or_first_component() {
         return None;
@@ -102,7 +106,10 @@ fn simulate_next_rollout(
     let mut outcome = simulation.simulate_request(&restarted, Some(stored));
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_rules_fixable_by_adoption(policies, policy, stored);
-    if outcome.keeps_request {
+    // The table of an audit says only whether adoption would add a maxmemory.
+    let is_enough_for_table = outcome.denied.is_empty()
+        && (!outcome.still_lacks_directive(MAXMEMORY) || adoptable.iter().any(|rule| rule_adds_maxmemory(rule)));
+    if outcome.keeps_request && (shown == ShownAdvice::All || !is_enough_for_table) {
         // Quotas and autoscalers may withhold a higher memory request even after adoption, so the update of the adopted
         // workload is simulated too.
         let (adopted, adopted_old) = (with_adopt_annotation(&restarted), with_adopt_annotation(stored));

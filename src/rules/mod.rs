@@ -185,6 +185,10 @@ pub fn entry(id_or_alias: &str) -> Option<&'static Entry> {
     BY_ID.get(id_or_alias).copied()
 }
 
+pub(crate) fn rule_adds_maxmemory(rule_id: &str) -> bool {
+    entry(rule_id).is_some_and(|entry| entry.info.adds_directive == Some("maxmemory"))
+}
+
 /// The sort key for lists of findings. The most urgent finding has the lowest value and comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {

@@ -129,11 +129,11 @@ impl AuditResults {
         workloads: Vec<ManifestWorkload>,
     ) {
         let AuditRun { policies, forecast_policies, reach, nodes, .. } = *inputs;
-        add_forecast_to_report(&mut self.report, forecast_policies, reach, nodes, set, &workloads);
         let is_fleet = workloads.iter().filter(|workload| workload.is_plain_or_first_component()).count()
             > MAX_WORKLOADS_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());
         let shown = if is_fleet { inputs.advice_for_large_batches } else { ShownAdvice::All };
+        add_forecast_to_report(&mut self.report, forecast_policies, reach, nodes, set, &workloads, shown);
         let decisions = judge_workloads(&policies.with_advice_computed_for(shown), &workloads);
         add_workloads_to_report(&mut self.report, workloads, decisions, policies, SourceDetail::Places);
     }

@@ -12,7 +12,7 @@ use crate::impact::{
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
-use crate::policy::{InstalledWebhookSettings, Policies, WebhookNamespaceSelectors};
+use crate::policy::{InstalledWebhookSettings, Policies, ShownAdvice, WebhookNamespaceSelectors};
 use crate::report::{DeniedCreation, NextRollout, RunReport};
 
 /// The predicted results of admission for the next rollouts of a batch of workloads.
@@ -33,9 +33,11 @@ pub(super) fn add_forecast_to_report(
     nodes: Option<NodeMemory>,
     set: &ManifestSet,
     workloads: &[ManifestWorkload],
+    shown: ShownAdvice,
 ) {
-    let forecasts =
-        map_in_parallel(workloads, |workload| forecast_admission_of_rollout_and_recreation(policies, reach, workload));
+    let forecasts = map_in_parallel(workloads, |workload| {
+        forecast_admission_of_rollout_and_recreation(policies, reach, workload, shown)
+    });
     let (rollouts, creations) = forecasts.into_iter().map(|forecast| (forecast.rollout, forecast.creation)).unzip();
     RolloutMemoryForecast::new(collect_rollouts(workloads, rollouts), set, nodes).add_to_report(report);
     add_creations_to_report(report, workloads, creations);

@@ -7,8 +7,9 @@ use super::concern::{Concern, ConcernTotals, WorkloadSymptoms};
 use crate::purpose::KnownPurpose;
 use crate::report::saved::{Headroom, OutgrowsMemory, SavedFinding, SavedReport, SavedWorkload};
 use crate::report::tally::{FindingCounter, FindingsWithSameCause};
-use crate::report::triage::{WorkloadRisk, is_outage, rule_adds_maxmemory};
+use crate::report::triage::{WorkloadRisk, is_outage};
 use crate::rules;
+use crate::rules::rule_adds_maxmemory;
 use crate::workload::FactName;
 
 /// A workload of a saved report, with its findings, memory headroom, purpose and concerns.

@@ -12,8 +12,8 @@ use crate::report::refusals::{
     DeniedCreation, describe_denied_creation_total, describe_denied_creations_by_rule, suggest_bounded_profile,
 };
 use crate::report::rollout::REQUEST_LOWERED_MESSAGE;
-use crate::report::triage::rule_adds_maxmemory;
 use crate::rules::maxmemory::size;
+use crate::rules::rule_adds_maxmemory;
 
 /// The maximum number of workloads that one line lists by name.
 const MAX_LISTED_WORKLOADS: usize = 5;

@@ -31,7 +31,7 @@ use crate::diagnosis::ServingState;
 use crate::kubernetes::ObjectRef;
 use crate::report::page::format_count_with_noun;
 use crate::report::{CheckedWorkload, RunReport};
-use crate::rules::{self, Stage};
+use crate::rules::{self, Stage, rule_adds_maxmemory};
 
 impl RunReport {
     /// Sorts the workloads by risk, keeps only the findings of `rules` unless that is empty, and chooses the next
@@ -122,8 +122,4 @@ fn suppress_findings_settled_by_adoption(checked: &mut CheckedWorkload, rollout:
             judged.suppressed_by.get_or_insert_with(|| "plimsoll adopt, until the next rollout".to_owned());
         }
     }
-}
-
-pub(super) fn rule_adds_maxmemory(rule_id: &str) -> bool {
-    rules::entry(rule_id).is_some_and(|entry| entry.info.adds_directive == Some("maxmemory"))
 }
