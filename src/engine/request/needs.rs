@@ -4,11 +4,11 @@ use super::copy_origin::is_pod_restored_from_backup;
 use super::kind::RequestKind;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, Lookup};
+use crate::patch;
 use crate::patch::ownership::MarkedObject;
 use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
 use crate::rules::{Door, FixSafety, SettingGroup, ruleset};
 use crate::workload;
-use crate::{patch, rules};
 
 /// The objects that a policy's active rules need, in addition to the workload and its configuration.
 #[derive(Default)]
@@ -185,6 +185,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+    use crate::rules;
 
     /// Returns true if admission lists `kind`. A neighbouring kind is listed only if an admission rule needs it.
     fn is_listed_at_admission(kind: &Kind) -> bool {
