@@ -44,6 +44,11 @@ impl Outcome {
             || any_rule_reports_missing_directive(&self.denied, directive)
     }
 
+    /// Returns true if maxmemory would still be missing after the fixes of `further_rules`.
+    pub(crate) fn lacks_maxmemory_despite(&self, further_rules: &[String]) -> bool {
+        self.still_lacks_directive("maxmemory") && !further_rules.iter().any(|rule| rules::rule_adds_maxmemory(rule))
+    }
+
     /// Empties `withheld`, and returns the ids of the rules that this update of `old` would fix if the workload had the
     /// annotation `plimsoll.dev/adopt`.
     pub(crate) fn take_rules_fixable_by_adoption(

@@ -12,8 +12,6 @@ use crate::kubernetes::Lookup;
 use crate::kubernetes::capacity::strip_fields_irrelevant_to_quota;
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Policies, ShownAdvice, Target, WebhookNamespaceSelectors};
-use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::rule_adds_maxmemory;
 
 /// The predicted result of a workload's next rollout.
 pub(crate) struct SimulatedRollout {
@@ -107,8 +105,7 @@ fn simulate_next_rollout(
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_rules_fixable_by_adoption(policies, policy, stored);
     // The table of an audit says only whether adoption would add a maxmemory.
-    let is_enough_for_table = outcome.denied.is_empty()
-        && (!outcome.still_lacks_directive(MAXMEMORY) || adoptable.iter().any(|rule| rule_adds_maxmemory(rule)));
+    let is_enough_for_table = outcome.denied.is_empty() && !outcome.lacks_maxmemory_despite(&adoptable);
     if outcome.keeps_request && (shown == ShownAdvice::All || !is_enough_for_table) {
         // Quotas and autoscalers may withhold a higher memory request even after adoption, so the update of the adopted
         // workload is simulated too.
