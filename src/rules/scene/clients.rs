@@ -10,6 +10,9 @@ use crate::kubernetes::{
     format_namespace_slash_service_key, text_at,
 };
 
+/// The most Services whose clients are searched for one workload. The continuous audit remembers each look-up.
+const MAX_SEARCHED_SERVICES: usize = 512;
+
 /// A client workload, with the settings in which the client names the address of this Redis.
 pub(crate) struct ClientConnection {
     pub(crate) from: NamedClient,
@@ -25,6 +28,9 @@ impl<'a> Scene<'a> {
     /// Returns false if no client connects in `role` to any Service of the workload's namespace.
     pub(crate) fn may_have_client_in_namespace(&self, role: ClientRole) -> bool {
         let Some(services) = self.list_in_own_namespace(&Kind::SERVICE) else { return true };
+        if services.len() > MAX_SEARCHED_SERVICES {
+            return true;
+        }
         for service in services {
             let name = text_at(service, "/metadata/name");
             let key = format_namespace_slash_service_key(&self.workload().object.namespace, name);
