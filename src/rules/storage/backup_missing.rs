@@ -213,8 +213,15 @@ mod tests {
                        {apiVersion: v1, kind: Service, metadata: {name: copy, namespace: shop}, \
                        spec: {selector: {app: copy}, ports: [{port: 6379}]}}";
         let servers = format!("{CLAIMED}\n---\n{replica}");
-        passes::<BackupMissing>(&with_job(&servers, "redis-cli -h copy --rdb /out"));
-        finds::<BackupMissing>(&with_job(&servers, "redis-cli -h copy del x"), "no CronJob");
+        // A namespace with this many Services is not searched for backups beforehand.
+        let mut crowded = vec![servers.clone()];
+        for index in 0..600 {
+            crowded.push(format!("{{apiVersion: v1, kind: Service, metadata: {{name: a{index}, namespace: shop}}}}"));
+        }
+        for objects in [servers, crowded.join("\n---\n")] {
+            passes::<BackupMissing>(&with_job(&objects, "redis-cli -h copy --rdb /out"));
+            finds::<BackupMissing>(&with_job(&objects, "redis-cli -h copy del x"), "no CronJob");
+        }
     }
 
     #[test]
