@@ -3,7 +3,8 @@
 use super::decide::AdoptionStep;
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
 use super::subject::configured_nonzero_maxmemory;
-use crate::kubernetes::{Quantity, quote_for_shell};
+use crate::kubernetes::{Quantity, quote_for_shell, string_in_map};
+use crate::workload::Topology;
 
 impl WorkloadAdoptionPlan {
     /// Returns true if the limit is only recorded so far, so that `adopt --memory` changes it without a restart.
@@ -23,15 +24,21 @@ impl WorkloadAdoptionPlan {
         Some(self.subject.resize_command.as_ref()?.format(limit))
     }
 
-    /// Returns the commands that raise the limit in the cluster and then adopt the server. `None` if a controller would
-    /// undo that, if the restart needs care, or if more than one container's limit has to change.
+    /// Returns the commands that raise the limit in the cluster and then adopt the server. `None` if Helm or a
+    /// controller would undo that, if the restart needs care, or if more than one container's limit has to change.
     pub(super) fn format_resize_without_manifests(&self, adopt: &AdoptCommand) -> Option<String> {
         let subject = &self.subject;
         let name = subject.workload_ref();
         let [server] = subject.workload.servers().collect::<Vec<_>>()[..] else { return None };
-        let is_managed = subject.resource.is_some() || subject.workload.gitops.is_some() || name.group() != "apps";
+        let is_managed = subject.resource.is_some()
+            || subject.workload.gitops.is_some()
+            || string_in_map(&subject.stored, "/metadata/annotations", "meta.helm.sh/release-name").is_some();
+        let is_rehearsed = name.group() == "apps"
+            && (name.kind == "StatefulSet" || name.kind == "Deployment")
+            && matches!(subject.workload.topology, Topology::Standalone | Topology::Replication);
         let has_pod_resources = subject.stored.pointer("/spec/template/spec/resources").is_some();
         if is_managed
+            || !is_rehearsed
             || has_pod_resources
             || self.can_resize_running_servers()
             || configured_nonzero_maxmemory(server).is_some()

@@ -118,7 +118,8 @@ impl AdoptionPlan {
             writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&command))?;
             if let Some(command) = entry.format_resize_without_manifests(&self.command) {
                 page.write_wrapped(
-                    "or run this if it has no manifests; deploying the old limit again could kill it:",
+                    "or run this if it has no manifests. Check first that its node and its quota have room for the \
+                     new request, or it stays down. Deploying the old limit again could kill it:",
                     2,
                 )?;
                 writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&command))?;

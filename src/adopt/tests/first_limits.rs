@@ -122,6 +122,8 @@ fn a_limit_is_raised_in_the_cluster_only_where_that_is_enough() {
     );
     for change in [
         json!({"metadata": {"labels": {"argocd.argoproj.io/instance": "shop"}}}),
+        json!({"metadata": {"annotations": {"meta.helm.sh/release-name": "shop"}}}),
+        json!({"kind": "DaemonSet"}),
         json!({"spec": {"updateStrategy": {"type": "OnDelete"}}}),
         json!({"spec": {"template": {"spec": {"resources": {"limits": {"memory": "128Mi"}}}}}}),
     ] {
@@ -131,6 +133,10 @@ fn a_limit_is_raised_in_the_cluster_only_where_that_is_enough() {
         assert!(entry.decision.needed_limit.is_some(), "{change}");
         assert_eq!(entry.format_resize_without_manifests(&adopt), None, "{change}");
     }
+    let cluster = stateful_set_with("args", json!(["--cluster-enabled", "yes"]));
+    let entry = plan_under(&policies("bounded"), &cluster, server(0, 60));
+    assert!(entry.decision.needed_limit.is_some());
+    assert_eq!(entry.format_resize_without_manifests(&adopt), None);
 }
 
 #[test]

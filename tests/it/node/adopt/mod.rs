@@ -6,6 +6,7 @@ mod printed;
 mod readme;
 mod reinstall;
 mod shop;
+mod small_limits;
 
 use std::collections::BTreeMap;
 use std::fs;

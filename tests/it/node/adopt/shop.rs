@@ -22,6 +22,13 @@ const KEYS: u32 = 200;
 pub(super) const NAMES: [&str; 8] = ["pages", "carts", "orders", "sessions", "rates", "jobs", "stock", CHARTED];
 pub(super) const WITHOUT_VOLUME: [&str; 3] = ["pages", "sessions", "rates"];
 
+fn with_replicas(set: StatefulSet, name: &str) -> StatefulSet {
+    let start = "exec redis-server --protected-mode no --repl-diskless-sync-delay 0";
+    let script =
+        format!("if [ $HOSTNAME = {name}-0 ]; then {start}; else {start} --replicaof {name}-0.{name} 6379; fi");
+    set.replicas(3).args(&["sh", "-c", &script])
+}
+
 fn list_objects(name: &str) -> Vec<Value> {
     let plain = statefulset(name).args(&["--protected-mode", "no"]).container("resources", json!({}));
     let with_volume = |set: StatefulSet| set.claim("data", "/data", "8Gi").build();
@@ -39,19 +46,19 @@ fn list_objects(name: &str) -> Vec<Value> {
         "jobs" => {
             with_volume(plain.limit("256Mi").request("64Mi").args(&["--protected-mode", "no", "--appendonly", "yes"]))
         }
-        "stock" => {
-            let start = "exec redis-server --protected-mode no --repl-diskless-sync-delay 0";
-            let script =
-                format!("if [ $HOSTNAME = stock-0 ]; then {start}; else {start} --replicaof stock-0.stock 6379; fi");
-            with_volume(plain.replicas(3).args(&["sh", "-c", &script]))
-        }
-        "baskets" => {
+        "stock" => with_volume(with_replicas(plain, name)),
+        "prices" => with_volume(with_replicas(plain.limit("64Mi"), name)),
+        "baskets" | "invoices" => {
             objects.push(json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name},
                 "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "8Gi"}}}}));
-            plain
-                .limit("256Mi")
-                .volume("data", "/data", json!({"persistentVolumeClaim": {"claimName": name}}))
-                .build_as("Deployment")
+            let set = plain.volume("data", "/data", json!({"persistentVolumeClaim": {"claimName": name}}));
+            if name == "baskets" {
+                set.limit("256Mi").build_as("Deployment")
+            } else {
+                let mut deployment = set.limit("64Mi").build_as("Deployment");
+                deployment["spec"]["strategy"] = json!({"type": "Recreate"});
+                deployment
+            }
         }
         _ => unreachable!("{name}"),
     };
@@ -120,7 +127,7 @@ impl<'a> Shop<'a> {
     /// Starts a client that raises a counter, and logs each answer.
     fn start_client(&mut self, name: &'static str) {
         let cluster = &self.node.cluster;
-        let selector = if WITHOUT_VOLUME.contains(&name) || name == "baskets" {
+        let selector = if WITHOUT_VOLUME.contains(&name) || ["baskets", "invoices"].contains(&name) {
             json!({"app": name})
         } else {
             json!({"statefulset.kubernetes.io/pod-name": format!("{name}-0")})
