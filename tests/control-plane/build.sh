@@ -21,6 +21,7 @@ go install "${flags[@]}" k8s.io/kubernetes/cmd/kube-controller-manager k8s.io/ku
 cd "$here/helm4"
 go install -trimpath -ldflags "-s -w" helm.sh/helm/v4/cmd/helm && mv "$out/helm" "$out/helm4"
 cd "$here/helm"
-go install -trimpath -ldflags "-s -w" helm.sh/helm/v3/cmd/helm
+# Helm 3 would render for Kubernetes 1.20, which newer charts refuse.
+go install -trimpath -ldflags "-s -w -X helm.sh/helm/v3/pkg/chartutil.k8sVersionMinor=36" helm.sh/helm/v3/cmd/helm
 touch "$out/complete"
 echo "$out"
