@@ -328,6 +328,11 @@ pub(crate) fn should_fix_hold_back_harmful_restarts(ruleset: Option<Ruleset>) ->
     ruleset >= Some(Ruleset::V0_8)
 }
 
+/// Returns true if an advised claim also holds the snapshots that a chart turns on with it.
+pub(crate) fn should_size_claim_for_chart_snapshots(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_8)
+}
+
 /// Returns true if a values file is reported as not judged because its keys are those of the repository's Redis chart.
 pub(crate) fn should_report_values_that_fit_a_redis_chart(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_8)

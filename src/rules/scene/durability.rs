@@ -15,9 +15,12 @@ use crate::rules::maxmemory::size;
 use crate::rules::precaution::Precaution;
 use crate::rules::proposal::ProposedFix;
 use crate::rules::remedy::{AdviceOption, Suggestion};
-use crate::rules::ruleset::{should_exempt_caches_from_data_loss_denials, should_infer_and_respect_server_purpose};
+use crate::rules::ruleset::{
+    should_exempt_caches_from_data_loss_denials, should_infer_and_respect_server_purpose,
+    should_size_claim_for_chart_snapshots,
+};
 use crate::rules::step::AdviceStep;
-use crate::workload::{Container, Persistence, Strategy, Topology, VolumeSource};
+use crate::workload::{ChartRelease, Container, Persistence, Strategy, Topology, VolumeSource};
 
 const GIB: u64 = 1 << 30;
 
@@ -83,7 +86,13 @@ impl Scene<'_> {
     /// also turns the append-only file on.
     fn recommend_claim_size(&self, server: &Container, enables_aof: bool) -> String {
         let config = server.config.as_ref();
-        let persistence = match (config.and_then(|config| config.persistence.value().copied()), enables_aof) {
+        let configured = configured_persistence(server);
+        let has_aof = enables_aof || configured == Some(Persistence::Aof);
+        let gets_snapshots = should_size_claim_for_chart_snapshots(self.ruleset())
+            && ChartRelease::recognise_from_workload(self.object(), &server.name)
+                .is_some_and(|release| release.chart.claim_enables_snapshots);
+        let persistence = match (configured, enables_aof) {
+            (Some(_), _) if gets_snapshots && has_aof => Persistence::Both,
             (Some(Persistence::None), true) => Persistence::Aof,
             (Some(Persistence::Rdb), true) => Persistence::Both,
             (persistence, _) => persistence.unwrap_or(Persistence::Rdb),

@@ -49,6 +49,8 @@ pub(crate) struct KnownChart {
     pub(crate) hides_unready_pods: bool,
     /// True if the chart has neither a preStop hook nor a Helm value that adds one.
     pub(crate) lacks_hooks: bool,
+    /// True if the Helm value that adds a claim also turns snapshots on.
+    pub(crate) claim_enables_snapshots: bool,
     /// The topologies that the chart can install, such as standalone or Sentinel, each with the Helm values that select
     /// it.
     pub(crate) modes: &'static [ChartMode],

@@ -1,6 +1,8 @@
 //! `plimsoll size`, and that it, the rules and the HTML page count memory alike.
 
+use std::collections::BTreeMap;
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -12,7 +14,7 @@ use crate::support::policy::{only, policy_file};
 use crate::support::redis::Redis;
 use crate::support::releases::documents;
 use crate::support::repository::{Repository, answer};
-use crate::support::statefulset::statefulset;
+use crate::support::statefulset::{config_map, statefulset};
 
 const MIB: u64 = 1 << 20;
 
@@ -184,6 +186,37 @@ fn policy_write_rate_applies_to_html_and_the_fork_headroom_rule() {
 }
 
 #[test]
+fn advised_claim_holds_the_snapshots_that_a_chart_turns_on() {
+    let script = "CONFIG_FILE=/etc/redis/redis.conf; exec redis-server \"$CONFIG_FILE\"";
+    let mut set = statefulset("cart")
+        .args(&["sh", "-c", script])
+        .limit("5Gi")
+        .volume("config", "/etc/redis", json!({"configMap": {"name": "cart-config"}}))
+        .build();
+    set["metadata"]["labels"]["helm.sh/chart"] = "redis-0.34.18".into();
+    let objects = format!("{set}\n---\n{}", config_map("cart-config", "save \"\"\nmaxmemory 2gb\n"));
+    for (ruleset, claim) in [("0.7", "6Gi"), ("0.8", "8Gi")] {
+        let out = piped(&["check", "-", "--all", "--profile", "resilient", "--ruleset", ruleset], objects.clone()).out;
+        assert!(out.contains(&format!("persistence.size to {claim} or more")), "{out}");
+    }
+}
+
+/// Returns the folder of each chart's newest version, by the chart's name. `size` writes the keys of that version.
+fn find_newest_charts(folder: &Path) -> BTreeMap<String, PathBuf> {
+    let mut charts = Vec::new();
+    for chart in fs::read_dir(folder).unwrap().flatten() {
+        let file_name = chart.file_name().into_string().unwrap();
+        for (dash, _) in file_name.match_indices('-') {
+            if let Ok(version) = semver::Version::parse(&file_name[dash + 1..]) {
+                charts.push((version, file_name[..dash].to_owned(), chart.path()));
+            }
+        }
+    }
+    charts.sort();
+    charts.into_iter().map(|(_, name, path)| (name, path)).collect()
+}
+
+#[test]
 #[ignore = "long: renders each public chart in each topology"]
 fn the_values_for_a_public_chart_pass_unless_they_warn() {
     const TEST: &str = "cli::the_values_for_a_public_chart_pass_unless_they_warn";
@@ -192,9 +225,7 @@ fn the_values_for_a_public_chart_pass_unless_they_warn() {
     };
     let Some(repository) = Repository::with_tools(TEST, &[]) else { return };
     let mut passed = 0;
-    for chart in fs::read_dir(charts).unwrap().flatten() {
-        let folder = chart.file_name().into_string().unwrap();
-        let Some((name, _)) = folder.rsplit_once('-') else { continue };
+    for (name, chart) in find_newest_charts(Path::new(&charts)) {
         for (topology, purpose) in [
             ("standalone", "cache"),
             ("standalone", "queue"),
@@ -210,7 +241,7 @@ fn the_values_for_a_public_chart_pass_unless_they_warn() {
                 continue;
             }
             repository.write("values.yaml", &values.out);
-            let rendered = answer(repository.command("helm").args(["template", "-f", "values.yaml"]).arg(chart.path()));
+            let rendered = answer(repository.command("helm").args(["template", "-f", "values.yaml"]).arg(&chart));
             repository.write("all.yaml", &rendered.out);
             let checked = repository.check("all.yaml --profile resilient --ruleset 0.4 --require-workloads");
             assert_eq!(

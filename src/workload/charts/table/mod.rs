@@ -59,6 +59,7 @@ const CHART: KnownChart = KnownChart {
     spreads_pods: false,
     hides_unready_pods: false,
     lacks_hooks: false,
+    claim_enables_snapshots: false,
     modes: &[STANDALONE],
     servers: &[],
     sentinel: None,

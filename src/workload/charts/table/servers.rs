@@ -100,6 +100,7 @@ pub(super) const CLOUDPIRATES_REDIS: KnownChart = KnownChart {
     password_keys: PASSWORD_KEYS_UNDER_AUTH,
     spec_substrings: &["redis-server \"$CONFIG_FILE\""],
     config_map: Some("-config"),
+    claim_enables_snapshots: true,
     modes: &[ONE_SERVER, CLOUDPIRATES_REPLICATION, SENTINELS, CLOUDPIRATES_CLUSTER],
     namespace_policy: &[
         To("networkPolicy.enabled", "true"),
@@ -137,6 +138,7 @@ pub(super) const CLOUDPIRATES_VALKEY: KnownChart = KnownChart {
     name: "valkey",
     spec_substrings: &["valkey-server \"$CONFIG_FILE\""],
     config_map: Some(""),
+    claim_enables_snapshots: false,
     modes: &[ONE_SERVER, CLOUDPIRATES_REPLICATION, FLAWED_SENTINELS],
     namespace_policy: &[To("extraObjects", VALKEY_POLICY)],
     servers: &[ChartSection {
