@@ -22,6 +22,8 @@ pub(crate) enum HelmDirectiveKeys {
     MapList(&'static str),
     /// The Helm values key of a list of command-line arguments for the server.
     Options(&'static str),
+    /// Like `Options`, but the chart writes each argument into its YAML without quotes.
+    UnquotedOptions(&'static str),
     /// The chart has one Helm key for maxmemory, one for the eviction policy, and a list of redis.conf lines for the
     /// other directives. Setting the `maxmemory` key makes the chart write the policy too.
     DedicatedKeys { maxmemory: &'static str, policy: &'static str, others: &'static str },
@@ -58,7 +60,8 @@ impl HelmDirectiveKeys {
             | Self::Lines(key)
             | Self::LineList(key)
             | Self::MapList(key)
-            | Self::Options(key) => key.to_owned(),
+            | Self::Options(key)
+            | Self::UnquotedOptions(key) => key.to_owned(),
         }
     }
 
@@ -99,9 +102,9 @@ impl HelmDirectiveKeys {
                 DirectiveForm::Items(vec![format!("{directive} {value}").into()])
             }
             Self::MapList(_) => DirectiveForm::Items(vec![json!({directive: value})]),
-            Self::Options(_) => DirectiveForm::Items(
-                format_directive_as_command_line_arguments(directive, value).into_iter().map(Value::from).collect(),
-            ),
+            Self::Options(_) | Self::UnquotedOptions(_) => {
+                DirectiveForm::Items(self.list_arguments(directive, value).into_iter().map(Value::from).collect())
+            }
         };
         DirectiveEdit {
             key: format!("{key_prefix}{}", self.values_key_for_directive(directive)),
@@ -163,6 +166,9 @@ impl HelmDirectiveKeys {
                 let words = all.flat_map(|(name, value)| [format!("--{name}"), value.trim_matches('"').to_owned()]);
                 vec![(key, words.collect())]
             }
+            Self::UnquotedOptions(key) => {
+                vec![(key, all.flat_map(|(name, value)| self.list_arguments(name, value)).collect())]
+            }
             Self::DedicatedKeys { maxmemory, policy, others } => {
                 lines.retain(|line| !line.starts_with(MAXMEMORY));
                 vec![(maxmemory, json!(value_of(MAXMEMORY))), (policy, json!(value_of(POLICY))), (others, lines.into())]
@@ -190,13 +196,27 @@ impl HelmDirectiveKeys {
             Self::LineList(_) | Self::DedicatedKeys { .. } => format!("`[{directive} {value}]` in {key}"),
             Self::MapList(_) => format!("`[{directive}: {value}]` in {key}"),
             // Each argument must be a separate list item, quoted so that YAML reads it as a string.
-            Self::Options(_)
+            Self::Options(_) | Self::UnquotedOptions(_)
                 if value.contains([' ', '"']) || value.parse::<u64>().is_ok() || matches!(value, "yes" | "no") =>
             {
-                format!("`{:?}` in {key}", format_directive_as_command_line_arguments(directive, value))
+                format!("`{:?}` in {key}", self.list_arguments(directive, value))
             }
-            Self::Options(_) => format!("`[--{directive}, {value}]` in {key}"),
+            Self::Options(_) | Self::UnquotedOptions(_) => format!("`[--{directive}, {value}]` in {key}"),
         }
+    }
+
+    /// Returns a directive as items of a list of arguments. The API server refuses an argument that is no string, so
+    /// an item brings its own quotes if the chart adds none.
+    fn list_arguments(self, directive: &str, value: &str) -> Vec<String> {
+        let mut arguments = format_directive_as_command_line_arguments(directive, value);
+        if let Self::UnquotedOptions(_) = self {
+            for argument in &mut arguments {
+                if matches!(argument.as_str(), "" | "yes" | "no") || argument.parse::<f64>().is_ok() {
+                    *argument = format!("'{argument}'");
+                }
+            }
+        }
+        arguments
     }
 }
 
@@ -239,5 +259,23 @@ mod tests {
             &["save \"\"", "loglevel notice"],
         );
         assert_eq!(set, [("conf", json!("loglevel notice\nsave 60 1\n"))]);
+    }
+
+    #[test]
+    fn arguments_stay_strings_in_a_chart_that_does_not_quote_them() {
+        let keys = HelmDirectiveKeys::UnquotedOptions("args");
+        for (name, value, expected) in [
+            ("appendonly", "no", json!(["--appendonly", "'no'"])),
+            ("save", "\"\"", json!(["--save", "''"])),
+            ("save", "60 1", json!(["--save", "'60'", "'1'"])),
+            ("maxmemory", "1gb", json!(["--maxmemory", "1gb"])),
+        ] {
+            let items = expected.as_array().unwrap().clone();
+            assert_eq!(keys.build_directive_edit("", name, value, &[]).form, super::DirectiveForm::Items(items));
+            assert_eq!(
+                keys.list_keys_and_values_that_set_directives(&[(name, value.to_owned())], &[]),
+                [("args", expected)]
+            );
+        }
     }
 }

@@ -202,7 +202,10 @@ impl ChartSection {
 
     /// Returns the Helm values key from which the chart takes the server's command-line options.
     pub(crate) fn keys_for_command_line_options(&self) -> Option<HelmDirectiveKeys> {
-        self.options.map(HelmDirectiveKeys::Options)
+        match self.directives {
+            Some(HelmDirectiveKeys::UnquotedOptions(_)) => self.directives,
+            _ => self.options.map(HelmDirectiveKeys::Options),
+        }
     }
 
     /// Returns the Helm values keys from which the chart takes the lines of the configuration file `file_name`, such as

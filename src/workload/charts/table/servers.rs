@@ -285,7 +285,7 @@ pub(super) const PASCALISKE_REDIS: KnownChart = KnownChart {
     spec_substrings: &["--save 60 1", "--loglevel warning"],
     exporter: Some("redisExporter.enabled"),
     servers: &[ChartSection {
-        directives: Some(HelmDirectiveKeys::Options("extraArgs")),
+        directives: Some(HelmDirectiveKeys::UnquotedOptions("extraArgs")),
         options: Some("extraArgs"),
         claim_size: Some("persistentVolumeClaim.size"),
         ..SECTION
