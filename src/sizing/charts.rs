@@ -8,6 +8,7 @@ use super::manifest::{CommentedDocument, format_secret_creation_instructions};
 use super::sizes::{RecommendedSizes, format_byte_quantity, sentinel_resources};
 use crate::kubernetes::Pointer;
 use crate::rules::maxmemory::disk::DEFAULT_GRACE_SECONDS;
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{AdviceStep, ChartKeys};
 use crate::workload::{ChartMode, ChartSection, HelmValueEdit, KnownChart, RequiredHelmValue, Topology};
 
@@ -96,7 +97,6 @@ impl ReleaseValuesBuilder<'_> {
                 sizes.grace_seconds
             ));
         }
-        self.remarks.dedup();
         CommentedDocument::with_sizing_comments(sizes, self.remarks, self.values)
     }
 
@@ -132,6 +132,11 @@ impl ReleaseValuesBuilder<'_> {
             let quoted: Vec<String> = unsupported.iter().map(|(name, value)| format!("`{name} {value}`")).collect();
             self.add_header_comment(format!("The chart has no value for {}.", quoted.join(", ")));
         }
+        if unsupported.iter().any(|(name, _)| *name == MAXMEMORY) {
+            self.add_warning("these values set no maxmemory");
+        } else if self.chart.hides_config {
+            self.add_warning("Plimsoll can't read the configuration that this chart renders");
+        }
     }
 
     fn set_resources_and_storage(&mut self, server: &'static ChartSection) {
@@ -141,7 +146,7 @@ impl ReleaseValuesBuilder<'_> {
             Some(size) if self.try_set_helm_values_for_advice_step(server, &AdviceStep::Claim(size.clone())) => {
                 _ = self.try_set_helm_values_for_advice_step(server, &AdviceStep::Recreate);
             }
-            Some(size) => self.add_header_comment(format!("The chart has no value for a claim of {size}.")),
+            Some(size) => self.add_warning(&format!("the chart has no value for a claim of {size}")),
             // In an application's chart, the persistence switch may also control other volumes, so it is not turned
             // off.
             None if server.directives.is_none() => {}
@@ -227,6 +232,8 @@ impl ReleaseValuesBuilder<'_> {
             let keys =
                 self.chart.sentinel_secret.map_or(key.to_owned(), |sentinel_key| format!("{key} and {sentinel_key}"));
             self.add_header_comment(format!("Give it a password with {keys}, as the chart's README describes."));
+        } else if !self.chart.generates_password {
+            self.add_warning("these values set no password");
         }
     }
 
@@ -264,7 +271,15 @@ impl ReleaseValuesBuilder<'_> {
         }
     }
 
+    fn add_warning(&mut self, reason: &str) {
+        self.add_header_comment(format!("WARNING: `check` can fail for this chart, because {reason}."));
+    }
+
+    /// Adds a comment once, although a chart can have several servers.
     fn add_header_comment(&mut self, remark: impl Into<String>) {
-        self.remarks.push(remark.into());
+        let remark = remark.into();
+        if !self.remarks.contains(&remark) {
+            self.remarks.push(remark);
+        }
     }
 }

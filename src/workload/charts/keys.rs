@@ -63,6 +63,8 @@ pub(crate) struct KnownChart {
     /// chart has no such values.
     pub(super) password: Option<&'static [RequiredHelmValue]>,
     pub(crate) password_keys: PasswordKeys,
+    /// True if a chart without `password_keys` gives its server a password by itself.
+    pub(crate) generates_password: bool,
     /// The Helm values key that names a Secret with the Sentinels' configuration. It is set only for charts that don't
     /// pass the servers' password to the Sentinels themselves.
     pub(crate) sentinel_secret: Option<&'static str>,

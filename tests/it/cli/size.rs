@@ -241,9 +241,16 @@ fn the_values_for_a_public_chart_pass_unless_they_warn() {
                 continue;
             }
             repository.write("values.yaml", &values.out);
-            let rendered = answer(repository.command("helm").args(["template", "-f", "values.yaml"]).arg(&chart));
+            let mut helm = repository.command("helm");
+            helm.args(["template", "-f", "values.yaml"]).arg(&chart);
+            // This chart's Redis belongs to its web UI, which is off by default.
+            if name == "falcosidekick" {
+                helm.args(["--set", "webui.enabled=true"]);
+            }
+            let rendered = answer(&mut helm);
             repository.write("all.yaml", &rendered.out);
             let checked = repository.check("all.yaml --profile resilient --ruleset 0.4 --require-workloads");
+            assert!(checked.code == 0 || checked.code >= 10, "{name} is not judged: {}{}", rendered.err, checked.err);
             assert_eq!(
                 checked.code != 0,
                 values.out.contains("WARNING"),

@@ -9,6 +9,7 @@ pub(super) const ARGO_CD: KnownChart = KnownChart {
     id: "argo-cd",
     publisher: Some("argoproj/argo-helm"),
     name: "argo-cd",
+    generates_password: true,
     exporter: Some("redis.exporter.enabled"),
     servers: &[ChartSection {
         selector: SectionSelector::Component("redis"),
@@ -43,6 +44,7 @@ pub(super) const AIRFLOW: KnownChart = KnownChart {
     id: "apache-airflow",
     name: "airflow",
     spec_substrings: &["redis-db"],
+    generates_password: true,
     servers: &[ChartSection {
         selector: SectionSelector::Component("redis"),
         resources: "redis.resources",

@@ -65,6 +65,7 @@ const CHART: KnownChart = KnownChart {
     sentinel: None,
     password: None,
     password_keys: PasswordKeys { switch: None, literal: None, secret: None, secret_key: None, extras: &[] },
+    generates_password: false,
     sentinel_secret: None,
     quorum: None,
     sentinel_pods: None,
