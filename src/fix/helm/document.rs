@@ -90,6 +90,8 @@ pub(super) fn apply_assignments_to_yaml(text: &str, at: &Pointer, assignments: &
         }
     }
     let edited = if old.is_null() {
+        // `helm get values` prints `null` for a release without values.
+        let text: String = text.split_inclusive('\n').filter(|line| !matches!(line.trim(), "null" | "~")).collect();
         let gap = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
         format!("{text}{gap}{}\n", format_as_block_yaml(&new, DASH_INDENT))
     } else {
@@ -100,4 +102,17 @@ pub(super) fn apply_assignments_to_yaml(text: &str, at: &Pointer, assignments: &
         assignments.iter().all(|(path, value)| find_non_null_value(&read, path).unwrap_or(&Value::Null) == value)
             && list_differing_fields(&new, &read).iter().all(|place| place.is_within(at));
     is_right.then_some(edited)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_replace_a_null_document() {
+        for (text, expected) in [("null\n", "a: 1\n"), ("null", "a: 1\n"), ("# null\n~\n", "# null\na: 1\n")] {
+            let edited = set_values_at(text, &Pointer::root(), &[(Pointer::new("/a"), Value::from(1))]);
+            assert_eq!(edited.as_deref(), Some(expected), "{text}");
+        }
+    }
 }
