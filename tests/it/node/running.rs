@@ -49,8 +49,7 @@ fn live_audit_reports_maxmemory_drift_and_in_place_resize() {
         let limit = &pod["status"]["containerStatuses"][0]["resources"]["limits"]["memory"];
         if limit == "256Mi" { Ok(()) } else { Err(format!("{limit} {}", pod["status"]["conditions"])) }
     });
-    let left_behind =
-        "cache-0: runs with maxmemory 96mb, but the limit was resized in place to 256Mi, which gives 192mb";
+    let left_behind = "cache-0: runs with maxmemory 96mb, but its Pod's limit was changed to 256Mi, which gives 192mb";
     assert_eq!(said(node, &namespace, &[]), [left_behind]);
 }
 
