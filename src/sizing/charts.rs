@@ -1,8 +1,11 @@
 //! Builds the Helm values of a new release: the sizes, and everything else that the release needs to pass `check`, such
 //! as a password and probes.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
+use super::explain::describe_passed_check;
 use super::load::{PersistenceKind, command_line_spelling_of};
 use super::manifest::{CommentedDocument, format_secret_creation_instructions};
 use super::sizes::{RecommendedSizes, format_byte_quantity, sentinel_resources};
@@ -40,7 +43,8 @@ pub(crate) fn build_chart_values(
         return Err(ChartError::Topology { chart: chart_id.to_owned(), makes });
     };
     let remarks = vec![format!("Values of chart {chart_id}.")];
-    Ok(ReleaseValuesBuilder { chart, mode, sizes, values: json!({}), remarks }.build_values(release_name))
+    Ok(ReleaseValuesBuilder { chart, mode, sizes, values: json!({}), remarks, warnings: BTreeSet::new() }
+        .build_values(release_name))
 }
 
 struct ReleaseValuesBuilder<'a> {
@@ -49,6 +53,8 @@ struct ReleaseValuesBuilder<'a> {
     sizes: &'a RecommendedSizes,
     values: Value,
     remarks: Vec<String>,
+    /// The reasons why the rendered chart can fail `check`.
+    warnings: BTreeSet<String>,
 }
 
 impl ReleaseValuesBuilder<'_> {
@@ -86,8 +92,8 @@ impl ReleaseValuesBuilder<'_> {
             self.set_password_secret(server, format!("{release_name}-password"));
         }
         if let Some(better_chart) = mode.better_chart {
-            self.add_header_comment(format!(
-                "WARNING: `check` fails for this chart in this topology; it passes with --chart {better_chart}."
+            self.add_warning(format!(
+                "`check` fails for this chart in this topology; it passes with --chart {better_chart}."
             ));
         }
         let saves_at_stop = matches!(sizes.load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
@@ -97,7 +103,14 @@ impl ReleaseValuesBuilder<'_> {
                 sizes.grace_seconds
             ));
         }
-        CommentedDocument::with_sizing_comments(sizes, self.remarks, self.values)
+        self.remarks.dedup();
+        let mut document = CommentedDocument::with_sizing_comments(sizes, self.remarks, self.values);
+        if !self.warnings.is_empty() {
+            let promise = describe_passed_check(sizes);
+            document.comments.retain(|comment| *comment != promise);
+            document.comments.extend(self.warnings);
+        }
+        document
     }
 
     fn set_topology_and_persistence(&mut self) {
@@ -133,9 +146,11 @@ impl ReleaseValuesBuilder<'_> {
             self.add_header_comment(format!("The chart has no value for {}.", quoted.join(", ")));
         }
         if unsupported.iter().any(|(name, _)| *name == MAXMEMORY) {
-            self.add_warning("these values set no maxmemory");
+            self.add_warning(
+                "these values set no maxmemory, so the server may be OOM-killed; run `check` on the rendered chart.",
+            );
         } else if self.chart.hides_config {
-            self.add_warning("Plimsoll can't read the configuration that this chart renders");
+            self.add_warning("Plimsoll can't read the configuration that this chart renders, so `check` can fail.");
         }
     }
 
@@ -146,7 +161,9 @@ impl ReleaseValuesBuilder<'_> {
             Some(size) if self.try_set_helm_values_for_advice_step(server, &AdviceStep::Claim(size.clone())) => {
                 _ = self.try_set_helm_values_for_advice_step(server, &AdviceStep::Recreate);
             }
-            Some(size) => self.add_warning(&format!("the chart has no value for a claim of {size}")),
+            Some(size) => {
+                self.add_warning(format!("the chart has no value for a claim of {size}, so a new Pod starts empty."))
+            }
             // In an application's chart, the persistence switch may also control other volumes, so it is not turned
             // off.
             None if server.directives.is_none() => {}
@@ -233,7 +250,7 @@ impl ReleaseValuesBuilder<'_> {
                 self.chart.sentinel_secret.map_or(key.to_owned(), |sentinel_key| format!("{key} and {sentinel_key}"));
             self.add_header_comment(format!("Give it a password with {keys}, as the chart's README describes."));
         } else if !self.chart.generates_password {
-            self.add_warning("these values set no password");
+            self.add_warning("these values set no password, so anyone who can connect may read and delete the data.");
         }
     }
 
@@ -271,15 +288,11 @@ impl ReleaseValuesBuilder<'_> {
         }
     }
 
-    fn add_warning(&mut self, reason: &str) {
-        self.add_header_comment(format!("WARNING: `check` can fail for this chart, because {reason}."));
+    fn add_warning(&mut self, warning: impl Into<String>) {
+        self.warnings.insert(format!("WARNING: {}", warning.into()));
     }
 
-    /// Adds a comment once, although a chart can have several servers.
     fn add_header_comment(&mut self, remark: impl Into<String>) {
-        let remark = remark.into();
-        if !self.remarks.contains(&remark) {
-            self.remarks.push(remark);
-        }
+        self.remarks.push(remark.into());
     }
 }

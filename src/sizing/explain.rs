@@ -224,10 +224,15 @@ pub(super) fn list_sizing_notes(sizes: &RecommendedSizes) -> Vec<String> {
     if load.purpose == Some(Purpose::Queue) {
         notes.push("Give --data the longest backlog: a full queue stops its workers too.".to_owned());
     }
+    notes.push(describe_passed_check(sizes));
+    notes
+}
+
+pub(super) fn describe_passed_check(sizes: &RecommendedSizes) -> String {
+    let load = &sizes.load;
     let check = format!("plimsoll check --profile {}", command_line_spelling_of(&load.given_or_inferred_profile()));
-    notes.push(match load.purpose {
+    match load.purpose {
         Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check} --ruleset latest`."),
         None => format!("These sizes pass `{check}`."),
-    });
-    notes
+    }
 }

@@ -36,6 +36,7 @@ fn helm_values_from_size_match_the_snapshot() {
                     record.push(answer.err.trim().to_owned());
                     break;
                 }
+                assert_ne!(answer.out.contains("sizes pass"), answer.out.contains("WARNING"), "{}", answer.out);
                 // The comments before this one explain the sizes, whatever the chart is.
                 let start = answer.out.find("# Values of chart").unwrap();
                 record.extend(condense(answer.out.get(start..).unwrap()));
