@@ -48,6 +48,12 @@ fn list_objects(name: &str) -> Vec<Value> {
         }
         "stock" => with_volume(with_replicas(plain, name)),
         "prices" => with_volume(with_replicas(plain.limit("64Mi"), name)),
+        "ledger" => {
+            let arguments = ["--protected-mode", "no", "--replicaof", "ledger-0.ledger", "6379"];
+            let replica = statefulset("mirror").args(&arguments).container("resources", json!({})).limit("64Mi");
+            objects.extend([headless_service("mirror"), replica.build()]);
+            with_volume(plain.limit("64Mi"))
+        }
         "baskets" | "invoices" => {
             objects.push(json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name},
                 "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "8Gi"}}}}));
