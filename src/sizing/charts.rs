@@ -162,7 +162,7 @@ impl ReleaseValuesBuilder<'_> {
                 _ = self.try_set_helm_values_for_advice_step(server, &AdviceStep::Recreate);
             }
             Some(size) => {
-                self.add_warning(format!("the chart has no value for a claim of {size}, so a new Pod starts empty."))
+                self.add_warning(format!("the chart has no value for a claim of {size}, so a new Pod starts empty."));
             }
             // In an application's chart, the persistence switch may also control other volumes, so it is not turned
             // off.
