@@ -66,7 +66,10 @@ rule! {
     /// 2. Stop the clients. Wait until `INFO replication` shows each replica in sync, and run `SAVE` on each server.
     /// 3. Check that no `persistentVolumeClaimRetentionPolicy` says `whenDeleted: Delete`. Delete the StatefulSets of the servers and
     ///    the Sentinels, and wait until their Pods are gone.
-    /// 4. Deploy the servers, then Sentinels that have their own workload, and then the clients with the password.
+    /// 4. Deploy the servers, and then Sentinels that have their own workload.
+    /// 5. Check that `INFO replication` says `role:master` on exactly one server. If it does not, repeat steps 3 and 4: a server that
+    ///    can't reach the others at its start may make itself a master.
+    /// 6. Deploy the clients with the password.
     ///
     /// ## Sources
     /// Redis, "Security" and "ACL".

@@ -3,6 +3,8 @@
 groundhog2k-redis-2.4.4:
   sentinels: store-redis:26379
   master: redisha
+  # Pods that start together each become a master. So can one that starts before the Service leads to the first.
+  splitBy: podManagementPolicy=Parallel
   values:
     haMode: {enabled: true}
     storage: {requestedSize: 2Gi}

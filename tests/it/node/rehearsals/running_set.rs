@@ -14,6 +14,8 @@ use crate::support::settings::TestSettings;
 
 /// The number of servers, and that of Sentinels.
 const PODS: usize = 3;
+const MOST_STARTS: usize = 4;
+const INSTALL: &str = "helm upgrade --install store repository/chart -f repository/values.yaml -f stand-ins.yaml";
 
 const SETTINGS: TestSettings = TestSettings::newest("production");
 const IGNORED: &str = r#"
@@ -88,7 +90,9 @@ impl<'a> RunningSet<'a> {
 
     /// Starts the servers, then Sentinels that have their own workload, and then the application.
     pub(super) fn start(&self) {
-        if self.release.is_none() {
+        if let Some(release) = &self.release {
+            self.install_until_one_master(release);
+        } else {
             let mut objects = self.site.files.objects.clone();
             objects.retain(|object| object["metadata"]["name"] == "store");
             self.site.apply(&objects);
@@ -96,6 +100,31 @@ impl<'a> RunningSet<'a> {
         }
         self.deploy();
         self.site.start_application();
+    }
+
+    /// Repeats the start while it gives several masters, as the steps of a planned stop say.
+    fn install_until_one_master(&self, release: &Release) {
+        if let Some(value) = release.plan["splitBy"].as_str() {
+            assert!(self.install_and_count_masters(&format!("--set {value}")) > 1);
+            self.delete_stateful_sets();
+        }
+        for _ in 0..MOST_STARTS {
+            if self.install_and_count_masters("") == 1 {
+                return;
+            }
+            self.delete_stateful_sets();
+        }
+        panic!("{} did not start with one master", release.name);
+    }
+
+    fn install_and_count_masters(&self, options: &str) -> usize {
+        self.site.shell(&format!("{INSTALL} {options}")).done();
+        wait_until("the servers", PATIENCE, || self.site.check_rollouts("statefulsets"));
+        self.ask_servers("INFO replication").concat().matches("role:master").count()
+    }
+
+    fn delete_stateful_sets(&self) {
+        self.site.shell("kubectl delete statefulsets --all --cascade=foreground").done();
     }
 
     /// Takes the steps of the page of `auth-missing`.
@@ -108,13 +137,13 @@ impl<'a> RunningSet<'a> {
             if sizes.len() == 1 { Ok(()) } else { Err(sizes.concat()) }
         });
         assert_eq!(self.ask_servers("SAVE"), ["OK\n"; PODS]);
-        self.site.shell("kubectl delete statefulsets --all --cascade=foreground").done();
+        self.delete_stateful_sets();
     }
 
     fn deploy(&self) {
         self.site.files.write(&self.site.folder.join("repository"));
         let servers = match self.release {
-            Some(_) => "helm upgrade --install store repository/chart -f repository/values.yaml -f stand-ins.yaml",
+            Some(_) => INSTALL,
             None => "kubectl apply -f repository/redis.yaml",
         };
         self.site.shell(&format!("{servers} && kubectl apply -f repository/web.yaml")).done();
