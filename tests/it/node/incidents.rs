@@ -106,11 +106,14 @@ fn fleet_audit_lists_crashing_servers_first() {
     conforms(&report, "check.schema.json");
 
     let text = audit_when_settled(&node, &["audit", "-A", "--live"]);
-    let first_screen = text.lines().take(24).collect::<Vec<_>>().join("\n");
-    assert!(first_screen.contains("shop/wiki\n    container redis was OOMKilled"), "{text}");
-    for outage in ["StatefulSet shop/probed\n", "StatefulSet shop/typo\n"] {
-        assert!(first_screen.contains(outage), "{text}");
+    let rows: Vec<&str> = text.lines().skip(1).collect();
+    let happened = text.split_once("What has happened").unwrap().1;
+    for (row, name) in rows.iter().zip(["probed", "typo", "wiki"]) {
+        assert!(row.starts_with("dying now") && row.contains(&format!("sts/{name} ")), "{text}");
+        assert!(happened.contains(&format!("StatefulSet shop/{name}\n")), "{text}");
     }
+    assert!(rows[2].contains("OOMKilled"), "{text}");
+    assert!(happened.contains("shop/wiki\n    container redis was OOMKilled"), "{text}");
     assert!(text.contains("all 3 Sentinels run on node") && text.contains("`plimsoll explain RULE`"), "{text}");
     assert!(text.contains(" sets of servers are serving."), "{text}");
     let all = audit_when_settled(&node, &["audit", "-A", "--live", "--all"]);
@@ -127,6 +130,9 @@ fn fleet_audit_lists_crashing_servers_first() {
         node.cluster.kubectl(&["get", "events", "-n", "shop", "--field-selector", "reason=Killing"], "").done();
     assert!(events.contains("failed liveness probe"), "{events}");
     let orders = plimsoll(&node, &["audit", "orders", "-n", "shop", "--live"]);
-    assert!(orders.contains("and the request to 256Mi (orders-0 holds about 144Mi)"), "{orders}");
+    assert!(
+        orders.contains("and the request to 256Mi (orders-0 holds about 144Mi; 224Mi more to schedule)"),
+        "{orders}"
+    );
     println!("{text}\n{orders}");
 }
