@@ -24,6 +24,9 @@ const POD_MEMORY: [&str; 4] = [
 
 /// What the API server refuses of ours as it is.
 const INVALID: [&str; 1] = ["tests/fixtures/cases/limit-1gb.yaml"];
+/// The API server does not serve the kinds of these cases, which only `make test-all` reads.
+const NOT_SERVED: [&str; 2] =
+    ["tests/data/cases/kinds/apps-v1beta1.yaml", "tests/data/cases/kinds/deploymentconfig.yaml"];
 
 /// An object, as its user wrote it and patched.
 struct Asked {
@@ -121,7 +124,8 @@ fn patched_workloads_pass_api_server_validation() {
     }
     eprintln!("{proven} patches proven; {} objects are invalid before any patch: {invalid:#?}", invalid.len());
     let ours = invalid.iter().filter(|(as_written, name)| *as_written && name.starts_with("tests/"));
-    assert!(ours.map(|(_, name)| *name).eq(INVALID), "{invalid:#?}");
+    let expected = if is_test_all() { [&NOT_SERVED[..], &INVALID].concat() } else { INVALID.to_vec() };
+    assert!(ours.map(|(_, name)| *name).eq(expected), "{invalid:#?}");
     assert!(proven > 50, "{proven}");
 }
 
