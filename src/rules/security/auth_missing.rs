@@ -69,6 +69,7 @@ rule! {
     /// 4. Deploy the servers, and then Sentinels that have their own workload.
     /// 5. Check that `INFO replication` says `role:master` on exactly one server. If it does not, repeat steps 3 and 4: a server that
     ///    can't reach the others at its start may make itself a master.
+    ///    If the Pods start together, first set `podManagementPolicy: OrderedReady`.
     /// 6. Deploy the clients with the password.
     ///
     /// ## Sources
