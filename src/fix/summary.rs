@@ -288,7 +288,9 @@ fn list_costs_of_fix<'a>(
         let (other, mut edits) = (&applied.fixable.finding, applied.chosen.edits.iter());
         let adds_policy = edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == MAXMEMORY_POLICY));
         if adds_policy && other.subject == fixable.finding.subject && other.rule != fixable.finding.rule {
-            costs.retain(|cost| !matches!(cost, FixSideEffect::RefusesWrites | FixSideEffect::ActivatesEviction(_)));
+            costs.retain(|cost| {
+                !matches!(cost, FixSideEffect::RefusesWrites { .. } | FixSideEffect::ActivatesEviction(_))
+            });
         }
     }
     costs

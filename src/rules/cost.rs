@@ -15,7 +15,10 @@ pub(crate) const MAXMEMORY_POLICY: &str = "maxmemory-policy";
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum FixSideEffect {
     /// A server at maxmemory refuses writes. That also stops a queue's workers, because taking a job is a write.
-    RefusesWrites,
+    RefusesWrites {
+        /// False for a queue or store, whose owner must not be led to declare it a cache.
+        may_be_cache: bool,
+    },
     /// A server at maxmemory either refuses writes or evicts keys; its eviction policy is unknown.
     RefusesOrEvicts,
     /// A server at maxmemory evicts keys: either any key, or only keys with a TTL.
@@ -64,9 +67,10 @@ impl FixSideEffect {
     pub(crate) fn from_setting_directive(server: &Container, directive: &str, value: &str) -> Option<Self> {
         match directive {
             MAXMEMORY => Self::from_setting_maxmemory(server),
-            MAXMEMORY_POLICY => {
-                Some(EvictableKeys::from_maxmemory_policy(value).map_or(Self::RefusesWrites, Self::Evicts))
-            }
+            MAXMEMORY_POLICY => match EvictableKeys::from_maxmemory_policy(value) {
+                Some(keys) => Some(Self::Evicts(keys)),
+                None => Some(Self::RefusesWrites { may_be_cache: true }),
+            },
             _ if directive == OutputBufferClass::Subscriber.directive_name() => Some(Self::DropsSubscribers),
             _ => None,
         }
@@ -81,7 +85,7 @@ impl FixSideEffect {
         };
         let is_bounded = config.maxmemory.value().is_some_and(|setting| setting.value > 0);
         Some(match keys {
-            None => Self::RefusesWrites,
+            None => Self::RefusesWrites { may_be_cache: true },
             Some(_) if is_bounded => Self::EvictsSooner,
             Some(keys) => Self::ActivatesEviction(keys),
         })
@@ -110,7 +114,12 @@ impl FixSideEffect {
     /// Formats the side effect as an item in the list of all side effects of an admission request.
     pub(crate) fn format_as_list_item(&self) -> String {
         match self {
-            Self::RefusesWrites => format!("a full server refuses writes unless {PURPOSE}=cache"),
+            Self::RefusesWrites { may_be_cache: true } => {
+                format!("a full server refuses writes unless {PURPOSE}=cache")
+            }
+            Self::RefusesWrites { may_be_cache: false } => {
+                "a full server refuses writes, which stops a queue's workers".to_owned()
+            }
             Self::Evicts(keys) | Self::ActivatesEviction(keys) => {
                 format!("a full server {}", keys.describe_eviction_risk())
             }
@@ -139,7 +148,7 @@ impl FixSideEffect {
 impl fmt::Display for FixSideEffect {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::RefusesWrites => formatter
+            Self::RefusesWrites { .. } => formatter
                 .write_str("writes are refused once maxmemory is full, and a queue's workers stop until you raise it"),
             Self::RefusesOrEvicts => {
                 formatter.write_str("once maxmemory is full, writes are refused or keys are evicted")

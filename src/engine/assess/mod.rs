@@ -19,7 +19,7 @@ use self::assessment::Assessment;
 use self::assessor::Assessor;
 use self::next_findings::remark_on_findings_advice_would_cause;
 use self::purpose::{
-    add_eviction_risk_to_costs, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings,
+    adapt_costs_to_purpose, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings,
     withhold_lossy_fix_if_purpose_misspelt,
 };
 use super::findings::evaluate::{Scope, evaluate_rules};
@@ -123,7 +123,7 @@ impl<'p> Assessor<'p, '_> {
             .with_deleted_workload(self.find_model_before_deletion(component_model))
             .with_may_restore_earlier_state(self.may_be_rollback_or_recreate(policy));
         let mut assessments = evaluate_rules(policy, &scene, self.scope);
-        add_eviction_risk_to_costs(&mut assessments, &scene);
+        adapt_costs_to_purpose(&mut assessments, &scene);
         drop_inapplicable_cache_only_findings(&mut assessments, policy, purpose.as_ref());
         if let Some(purpose) = purpose {
             drop_findings_waived_by_purpose(&mut assessments, policy, purpose);

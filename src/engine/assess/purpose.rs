@@ -92,15 +92,18 @@ pub(crate) fn would_maxmemory_start_eviction(policy: &Policy, purpose: &KnownPur
         && find_evicting_maxmemory_policy(server).is_some()
 }
 
-/// Adds to a fix's cost what a known application loses when a first maxmemory makes its server evict keys. The fix
-/// still applies, because an OOM kill loses more.
-pub(super) fn add_eviction_risk_to_costs(assessments: &mut [Assessment], scene: &Scene) {
+/// Adapts the costs of fixes to what the server is used for. A fix that makes a known application lose keys still
+/// applies, because an OOM kill loses more.
+pub(super) fn adapt_costs_to_purpose(assessments: &mut [Assessment], scene: &Scene) {
     for assessment in assessments {
         for remark in &mut assessment.violation.remarks {
             if let ViolationRemark::Cost(cost @ FixSideEffect::ActivatesEviction(_)) = remark
                 && let Some(risk) = scene.describe_eviction_risk()
             {
                 *cost = FixSideEffect::ActivatesRiskyEviction(risk);
+            }
+            if let ViolationRemark::Cost(FixSideEffect::RefusesWrites { may_be_cache }) = remark {
+                *may_be_cache = !scene.purpose().is_some_and(KnownPurpose::is_queue_or_store);
             }
         }
     }

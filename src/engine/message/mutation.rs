@@ -138,7 +138,7 @@ fn drop_duplicate_refuses_writes_cost(
     }
     for violation in fixed.iter().filter(|violation| is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)) {
         // The brief list of changes doesn't explain what `noeviction` does, so the cost must stay there.
-        if !is_brief || !violation.remarks.contains(&ViolationRemark::Cost(FixSideEffect::RefusesWrites)) {
+        if !is_brief || !violation.remarks.iter().any(is_refuses_writes_cost) {
             covered_containers.push(violation.subject.clone());
         }
     }
@@ -146,9 +146,13 @@ fn drop_duplicate_refuses_writes_cost(
         if is_from_rule_that_adds_directive(violation, MAXMEMORY)
             || is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)
         {
-            violation.remarks.retain(|remark| *remark != ViolationRemark::Cost(FixSideEffect::RefusesWrites));
+            violation.remarks.retain(|remark| !is_refuses_writes_cost(remark));
         }
     }
+}
+
+fn is_refuses_writes_cost(remark: &ViolationRemark) -> bool {
+    matches!(remark, ViolationRemark::Cost(FixSideEffect::RefusesWrites { .. }))
 }
 
 /// Updates the cost remark of a default memory limit to the maxmemory that was written. A later fix, such as `save ""`,

@@ -147,7 +147,7 @@ impl ModelRule for MaxmemoryPolicyMissing {
             };
             let message = ViolationMessage::with_container_label(
                 &server.name,
-                format!("no maxmemory-policy is set: {}", FixSideEffect::RefusesWrites),
+                format!("no maxmemory-policy is set: {}", FixSideEffect::RefusesWrites { may_be_cache: true }),
             );
             let place = workload.place(server.at.clone());
             findings.push(Self::finding(workload, &server.name, place, message).with_fix(fix));

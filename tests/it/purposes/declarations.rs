@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{PURPOSE, check, declared, finding, purposes, run, run_in, server, to_yaml};
+use super::{PURPOSE, check, declared, finding, labelled, purposes, run, run_in, server, to_yaml};
 use crate::support::policy::{only, policy_file};
 use crate::support::repository::{REDIS, Repository};
 use crate::support::statefulset::statefulset;
@@ -21,6 +21,17 @@ fn strictest_declared_purpose_wins() {
     assert_eq!(purposes(&run(&command, std::slice::from_ref(&workload)).json()), ["store policy"]);
     workload["spec"]["template"]["metadata"]["annotations"] = json!({PURPOSE: "queue"});
     assert_eq!(purposes(&run(&command, &[workload]).json()), ["queue annotation"]);
+}
+
+#[test]
+fn cost_of_a_maxmemory_suggests_no_cache_to_a_queue_or_store() {
+    let command = "try - --profile bounded --ruleset 0.8";
+    let unknown = run(command, &[server("")]).out;
+    assert!(unknown.contains("purpose=cache"), "{unknown}");
+    for workload in [declared("queue", server("")), declared("store", server("")), labelled("airflow", server(""))] {
+        let known = run(command, &[workload]).out;
+        assert!(known.contains("refuses writes") && !known.contains("purpose=cache"), "{known}");
+    }
 }
 
 #[test]
