@@ -90,7 +90,7 @@ fn container_memory_is_not_patched_when_the_pod_has_pod_level_resources() {
 #[test]
 fn added_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
     let mut given = 0;
-    for settings in SETTINGS {
+    for settings in SETTINGS.into_iter().chain([TestSettings::legacy("cache")]) {
         for_each_workload_and_case(settings, |name, namespace, object| {
             let (patched, verdict) = mutated(namespace, object, None);
             let validated = namespace.decide(Hook::Validate, &Namespace::request(&Arc::new(patched.clone()), None));
@@ -103,12 +103,15 @@ fn added_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
                     continue;
                 }
                 given += 1;
-                assert_ne!(settings.profile, "cache", "{name}");
-                let mut warnings = verdict.warnings.iter().chain(&validated.warnings);
+                let warnings = [verdict.warnings.as_slice(), &validated.warnings].concat().join("\n");
+                // Under a ruleset, the server's purpose can keep the profile `cache` from making it evict.
+                if settings.profile == "cache" {
+                    let names_purpose = warnings.contains("(inferred from") || warnings.contains("which stops a queue");
+                    assert!(settings.ruleset.is_some() && names_purpose, "{name}: {warnings}");
+                }
                 assert!(
-                    warnings
-                        .any(|warning| warning.contains("allkeys-lru") || warning.contains("refuses writes unless")),
-                    "{name}: {verdict:#?}"
+                    warnings.contains("allkeys-lru") || warnings.contains("a full server refuses writes"),
+                    "{name}: {warnings}"
                 );
             }
         });
