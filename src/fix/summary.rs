@@ -119,6 +119,11 @@ fn write_memory_measurement_instructions(page: &mut Page<'_>, fixes: &[AppliedFi
     measures.into_iter().try_for_each(|measure| measure.print_for_written_edit(page))
 }
 
+fn sets_memory_limit(applied: &AppliedFileFix) -> bool {
+    let mut edits = applied.chosen.edits.iter();
+    edits.any(|edit| matches!(edit, Edit::Set { at, .. } if at.as_str().ends_with("/limits/memory")))
+}
+
 fn sets_memory_limit_or_maxmemory(applied: &AppliedFileFix) -> bool {
     stage_of_finding(&applied.fixable.finding) == Some(Stage::Limit)
         || applied
@@ -154,7 +159,13 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
     }
     if !by_hand.is_empty() {
         let count = format_count_with_noun(by_hand.len(), "finding");
-        let advice = "change their values or patches, or pipe the rendering through `plimsoll fix -`";
+        // A rendering still has its old limit, from which `plimsoll fix -` would derive too low a maxmemory.
+        let advice = if by_hand.iter().any(sets_memory_limit) {
+            "change their values or patches. If a chart has no value for maxmemory, see \
+             docs/adopt.md#a-chart-without-a-value-for-maxmemory"
+        } else {
+            "change their values or patches, or pipe the rendering through `plimsoll fix -`"
+        };
         page.write_wrapped(&format!("Charts and overlays have {count} left to fix: {advice}."), 0)?;
     }
     if !patched.is_empty() {
