@@ -100,6 +100,9 @@ fn default_memory_is_a_floor_that_outlasts_a_rollout() {
 #[test]
 fn lines_of_a_denial_cover_the_request_of_the_whole_pod() {
     let Some(team) = Team::new("pod-request") else { return };
+    if team.cluster.is_older_than(32, "lines_of_a_denial_cover_the_request_of_the_whole_pod") {
+        return;
+    }
     let mut workload = second_day("pod-request").remove(0);
     let answer = team.send(std::slice::from_ref(&workload));
     if answer.ok {
