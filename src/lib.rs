@@ -83,3 +83,7 @@ mod left_out;
 #[cfg(test)]
 #[path = "../tests/it/support/processor_time.rs"]
 mod processor_time;
+
+// Lets the unit tests share the settings of the integration tests.
+#[cfg(test)]
+extern crate self as plimsoll;

@@ -7,6 +7,7 @@ use super::api::load;
 use super::api::schema::EXCEPTION;
 use super::defaults::InstallationDefaults;
 use super::exception::Exception;
+use super::installed::InstalledWebhookSettings;
 use super::model::Policy;
 use super::ruleset_source::RulesetSource;
 use super::set::Policies;
@@ -40,10 +41,22 @@ impl Policies {
     /// Parses policies and exceptions from `files`, which are pairs of a file name and YAML text with any number of
     /// documents. `baseline` applies to workloads that no policy matches.
     ///
+    /// One of the files may be the webhook's Deployment as JSON. Its profile, ruleset and default memory then apply as they
+    /// do in its cluster.
+    ///
     /// # Errors
     /// Returns every error with its file and line. Two policies with the same priority are an error too.
     pub fn parse(files: &[(String, String)]) -> Result<Self, Diagnostics> {
-        Self::parse_files_with_defaults(&InstallationDefaults::default(), files)
+        let mut defaults = InstallationDefaults::default();
+        let mut policy_files = Vec::new();
+        for (name, text) in files {
+            let object: Value = serde_json::from_str(text).unwrap_or_default();
+            match InstalledWebhookSettings::read_from_deployment(&object) {
+                Some(webhook) => defaults = webhook.defaults,
+                None => policy_files.push((name.clone(), text.clone())),
+            }
+        }
+        Self::parse_files_with_defaults(&defaults, &policy_files)
     }
 
     /// Parses policy files like [`Self::parse`], with `defaults` as the settings, such as the profile, for workloads

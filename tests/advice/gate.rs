@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::inputs::{Input, PROFILES, Setting, list_examples, list_files};
+use super::inputs::{Input, Setting, list_examples, list_files};
 use super::outcome::{State, averts};
+use super::settings::{LAW_SETTINGS, TestSettings};
 use super::walk::{apply, shape_of};
 use crate::change::{RandomFieldDetector, judge_edit, list_new_findings};
 use crate::engine::{DetailedFinding, FixTrust, FixableFinding};
@@ -127,9 +128,10 @@ impl Tally {
 fn assert_gate_passes_suggestions(repeats_for_each_setting: bool) {
     let mut tally = Tally { repeats_for_each_setting, ..Tally::default() };
     let purposes = [None, Some(Purpose::Cache), Some(Purpose::Queue), Some(Purpose::Store)];
-    let settings: Vec<Setting> = ["bounded", "baseline", "production", "cache", "resilient"]
-        .iter()
-        .flat_map(|profile| purposes.map(|purpose| Setting::new(profile, purpose)))
+    let settings: Vec<Setting> = LAW_SETTINGS
+        .into_iter()
+        .chain([TestSettings::newest("resilient")])
+        .flat_map(|settings| purposes.map(|purpose| Setting::new(settings, purpose)))
         .collect();
     let sources = [
         (list_files("tests/fixtures/advice"), 4),
@@ -163,7 +165,7 @@ fn change_gate_passes_suggestions_under_each_setting() {
 #[test]
 fn change_gate_passes_the_fixed_example_of_each_rule() {
     let mut tally = Tally::default();
-    let settings = PROFILES.map(|profile| Setting::new(profile, None));
+    let settings = LAW_SETTINGS.map(|settings| Setting::new(settings, None));
     for (fails, fixed) in list_examples("Fails").iter().zip(&list_examples("Fixed")) {
         // The examples of these rules are changes themselves.
         if rules::entry(&fails.name).is_some_and(|entry| entry.traits.change_harm.is_none()) {

@@ -1,17 +1,17 @@
 //! The objects and the settings that advice is followed on.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
+use super::fixtures::list_manifests;
+use super::settings::{LAW_SETTINGS, TestSettings};
 use crate::kubernetes::{Kind, ObjectRef};
 use crate::manifests::ManifestSet;
-use crate::policy::Policies;
+use crate::policy::{InstallationDefaults, Policies};
 use crate::purpose::{PURPOSE, Purpose};
-use crate::rules::{self, Ruleset, expand_example_to_statefulset};
-
-pub(super) const PROFILES: [&str; 4] = ["resilient", "production", "baseline", "cache"];
+use crate::rules::{self, expand_example_to_statefulset};
 
 pub(super) struct Input {
     /// The id of a rule, or the path of a file.
@@ -26,14 +26,21 @@ pub(super) struct Setting {
 }
 
 impl Setting {
-    pub(super) fn new(profile: &str, purpose: Option<Purpose>) -> Self {
-        let policies = Policies::load_profile_with_ruleset(profile, Some(Ruleset::CURRENT)).unwrap();
+    pub(super) fn new(settings: TestSettings, purpose: Option<Purpose>) -> Self {
+        let profile = settings.profile;
+        let defaults = InstallationDefaults {
+            profile: profile.to_owned(),
+            ruleset: settings.ruleset.map(|ruleset| ruleset.parse().unwrap()),
+            default_memory: settings.default_memory.map(|size| size.parse().unwrap()),
+            ..InstallationDefaults::default()
+        };
+        let policies = Policies::from_installation_defaults(&defaults).unwrap();
         Self { name: format!("{profile}/{}", purpose.map_or("none", Purpose::name)), policies, purpose }
     }
 
     pub(super) fn list() -> Vec<Self> {
         let purposes = [None, Some(Purpose::Cache), Some(Purpose::Queue), Some(Purpose::Store)];
-        PROFILES.iter().flat_map(|profile| purposes.map(|purpose| Self::new(profile, purpose))).collect()
+        LAW_SETTINGS.into_iter().flat_map(|settings| purposes.map(|purpose| Self::new(settings, purpose))).collect()
     }
 
     /// Declares its purpose for all workloads.
@@ -85,14 +92,10 @@ pub(super) fn list_examples(heading: &str) -> Vec<Input> {
 
 /// Lists the YAML files below a folder of the project.
 pub(super) fn list_files(folder: &str) -> Vec<Input> {
-    let mut names: Vec<_> =
-        fs::read_dir(root().join(folder)).unwrap().map(|entry| entry.unwrap().file_name()).collect();
-    names.sort();
     let mut inputs = Vec::new();
-    for name in names.iter().map(|name| Path::new(folder).join(name).display().to_string()) {
-        if root().join(&name).is_dir() {
-            inputs.extend(list_files(&name));
-        } else if let (true, Ok(text)) = (name.ends_with(".yaml"), fs::read_to_string(root().join(&name))) {
+    for path in list_manifests(&root().join(folder)) {
+        if let Ok(text) = fs::read_to_string(&path) {
+            let name = path.strip_prefix(root()).unwrap().display().to_string();
             inputs.push(Input { name, objects: parse(&text) });
         }
     }

@@ -6,6 +6,8 @@ mod cluster;
 #[expect(dead_code, reason = "the integration tests use all of it")]
 #[path = "../it/support/control_plane/mod.rs"]
 mod control_plane;
+#[path = "../it/support/fixtures.rs"]
+mod fixtures;
 mod gate;
 mod helm;
 mod inputs;
@@ -18,19 +20,23 @@ mod plain;
 #[path = "../it/support/redis.rs"]
 mod redis;
 mod servers;
+#[expect(dead_code, reason = "the integration tests use all of it")]
+#[path = "../it/support/settings.rs"]
+mod settings;
 mod walk;
 
 use std::collections::BTreeSet;
 
-use self::inputs::{Input, PROFILES, Setting, list_examples, list_files};
+use self::inputs::{Input, Setting, list_examples, list_files};
 use self::outcome::State;
+use self::settings::{LAW_SETTINGS, PROFILES, TestSettings};
 use self::walk::Walk;
 use crate::left_out;
 use crate::rules;
 
 /// Chooses some settings for the input with this index. Each next one has another profile and another purpose.
 fn sample(settings: &[Setting], index: usize, count: usize) -> impl Iterator<Item = &Setting> {
-    settings.iter().cycle().skip(index).step_by(PROFILES.len() + 1).take(count)
+    settings.iter().cycle().skip(index).step_by(LAW_SETTINGS.len() + 1).take(count)
 }
 
 /// Follows the advice for each input under all settings, or else under a sample that differs from input to input.
@@ -79,8 +85,8 @@ fn manifest_advice_resolves_findings_under_all_settings() {
 #[test]
 fn each_fixed_example_passes_its_rule_under_every_profile() {
     let mut faults = Vec::new();
-    for profile in PROFILES {
-        let setting = Setting::new(profile, None);
+    for settings in PROFILES.map(TestSettings::newest) {
+        let (setting, profile) = (Setting::new(settings, None), settings.profile);
         for Input { name, objects } in list_examples("Fixed") {
             let state = State::of(objects, &setting.policies);
             let stays = state.findings.iter().find(|judged| judged.finding.rule.as_str() == name);

@@ -19,6 +19,7 @@ use crate::support::releases::{
     Release, chart_cases, corpus_releases, own_cases, own_releases, rendered_charts, reported_cases,
 };
 use crate::support::settings::TestSettings;
+use crate::support::statefulset::{read_memory, statefulset};
 
 mod amounts;
 mod doors;
@@ -156,6 +157,20 @@ fn mutation_leaves_no_finding_with_a_safe_fix() {
         };
         assert!(left.iter().find(safe).is_none(), "{name}: {left:#?}");
     });
+}
+
+#[test]
+fn default_limit_comes_with_a_maxmemory_and_outlasts_a_rollout() {
+    for resources in [json!({}), json!({"requests": {"memory": "64Mi"}})] {
+        let manifest = statefulset("cart").namespace("shop").container("resources", resources);
+        let mut namespace = Namespace::new(RECOMMENDED);
+        let (created, _) = namespace.apply(&manifest.clone().build(), None);
+        let (upgraded, _) = namespace.apply(&manifest.image("redis:7.4.11").build(), Some(&created));
+        for stored in [created, upgraded] {
+            let [limit, _, maxmemory] = read_memory(&stored["spec"]["template"]);
+            assert_eq!((limit, maxmemory), ("512Mi", "238mb"));
+        }
+    }
 }
 
 #[test]

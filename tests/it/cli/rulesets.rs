@@ -170,9 +170,9 @@ fn test_settings_are_those_of_init_and_of_the_chart() {
     let repository = Repository::new(&[("redis.yaml", crate::support::repository::REDIS)]);
     repository.plimsoll("init");
     let written = std::fs::read_to_string(repository.root().join("plimsoll.toml")).unwrap();
-    for line in TestSettings::recommended().toml().lines() {
-        assert!(written.lines().any(|written| written == line), "{line} is not in {written}");
-    }
+    let mut written: toml::Table = written.parse().unwrap();
+    written.remove("threshold"); // It changes only the exit code.
+    assert_eq!(written, TestSettings::recommended().toml().parse().unwrap());
     let values = crate::support::releases::documents(include_str!("../../../deploy/chart/values.yaml")).remove(0);
     let TestSettings { profile, ruleset, .. } = TestSettings::chart_default();
     assert_eq!((values["profile"].as_str(), values["ruleset"].as_str()), (Some(profile), ruleset));

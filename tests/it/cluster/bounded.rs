@@ -106,8 +106,7 @@ fn rollout_after_removing_the_password_from_the_config_map_is_denied() {
 #[test]
 fn default_memory_applies_on_create_and_survives_changes_of_the_flag() {
     let Some(cluster) = with_controllers("the default memory") else { return };
-    let mut webhook =
-        Webhook::start(cluster, "default-memory", Serve::from(SETTINGS).flags(&["--default-memory=512Mi"]));
+    let mut webhook = Webhook::start(cluster, "default-memory", SETTINGS);
     let namespace = webhook.namespace("default-memory");
     let mut manifest = read("no-limit");
     let created = send(cluster, Tool::ClientSide, &namespace, &manifest);
@@ -116,7 +115,8 @@ fn default_memory_applies_on_create_and_survives_changes_of_the_flag() {
     // Neither a lower default nor its removal takes memory from the server.
     for (step, option) in [None, Some("--default-memory=128Mi"), Some("--mode=enforce")].into_iter().enumerate() {
         if let Some(option) = option {
-            webhook.restart(Serve::from(SETTINGS).flags(&[option]), &namespace);
+            webhook
+                .restart(Serve::from(TestSettings { default_memory: None, ..SETTINGS }).flags(&[option]), &namespace);
         }
         manifest[0]["spec"]["template"]["metadata"]["annotations"] = json!({"step": step.to_string()});
         send(cluster, Tool::ClientSide, &namespace, &manifest).done();
@@ -135,7 +135,7 @@ fn default_memory_applies_on_create_and_survives_changes_of_the_flag() {
 #[test]
 fn default_memory_is_not_applied_with_a_limit_range_or_existing_data() {
     let Some(cluster) = with_controllers("the default memory") else { return };
-    let webhook = Webhook::start(cluster, "default-later", Serve::from(SETTINGS).flags(&["--default-memory=512Mi"]));
+    let webhook = Webhook::start(cluster, "default-later", SETTINGS);
     let namespace = webhook.namespace("default-limit-range");
     let range = json!({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "memory"},
         "spec": {"limits": [{"type": "Container", "default": {"memory": "1Gi"}}]}});

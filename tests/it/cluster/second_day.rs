@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::manifests::list;
 use super::other_hook::OtherHook;
 use super::takeover_walk::{Tool, send};
-use super::webhook::{Serve, Webhook, recommended, with_controllers};
+use super::webhook::{Webhook, recommended, with_controllers};
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
 use crate::support::operators::edited;
 use crate::support::releases::{documents, second_day};
@@ -24,7 +24,7 @@ impl Team {
         static WEBHOOK: OnceLock<Webhook> = OnceLock::new();
         let cluster = with_controllers(name)?;
         let webhook = WEBHOOK.get_or_init(|| {
-            let options = Serve::from(TestSettings::recommended()).flags(&["--default-memory=512Mi"]);
+            let options = TestSettings::recommended();
             let webhook = Webhook::start(cluster, "second-day", options);
             webhook.await_index();
             webhook

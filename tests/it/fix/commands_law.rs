@@ -8,12 +8,11 @@ use std::sync::Mutex;
 use std::thread;
 
 use super::deployed::read;
-use super::deployed_law::list_manifests;
 use crate::support::command::{Answer, root};
+use crate::support::fixtures::list_manifests;
 use crate::support::repository::{Repository, answer};
-use crate::support::settings::TestSettings;
+use crate::support::settings::LAW_SETTINGS;
 
-const PROFILES: [&str; 3] = ["bounded", "baseline", "production"];
 const PURPOSES: [&str; 4] = ["", "queue", "", "cache"];
 const USAGE_ERROR: i32 = 2;
 
@@ -36,9 +35,10 @@ pub(super) fn run_printed(repository: &Repository, command: &str) -> Answer {
 }
 
 fn write_settings(number: usize) -> String {
-    let (profile, purpose) = (PROFILES[number % PROFILES.len()], PURPOSES[number % PURPOSES.len()]);
+    // Three settings and four purposes meet in every pair.
+    let (settings, purpose) = (LAW_SETTINGS[number % 3], PURPOSES[number % PURPOSES.len()]);
     let declaration = if purpose.is_empty() { String::new() } else { format!("[[purpose]]\nvalue = \"{purpose}\"\n") };
-    TestSettings::newest(profile).toml() + &declaration
+    settings.toml() + &declaration
 }
 
 fn find_option(command: &str, name: &str) -> Option<String> {

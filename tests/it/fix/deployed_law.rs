@@ -13,13 +13,13 @@ use sha2::{Digest as _, Sha256};
 use super::suggested::release;
 use crate::support::command::root;
 use crate::support::control_plane::{self, ControlPlane};
+use crate::support::fixtures::list_manifests;
 use crate::support::releases::rendered_charts;
 use crate::support::repository::Repository;
-use crate::support::settings::TestSettings;
+use crate::support::settings::LAW_SETTINGS;
 
-const PROFILES: [&str; 4] = ["resilient", "production", "baseline", "cache"];
 const PURPOSES: [&str; 4] = ["queue", "", "cache", "store"];
-const SETTINGS: usize = PROFILES.len() * PURPOSES.len();
+const SETTINGS: usize = LAW_SETTINGS.len() * PURPOSES.len();
 /// The number of fixtures that the sample takes beside the chosen ones.
 const SAMPLE_SIZE: usize = 53;
 /// The outcomes of the gate that keep all keys, or that it can't judge.
@@ -37,23 +37,9 @@ struct Tally {
 
 /// Returns a profile and a purpose as plimsoll.toml. Each next number has another of both.
 fn write_settings(number: usize) -> String {
-    let (profile, purpose) = (PROFILES[(number + number / 4) % 4], PURPOSES[number % 4]);
+    let (settings, purpose) = (LAW_SETTINGS[(number + number / 4) % 4], PURPOSES[number % 4]);
     let declaration = if purpose.is_empty() { String::new() } else { format!("[[purpose]]\nvalue = \"{purpose}\"\n") };
-    TestSettings::newest(profile).toml() + &declaration
-}
-
-pub(super) fn list_manifests(folder: &Path) -> Vec<PathBuf> {
-    let mut paths: Vec<PathBuf> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-    paths.sort();
-    let mut files = Vec::new();
-    for path in paths {
-        if path.is_dir() && !path.ends_with("bombs") {
-            files.extend(list_manifests(&path));
-        } else if path.extension().is_some_and(|ending| ending == "yaml") {
-            files.push(path);
-        }
-    }
-    files
+    settings.toml() + &declaration
 }
 
 /// Takes the other fixtures whose paths have the lowest hashes, so that a new fixture replaces at most one of them.

@@ -2,24 +2,14 @@
 //! run changes nothing. Only a large step that `fix` names may be left.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use serde_json::Value;
 
 use crate::support::command::{plimsoll, root};
+use crate::support::fixtures::list_files;
 use crate::support::left_out::left_out;
-
-fn list_manifests(folder: &Path, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(folder).unwrap() {
-        let path = entry.unwrap().path();
-        // Bombs take their time wherever they go off.
-        if path.is_dir() && !path.ends_with("bombs") {
-            list_manifests(&path, found);
-        } else if path.extension().is_some_and(|ending| ending == "yaml" || ending == "json") {
-            found.push(path);
-        }
-    }
-}
+use crate::support::settings::TestSettings;
 
 /// Lists what follows a `#` on each line.
 pub(super) fn list_comments(text: &str) -> Vec<&str> {
@@ -86,10 +76,8 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
 
 #[track_caller]
 fn holds_in(folder: &Path, options: &[&str]) {
-    let mut files = Vec::new();
-    list_manifests(folder, &mut files);
     let (mut changed, mut broken) = (0, Vec::new());
-    for file in files {
+    for file in list_files(folder, &["yaml", "json"]) {
         match fix_copy(&file, options) {
             Ok(is_changed) => changed += usize::from(is_changed),
             Err(why) => broken.push(format!("{}: {why}", file.display())),
@@ -115,6 +103,8 @@ fn maxmemory_that_depends_on_a_request_fix_is_written_in_the_same_run() {
 #[test]
 fn fix_is_complete_and_idempotent_for_release_fixtures() {
     holds_in(&root().join("tests/fixtures/releases"), &[]);
+    let recommended = TestSettings::recommended().flags();
+    holds_in(&root().join("tests/fixtures/releases"), &recommended.iter().map(String::as_str).collect::<Vec<_>>());
     holds_in(&root().join("tests/fixtures/releases"), &["--unsafe", "--profile", "cache"]);
 }
 

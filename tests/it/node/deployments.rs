@@ -16,7 +16,7 @@ use crate::cluster::manifests::{list, without_namespace};
 use crate::support::control_plane::wait_until;
 use crate::support::left_out::left_out;
 use crate::support::settings::TestSettings;
-use crate::support::webhook::{Serve, Webhook};
+use crate::support::webhook::Webhook;
 
 const TEST: &str = "public_deployments_are_filled_past_their_limit_and_not_killed";
 const VALUE_BYTES: u64 = 100_000;
@@ -156,11 +156,7 @@ fn public_deployments_are_filled_past_their_limit_and_not_killed() {
         Err(why) => return left_out(TEST, &format!("no node ({why})")),
     };
     let node: &'static Node = Box::leak(Box::new(Node::start_with("deployments", &programs)));
-    let webhook = Webhook::start(
-        &node.cluster,
-        "deployments",
-        Serve::from(TestSettings::recommended()).flags(&["--default-memory=512Mi"]),
-    );
+    let webhook = Webhook::start(&node.cluster, "deployments", TestSettings::recommended());
     let mut files: Vec<_> = fs::read_dir(Path::new(&folder)).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
     assert!(!files.is_empty());

@@ -6,6 +6,7 @@ pub(crate) mod client;
 pub(crate) mod command;
 pub(crate) mod control_plane;
 pub(crate) mod deployed;
+pub(crate) mod fixtures;
 pub(crate) mod floods;
 pub(crate) mod growths;
 pub(crate) mod left_out;

@@ -12,10 +12,19 @@ pub(crate) const NEWEST_RULESET: &str = "0.9";
 /// The shipped profiles. The public `PROFILE_NAMES` is frozen, and lacks the later ones.
 pub(crate) const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
 
+/// The settings that the laws of `fix`, advice and operators take in turn. `resilient` writes what `bounded` does.
+pub(crate) const LAW_SETTINGS: [TestSettings; 4] = [
+    TestSettings::recommended(),
+    TestSettings::newest("production"),
+    TestSettings::newest("baseline"),
+    TestSettings::newest("cache"),
+];
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct TestSettings {
     pub(crate) profile: &'static str,
     pub(crate) ruleset: Option<&'static str>,
+    pub(crate) default_memory: Option<&'static str>,
     /// The only rules that are on; `None` for the whole profile.
     pub(crate) rules: Option<&'static [&'static str]>,
 }
@@ -23,7 +32,7 @@ pub(crate) struct TestSettings {
 impl TestSettings {
     /// What `plimsoll init` writes.
     pub(crate) const fn recommended() -> Self {
-        Self::newest("bounded")
+        Self { default_memory: Some("512Mi"), ..Self::newest("bounded") }
     }
 
     pub(crate) const fn newest(profile: &'static str) -> Self {
@@ -36,29 +45,31 @@ impl TestSettings {
     }
 
     pub(crate) const fn pinned(profile: &'static str, ruleset: &'static str) -> Self {
-        Self { profile, ruleset: Some(ruleset), rules: None }
+        Self { profile, ruleset: Some(ruleset), default_memory: None, rules: None }
     }
 
     /// A profile without a ruleset, so with every gate off.
     pub(crate) const fn legacy(profile: &'static str) -> Self {
-        Self { profile, ruleset: None, rules: None }
+        Self { profile, ruleset: None, default_memory: None, rules: None }
     }
 
     pub(crate) const fn with_only(self, rules: &'static [&'static str]) -> Self {
         Self { rules: Some(rules), ..self }
     }
 
-    /// Returns the flags of the profile and the ruleset. Only a policy can choose rules.
+    /// Returns these settings as flags. Only a policy can choose rules.
     pub(crate) fn flags(self) -> Vec<String> {
         let mut flags = vec![format!("--profile={}", self.profile)];
         flags.extend(self.ruleset.map(|ruleset| format!("--ruleset={ruleset}")));
+        flags.extend(self.default_memory.map(|size| format!("--default-memory={size}")));
         flags
     }
 
     /// Returns the same as lines of plimsoll.toml.
     pub(crate) fn toml(self) -> String {
         let ruleset = self.ruleset.map(|ruleset| format!("ruleset = \"{ruleset}\"\n")).unwrap_or_default();
-        format!("{ruleset}profile = \"{}\"\n", self.profile)
+        let memory = self.default_memory.map(|size| format!("default-memory = \"{size}\"\n")).unwrap_or_default();
+        format!("{ruleset}profile = \"{}\"\n{memory}", self.profile)
     }
 
     /// Returns a RedisPolicy that has these settings beside the fields of `spec`.
@@ -76,14 +87,21 @@ impl TestSettings {
     }
 
     pub(crate) fn policies_with(self, spec: Value) -> Policies {
-        Policies::parse(&[("tests.json".to_owned(), self.policy("tests", spec).to_string())]).unwrap()
+        let mut files = vec![("tests.json".to_owned(), self.policy("tests", spec).to_string())];
+        // No policy has a field for the default memory.
+        if self.default_memory.is_some() {
+            let container = json!({"command": ["plimsoll", "serve"], "args": self.flags()});
+            let webhook = json!({"spec": {"template": {"spec": {"containers": [container]}}}});
+            files.push(("webhook.json".to_owned(), webhook.to_string()));
+        }
+        Policies::parse(&files).unwrap()
     }
 
     pub(crate) fn policies(self) -> Policies {
         // Read once: the laws make thousands of namespaces.
         static READ: Mutex<BTreeMap<TestSettings, Policies>> = Mutex::new(BTreeMap::new());
         let read = || match self {
-            Self { profile, ruleset: None, rules: None } => Policies::profile(profile).unwrap(),
+            Self { profile, ruleset: None, default_memory: None, rules: None } => Policies::profile(profile).unwrap(),
             _ => self.policies_with(json!({})),
         };
         READ.lock().unwrap_or_else(PoisonError::into_inner).entry(self).or_insert_with(read).clone()

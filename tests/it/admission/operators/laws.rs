@@ -13,9 +13,7 @@ use crate::support::command::{plimsoll, root};
 use crate::support::left_out::{first_or_all, left_out};
 use crate::support::operators::{edited, resources_to_fix};
 use crate::support::releases::documents;
-
-/// One profile denies, one also writes maxmemory-policy, and one limits on output buffers.
-const PROFILES: [&str; 3] = ["production", "cache", "resilient"];
+use crate::support::settings::{LAW_SETTINGS, TestSettings};
 
 /// Lists the folders of the recorded resources.
 fn recorded(test: &str) -> Vec<PathBuf> {
@@ -36,18 +34,18 @@ fn read(folder: &std::path::Path, file: &str) -> Vec<Value> {
 /// Calls `law` with each resource, in a namespace that holds its ConfigMaps, under each profile. Outside
 /// `make test-all` the resources take turns with the profiles.
 fn for_each_resource(test: &str, law: impl Fn(&mut Shop, &Value, &str)) {
-    let mut profiles = PROFILES.map(|profile| (profile, Policies::profile(profile).unwrap()));
+    let mut profiles = [&LAW_SETTINGS[..], &[TestSettings::legacy("production")]].concat();
     let own = resources_to_fix().into_iter().map(|resource| vec![resource]);
     for objects in own.chain(recorded(test).iter().map(|folder| read(folder, "resource.yaml"))) {
         profiles.rotate_left(1);
         let (others, resources): (Vec<Value>, Vec<Value>) =
             objects.into_iter().partition(|one| one["apiVersion"] == "v1");
-        for (resource, (profile, policies)) in
+        for (resource, settings) in
             resources.iter().flat_map(|one| first_or_all(&profiles).map(move |with| (one, with)))
         {
             let name =
-                format!("{}/{} under {profile}", resource["metadata"]["namespace"], resource["metadata"]["name"]);
-            law(&mut Shop::under(policies.clone()).with(&others), resource, &name);
+                format!("{}/{} under {settings:?}", resource["metadata"]["namespace"], resource["metadata"]["name"]);
+            law(&mut Shop::under(settings.policies()).with(&others), resource, &name);
         }
     }
 }

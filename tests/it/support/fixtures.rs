@@ -1,0 +1,31 @@
+//! The files that the sweeps read. The unit tests use this file too.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Lists the YAML files below a folder.
+pub(crate) fn list_manifests(folder: &Path) -> Vec<PathBuf> {
+    list_files(folder, &["yaml"])
+}
+
+/// Lists the files with these extensions, in order. The recorded outputs of `fix` repeat the same manifests, so only the
+/// newest for `bounded` is listed.
+pub(crate) fn list_files(folder: &Path, extensions: &[&str]) -> Vec<PathBuf> {
+    let mut paths: Vec<PathBuf> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+    paths.sort();
+    if folder.ends_with("fixed") && folder.ancestors().any(|above| above.ends_with("fixtures/released")) {
+        paths.retain(|path| path.ends_with(NEWEST_OUTPUT));
+    }
+    let mut files = Vec::new();
+    for path in paths {
+        // Bombs take their time wherever they go off.
+        if path.is_dir() && !path.ends_with("bombs") {
+            files.extend(list_files(&path, extensions));
+        } else if extensions.iter().any(|extension| path.extension() == Some(extension.as_ref())) {
+            files.push(path);
+        }
+    }
+    files
+}
+
+pub(crate) const NEWEST_OUTPUT: &str = "bounded--0.8.yaml";
