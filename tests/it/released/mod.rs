@@ -19,8 +19,8 @@ use serde_json::Value;
 use crate::support::command::{plimsoll, root};
 
 /// The released commits, the oldest first.
-const RELEASES: [&str; 8] =
-    ["df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e", "d6e44581"];
+const RELEASES: [&str; 9] =
+    ["df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e", "d6e44581", "bda2814d"];
 
 /// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
 pub(crate) const RELEASE_0_2: &str = RELEASES[2];
@@ -39,6 +39,9 @@ pub(crate) const RELEASE_0_6: &str = RELEASES[6];
 
 /// The release 0.7.0: the first with the profile `bounded`, and whose marks hold findings.
 pub(crate) const RELEASE_0_7: &str = RELEASES[7];
+
+/// The release 0.8.0: the first whose adoptions record a limit.
+pub(crate) const RELEASE_0_8: &str = RELEASES[8];
 
 /// Returns the path of a release's file, from the folder of the project.
 pub(crate) fn file_of(release: &str, name: &str) -> String {
@@ -91,4 +94,10 @@ fn every_option_and_variable_still_exists() {
         }
     }
     assert!(!declares(&helps["check"], "--pol") && !declares(&helps["check"], "PLIMSOLL_POL"));
+}
+
+#[test]
+fn sweeps_read_the_output_of_the_newest_release() {
+    let output = format!("fixed/{}", crate::support::fixtures::NEWEST_OUTPUT);
+    assert!(root().join(file_of(RELEASES[RELEASES.len() - 1], &output)).exists());
 }

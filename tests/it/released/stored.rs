@@ -9,13 +9,13 @@ use plimsoll::patch::ownership::{Record, still_owned};
 use plimsoll::patch::{MARK_ANNOTATION, Mark};
 use serde_json::{Value, json};
 
-use super::{RELEASE_0_3, RELEASE_0_5, RELEASES, file_of, files_in, read, read_json};
+use super::{RELEASE_0_3, RELEASE_0_5, RELEASE_0_8, RELEASES, file_of, files_in, read, read_json};
 use crate::support::command::{piped, root};
 use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
 use crate::support::plans::plan_of;
 use crate::support::releases::documents;
-use crate::support::settings::{NEWEST_RULESET, PROFILES, TestSettings};
+use crate::support::settings::{LAW_SETTINGS, NEWEST_RULESET, PROFILES, TestSettings};
 
 const SHARED: &str = "../shared";
 
@@ -80,7 +80,7 @@ pub(crate) fn own_objects() -> Vec<Stored> {
             all.push(Stored::read(release, &path));
         }
     }
-    assert_eq!(all.len(), 137);
+    assert_eq!(all.len(), 139);
     all
 }
 
@@ -97,6 +97,11 @@ fn shared_objects(test: &str) -> Option<Vec<Stored>> {
             if !own.join(path.file_name().unwrap()).exists() {
                 all.push(Stored::read(release, &path));
             }
+        }
+    }
+    for settings in ["bounded-workload", "bounded-pods"] {
+        for path in files_in(&format!("{SHARED}/released/{RELEASE_0_8}/{settings}/stored")) {
+            all.push(Stored::read(RELEASE_0_8, &path));
         }
     }
     assert!(all.len() >= 140, "only {} objects", all.len());
@@ -118,7 +123,9 @@ fn assert_restarts_nothing(stored: &Stored, manifest: &Value, neighbours: &[Valu
     for neighbour in neighbours {
         namespace.snapshot.insert_object(Arc::new(neighbour.clone()));
     }
-    for settings in [PROFILES.map(TestSettings::legacy), PROFILES.map(TestSettings::newest)].concat() {
+    for settings in
+        PROFILES.map(TestSettings::legacy).into_iter().chain(LAW_SETTINGS).chain([TestSettings::newest("resilient")])
+    {
         namespace.policies = settings.policies();
         namespace.snapshot.insert_object(Arc::clone(&stored.object));
         let (after, verdict) = namespace.apply(manifest, Some(&stored.object));
