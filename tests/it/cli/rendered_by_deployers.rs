@@ -44,7 +44,7 @@ fn base_overlay_is_also_judged_if_it_is_deployed() {
 
 #[test]
 fn deployer_options_are_applied_and_findings_point_at_them() {
-    let Some(repository) = Repository::with_tools("deployers::options", &BASE) else { return };
+    let Some(repository) = Repository::with_helm_and_kubectl("deployers::options", &BASE) else { return };
     let common = "commonMetadata: {labels: {team: a}}";
     repository
         .write("sync.yaml", &flux("app", &format!("path: ./base, targetNamespace: a, {common}, patches: [{RAISE}]")));

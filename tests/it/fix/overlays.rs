@@ -81,7 +81,7 @@ fn names(files: &BTreeMap<String, String>) -> Vec<&str> {
 
 #[test]
 fn fixes_shared_by_all_overlays_are_written_to_the_base() {
-    let Some(repository) = Repository::with_tools("fix::overlays::shared", &BASE) else { return };
+    let Some(repository) = Repository::with_helm_and_kubectl("fix::overlays::shared", &BASE) else { return };
     repository.write("prod/kustomization.yaml", "namespace: prod\nresources: [../base]\n");
     let (answer, files) = fix(&repository, ".");
     assert!(answer.code == 0 && answer.out.contains("Fixed 2 findings in 1 file."), "{}{}", answer.out, answer.err);
@@ -190,7 +190,7 @@ fn the_file_of_a_generated_config_map_is_edited() {
         "namespace: shop\nresources: [cache.yaml]\nconfigMapGenerator: [{name: conf, files: [redis.conf]}]\n";
     let conf = "requirepass hunter2\nmaxmemory 0\n";
     let files = [("cache.yaml", cache.as_str()), ("kustomization.yaml", generator), ("redis.conf", conf)];
-    let Some(repository) = Repository::with_tools("fix::overlays::generator", &files) else { return };
+    let Some(repository) = Repository::with_helm_and_kubectl("fix::overlays::generator", &files) else { return };
     let diff = run(&repository, "fix", "--diff .").out;
     assert!(diff.contains("+maxmemory 768mb") && !diff.contains("hunter2"), "{diff}");
     let (_, files) = fix(&repository, ".");
@@ -258,7 +258,7 @@ fn no_kustomize_patch_is_written_for_args_rendered_by_a_chart() {
         ("store/redis/templates/cache.yaml", template.as_str()),
         ("store/redis/values.yaml", "{}\n"),
     ];
-    let Some(repository) = Repository::with_tools("fix::overlays::charts", &files) else { return };
+    let Some(repository) = Repository::with_helm_and_kubectl("fix::overlays::charts", &files) else { return };
     for version in ["1.1.0", "1.0.0"] {
         let chart = format!("helmCharts: [{{name: redis, repo: 'https://charts.example', version: {version}}}]\n");
         repository.write("app/kustomization.yaml", &chart);

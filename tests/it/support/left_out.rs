@@ -39,10 +39,22 @@ pub(crate) fn left_out(test: &str, why: &str) {
 
 /// Returns true under `make test-all`, where a test with a short and a long form takes the long one.
 pub(crate) fn is_test_all() -> bool {
+    require_suite_line("long");
     std::env::var_os("PLIMSOLL_TEST_ALL").is_some_and(|value| !value.is_empty() && value != "0")
 }
 
 /// Yields all variants of a test under `make test-all`, else only the first.
 pub(crate) fn first_or_all<T>(variants: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     variants.into_iter().take(if is_test_all() { usize::MAX } else { 1 })
+}
+
+/// Fails the running test unless a line of this kind in tests/suites.txt names it, since `make test-all` would miss it.
+pub(crate) fn require_suite_line(kind: &str) {
+    let thread = std::thread::current();
+    let Some(test) = thread.name().filter(|name| name.contains("::")) else { return };
+    let target = if env!("CARGO_CRATE_NAME") == "it" { "it" } else { "lib" };
+    let name = format!("{target}::{test}");
+    let table = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/suites.txt")).unwrap();
+    let mut prefixes = table.lines().filter_map(|line| line.strip_prefix(kind)).flat_map(str::split_whitespace);
+    assert!(prefixes.any(|prefix| name.starts_with(prefix)), "add {name} to a `{kind}` line of tests/suites.txt");
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::command::Answer;
-use super::control_plane::tool;
+use super::control_plane::programs::{client, tool};
 use super::left_out::left_out;
 
 /// A Redis with a password, whose maxmemory fits its limit.
@@ -46,8 +46,17 @@ impl Repository {
         repository
     }
 
-    /// Makes a repository on a machine with Helm and kubectl; `None`, and says so, if they are absent.
+    /// Makes a repository on a machine with Helm, kubectl and Kustomize, which starts four times as fast as kubectl.
     pub(crate) fn with_tools(test: &str, files: &[(&str, &str)]) -> Option<Self> {
+        let mut repository = Self::with_helm_and_kubectl(test, files)?;
+        if let Ok(kustomize) = client("kustomize") {
+            repository.path = format!("{}:{}", repository.path, kustomize.parent().unwrap().display());
+        }
+        Some(repository)
+    }
+
+    /// Returns `None`, and says so, if they are absent.
+    pub(crate) fn with_helm_and_kubectl(test: &str, files: &[(&str, &str)]) -> Option<Self> {
         let tools = tool("helm").and_then(|helm| Ok([helm, tool("kubectl")?])).inspect_err(|why| left_out(test, why));
         let folders = tools.ok()?.map(|tool| tool.parent().unwrap().display().to_string());
         Some(Self { path: folders.join(":"), ..Self::new(files) })
@@ -92,7 +101,7 @@ impl Repository {
         self.plimsoll(&format!("check {arguments}"))
     }
 
-    /// Runs any command in the same way. `make test-all` names the shipped binary, since its sweeps take hours with a debug build.
+    /// Runs any command in the same way. `make test-all` names a release build, which shortens its sweeps by hours.
     pub(crate) fn plimsoll(&self, arguments: &str) -> Answer {
         let shipped = std::env::var_os("PLIMSOLL_TEST_BINARY").filter(|path| !path.is_empty());
         let program = shipped.unwrap_or_else(|| env!("CARGO_BIN_EXE_plimsoll").into());

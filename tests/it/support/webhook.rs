@@ -224,14 +224,18 @@ impl Webhook {
 
     /// Creates the configurations, or renews the address in them.
     pub(crate) fn register(&self) {
-        self.cluster.kubectl(&["apply", "-f", "-"], &self.configurations().to_string()).done();
+        for configuration in self.configurations() {
+            self.cluster.create_or_patch("", &configuration);
+        }
     }
 
     /// Deletes them.
     pub(crate) fn unregister(&self) {
         let name = self.configuration();
         for kind in ["mutatingwebhookconfiguration", "validatingwebhookconfiguration"] {
-            self.cluster.kubectl(&["delete", kind, &name, "--ignore-not-found"], "").done();
+            if let Err(why) = self.cluster.delete(kind, "", &name) {
+                assert!(why.contains("NotFound"), "{why}");
+            }
         }
     }
 
@@ -257,7 +261,7 @@ impl Webhook {
     }
 
     /// The shipped configurations with a URL, another name and one more restriction.
-    fn configurations(&self) -> Value {
+    fn configurations(&self) -> Vec<Value> {
         let mut options = vec!["--mode", self.mode()];
         if let Some(label) = self.options.enforce_label {
             options.extend(["--enforce-label", label]);
@@ -284,7 +288,7 @@ impl Webhook {
                 }
             }
         }
-        json!({"apiVersion": "v1", "kind": "List", "items": items})
+        items
     }
 
     /// Creates a namespace under this webhook.
@@ -426,10 +430,7 @@ pub(crate) fn install(cluster: &ControlPlane) {
     let definitions = root().join("deploy/crds");
     cluster.kubectl(&["apply", "--server-side", "-f", definitions.to_str().unwrap()], "").done();
     for kind in ["redispolicies", "redispolicyexceptions"] {
-        wait_until("our kinds to be served", PATIENCE, || {
-            let ran = cluster.kubectl(&["get", kind, "-A"], "");
-            if ran.ok { Ok(()) } else { Err(ran.stderr) }
-        });
+        wait_until("our kinds to be served", PATIENCE, || cluster.list(kind, "default"));
     }
     for file in ["namespace.yaml", "rbac.yaml"] {
         let path = root().join("deploy/manifests").join(file);

@@ -28,7 +28,7 @@ pub(crate) use self::identity::Identity;
 pub(crate) use self::ports::free_port;
 pub(crate) use self::programs::{Ran, has_controllers, run, tool};
 pub(crate) use self::server::Server;
-use super::left_out::left_out;
+use super::left_out::{left_out, require_suite_line};
 use super::plain;
 
 const TOKEN: &str = "admin-of-the-tests";
@@ -40,6 +40,7 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
 /// The control plane that all tests share, or `None` after having said that `test` is left out.
 pub(crate) fn shared(test: &str) -> Option<&'static ControlPlane> {
     static SHARED: OnceLock<Result<ControlPlane, String>> = OnceLock::new();
+    require_suite_line("kubernetes");
     match SHARED.get_or_init(|| ControlPlane::start("shared", &Place::here())) {
         Ok(cluster) => Some(cluster),
         Err(why) => {
@@ -346,6 +347,17 @@ impl ControlPlane {
     pub(crate) fn create(&self, namespace: &str, object: &Value) {
         let path = self.api.path_of(object["kind"].as_str().unwrap(), namespace).unwrap();
         self.api.send("POST", &path, &object.to_string()).unwrap().into_result().unwrap();
+    }
+
+    /// Likewise, but merges it into an object of that name if there is one.
+    #[track_caller]
+    pub(crate) fn create_or_patch(&self, namespace: &str, object: &Value) {
+        let [kind, name] = [&object["kind"], &object["metadata"]["name"]].map(|text| text.as_str().unwrap());
+        if self.try_get(kind, namespace, name).is_err() {
+            return self.create(namespace, object);
+        }
+        let path = format!("{}/{name}", self.api.path_of(kind, namespace).unwrap());
+        self.api.send("PATCH", &path, &object.to_string()).unwrap().into_result().unwrap();
     }
 
     /// Deletes an object of a test's set-up, and does not wait.

@@ -9,6 +9,8 @@ use std::sync::LazyLock;
 
 use sha2::{Digest, Sha256};
 
+use super::super::left_out::require_suite_line;
+
 /// What a client program printed.
 #[derive(Debug, Clone)]
 pub(crate) struct Ran {
@@ -54,6 +56,9 @@ pub(crate) fn tool(name: &str) -> Result<PathBuf, String> {
         let prometheus = completed(cache().join("debian/prometheus")).map(|folder| folder.join("usr/bin"));
         [assets, ready_built, built_from_go(), prometheus].into_iter().flatten().collect()
     });
+    if name.starts_with("kube") || name.starts_with("helm") {
+        require_suite_line("kubernetes");
+    }
     let found = FOLDERS.iter().map(|folder| folder.join(name)).find(|path| path.is_file());
     found.ok_or_else(|| format!("{name} is absent; run `make programs`"))
 }
