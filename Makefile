@@ -1,12 +1,12 @@
 # `make try` builds Plimsoll and shows the webhook at work.
 # `make test` is the quick suite and `make test-slow` the other (tests/suites.txt); .ci/run runs both, and the linters.
-# `make test-all` adds the long tests, which are `#[ignore]`d.
+# `make test-all` is the long suite, which goes on where it stopped. `make test-dist` tests the image of a release.
 # `make bless` writes all that is generated or expected; read its diff as you would read a change of the code.
 # `make bench` measures; docs/performance.md says what the rows mean.
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
 
 .PHONY: try image dist
-.PHONY: test test-slow test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-report bench-soak bench-survival fuzz
+.PHONY: test test-slow test-all test-dist bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-report bench-soak bench-survival fuzz
 .PHONY: programs control-plane kubernetes-from-source debian-packages servers newest-servers kustomize krew coredns prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
@@ -33,7 +33,10 @@ test-slow: programs
 	@tests/suite.py slow
 
 test-all: programs
-	@tests/all.sh $(STAGES)
+	@. .ci/build.sh && tests/suite.py long $(STAGES)
+
+test-dist: programs
+	@. .ci/build.sh && tests/suite.py long dist
 
 # Needs no control plane. The console blocks of README.md and docs/, docs/rules, deploy/crds, the webhook configurations,
 # the expectations and all snapshots but those of tests/it/cluster.

@@ -1,4 +1,4 @@
-# Runs each stage of `make test-all` once a week.
+# Runs each stage of `make test-all`, the tests of the shipped image and the fuzz targets once a week.
 name: long
 
 on:
@@ -14,10 +14,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [newest, node, pinned, oldest, oracles, survival, fuzz]
+        target:
+          - test-all STAGES=newest
+          - test-all STAGES=node
+          - test-all STAGES='pinned oldest oracles survival'
+          - test-dist
+          - fuzz SECONDS=60
     uses: ./.github/workflows/debian.yml
     with:
-      command: make test-all STAGES=${{ matrix.stage }}
+      command: make ${{ matrix.target }}
       privileged: true
       go: true
       minutes: 360

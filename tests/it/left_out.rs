@@ -6,6 +6,7 @@ use std::process::Command;
 
 use crate::support::command::root;
 use crate::support::control_plane::{Ran, run, shared};
+use crate::support::repository::Repository;
 
 const NEEDS_API_SERVER: &str = "left_out::the_api_server_is_ready";
 
@@ -84,4 +85,38 @@ fn suite_table_rejects_unassigned_tests_and_unused_prefixes() {
         assert!(!ran.ok && ran.stderr.contains(error), "{ran:?}");
     }
     assert_eq!(assign("darwin", "'a::a'").done(), "quick\n", "a Mac lacks the modules for Linux");
+}
+
+#[test]
+fn a_change_voids_the_record_of_the_modules_that_read_it() {
+    let repository = Repository::new(&[
+        ("tests/it/fix/mod.rs", "use crate::laws::law;"),
+        ("tests/it/laws.rs", ""),
+        ("tests/it/node/mod.rs", "mod adopt; mod proof;"),
+        ("tests/it/node/adopt/mod.rs", "use super::proof::fill;"),
+        ("tests/it/node/proof.rs", ""),
+    ])
+    .committed();
+    let modules = ["it::fix", "it::laws", "it::node::adopt", "it::node::proof"];
+    let read_digests = || {
+        let code = format!("from long_record import Sources\nfor it in {modules:?}: print(Sources().digest([it], ''))");
+        let mut python = Command::new("python3");
+        run(python.args(["-Bc", &code]).env("PYTHONPATH", root().join("tests")).current_dir(repository.root()), "")
+            .done()
+    };
+    for (file, expected) in [
+        ("docs/images/report.yaml", [false; 4]),
+        ("README.md", [false; 4]),
+        ("tests/it/fix/snapshots/a.snap", [true, false, false, false]),
+        ("tests/it/laws.rs", [true, true, false, false]),
+        ("tests/it/node/adopt/shop.rs", [false, false, true, false]),
+        ("tests/it/node/proof.rs", [false, false, true, true]),
+        ("tests/it/support/mod.rs", [true; 4]),
+        ("src/lib.rs", [true; 4]),
+    ] {
+        let before = read_digests();
+        repository.write(file, "// changed");
+        let changed: Vec<bool> = before.lines().zip(read_digests().lines()).map(|(old, new)| old != new).collect();
+        assert_eq!(changed, expected, "{file}");
+    }
 }
