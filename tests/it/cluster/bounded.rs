@@ -153,8 +153,9 @@ fn default_memory_is_not_applied_with_a_limit_range_or_existing_data() {
 
 #[test]
 fn a_new_claim_that_binds_at_once_lifts_no_refusal() {
-    let Some(webhook) = recommended("the profile bounded") else { return };
-    let (cluster, namespace) = (webhook.cluster, webhook.namespace("bound-at-once"));
+    let Some(cluster) = with_controllers("the profile bounded") else { return };
+    let webhook = Webhook::start(cluster, "no-default", TestSettings { default_memory: None, ..SETTINGS });
+    let namespace = webhook.namespace("bound-at-once");
     cluster.create(&namespace, &claim());
     cluster.bind_claim(&namespace, "votes");
     let mut workload = mounting_claim();

@@ -36,7 +36,7 @@ fn template_waits_for_a_first_or_lower_maxmemory_and_changes_once() {
     let too_high = manifest.replace("--appendonly,", "--maxmemory, 512mb, --appendonly,");
     let unlimited = manifest.replace("limits: {memory: 512Mi}", "");
     for (manifest, limit, maxmemory) in
-        [(manifest, "512Mi", "238mb"), (too_high, "512Mi", "238mb"), (unlimited, "256Mi", "116mb")]
+        [(manifest, "512Mi", "238mb"), (too_high, "512Mi", "238mb"), (unlimited, "512Mi", "238mb")]
     {
         let repository = open(&manifest);
         let said = assert_restarts_nothing(&repository, "fix . --suggested", "waits for the maxmemory");

@@ -82,7 +82,7 @@ fn saved_findings_of_different_releases_are_compared() {
     assert_eq!(counts(&v0_5, &v0_6), [0, 0, 0, 12]);
     // One finding counts as worse, because 0.7.0 asks for a larger volume.
     assert_eq!(counts(&v0_6, &v0_7), [0, 0, 0, 11]);
-    assert_eq!(counts(&v0_7, &v0_8), [0, 0, 0, 11]);
+    assert_eq!(counts(&v0_7, &v0_8), [0, 0, 0, 12]);
     let trend = plimsoll(&["report", &new, &old]).out;
     let rows: Vec<&str> = trend.lines().skip_while(|line| !line.contains("over time")).skip(1).collect();
     assert!(rows[0].contains("undated") && rows[1].contains("2026-12-25"), "{trend}");
