@@ -35,7 +35,7 @@ pub(super) fn decide_review_and_add_receipt(
     let operator = review.operator;
     let stored = review.prior.object.clone().zip(review.prior_mark.clone());
     let denies_without_warnings =
-        ruleset::should_use_self_contained_answers(review.policy_for_message_style(policies).ruleset);
+        ruleset::should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset);
     let validation = (denies_without_warnings && review.kind == RequestKind::Workload)
         .then(|| UpcomingValidation::for_mutation(&review));
     let mut verdict = planned::decide_mutation_and_store_plan(policies, review, object_as_sent);

@@ -68,7 +68,7 @@ fn format_brief_warnings(
     unfixed_to_report: &[Violation],
 ) -> FindingWarnings {
     let target = &review.request.target;
-    let opening = if should_use_self_contained_answers(review.policy_for_message_style(policies).ruleset) {
+    let opening = if should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset) {
         "Plimsoll changed"
     } else {
         "changed:"

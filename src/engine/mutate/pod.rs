@@ -63,7 +63,7 @@ pub(crate) fn resized_pod_lookups(policies: &Policies, review: &Review) -> Vec<L
     let Some((pod, owner)) = find_pod_and_owner(review) else { return Vec::new() };
     let mark = read_mark_of_plan_or_owner(review, owner);
     let namespace = &review.request.target.namespace;
-    if should_protect_autoscaled_pods(review.policy_for_message_style(policies).ruleset)
+    if should_protect_autoscaled_pods(review.policy_of_workload_or_namespace(policies).ruleset)
         && pod.redis_containers().any(|redis| find_limit_to_restore(&mark, redis).is_some())
     {
         return vec![vertical_pod_autoscalers_lookup(namespace), Lookup::All(&Kind::LIMIT_RANGE, namespace.clone())];

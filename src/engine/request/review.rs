@@ -203,12 +203,11 @@ impl<'a> Review<'a> {
 
     /// Returns true if the policy's ruleset selects the brief style of warnings and denials.
     pub(crate) fn uses_brief_messages(&self, policies: &Policies) -> bool {
-        ruleset::should_shorten_webhook_messages(self.policy_for_message_style(policies).ruleset)
+        ruleset::should_shorten_webhook_messages(self.policy_of_workload_or_namespace(policies).ruleset)
     }
 
-    /// Returns the policy whose ruleset selects the style of the messages: the workload's policy, or else the
-    /// namespace's.
-    pub(crate) fn policy_for_message_style<'p>(&self, policies: &'p Policies) -> &'p Policy {
+    /// Returns the workload's policy, or the namespace's if the object runs no Redis.
+    pub(crate) fn policy_of_workload_or_namespace<'p>(&self, policies: &'p Policies) -> &'p Policy {
         self.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&self.request.target.namespace)))
     }
 

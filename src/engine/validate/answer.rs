@@ -30,7 +30,7 @@ pub(super) fn build_verdict(
 ) -> Verdict {
     let review = denial.review;
     let is_brief = review.uses_brief_messages(policies);
-    let is_self_contained = should_use_self_contained_answers(review.policy_for_message_style(policies).ruleset);
+    let is_self_contained = should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset);
     let denied = select_findings_with_action(&judged, Action::Deny, review);
     let mut lines = format_denied_findings(&denied, is_brief, &|finding, suffix| {
         if is_self_contained {

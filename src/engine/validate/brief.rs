@@ -31,7 +31,7 @@ pub(super) fn format_brief_finding_warnings(
     let target = &review.request.target;
     let denied = select_findings_with_action(judged, Action::Deny, review);
     // Most users don't have the `plimsoll` command, so newer rulesets put the whole advice into the warning.
-    let shows_full_advice = should_use_self_contained_answers(review.policy_for_message_style(policies).ruleset);
+    let shows_full_advice = should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset);
     let mut warned = select_findings_with_action(judged, Action::Warn, review);
     warned.sort_by_key(|finding| {
         let is_urgent = shows_full_advice && may_prevent_server_start(finding);

@@ -156,7 +156,7 @@ impl DenialFormatter<'_> {
         find_evicting_maxmemory_policy(server).is_none()
             && review
                 .assessor(policies)
-                .may_bound_old_data(review.policy_for_message_style(policies), &review.request.object)
+                .may_bound_old_data(review.policy_of_workload_or_namespace(policies), &review.request.object)
     }
 
     /// Lists the other places where a missing limit can be set.
@@ -171,7 +171,7 @@ impl DenialFormatter<'_> {
         }
         if let Some(leftover) = &review.prior.leftover {
             notes.push(format!("Plimsoll's defaultMemory is only for an empty server, but {leftover}"));
-        } else if review.policy_for_message_style(policies).default_memory.is_none() {
+        } else if review.policy_of_workload_or_namespace(policies).default_memory.is_none() {
             notes.push(
                 "an administrator can give such servers a limit, with defaultMemory in Plimsoll's chart".to_owned(),
             );

@@ -35,7 +35,7 @@ pub(super) fn add_withhold_reasons_for_existing_data(
     {
         return;
     }
-    let ruleset = review.policy_for_message_style(policies).ruleset;
+    let ruleset = review.policy_of_workload_or_namespace(policies).ruleset;
     if review.prior.recovery_under(ruleset).is_none()
         && ruleset::should_deny_new_server_if_maxmemory_cannot_be_set(ruleset)
     {

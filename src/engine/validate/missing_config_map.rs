@@ -26,7 +26,7 @@ pub(super) fn list_findings_for_missing_config_maps<'p>(
     review: &Review,
 ) -> Vec<Assessment<'p>> {
     let mut assessments = Vec::new();
-    let recovery = review.prior.recovery_under(review.policy_for_message_style(policies).ruleset);
+    let recovery = review.prior.recovery_under(review.policy_of_workload_or_namespace(policies).ruleset);
     let is_new = review.request.operation == Operation::Create && recovery.is_none();
     if !is_new || review.kind != RequestKind::Workload {
         return assessments;

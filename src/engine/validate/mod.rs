@@ -164,7 +164,7 @@ fn warn_of_denial_waived_by_old_pods_or_claims(
     review: &Review,
     findings: &RequestFindings,
 ) -> Option<String> {
-    let recovery = review.prior.recovery_under(review.policy_for_message_style(policies).ruleset);
+    let recovery = review.prior.recovery_under(review.policy_of_workload_or_namespace(policies).ruleset);
     let leftover = review.prior.leftover.as_deref().or(recovery)?;
     let is_waived = findings.current.iter().any(|assessment| {
         policies.effective_mode_of_policy(assessment.policy).cap() == Action::Deny
