@@ -50,6 +50,44 @@ enum ImagePublisher {
     Private,
 }
 
+/// A minimal image whose start is known from its public definition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum HardenedImage {
+    DockerRedis,
+    DockerValkey,
+    Chainguard,
+}
+
+impl HardenedImage {
+    pub(crate) fn identify(image: &str) -> Option<Self> {
+        let may_match = image.contains("dhi.io/") || image.contains("chainguard/");
+        if may_match { Self::from_reference(&parse_image_reference(image)) } else { None }
+    }
+
+    fn from_reference(image: &ImageReference) -> Option<Self> {
+        match (image.folders.last().copied().or(image.host)?, image.name) {
+            _ if image.tag.is_some_and(|tag| tag.contains("sentinel")) => None,
+            ("dhi.io", "redis") => Some(Self::DockerRedis),
+            ("dhi.io", "valkey") => Some(Self::DockerValkey),
+            ("chainguard", "redis" | "valkey") => Some(Self::Chainguard),
+            _ => None,
+        }
+    }
+}
+
+/// Returns true if the path of `image` shows a pull-through proxy of Docker Hub that drops the folder `library`.
+pub(crate) fn is_behind_docker_hub_proxy(image: &str) -> bool {
+    is_docker_hub_proxy(&parse_image_reference(image).folders)
+}
+
+fn is_docker_hub_proxy(folders: &[&str]) -> bool {
+    const WORDS: [&str; 4] = ["-proxy", "-cache", "-mirror", "-remote"];
+    let Some(last) = folders.last() else { return false };
+    let mut upstreams = WORDS.iter().filter_map(|word| last.strip_suffix(word));
+    // GitLab's dependency proxy serves only Docker Hub.
+    folders.ends_with(&["dependency_proxy", "containers"]) || upstreams.any(|name| DOCKER_HUB_NAMES.contains(&name))
+}
+
 impl Server {
     /// Returns the product and version of the server in the image `image`, such as `redis:7.2.4`, as far as the name
     /// and tag show them.
@@ -66,6 +104,11 @@ impl Server {
         else {
             let mut server = Self::unknown();
             server.releases = listed_releases;
+            if image.folders.last() == Some(&"opstree") && image.name.starts_with("redis") {
+                let official = format!("redis:{}", image.tag.unwrap_or("latest"));
+                server.public_build =
+                    Some(Box::new(Self::from_image_as_if_table_listed_only(&official, listed_releases)));
+            }
             return server;
         };
         let product_releases = listed_releases.intersection(ReleaseSet::matching(|release| release.product == product));
@@ -166,7 +209,7 @@ fn identify_product_and_publisher(image: &ImageReference) -> Option<(Product, Im
     };
     let is_in = |name: &str| image.folders.iter().any(|folder| folder.starts_with(name));
     let last_folder = image.folders.last().copied();
-    let maker = if is_in("bitnami") || is_in("cloudpirates") {
+    let maker = if is_in("bitnami") || is_in("cloudpirates") || HardenedImage::from_reference(image).is_some() {
         ImagePublisher::Packager
     } else if image.name.starts_with("redis-stack") {
         if last_folder == Some("redis") { ImagePublisher::Bundle } else { ImagePublisher::Private }
@@ -188,6 +231,7 @@ fn is_official_repository(image: &ImageReference, registry_namespace: Option<&st
     let is_hub = image.host.is_none_or(|host| DOCKER_HUB_NAMES.contains(&host));
     match (image.name, registry_namespace) {
         ("redis" | "valkey", None) => is_hub,
+        ("redis", Some(_)) if is_docker_hub_proxy(&image.folders) => true,
         ("redis", Some(folder)) => DOCKER_HUB_NAMES.contains(&folder) || (is_hub && ARCHITECTURES.contains(&folder)),
         ("valkey", Some(folder)) => VALKEY_FOLDERS.contains(&folder),
         ("keydb", Some("eqalpha")) => true,

@@ -47,6 +47,7 @@ pub(crate) use self::config_set::{ConfigSetReply, is_settable_only_at_start, pre
 pub(crate) use self::conflict::{DirectiveConflict, find_directive_conflict};
 pub(crate) use self::dated_facts::{DATED_FACTS, GoneFolder, parse_official_image_version};
 pub use self::image::is_official_image;
+pub(crate) use self::image::{HardenedImage, is_behind_docker_hub_proxy};
 pub(crate) use self::image::{
     MeetsMinimumVersion, compare_image_with_minimum_redis, parse_image_version_if_publisher_is_known,
 };

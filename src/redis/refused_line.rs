@@ -36,16 +36,17 @@ impl TargetServer<'_> {
         {
             kinds.push(RefusalKind::NeedsUpgrade);
         }
-        if error.certain || self.server.may_bake_configuration() {
+        let built = TargetServer { server: self.server.public_build.as_deref().unwrap_or(self.server), ..*self };
+        if error.certain || built.server.may_bake_configuration() {
             return kinds;
         }
-        if let Some(in_line) = self.find_error_in_superseded_line(name, words) {
+        if let Some(in_line) = built.find_error_in_superseded_line(name, words) {
             let certain =
                 answer.needs_newer_release && (in_line.kind == ProblemKind::Arity || !has_valid_form(name, words));
             answer.needs_newer_release &= !certain;
             *error = DirectiveError { certain, ..in_line };
             kinds.push(RefusalKind::WrongValue);
-        } else if let Some(meant) = self.find_intended_choice(name, words) {
+        } else if let Some(meant) = built.find_intended_choice(name, words) {
             error.message = format!("not one of its values (did you mean `{meant}`?)");
             kinds.push(RefusalKind::WrongValue);
         }

@@ -25,6 +25,8 @@ pub struct Server {
     /// The server's name in messages, such as `Redis 7.2.4`; `None` if the version is unknown.
     name: Option<String>,
     may_have_baked_config: bool,
+    /// The unchanged release inside an image whose configuration is unknown, as OpsTree's is.
+    pub(super) public_build: Option<Box<Self>>,
 }
 
 /// The extent to which a server's version is known from its image tag: known, unknown, or outside the range of
@@ -77,6 +79,7 @@ impl Server {
             modules: PreloadedModules::Unknown,
             name: None,
             may_have_baked_config: true,
+            public_build: None,
         }
     }
 

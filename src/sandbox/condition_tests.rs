@@ -82,6 +82,7 @@ fn webhooks_for_the_same_objects_have_the_same_terms() {
         ("resources.mutate", "resources.validate", 0),
         ("configmaps.mutate", "configmaps.validate", 0),
         ("pods.mutate", "pods.validate", 1),
+        ("resize.mutate", "resize.validate", 0),
         ("resize.validate", "pods.validate", 0),
     ] {
         let terms = webhooks[webhook_name].iter().map(|term| term.trim_start_matches(HAS_PLAN));

@@ -12,6 +12,7 @@ use super::model::{Container, Workload};
 use super::reading::Reading;
 use super::role::Role;
 use crate::kubernetes::{Kind, ObjectRef, Pointer, array_at, json, text_at};
+use crate::redis::{HardenedImage, is_behind_docker_hub_proxy};
 
 /// A source of image aliases, each of which declares that a private image behaves like a public image. The active
 /// policies implement this trait.
@@ -23,6 +24,11 @@ pub(crate) trait ImageAliases {
 
 /// Publishers that build their own Redis images, whose entrypoints differ from those of the known images.
 const PUBLISHERS_WITH_OWN_ENTRYPOINTS: [&str; 4] = ["opstree", "chainguard", "dhi.io", "ubuntu"];
+
+/// Returns true for a known image that earlier releases needed an alias for. Settings with such an alias stay valid.
+pub(crate) fn may_have_outdated_alias(image: &str) -> bool {
+    HardenedImage::identify(image).is_some() || is_behind_docker_hub_proxy(image)
+}
 
 /// Guesses the public image, such as `redis`, of which a server's or Sentinel's private image is a copy; `None` if
 /// there is no guess. The user has to confirm the guess.

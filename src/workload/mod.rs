@@ -74,7 +74,7 @@ pub(crate) use self::flavours::{
     is_default_data_or_config_path_of_known_image, is_known_server_or_sentinel_image, keeps_default_capability,
 };
 pub(crate) use self::image::{parse_tag_version_numbers, split_repository_and_tag};
-pub(crate) use self::image_alias::{ImageAliases, guess_public_image_behind_private_copy};
+pub(crate) use self::image_alias::{ImageAliases, guess_public_image_behind_private_copy, may_have_outdated_alias};
 pub(crate) use self::inline_script::InlineScript;
 pub use self::live::{Answers, Fields, LiveServer, SLOTS};
 pub(crate) use self::live_workload::ADDRESS_ONLY_KIND;

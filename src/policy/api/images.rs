@@ -72,7 +72,9 @@ impl ImageAlias {
             let example = "registry.example.com/team/redis*";
             return Some(format!("would take images of any name for Redis; write a part of the name: {example}"));
         }
-        let is_known = !self.pattern.contains('*') && is_known_server_or_sentinel_image(&self.pattern);
+        let is_known = !self.pattern.contains('*')
+            && is_known_server_or_sentinel_image(&self.pattern)
+            && !crate::workload::may_have_outdated_alias(&self.pattern);
         is_known.then(|| format!("Plimsoll knows `{}` and always reads it as itself; leave it out", self.pattern))
     }
 

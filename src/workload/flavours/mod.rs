@@ -11,6 +11,7 @@ mod bitnami_start;
 pub(super) mod dragonfly;
 mod facts;
 mod harbor;
+mod hardened;
 mod official;
 mod plain;
 mod sclorg;
@@ -135,6 +136,7 @@ pub(crate) fn default_role_of_image(image: &str) -> Option<Role> {
 pub(crate) fn is_known_server_or_sentinel_image(image: &str) -> bool {
     let has_known_publisher = is_official_image(image)
         || bitnami_start::is_bitnami_image(image)
+        || crate::redis::HardenedImage::identify(image).is_some()
         || find_default_command_that_args_must_repeat(image).is_some();
     has_known_publisher && default_role_of_image(image).is_some()
 }

@@ -88,8 +88,10 @@ impl FlavourFacts for Official {
     /// Such an image has its own entrypoint, which may ignore the variable.
     fn find_flags_variable_the_image_may_ignore(&self, start: &Startup) -> Option<&'static str> {
         let image = text_at(start.container, "/image");
-        let is_foreign =
-            is_valkey_image(image) && !image.contains("bitnami") && !is_official_redis_or_valkey_image(image);
+        let is_foreign = is_valkey_image(image)
+            && !image.contains("bitnami")
+            && !is_official_redis_or_valkey_image(image)
+            && crate::redis::HardenedImage::identify(image).is_none();
         let is_given = !start.process.is_scripted && start.environment.declares_variable(VALKEY_FLAGS.name);
         (is_foreign && is_given && runs_image_entrypoint(start.container)).then_some(VALKEY_FLAGS.name)
     }

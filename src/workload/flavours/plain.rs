@@ -4,9 +4,9 @@ use serde_json::Value;
 
 use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
-use super::{harbor, sclorg, stack};
+use super::{harbor, hardened, sclorg, stack};
 use crate::kubernetes::text_at;
-use crate::redis::is_official_image;
+use crate::redis::{HardenedImage, is_official_image};
 use crate::shell::{ImageCommandBehaviour, PartialText, base_name};
 use crate::workload::image::image_name;
 use crate::workload::role::Role;
@@ -57,6 +57,8 @@ impl FlavourFacts for Plain {
     fn describe_needs_if_args_replace_start_script(&self, image: &str) -> Option<&'static str> {
         if stack::is_redis_stack_image(image) {
             Some("the image's start script, which `args` replace (it takes options from REDIS_ARGS)")
+        } else if HardenedImage::identify(image).is_some() {
+            None // Most variants have an entrypoint that takes options.
         } else {
             self.find_default_command_that_args_must_repeat(image)
                 .map(|_| "a program at the start of `args`, which replace the image's command")
@@ -82,6 +84,8 @@ impl FlavourFacts for Plain {
             })
         } else if sclorg::is_sclorg_image(image) {
             Some(vec![sclorg::find_config_file_path(start, image)])
+        } else if let Some([_, arguments @ ..]) = hardened::find_image_default_command(image) {
+            Some(arguments.iter().map(ToString::to_string).collect())
         } else if harbor::is_harbor_image(image) {
             Some(vec![harbor::CONFIG_FILE.to_owned()])
         } else {
@@ -100,11 +104,19 @@ impl FlavourFacts for Plain {
     }
 
     fn find_default_command_that_args_must_repeat(&self, image: &str) -> Option<&'static [&'static str]> {
-        harbor::find_image_default_command(image).or_else(|| sclorg::find_image_default_command(image))
+        harbor::find_image_default_command(image)
+            .or_else(|| sclorg::find_image_default_command(image))
+            .or_else(|| hardened::find_image_default_command(image))
+    }
+
+    fn entrypoint_passes_options_to_server(&self, image: &str) -> bool {
+        HardenedImage::identify(image) == Some(HardenedImage::Chainguard)
     }
 
     fn find_redis_conf_excerpt_of_file_in_image(&self, image: &str, path: &str) -> Option<&'static str> {
-        (path == harbor::CONFIG_FILE && harbor::is_harbor_image(image)).then_some(harbor::DIRECTIVES)
+        (path == harbor::CONFIG_FILE && harbor::is_harbor_image(image))
+            .then_some(harbor::DIRECTIVES)
+            .or_else(|| hardened::find_directives(image, path))
     }
 
     fn find_effect_of_image_provided_command(
@@ -125,7 +137,8 @@ impl FlavourFacts for Plain {
         if harbor::is_harbor_image(image) {
             Some(harbor::WORKING_DIRECTORY)
         } else {
-            is_official_keydb_image(image).then_some("/data")
+            let is_chainguard = HardenedImage::identify(image) == Some(HardenedImage::Chainguard);
+            (is_chainguard || is_official_keydb_image(image)).then_some("/data")
         }
     }
 

@@ -178,7 +178,7 @@ fn valkeys_entrypoint_puts_its_variable_last() {
     );
     assert_descriptions("valkey/valkey:8.0.0", &[(flags("--maxmemory 700mb", json!({})), "none, rdb, by args")]);
     assert_descriptions("valkey/valkey-bundle:8.1", &[(json!({}), "none, rdb, by VALKEY_EXTRA_FLAGS")]);
-    for image in ["ghcr.io/acme/valkey:8.0.1", "cgr.dev/chainguard/valkey:latest"] {
+    for image in ["ghcr.io/acme/valkey:8.0.1", "cgr.dev/acme/valkey:latest"] {
         assert_descriptions(
             image,
             &[

@@ -233,6 +233,17 @@ impl FilesAtStart<'_, '_, '_> {
         is_untouched.then(|| FileSeen::Text(directives.as_bytes().to_vec()))
     }
 
+    /// Lists a folder that holds only the image's own settings; `None` if a mount or a script may add a file.
+    fn list_drop_in_folder_of_image(&self, folder: &str) -> Option<Vec<String>> {
+        const FILE: &str = "docker.conf";
+        self.read_config_bundled_in_image_if_unchanged(&format!("{folder}/{FILE}"))?;
+        let container = self.world.mounts.container;
+        let mut mounts = crate::kubernetes::array_at(container, "/volumeMounts").iter();
+        let may_have_more =
+            container.get("command").is_some() || mounts.any(|mount| text_at(mount, "/mountPath").starts_with(folder));
+        (!may_have_more).then(|| vec![FILE.to_owned()])
+    }
+
     /// Returns true if the server's options or its configuration file are unknown because of branches in the start
     /// script.
     pub(crate) fn is_argv_or_config_unknown_due_to_script_branches(&self) -> bool {
@@ -278,7 +289,7 @@ impl redis::Files for FilesAtStart<'_, '_, '_> {
     }
 
     fn list(&self, folder: &str) -> Option<Vec<String>> {
-        self.world.list_folder_if_known_and_unchangeable(folder)
+        self.world.list_folder_if_known_and_unchangeable(folder).or_else(|| self.list_drop_in_folder_of_image(folder))
     }
 
     fn take_room(&self, bytes: usize) -> bool {

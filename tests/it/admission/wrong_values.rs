@@ -43,3 +43,16 @@ fn denial_offers_only_the_choices_of_the_release_line() {
     let denial = find_denial("0.8", "redis:7.4", "--maxmemory-policy lru").unwrap();
     assert!(denial.contains("volatile-lru") && !denial.contains("volatile-lrm"), "{denial}");
 }
+
+#[test]
+fn opstrees_image_is_denied_a_value_that_no_release_takes() {
+    let objects = crate::support::releases::documents(include_str!("../../data/opstree-typo.yaml"));
+    for settings in
+        [TestSettings::legacy("production"), TestSettings::pinned("production", "0.6"), TestSettings::recommended()]
+    {
+        let mut namespace = Namespace::new(settings);
+        namespace.apply(&objects[0], None);
+        let denial = namespace.apply(&objects[1], None).1.denial.unwrap_or_default();
+        assert!(denial.contains("config-not-accepted"), "{settings:?}: {denial}");
+    }
+}
