@@ -61,6 +61,11 @@ impl<'a> Nodes<'a> {
         Some(Self { inventory, workload, usable, stored, owners: workloads_growing_together })
     }
 
+    /// Returns true if the workload is new, and waits for a node whatever it requests.
+    pub(super) fn is_new_and_has_no_node(&self) -> bool {
+        self.stored.is_none() && self.usable.is_empty()
+    }
+
     /// Returns the memory request of one Pod of an object, in bytes.
     pub(super) fn pod_request_bytes(&self, object: &Value) -> u64 {
         WorkloadPods::from_workload(object, self.inventory).effective_memory_bytes_per_pod(RequestsOrLimits::Requests)

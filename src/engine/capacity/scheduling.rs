@@ -52,7 +52,10 @@ impl<'a> Assessor<'_, 'a> {
         let mut patched = Cow::Borrowed(component.object(resource.object));
         let mut refused = Vec::new();
         for assessment in assessments.iter_mut().filter(|assessment| is_memory_fix_with_mutate_action(assessment)) {
+            let sets_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit);
             let refusal = match (self.describe_autoscaler_conflict(assessment, component), &nodes) {
+                // A cluster that starts nodes on demand chooses one that fits.
+                (None, Some(nodes)) if sets_limit && nodes.is_new_and_has_no_node() => None,
                 (None, Some(nodes)) if assessment.has_safe_fix() || self.stored_mark_lists_memory_request() => {
                     self.reduce_fix_or_find_unschedulable_reason(assessment, &mut patched, component, nodes)
                 }
@@ -127,7 +130,7 @@ impl<'a> Assessor<'_, 'a> {
     fn describe_autoscaler_conflict(&self, assessment: &Assessment, component: &ComponentModel) -> Option<String> {
         let scaler = self.find_vertical_autoscaler_of_component(component, &assessment.violation.subject)?;
         let sets_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit);
-        // Each Pod gets such a limit back, so the autoscaler can't shrink it.
+        // Each Pod keeps the limit that its maxmemory needs, whatever the autoscaler sets.
         if sets_limit
             && component.expanded.is_none()
             && should_protect_autoscaled_pods(assessment.policy.ruleset)
