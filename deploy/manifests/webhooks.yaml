@@ -436,6 +436,39 @@ webhooks:
           c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) || (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
           (a.contains('-server') || a.contains('-sentinel')) && ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') ||
           a.contains(n + '-sentinel'))))
+  # Keeps the limit that maxmemory needs when an autoscaler resizes a Pod.
+  - name: resize.mutate.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
+    rules:
+      - apiGroups: [""]
+        apiVersions: ["v1"]
+        resources: [pods/resize]
+        operations: [UPDATE]
+        scope: Namespaced
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    reinvocationPolicy: IfNeeded
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-being-deleted
+        expression: >-
+          !has(object.metadata.deletionTimestamp)
+      - name: may-be-redis
+        expression: >-
+          size(object.metadata.?labels.orValue({})) > 500 || object.metadata.?labels.orValue({}).exists(k,
+          object.metadata.labels[k].matches('redis|valkey|keydb')) || size(object.spec.containers) +
+          size(object.spec.?initContainers.orValue([])) > 64 || (object.spec.containers + object.spec.?initContainers.orValue([])).exists(c,
+          size(c.?command.orValue([])) + size(c.?args.orValue([])) > 100 || size(c.?ports.orValue([])) > 100 ||
+          c.name.matches('redis|valkey|keydb') || c.?image.orValue('').matches('redis|valkey|keydb') || c.?ports.orValue([]).exists(p,
+          p.containerPort in [6379, 26379]) || (c.?command.orValue([]) + c.?args.orValue([])).exists(a, (a.contains('-server') ||
+          a.contains('-sentinel')) && ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel'))))
   # Writes maxmemory if a policy's `delivery` is `configmap`.
   - name: configmaps.mutate.plimsoll.dev
     clientConfig:

@@ -107,6 +107,13 @@ mutating:
       - new-or-marked
       - not-being-deleted
       - may-be-redis: $has-plan || $pod-mentions-redis
+  - name: resize.mutate
+    about: Keeps the limit that maxmemory needs when an autoscaler resizes a Pod.
+    failurePolicy: Ignore
+    operations: [UPDATE]
+    conditions:
+      - not-being-deleted
+      - may-be-redis: $pod-mentions-redis
   - name: configmaps.mutate
     about: Writes maxmemory if a policy's `delivery` is `configmap`.
     failurePolicy: Ignore

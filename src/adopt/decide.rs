@@ -443,6 +443,7 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
     let Some(first) = to_change.first() else {
         return if is_marked {
             let message = match subject.rollout.outlook {
+                _ if subject.template_owner.is_some() => "adopted",
                 MaxmemoryAfterRollout::AddedByWebhook => {
                     "adopted: it is bounded, and its next rollout makes that permanent"
                 }
@@ -500,6 +501,14 @@ fn build_decision_to_add_or_raise_memory_limit(
         _ => needed_limit,
     };
     let amount = Quantity::of_bytes(needed_limit);
+    let both_limits = subject.describe_differing_limits(server);
+    let reason = both_limits.map_or(reason.to_owned(), |limits| format!("{limits}; {reason}"));
+    let template_limit =
+        subject.find_server_container(&server.container).and_then(|container| container.memory.limit_bytes());
+    if server.resizer.is_some() && template_limit >= Some(needed_limit) {
+        let step = "give the Pod its limit back, and give any autoscaler `controlledValues: RequestsOnly`";
+        return AdoptionDecision::new(AdoptionStep::RaiseLimit, format!("{step}: {reason}"));
+    }
     let decision = if subject.lower_of_running_and_template_memory_limit(server).is_some() {
         AdoptionDecision::new(AdoptionStep::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
     } else {

@@ -17,6 +17,7 @@ use crate::kubernetes::{ObjectRef, quote_for_shell};
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, WorkloadQuery};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::Policies;
+use crate::report::{TemplateOwner, describe_amounts};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::Role;
 
@@ -256,13 +257,19 @@ impl WorkloadAdoptionPlan {
             MaxmemoryAfterRollout::AlreadyConfigured => false,
             MaxmemoryAfterRollout::Lost(_) => true,
             MaxmemoryAfterRollout::AddedByWebhook | MaxmemoryAfterRollout::Unknown(_) => {
-                self.subject.workload.gitops.is_some()
+                matches!(self.subject.template_owner, Some(TemplateOwner::GitOps(_) | TemplateOwner::Terraform))
             }
         };
         if !is_wanted || !self.decision.step.is_adoptable_or_adopted() {
             return Vec::new();
         }
-        let targets = self.decision.maxmemory_by_container.iter();
-        targets.map(|(container, bytes)| self.subject.describe_how_to_set_maxmemory(container, *bytes)).collect()
+        let mut edits = Vec::new();
+        for (container, bytes) in &self.decision.maxmemory_by_container {
+            edits.push(match self.subject.first_limits.get(container) {
+                Some(limit) => format!("give container {container} {}", describe_amounts(Some(*limit), *bytes)),
+                None => self.subject.describe_how_to_set_maxmemory(container, *bytes),
+            });
+        }
+        edits
     }
 }

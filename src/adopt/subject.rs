@@ -10,10 +10,12 @@ use super::rollout::RolloutPrediction;
 use super::server::QueriedServer;
 use crate::change::predict_restart;
 use crate::engine::{OPT_OUT, is_opted_out};
+use crate::kubernetes::Quantity;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Action, MemorySize, Policies, Target};
 use crate::purpose::KnownPurpose;
+use crate::report::TemplateOwner;
 use crate::report::{RedisChange, ResizeCommand};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, ADOPT, Derivation, Measurement, Ruleset, SetMaxmemory, has_no_maxmemory};
@@ -31,6 +33,7 @@ pub(super) struct AdoptionCandidate {
     /// The name, for messages, of the operator's custom resource that configures the workload; `None` without an
     /// operator.
     pub(super) resource: Option<String>,
+    pub(super) template_owner: Option<TemplateOwner>,
     pub(super) is_adopted: bool,
     pub(super) measurement: Option<Measurement>,
     /// The description of the fix for each container's missing maxmemory, by container name.
@@ -66,6 +69,7 @@ impl AdoptionCandidate {
         Self {
             exclusion,
             resource: workload.operator.as_ref().map(|kind| format!("its {kind}")),
+            template_owner: TemplateOwner::find(&workload, &stored),
             is_adopted: adopt == Some("true"),
             measurement: Measurement::read_from_annotation(&stored),
             fixes: BTreeMap::new(),
@@ -150,6 +154,16 @@ impl AdoptionCandidate {
         [server.limit, declared].into_iter().flatten().filter(|limit| *limit > 0).min()
     }
 
+    /// Names both limits of a server whose Pod has another one than its template, and who changed it.
+    pub(super) fn describe_differing_limits(&self, server: &QueriedServer) -> Option<String> {
+        let template = self.find_server_container(&server.container)?.memory.limit_bytes()?;
+        let running = server.limit.map_or("no limit".to_owned(), |bytes| Quantity::of_bytes(bytes).to_string());
+        let cause = server.resizer.map(|resizer| format!(" from {resizer}")).unwrap_or_default();
+        (server.limit != Some(template)).then(|| {
+            format!("{} has {running}{cause}, and its template has {}", server.pod, Quantity::of_bytes(template))
+        })
+    }
+
     /// Returns the maxmemory in bytes to give a container's servers; `None` if they have no memory limit, or if it is
     /// too small to derive a maxmemory from.
     pub(super) fn derive_target_maxmemory(&self, container_name: &str, servers: &[QueriedServer]) -> Option<u64> {
@@ -188,7 +202,8 @@ impl AdoptionCandidate {
         let measurement = self.measurement.as_ref().filter(|_| self.bounds_every_server())?;
         self.find_server_container(&server.container).filter(|container| has_no_maxmemory(container))?;
         let (pod, container) = (server.pod.clone(), server.container.clone());
-        let bytes = measurement.highest_maxmemory_set(&container)?;
+        let given = measurement.maxmemory_for_next_pod(&container, server.limit, self.derivation.ratio);
+        let bytes = given.or(measurement.highest_maxmemory_set(&container))?;
         let Ok(sample) = &server.info else {
             return Some(SetMaxmemory { pod, container, run: String::new(), bytes, rewrites: None });
         };

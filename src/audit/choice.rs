@@ -11,6 +11,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use crate::cluster::{api_resource_for_kind, item_of_list, to_json_with_type_meta};
+use crate::kubernetes::managers::{VPA_ANNOTATIONS, trim_managed_fields};
 use crate::kubernetes::{
     Kind, KindRole, NamedClient, ObjectRef, Snapshot, array_at, find_deployment_of_argo_rollout, json, text_at,
 };
@@ -34,9 +35,6 @@ const KEPT_STATUS_FIELDS: [&str; 8] = [
 /// The additional status fields that are kept for workloads, to detect a lack of ready Pods.
 const READINESS_STATUS_FIELDS: [&str; 5] =
     ["conditions", "currentNumberScheduled", "numberReady", "readyReplicas", "replicas"];
-
-/// The annotations that a `VerticalPodAutoscaler` leaves on a Pod whose resources it has changed.
-const VPA_ANNOTATIONS: [&str; 2] = ["vpaUpdates", "vpaInPlaceUpdated"];
 
 /// Returns true if the audit can skip an object whose controller has this kind: the controller is a Job, whose Pods run
 /// to completion, or it is audited itself and the Pod still matches its template.
@@ -159,11 +157,9 @@ fn is_item_covered_by_controller(kind: &Kind, item_json: &str) -> bool {
 /// Removes the large fields that no rule reads: `managedFields`, kubectl's last-applied annotation and most of the
 /// status.
 pub(super) fn remove_unused_fields(object: &mut Value) {
-    if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
-        metadata.shift_remove("managedFields");
-        if let Some(annotations) = metadata.get_mut("annotations").and_then(Value::as_object_mut) {
-            annotations.shift_remove(LAST_APPLIED);
-        }
+    trim_managed_fields(object);
+    if let Some(Value::Object(annotations)) = object.pointer_mut("/metadata/annotations") {
+        annotations.shift_remove(LAST_APPLIED);
     }
     let has_pods = Kind::of(&ObjectRef::of(object)).is_some_and(|kind| kind.template.is_some());
     if let Some(status) = object.get_mut("status").and_then(Value::as_object_mut) {

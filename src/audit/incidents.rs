@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use jiff::Timestamp;
 
 use super::late_maxmemory::add_missing_maxmemory_incident;
-use super::memory_plan::read_adoption_state;
+use super::memory_plan::{find_lowered_limit, read_adoption_state};
 use super::oom_loop::{self, OomLoopingPod};
 use super::outages::{MonitoredWorkload, OutageEvidence, find_outages};
 use super::pods::{ContainerExit, FailingContainer, PodState, RedisPodIndex};
@@ -54,6 +54,7 @@ pub(crate) fn read_workload_histories(
         histories.push(WorkloadHistory {
             incidents,
             adoption: read_adoption_state(workload, &workload_pods),
+            lowered_limit: find_lowered_limit(workload, &workload_pods),
             ..WorkloadHistory::default()
         });
     }

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::pods::PodState;
+use super::pods::{PodState, read_memory_limit_bytes};
 use crate::change::predict_restart;
+use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
 use crate::kubernetes::string_in_map;
 use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
+use crate::report::{LoweredLimit, TemplateOwner};
+use crate::rules::Ratio;
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::ruleset::should_bound_adopted_servers;
@@ -32,6 +35,38 @@ pub(super) fn read_adoption_state(workload: &ManifestWorkload, pods: &[&PodState
     AdoptionState::MaxmemorySet
 }
 
+/// Finds the Pod whose limit is furthest below its template's.
+pub(super) fn find_lowered_limit(workload: &ManifestWorkload, pods: &[&PodState]) -> Option<LoweredLimit> {
+    let measurement = Measurement::read_if_adopted(workload.written_object());
+    let inventory = workload.inventory_without_operator_objects();
+    let mut lowered = Vec::new();
+    for pod in pods {
+        let Some(object) = pod.object.as_deref().or_else(|| inventory.object(&pod.name).found()) else { continue };
+        // A dump has no `managedFields`, but a resize also raises the generation.
+        let was_changed = object["metadata"]["generation"].as_u64() > Some(1);
+        let Some(resizer) = pod.resizer.or(was_changed.then_some("a resize in place")) else { continue };
+        for server in workload.workload.servers() {
+            let limits = read_memory_limit_bytes(object, &server.name).zip(server.memory.limit_bytes());
+            // The floor beside an autoscaler can be a little below the template's limit.
+            let Some((limit, template_limit)) = limits.filter(|(limit, template)| *limit < template - template / 50)
+            else {
+                continue;
+            };
+            let adopted = measurement.as_ref().and_then(|measurement| measurement.highest_maxmemory_set(&server.name));
+            let is_below_adopted_maxmemory =
+                adopted > Some(Ratio::GUIDE.of(limit)) && !starts_with_maxmemory(workload, pod);
+            lowered.push(LoweredLimit {
+                pod: pod.name.name.clone(),
+                limit,
+                template_limit,
+                resizer,
+                is_below_adopted_maxmemory,
+            });
+        }
+    }
+    lowered.into_iter().min_by_key(|lowered| lowered.limit)
+}
+
 fn starts_with_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> bool {
     let model = pod.object.as_ref().and_then(|pod| Workload::read(pod, workload.inventory_without_operator_objects()));
     let Some(model) = model else { return false };
@@ -49,6 +84,8 @@ pub(super) fn plan_memory(
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut plan = MemoryPlan {
         is_enforced,
+        template_owner: TemplateOwner::find(&workload.workload, workload.written_object()),
+        is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
         bounds_every_server: should_bound_adopted_servers(policy.ruleset),
         ..MemoryPlan::default()
     };
@@ -59,7 +96,7 @@ pub(super) fn plan_memory(
     plan.resize_command = ResizeCommand::new(workload.name(), policy);
     let measurement = Measurement::read_if_adopted(workload.written_object());
     if let Some(measurement) = &measurement {
-        plan.adopted_maxmemory = list_adopted_maxmemory(&workload.workload, measurement);
+        plan.adopted_maxmemory = list_adopted_maxmemory(&workload.workload, measurement, policy.derivation.ratio);
         let limits = workload
             .workload
             .servers()
@@ -72,10 +109,10 @@ pub(super) fn plan_memory(
     plan
 }
 
-fn list_adopted_maxmemory(workload: &Workload, measurement: &Measurement) -> BTreeMap<String, u64> {
+fn list_adopted_maxmemory(workload: &Workload, measurement: &Measurement, ratio: Ratio) -> BTreeMap<String, u64> {
     let mut by_container = BTreeMap::new();
     for server in workload.servers().filter(|server| has_no_maxmemory(server)) {
-        if let Some(bytes) = measurement.highest_maxmemory_set(&server.name) {
+        if let Some(bytes) = measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), ratio) {
             by_container.insert(server.name.clone(), bytes);
         }
     }

@@ -51,6 +51,8 @@ pub(super) struct PodState {
     pub(super) unready_containers: Vec<String>,
     pub(super) failing_containers: Vec<FailingContainer>,
     pub(super) missed_plan: Option<MissedPlan>,
+    /// Who has changed the Pod's resources.
+    pub(super) resizer: Option<&'static str>,
     /// The whole Pod object, which is kept if the Pod may differ from its workload's template.
     pub(super) object: Option<Arc<Value>>,
 }
@@ -194,6 +196,7 @@ impl PodState {
                 .filter_map(|status| FailingContainer::from_container_status(pod, status))
                 .collect(),
             missed_plan: MissedPlan::detect_in_pod(pod),
+            resizer: crate::kubernetes::managers::describe_resizer(pod),
             object: None,
         })
     }
@@ -230,7 +233,7 @@ impl FailingContainer {
     }
 }
 
-fn read_memory_limit_bytes(pod: &Value, container_name: &str) -> Option<u64> {
+pub(super) fn read_memory_limit_bytes(pod: &Value, container_name: &str) -> Option<u64> {
     let mut containers = array_at(pod, "/spec/containers").iter().chain(array_at(pod, "/spec/initContainers"));
     let container = containers.find(|container| text_at(container, "/name") == container_name)?;
     Quantity::parse(&scalar_to_string(json::at(container, "/resources/limits/memory")?)).ok()?.bytes()

@@ -45,6 +45,7 @@ impl ValuesCommand {
         let mut is_empty = true;
         let mut missing = Vec::new();
         let mut unreadable = Vec::new();
+        let mut unbounded = Vec::new();
         let workloads = self.workload.read_selected_workloads()?;
         for given in &workloads.workloads {
             let name = &given.workload.object;
@@ -52,6 +53,12 @@ impl ValuesCommand {
                 print_yaml_comment(&format!("{name}: its annotation {MARK_ANNOTATION} can't be read"))?;
                 unreadable.push(name.to_string());
                 continue;
+            }
+            unbounded.extend(given.unbounded.iter().map(|container| format!("container {container} of {name}")));
+            if !given.adopted.is_empty() {
+                print_yaml_comment(&format!(
+                    "{name}: it is adopted but not rolled out, so these lines restart it once"
+                ))?;
             }
             let Some(lines) =
                 extract_owned_resource_fields(&given.object).or_else(|| extract_owned_lines(&given.object))
@@ -78,6 +85,12 @@ impl ValuesCommand {
             let names = unreadable.join(", ");
             return Err(CliError::Run(format!(
                 "the mark of {names} can't be read: compare it with its manifest by hand"
+            )));
+        }
+        if !unbounded.is_empty() {
+            return Err(CliError::Run(format!(
+                "these values do NOT include the maxmemory of {}: run `plimsoll adopt`, and write the value that it shows",
+                unbounded.join(", ")
             )));
         }
         if !missing.is_empty() {

@@ -14,6 +14,7 @@ use serde_json::value::RawValue;
 use super::paths::{
     BuiltRequest, build_params_for_one_list_page, create_request_builder_if_names_are_valid, is_valid_object_name,
 };
+use crate::kubernetes::managers::parse_json_with_managers;
 use crate::kubernetes::{
     Kind, Lookup, ObjectRef, Seen, array_at, has_redis_keyword, parse_json_without_managed_fields,
 };
@@ -234,7 +235,7 @@ pub(super) fn has_redis_keyword_or_workload_ref(item_json: &str) -> bool {
 /// Parses a list item and adds the `apiVersion` and `kind` that list items omit; `None` if the text is no JSON object.
 #[must_use]
 pub fn item_of_list(kind: &Kind, item_json: &str) -> Option<Value> {
-    let mut object = parse_json_without_managed_fields(item_json).ok()?;
+    let mut object = parse_json_with_managers(item_json).ok()?;
     let fields = object.as_object_mut()?;
     fields.insert("apiVersion".to_owned(), kind.api_version.into());
     fields.insert("kind".to_owned(), kind.name.into());

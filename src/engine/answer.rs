@@ -9,7 +9,8 @@ use super::findings::evaluate::Scope;
 use super::request::kind::RequestKind;
 use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::review::Review;
-use super::validate::existing_data::warn_of_unbounded_server;
+use super::request::sender::Client;
+use super::validate::unbounded::warn_of_unbounded_servers;
 use super::verdict::{Answer, FIXED_RULES_ANNOTATION, Hook, Judged, Request, Verdict};
 use super::{message, planned};
 use crate::patch::ownership::receipt::{compute_receipt_for_update, is_template_and_mark_unchanged};
@@ -94,12 +95,13 @@ struct UpcomingValidation<'a> {
     surroundings: Surroundings<'a>,
     now: Option<Timestamp>,
     is_dry_run: bool,
+    client: Client,
 }
 
 impl<'a> UpcomingValidation<'a> {
     fn for_mutation(mutation: &Review<'a>) -> Self {
-        let Review { request, surroundings, now, is_dry_run, .. } = *mutation;
-        Self { request, surroundings, now, is_dry_run }
+        let Review { request, surroundings, now, is_dry_run, client, .. } = *mutation;
+        Self { request, surroundings, now, is_dry_run, client }
     }
 
     /// Fits the warnings of `mutation` to the answer that `sent` will get once it is patched.
@@ -113,7 +115,7 @@ impl<'a> UpcomingValidation<'a> {
             scope: Scope::Denying,
             now: self.now,
             is_dry_run: self.is_dry_run,
-            is_lone_edit: false,
+            client: self.client,
             prior: PriorSource::Inventory,
         };
         let review = Review::read(Hook::Validate, &request, self.surroundings, options, CachedReads::default());
@@ -122,7 +124,7 @@ impl<'a> UpcomingValidation<'a> {
             mutation.warnings.clear(); // A denied object is not stored, so nothing was changed.
         } else {
             // This must be the first warning. The API server drops the validation's copy of it.
-            mutation.warnings.splice(..0, warn_of_unbounded_server(policies, &review, &judged));
+            mutation.warnings.splice(..0, warn_of_unbounded_servers(policies, &review, &judged));
         }
     }
 }

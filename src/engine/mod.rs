@@ -19,6 +19,7 @@
 //! | `simulate` | calls both webhooks for one object, as the API server does |
 //! | `judge/` | findings for manifests and stored objects, outside an admission request: [`judge()`] |
 
+mod adoption;
 mod answer;
 mod assess;
 mod capacity;
@@ -35,6 +36,7 @@ mod operator;
 mod planned;
 mod purpose;
 mod request;
+mod resize;
 mod resolve;
 mod resource;
 mod simulate;
@@ -43,6 +45,7 @@ pub(crate) mod testing;
 mod validate;
 mod verdict;
 
+pub(crate) use self::adoption::PendingAdoption;
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
@@ -67,8 +70,8 @@ pub(crate) use self::notices::Notices;
 pub(crate) use self::operator::preserve::restarts_component;
 pub(crate) use self::purpose::{find_purpose_outside_admission, list_all_service_names, list_client_service_names};
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
-pub(crate) use self::request::maker::with_operator_settings_unknown;
 pub use self::request::maker::{Maker, usual_user};
+pub(crate) use self::request::maker::{find_managing_owner_kind, with_operator_settings_unknown};
 pub(crate) use self::request::related::is_externally_reachable_service;
 pub(crate) use self::request::sender::Sender;
 pub(crate) use self::resolve::Progress;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::adoption::restore_adoption;
 use super::answer::decide_review_and_add_receipt;
 use super::findings::evaluate::Scope;
 use super::planned;
@@ -14,7 +15,7 @@ use super::request::marks::RequestMarks;
 use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::related;
 use super::request::review::Review;
-use super::request::sender::Sender;
+use super::request::sender::{Client, Sender};
 use super::verdict::{Answer, Hook, Request, Verdict};
 use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
 use crate::patch::ownership::Update;
@@ -51,6 +52,8 @@ pub struct Resolution {
     request: Request,
     /// The request as it was sent, before plans were expanded; `None` until the first step.
     sent: Option<Request>,
+    /// The patch that has put a dropped adoption back into `sent`.
+    adoption_patch: Vec<json_patch::PatchOperation>,
     seen: Snapshot,
     /// The look-ups whose results contain plans that are not expanded yet.
     unexpanded_lookups: Vec<Lookup>,
@@ -78,6 +81,7 @@ impl Resolution {
             hook,
             request,
             sent: None,
+            adoption_patch: Vec::new(),
             seen,
             unexpanded_lookups: Vec::new(),
             rounds: LookupRounds::default(),
@@ -168,6 +172,9 @@ impl Resolution {
             planned::expand_plans_in_lookup_result(&mut self.seen, lookup);
         }
         if self.sent.is_none() {
+            if self.hook == Hook::Mutate {
+                self.adoption_patch = restore_adoption(&self.policies, &mut self.request, self.sender.as_deref());
+            }
             let expanded = planned::expand_plans_in_request(self.hook, &self.request);
             self.sent = Some(std::mem::replace(&mut self.request, expanded));
         }
@@ -188,7 +195,7 @@ impl Resolution {
             scope: self.scope,
             now: self.policies.now,
             is_dry_run: self.is_dry_run,
-            is_lone_edit: self.sender.as_ref().is_some_and(|sender| sender.is_kubectl_edit_or_patch()),
+            client: self.sender.as_deref().map_or(Client::Unnamed, Sender::client),
             prior: PriorSource::Inventory,
         };
         let cached = CachedReads { candidates, update, marks: Some(marks), intent: Some(intent), model: None };
@@ -197,7 +204,9 @@ impl Resolution {
             .rounds
             .spend_round_and_return_unfetched_lookups(review.list_missing_lookups(&self.policies), &self.seen);
         if missing.is_empty() {
-            return Progress::Done(Box::new(decide_review_and_add_receipt(&self.policies, review, &sent.object)));
+            let mut answer = decide_review_and_add_receipt(&self.policies, review, &sent.object);
+            answer.verdict.patch.splice(..0, self.adoption_patch.iter().cloned());
+            return Progress::Done(Box::new(answer));
         }
         self.update = review.update;
         Progress::LookUp(missing)

@@ -9,6 +9,7 @@ use super::assess::assessment::Assessment;
 use super::findings::evaluate::Scope;
 use super::request::kind::reason_kind_is_never_patched;
 use super::request::maker::usual_user;
+use super::request::sender::Sender;
 use super::resolve::{Resolution, WorkloadCache};
 use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_kruise_in_place_update};
@@ -133,6 +134,11 @@ impl<'a> Simulation<'a> {
         list_fixed_rules(&self.simulate_mutation(object, Some(old)).verdict)
     }
 
+    fn configure(&self, resolution: Resolution, object: &Value) -> Resolution {
+        let sender = Sender::of_next_deploy(object).map(Arc::new);
+        resolution.with_cache(self.cache.clone()).with_scope(self.scope).with_sender(sender)
+    }
+
     fn simulate_mutation(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> SimulatedMutation {
         // A real request has no planned values in its Pod template, and the policy may refuse to plan them again.
         let object = &if old.is_some() {
@@ -153,7 +159,7 @@ impl<'a> Simulation<'a> {
             seen.draw_on(budget.clone()); // The simulation counts against the budget of the calling review.
         }
         let mutation = Resolution::new(self.policies.clone(), Hook::Mutate, request.clone(), seen);
-        let mut mutation = mutation.with_cache(self.cache.clone()).with_scope(self.scope);
+        let mut mutation = self.configure(mutation, object);
         for lookup in self.references {
             mutation.record(lookup.clone(), self.inventory.answer(lookup));
         }
@@ -171,7 +177,7 @@ impl<'a> Simulation<'a> {
         let stored = plan::expand_plan_if_present(&request.object);
         // The validation reuses the look-up results and models of the mutation.
         let validation = Resolution::new(self.policies.clone(), Hook::Validate, request, seen);
-        let mut validation = validation.with_cache(self.cache.clone()).with_scope(self.scope);
+        let mut validation = self.configure(validation, object);
         let verdict = validation.finish(&mut |lookup| self.inventory.answer(lookup));
         Outcome {
             denied: list_rules_with_action(&verdict.judged, Action::Deny),

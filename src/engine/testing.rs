@@ -11,6 +11,7 @@ use super::request::related;
 use super::request::review::Review;
 use super::resolve::Resolution;
 use super::verdict::{Hook, Operation, Request, Verdict};
+use crate::engine::request::sender::Client;
 use crate::kubernetes::{Inventory, ObjectRef, Snapshot};
 use crate::policy::Policies;
 
@@ -40,7 +41,7 @@ pub(crate) fn review<'a>(hook: Hook, request: &'a Request, snapshot: &'a Snapsho
         scope: Scope::All,
         now: None,
         is_dry_run: false,
-        is_lone_edit: false,
+        client: Client::Other,
         prior: PriorSource::Inventory,
     };
     let cached = CachedReads { candidates: candidates.as_deref(), ..CachedReads::default() };

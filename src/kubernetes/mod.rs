@@ -22,6 +22,7 @@ mod logins;
 mod lookup;
 mod lookup_rounds;
 mod lookups;
+pub(crate) mod managers;
 mod names;
 mod object;
 mod owner;

@@ -17,6 +17,7 @@ pub(crate) struct PodServer {
     pub(crate) live: LiveServer,
     pub(crate) errors: Vec<QueryError>,
     pub(crate) restarts: ContainerRestarts,
+    pub(crate) resizer: Option<&'static str>,
     pub(crate) endpoint: PodEndpoint,
 }
 
@@ -107,6 +108,6 @@ impl ServerSurvey {
         };
         let (name, limit_bytes) = (pod.name.name.clone(), pod.memory_limit_bytes(&container.name));
         let live = LiveServer { name, container: container.name.clone(), limit_bytes, answers };
-        PodServer { live, errors: refusals, restarts, endpoint: contact }
+        PodServer { live, errors: refusals, restarts, resizer: pod.resizer, endpoint: contact }
     }
 }

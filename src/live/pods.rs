@@ -23,6 +23,8 @@ pub(super) struct RunningPod {
     candidate_password_secret_keys: BTreeMap<String, Vec<PasswordSecretKey>>,
     own_logins: BTreeMap<String, ContainerLogin>,
     pub(super) member: InstancePod,
+    /// Who has changed the Pod's resources.
+    pub(super) resizer: Option<&'static str>,
 }
 
 /// The restart count and the current state of a container, from its Pod's status.
@@ -148,6 +150,7 @@ impl RunningPod {
             candidate_password_secret_keys: BTreeMap::new(),
             own_logins: BTreeMap::new(),
             member,
+            resizer: crate::kubernetes::managers::describe_resizer(pod),
         }
     }
 

@@ -64,6 +64,10 @@ pub(crate) struct WorkloadAnswers {
 }
 
 impl WorkloadQuery {
+    pub(crate) fn without_servers(self) -> Self {
+        Self { containers: Vec::new(), expects_pods: false, ..self }
+    }
+
     /// Prepares the query of a workload that was read from `object`.
     pub(crate) fn new(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Self {
         let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, Derivation::default());

@@ -9,7 +9,8 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use serde_json::{Map, Value};
 
 use super::read_bounded::{read_byte_range, read_file_unless_too_large};
-use crate::kubernetes::{ClientFacts, Kind, NamedClient, ObjectRef, json, parse_json_without_managed_fields};
+use crate::kubernetes::managers::parse_json_with_managers;
+use crate::kubernetes::{ClientFacts, Kind, NamedClient, ObjectRef, json};
 use crate::patch::plan;
 use crate::yaml::{Diagnostic, DocumentRange, ItemRange, Path, Position, Span, decode_file, parse_document};
 
@@ -212,7 +213,7 @@ impl ManifestDocument {
 
     fn reparse_object_from_source(&self) -> Value {
         if let DocumentSource::ClusterJson(text) = &*self.source {
-            return parse_json_without_managed_fields(text).unwrap_or_default();
+            return parse_json_with_managers(text).unwrap_or_default();
         }
 
         let mut items = parse_document(&self.file, &self.source.read_all_bytes(), self.part).items;

@@ -209,6 +209,11 @@ impl Policies {
         self
     }
 
+    /// Returns these policies in a mode whose mutation only keeps the owned values.
+    pub(crate) fn without_new_fixes(&self) -> Self {
+        Self { mode: self.mode.min(Mode::Warn), is_preview: false, ..self.clone() }
+    }
+
     /// Returns the policies for one namespace's requests. If the namespace has the label of `--enforce-label`, the
     /// global `--mode` no longer lowers the policies' own modes.
     pub(crate) fn lift_global_mode_cap_if_enforce_label_set(self, namespace: &str) -> Self {

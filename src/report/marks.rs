@@ -64,6 +64,18 @@ impl MarkedWorkload {
             values: applied.iter().map(|applied| MarkedValue::new(workload, applied)).collect(),
         }
     }
+
+    /// Describes these values as those of an adoption, which the Pod template still lacks.
+    pub(crate) fn with_adopted(mut self, adopted: &[Key]) -> Self {
+        for value in
+            self.values.iter_mut().filter(|value| adopted.contains(&Key::directive(&value.container, &value.path)))
+        {
+            let for_pods = if value.via.take().is_some() { "each new Pod gets it, and " } else { "" };
+            value.now = format!("recorded by `plimsoll adopt`: {for_pods}the next rollout writes it");
+            value.holds = false;
+        }
+        self
+    }
 }
 
 impl MarkedValue {

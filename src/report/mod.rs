@@ -39,6 +39,7 @@ mod settings;
 mod snapshot;
 mod summary;
 mod tally;
+mod template_owner;
 mod text;
 mod topics;
 mod trend;
@@ -72,7 +73,7 @@ pub use self::policy_check::PolicyCheck;
 pub(crate) use self::refusals::DeniedCreation;
 pub use self::released::{LocatedFinding, Report, ReportedWorkload};
 pub use self::repair::Repair;
-pub(crate) use self::resize::ResizeCommand;
+pub(crate) use self::resize::{ResizeCommand, describe_amounts};
 pub use self::rollout::NextRollout;
 pub use self::rule_table::{RulePage, RuleTable};
 pub(crate) use self::run::FixDryRun;
@@ -84,12 +85,13 @@ pub use self::saved::{
 };
 pub(crate) use self::settings::{RunSettings, SavedGate};
 pub(crate) use self::summary::ChangesSinceReport;
+pub(crate) use self::template_owner::TemplateOwner;
 pub(crate) use self::text::{MAX_WORKLOADS_IN_FULL, ReportText, ShortText};
 pub use self::text::{notice_page, page};
 pub(crate) use self::topics::ExplainPage;
 pub use self::trend::TrendPoint;
 pub(crate) use self::triage::{
-    AdoptionState, Incident, IncidentKind, LocalPasswordSource, MemoryPlan, MoreMemory, ReadinessBlocker,
+    AdoptionState, Incident, IncidentKind, LocalPasswordSource, LoweredLimit, MemoryPlan, MoreMemory, ReadinessBlocker,
     SuggestedCommandBuilder, WorkloadHistory,
 };
 pub(crate) use self::trial::TrialWithSettings;

@@ -2,6 +2,7 @@
 
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::policy::{ALL_PROFILE_NAMES, Policy};
+use crate::rules::maxmemory::size;
 use crate::rules::ruleset::should_fix_resize_named_workloads;
 
 /// The command for one workload, apart from the size.
@@ -28,4 +29,10 @@ impl ResizeCommand {
     pub(crate) fn format(&self, limit: u64) -> String {
         format!("plimsoll fix . --workload {} --memory {} {}", self.workload, Quantity::of_bytes(limit), self.settings)
     }
+}
+
+/// Names the values that the command writes, for those who write them by hand.
+pub(crate) fn describe_amounts(limit: Option<u64>, maxmemory: u64) -> String {
+    let limit = limit.map(|limit| format!(" with a memory limit and request of {}", Quantity::of_bytes(limit)));
+    format!("maxmemory {}{}", size::format_mb_rounded_up(maxmemory), limit.unwrap_or_default())
 }

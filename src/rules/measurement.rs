@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::maxmemory::ratio::Ratio;
 use super::withheld::ADOPT;
 use crate::kubernetes::string_in_map;
 
@@ -100,8 +101,35 @@ impl Measurement {
         running.max().or(self.earlier.get(container_name).copied())
     }
 
+    /// Returns the maxmemory that a container gets in the next Pod, if its template has none. That is the adopted value,
+    /// but at most `ratio` of the Pod's limit; `None` if the measured data exceeds that.
+    pub(crate) fn maxmemory_for_next_pod(&self, container_name: &str, limit: Option<u64>, ratio: Ratio) -> Option<u64> {
+        let mut bytes = self.highest_maxmemory_set(container_name)?;
+        if let Some(highest) = limit.map(|limit| ratio.of(limit)).filter(|highest| *highest < bytes) {
+            bytes = highest >> 20 << 20;
+        }
+        (bytes > 0 && !self.exceeds(container_name, bytes)).then_some(bytes)
+    }
+
     /// Returns the measurement's age in days if it is too old to rely on.
     pub(crate) fn age_in_days_if_stale(&self, now: Timestamp) -> Option<i64> {
         Some((now.as_second() - self.time.as_second()) / DAY).filter(|days| *days >= STALE_AFTER_DAYS)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn next_pod_gets_what_fits_both_its_limit_and_the_data() {
+        let mut measurement = Measurement::new(Timestamp::UNIX_EPOCH);
+        measurement.earlier.insert("redis".to_owned(), 481 << 20);
+        measurement.data.insert("redis".to_owned(), 200 << 20);
+        for (limit, expected) in [(None, Some(481)), (Some(2048), Some(481)), (Some(300), Some(225)), (Some(256), None)]
+        {
+            let bytes = measurement.maxmemory_for_next_pod("redis", limit.map(|mib: u64| mib << 20), Ratio::GUIDE);
+            assert_eq!(bytes.map(|bytes| bytes >> 20), expected, "{limit:?}");
+        }
     }
 }

@@ -340,6 +340,16 @@ pub(crate) fn should_report_values_that_fit_a_redis_chart(ruleset: Option<Rulese
     ruleset >= Some(Ruleset::V0_8)
 }
 
+/// Returns true if a limit below the data is also denied in a rollback, and for a server whose maxmemory was adopted.
+pub(crate) fn should_deny_rollback_below_data(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_9)
+}
+
+/// Returns true if Terraform's `kubernetes_manifest` gets no new fix, and is refused if it needs one.
+pub(crate) fn should_leave_terraform_unpatched(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_9)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

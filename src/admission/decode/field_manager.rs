@@ -5,6 +5,7 @@ use serde_json::value::RawValue;
 
 use crate::admission::envelope::AdmissionRequest;
 use crate::engine::Sender;
+use crate::kubernetes::managers::TERRAFORM_MANIFEST;
 use crate::kubernetes::{estimate_parsed_json_bytes, parse_json_without_managed_fields};
 
 /// The size of the largest body that is parsed a second time to find the field manager.
@@ -52,11 +53,14 @@ struct Entry<'a> {
     fields_v1: &'a RawValue,
 }
 
-/// Reads the field manager of a request for a ConfigMap, or of an update to an object that has the mark. Returns `None`
-/// for any other request, for a body above `MAX_BODY_BYTES`, and if the request names no field manager.
+/// Reads the field manager of a request if it can change the answer. Returns `None` for any other request, for a body
+/// above `MAX_BODY_BYTES`, and if the request names no field manager.
 pub(crate) fn read_field_manager(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
-    let is_marked = || request.old_object.is_some_and(|stored| Sender::json_text_may_contain_mark(stored.get()));
-    if body.len() > MAX_BODY_BYTES || !(&*request.kind.kind == "ConfigMap" || is_marked()) {
+    let matters = &*request.kind.kind == "ConfigMap"
+        || request.sub_resource.as_deref() == Some("resize")
+        || request.old_object.is_some_and(|stored| Sender::may_be_marked_or_adopted(stored.get()))
+        || memchr::memmem::find(body, TERRAFORM_MANIFEST.as_bytes()).is_some();
+    if body.len() > MAX_BODY_BYTES || !matters {
         return None;
     }
     let Request { options, object } = serde_json::from_slice::<Review>(body).ok()?.request;

@@ -52,6 +52,7 @@ fn server(index: usize, data_mib: u64) -> QueriedServer {
         is_loading: false,
     };
     QueriedServer {
+        resizer: None,
         pod: format!("a-{index}"),
         container: "redis".to_owned(),
         limit: Some(128 * MIB),

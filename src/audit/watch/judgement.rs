@@ -124,7 +124,7 @@ fn judge_workload(
     let peers = vec![(workload.peer(), Arc::clone(object))];
     workload.tie(sentinel_links.first().unwrap_or(&Ties::default()));
     let mut queries = Vec::new();
-    if let Some(round) = round {
+    if let Some(round) = round.filter(|_| relation != OwnerRelation::ShrunkPod) {
         queries.push(WorkloadQuery::new(&workload, object, cluster));
         round.add_server_replies_to_workload(&mut workload);
     }

@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
 use crate::audit::{LiveQueryResults, LiveQuerySettings};
 use crate::cli::failure::CliError;
+use crate::engine::OwnerRelation;
 use crate::kubernetes::quote_for_shell;
 use crate::live::{
     ConnectionSettings, QueryError, RedisLogin, RedisPassword, ServerAddress, ServerCredentials, ServerQuerier,
@@ -201,8 +202,10 @@ impl RunningArgs {
 }
 
 fn build_live_query(workload: &ManifestWorkload) -> WorkloadQuery {
-    WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory())
-        .with_owning_operator_resource(workload.name(), workload.is_plain_or_first_component())
+    let query = WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory())
+        .with_owning_operator_resource(workload.name(), workload.is_plain_or_first_component());
+    // Its server is queried with its workload.
+    if workload.owner_relation == OwnerRelation::ShrunkPod { query.without_servers() } else { query }
 }
 
 fn parse_interval(text: &str) -> Result<Duration, String> {

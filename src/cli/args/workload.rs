@@ -11,11 +11,14 @@ use serde_json::Value;
 use super::cluster::{ClusterArgs, ConnectedCluster, block_on};
 use crate::cli::failure::CliError;
 use crate::cluster::{ListScope, ReadError, item_of_list};
+use crate::engine::PendingAdoption;
 use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, find_controller_owner};
 use crate::manifests::{ManifestDocument, Manifests};
 use crate::operators;
+use crate::patch::Key;
 use crate::patch::plan;
 use crate::report::MarkedWorkload;
+use crate::rules::{Measurement, Ratio};
 use crate::workload::{Reading, Workload};
 
 /// The number of workloads whose referenced objects are fetched concurrently.
@@ -44,6 +47,10 @@ pub(crate) struct WorkloadArgs {
 pub(crate) struct GivenWorkload {
     pub(crate) object: Arc<Value>,
     pub(crate) workload: Workload,
+    /// The values in `object` that only an adoption holds so far.
+    pub(crate) adopted: Vec<Key>,
+    /// The containers of an adopted workload whose maxmemory is not in `object`.
+    pub(crate) unbounded: Vec<String>,
 }
 
 /// The workloads that the arguments select.
@@ -118,7 +125,7 @@ impl WorkloadArgs {
             if let Some(workload) =
                 read_workload_of_operator_resource(object, &objects).or_else(|| Workload::read(object, &objects))
             {
-                workloads.push(GivenWorkload { object: Arc::clone(object), workload });
+                workloads.push(GivenWorkload::new(object, workload));
             }
         }
         workloads
@@ -141,7 +148,7 @@ impl WorkloadArgs {
             }
         };
         let workload = read_workload_fetching_referenced_objects(&cluster, &object).await;
-        Ok(workload.map(|workload| GivenWorkload { object, workload }))
+        Ok(workload.map(|workload| GivenWorkload::new(&object, workload)))
     }
 }
 
@@ -189,7 +196,7 @@ fn read_marked_workloads_from_files(paths: &[PathBuf]) -> GivenWorkloads {
     given
 }
 
-/// Returns true for a workload whose mark has an owned value or can't be parsed. An object that another workload
+/// Returns true for an adopted workload, or one whose mark has a value or can't be parsed. An object that another workload
 /// controls is skipped, because controllers copy the mark to the objects that they create.
 fn is_workload_with_owned_values(object: &Value) -> bool {
     let is_workload = |name: &ObjectRef| Kind::of(name).is_some_and(Kind::can_have_findings);
@@ -197,7 +204,7 @@ fn is_workload_with_owned_values(object: &Value) -> bool {
         return false;
     }
     let marked = MarkedWorkload::read(&placeholder_workload_without_containers(object), object);
-    marked.is_unreadable || !marked.values.is_empty()
+    marked.is_unreadable || !marked.values.is_empty() || Measurement::read_if_adopted(object).is_some()
 }
 
 /// Returns a placeholder model that has the object's name and no containers.
@@ -209,9 +216,16 @@ impl GivenWorkload {
     /// Pairs a marked object with its model. `workload` is `None` if only a policy's `images` identify the object as
     /// Redis; a placeholder is used then.
     fn from_marked_object(object: &Arc<Value>, workload: Option<Workload>) -> Self {
-        Self {
-            object: Arc::clone(object),
-            workload: workload.unwrap_or_else(|| placeholder_workload_without_containers(object)),
+        Self::new(object, workload.unwrap_or_else(|| placeholder_workload_without_containers(object)))
+    }
+
+    fn new(object: &Arc<Value>, workload: Workload) -> Self {
+        match PendingAdoption::read(&workload, object, Ratio::GUIDE) {
+            Some(PendingAdoption { object: adopted_object, values, unbounded }) => {
+                let object = if values.is_empty() { Arc::clone(object) } else { Arc::new(adopted_object) };
+                Self { object, workload, adopted: values, unbounded }
+            }
+            None => Self { object: Arc::clone(object), workload, adopted: Vec::new(), unbounded: Vec::new() },
         }
     }
 }

@@ -69,6 +69,13 @@ exceptions:
         let name = application.strip_prefix(repository_root).unwrap_or(&application).display();
         print_indented(&format!("Fixes go into Pods, since Argo CD ({name}) takes a patched workload for drift."))?;
     }
+    if let Some(file) = find_terraform_file(repository_root) {
+        let name = file.strip_prefix(repository_root).unwrap_or(&file).display();
+        print_indented(&format!(
+            "Terraform ({name}) fails or drifts on a patched workload. Before you enforce, write the limit and the \
+             maxmemory into each Redis that it deploys (docs/tools.md#terraform)."
+        ))?;
+    }
     if !settings.file.purposes.is_empty() {
         print_indented("Purposes reach the webhook as annotations: run `plimsoll fix`, and deploy its changes.")?;
     }
@@ -92,6 +99,22 @@ fn format_images_section(settings: &Settings) -> String {
         images.insert(0, "\n# The copies of public images, as in plimsoll.toml.\nimages:\n".to_owned());
     }
     images.concat()
+}
+
+/// Finds a Terraform file that deploys a workload with the Kubernetes provider.
+fn find_terraform_file(repository_root: &Path) -> Option<PathBuf> {
+    let resource =
+        Regex::new(r#"(?m)^\s*resource\s+"?kubernetes_(manifest|deployment|stateful_set|daemon_?set)"#).ok()?;
+    for entry in ignore::WalkBuilder::new(repository_root).sort_by_file_path(Ord::cmp).build().flatten() {
+        let is_terraform = entry.path().extension().is_some_and(|extension| extension == "tf" || extension == "tofu");
+        if is_terraform && entry.file_type().is_some_and(|kind| kind.is_file()) {
+            let bytes = read_file_unless_too_large(entry.path()).unwrap_or_default();
+            if resource.is_match(&String::from_utf8_lossy(&bytes)) {
+                return Some(entry.into_path());
+            }
+        }
+    }
+    None
 }
 
 /// Finds a file that defines an Argo CD `Application` or `ApplicationSet`. The search is textual, because many such

@@ -218,6 +218,19 @@ impl<'a> NamespaceCapacity<'a> {
     }
 }
 
+/// Returns true if the quotas and LimitRanges are known to admit a new Pod of `workload` with more memory.
+pub(crate) fn does_namespace_admit_raised_pod(
+    workload: &ObjectRef,
+    pod: &Value,
+    raised: &Value,
+    inventory: &dyn Inventory,
+) -> bool {
+    let limit_ranges = inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, workload.namespace.clone()));
+    !matches!(limit_ranges, Seen::Unknown(_))
+        && NamespaceCapacity::read(workload, None, inventory)
+            .is_none_or(|namespace| namespace.find_quota_or_limit_range_objection(pod, raised).is_none())
+}
+
 /// Lists the look-ups for a namespace's memory capacity. LimitRanges and workloads, which may still have Pods to
 /// create, are listed only if a quota exists.
 pub(crate) fn quota_check_lookups(namespace: &str, inventory: &dyn Inventory) -> Vec<Lookup> {

@@ -8,6 +8,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
+use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Pointer, json, scalar_to_string};
@@ -25,6 +26,9 @@ impl Assessor<'_, '_> {
         resource: &Value,
         component: &ComponentModel,
     ) {
+        if CopyOrigin::from_object(resource) == Some(CopyOrigin::Synced) {
+            return keep_requests_of_synced_pod(assessments, resource);
+        }
         let Some(stored) = self.stored else {
             return self.withhold_request_raises_after_recreate(assessments, resource, component);
         };
@@ -113,6 +117,19 @@ impl Assessor<'_, '_> {
             &self.read_owned_operator_fields(resource).owned,
         );
         ParsedMark::from_content(&component.object, MarkContent { listed, ..MarkContent::default() }).owned
+    }
+}
+
+/// vcluster resizes its copy of a Pod back to the original's requests, and gets stuck if that changes the QoS class.
+fn keep_requests_of_synced_pod(assessments: &mut [Assessment], pod: &Value) {
+    let is_request = |edit: &Edit| matches!(edit, Edit::Set { at, .. } if at.as_str().contains("/resources/requests/"));
+    for assessment in assessments.iter_mut().filter(|assessment| assessment.has_safe_fix()) {
+        if find_request_set_by_fix(&assessment.violation, pod).is_some() {
+            assessment.withhold_fix_as_risky(CopyOrigin::Synced.reason(), false);
+        } else if let Some(fix) = &mut assessment.violation.fix {
+            fix.edits.retain(|edit| !is_request(edit));
+            assessment.violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
+        }
     }
 }
 

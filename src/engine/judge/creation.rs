@@ -12,6 +12,7 @@ use crate::engine::request::maker::usual_user;
 use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
 use crate::engine::request::prior::{PriorState, describe_claim_proving_prior_run};
 use crate::engine::request::review::Review;
+use crate::engine::request::sender::Client;
 use crate::engine::resource::ComponentModel;
 use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
@@ -113,7 +114,7 @@ impl SimulatedCreate {
 
 /// Returns the options of a simulated create, which also runs the rules in `extra_rule_ids`.
 fn simulation_options<'a>(extra_rule_ids: &'a [&'a str], prior: PriorSource) -> ReviewOptions<'a> {
-    ReviewOptions { scope: Scope::Outcome(extra_rule_ids), now: None, is_dry_run: false, is_lone_edit: false, prior }
+    ReviewOptions { scope: Scope::Outcome(extra_rule_ids), now: None, is_dry_run: false, client: Client::Other, prior }
 }
 
 /// Returns true if admission detects every finding of `rule` that a check of files detects. Rules added after 0.1 may

@@ -1,16 +1,15 @@
 //! Gives a replacement Pod the maxmemory that `plimsoll adopt --now` set, until a rollout writes it into the template.
-//! The Pod's resources stay as they are, so that it can be scheduled wherever the old one could.
+//! The Pod's request stays as it is, so that it can be scheduled wherever the old one could.
 
 use serde_json::Value;
 
-use crate::engine::request::intent::is_opted_out;
+use crate::engine::adoption::{PendingAdoption, read_enforced_adoption};
 use crate::engine::request::review::Review;
-use crate::patch::{self, Entry, Key, Mark};
-use crate::policy::{DeliveryMode, Mode, Policies, Target};
+use crate::patch::{self, Entry, Key, Mark, ownership};
+use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::should_bound_adopted_servers;
-use crate::rules::{Derivation, Measurement, has_no_maxmemory};
-use crate::workload::{Container, Workload};
+use crate::rules::{Ratio, has_no_maxmemory};
+use crate::workload::Workload;
 
 /// Returns true if a server in `object`, whose model is `pod`, got a maxmemory.
 pub(super) fn add_adopted_maxmemory(
@@ -20,34 +19,37 @@ pub(super) fn add_adopted_maxmemory(
     owner: &Value,
     object: &mut Value,
 ) -> bool {
-    let Some(measurement) = Measurement::read_if_adopted(owner) else { return false };
     let policy = policies.of(&Target::workload(pod, owner));
-    let may_write = should_bound_adopted_servers(policy.ruleset)
-        && policies.effective_mode_of_policy(policy) == Mode::Enforce
-        && policy.delivery == DeliveryMode::Auto
-        && policy.list_rules_that_mutate_workloads().any(|rule| rule.info.adds_directive == Some(MAXMEMORY));
-    if !may_write || is_opted_out(owner) {
-        return false;
-    }
-    let written = Mark::of(owner);
+    let Some(measurement) = read_enforced_adoption(policies, policy, owner) else { return false };
+    let ratio = policy.derivation.ratio;
+    let written = ownership::still_owned(owner);
     let mut mark = Mark::of(object);
     let mut is_changed = false;
-    for server in pod.servers().filter(|server| has_no_maxmemory(server)) {
-        let Some(bytes) = choose_maxmemory(&measurement, policy.derivation, server) else { continue };
+    for server in pod.servers() {
+        let Some(bytes) = measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), ratio) else {
+            continue;
+        };
         let key = Key::directive(&server.name, MAXMEMORY);
         // A later rollout may have given the server more room than the adoption did.
         if written.entries.get(&key).and_then(Entry::maxmemory_bytes) > Some(bytes) {
             continue;
         }
-        let Some(model) = review.surroundings.read_draft(object) else { continue };
         let value = size::format_redis_size(bytes);
-        is_changed |= patch::add_and_record_directive((object, &mut mark), &model, &key, &value, None) == Ok(true);
+        if has_no_maxmemory(server) {
+            let Some(model) = review.surroundings.read_draft(object) else { continue };
+            is_changed |= patch::add_and_record_directive((object, &mut mark), &model, &key, &value, None) == Ok(true);
+        } else if Some(bytes) < measurement.highest_maxmemory_set(&server.name)
+            && let Some(first_call) = read_mark_of_first_call(review, owner, &key, ratio)
+        {
+            is_changed |= ownership::replace_directive(object, &first_call, &key, &value);
+        }
     }
     is_changed
 }
 
-fn choose_maxmemory(measurement: &Measurement, derivation: Derivation, server: &Container) -> Option<u64> {
-    let adopted = measurement.highest_maxmemory_set(&server.name)?;
-    let fits_limit = server.memory.most_bytes().is_none_or(|limit| adopted <= derivation.ratio.of(limit));
-    (adopted > 0 && fits_limit && !measurement.exceeds(&server.name, adopted)).then_some(adopted)
+/// Returns what the first call for this Pod has written, before a later webhook lowered its limit.
+fn read_mark_of_first_call(review: &Review, owner: &Value, key: &Key, ratio: Ratio) -> Option<Mark> {
+    let template = review.surroundings.read_draft(owner)?;
+    let adoption = PendingAdoption::read(&template, owner, ratio)?;
+    adoption.values.contains(key).then(|| Mark::of(&adoption.object))
 }

@@ -21,6 +21,7 @@ use super::request::copy_origin::is_pod_restored_from_backup;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator, reason_kind_is_never_patched};
 use super::request::review::Review;
 use super::verdict::{Operation, Verdict};
+use crate::engine::resize::keep_limit_floor;
 use crate::patch::{self, ownership};
 use crate::policy::Policies;
 
@@ -35,6 +36,7 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
         RequestKind::Child if is_created && review.operator.is_none() => {
             pod::adjust_directives_to_limits_of_new_pod(policies, &review)
         }
+        RequestKind::Resize => keep_limit_floor(policies, &review),
         RequestKind::ConfigMap => config_map::patch_config_map(policies, &review),
         RequestKind::Service if is_created && !is_sent_by_redis_operator(request) => {
             service::patch_new_service(policies, &review)

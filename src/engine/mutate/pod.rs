@@ -10,29 +10,33 @@
 use serde_json::Value;
 
 use super::adopted_pod::add_adopted_maxmemory;
-use super::autoscaled_pod::{find_limit_to_restore, restore_autoscaled_limits};
+use super::autoscaled_pod::NewPod;
 use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Verdict};
 use crate::kubernetes::{Kind, Lookup};
-use crate::patch::{self, Key, Mark, ownership, plan};
-use crate::policy::{Policies, Policy, Target};
-use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
+use crate::patch::{self, Entry, Key, Mark, ownership, plan};
+use crate::policy::{Policies, Target};
+use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
 use crate::rules::ruleset::should_protect_autoscaled_pods;
 use crate::rules::{self, OutputBufferClass, maxmemory::size, may_load_data_at_startup};
 use crate::workload::{Container, Workload};
 
+/// By default, an autoscaler requests this much more than a container uses, and never less than the minimum.
+const AUTOSCALER_MARGIN_PERCENT: u64 = 15;
+const AUTOSCALER_MINIMUM: u64 = 250 << 20;
+
 pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
-    let Some((pod, owner)) = find_pod_and_owner(review) else { return Verdict::default() };
-    let policy = policies.of(&Target::workload(pod, &request.object));
-    let (mut object, mark) = ((*request.object).clone(), read_mark_of_plan_or_owner(review, owner));
+    let Some(new_pod) = read_new_pod(policies, review) else { return Verdict::default() };
+    let NewPod { policy, model: pod, owner, ref mark, .. } = new_pod;
+    let mut object = (*request.object).clone();
     let mut with_restored_limits = None;
-    if should_protect_autoscaled_pods(policy.ruleset) && restore_autoscaled_limits(review, pod, &mark, &mut object) {
+    if should_protect_autoscaled_pods(policy.ruleset) && new_pod.raise_autoscaled_limits(&mut object) {
         with_restored_limits = review.surroundings.read_draft(&object);
     }
     let pod = with_restored_limits.as_deref().unwrap_or(pod);
-    let is_adjusted = ownership::follow_limits(&mut object, &mark, &|key, _| {
+    let is_adjusted = ownership::follow_limits(&mut object, mark, &|key, _| {
         if let Some(buffer) = OutputBufferClass::from_directive_name(&key.path) {
             let server = pod.servers().find(|server| server.name == key.container)?;
             return server.memory.limit_bytes().map(|limit| buffer.format_directive_value(limit));
@@ -40,10 +44,9 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
         // A plan's maxmemory was lowered for the limit that has just been restored.
         let server = match &with_restored_limits {
             Some(_) => pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?,
-            None => find_server_with_changed_limit(pod, &mark, key)?,
+            None => find_server_with_changed_limit(pod, mark, key)?,
         };
-        let owned = mark.entries.get(key)?.maxmemory_bytes()?;
-        choose_maxmemory_for_changed_limit(review, policy, pod, server, owned).map(size::format_redis_size)
+        choose_maxmemory_for_changed_limit(&new_pod, pod, server, mark.entries.get(key)?).map(size::format_redis_size)
     });
     let is_bounded = add_adopted_maxmemory(policies, review, pod, owner, &mut object);
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
@@ -60,25 +63,28 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
 
 /// Lists the look-ups for a Pod whose memory limit is not that of its template.
 pub(crate) fn resized_pod_lookups(policies: &Policies, review: &Review) -> Vec<Lookup> {
-    let Some((pod, owner)) = find_pod_and_owner(review) else { return Vec::new() };
-    let mark = read_mark_of_plan_or_owner(review, owner);
+    let Some(new_pod) = read_new_pod(policies, review) else { return Vec::new() };
+    let NewPod { policy, model: pod, ref mark, .. } = new_pod;
     let namespace = &review.request.target.namespace;
-    if should_protect_autoscaled_pods(review.policy_of_workload_or_namespace(policies).ruleset)
-        && pod.redis_containers().any(|redis| find_limit_to_restore(&mark, redis).is_some())
-    {
-        return vec![vertical_pod_autoscalers_lookup(namespace), Lookup::All(&Kind::LIMIT_RANGE, namespace.clone())];
+    let may_get_higher_limit = |redis: &Container| {
+        redis.memory.limit_bytes() < new_pod.find_template_limit(redis) || !new_pod.list_higher_limits(redis).is_empty()
+    };
+    if should_protect_autoscaled_pods(policy.ruleset) && pod.redis_containers().any(may_get_higher_limit) {
+        let kinds = [&Kind::VERTICAL_POD_AUTOSCALER, &Kind::LIMIT_RANGE, &Kind::RESOURCE_QUOTA];
+        return kinds.map(|kind| Lookup::All(kind, namespace.clone())).into();
     }
-    let mut resized = mark.entries.keys().filter_map(|key| find_server_with_changed_limit(pod, &mark, key));
+    let mut resized = mark.entries.keys().filter_map(|key| find_server_with_changed_limit(pod, mark, key));
     if resized.any(|server| may_load_data_at_startup(pod, server)) {
         return vec![vertical_pod_autoscalers_lookup(namespace)];
     }
     Vec::new()
 }
 
-fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value)> {
+fn read_new_pod<'r>(policies: &'r Policies, review: &'r Review) -> Option<NewPod<'r>> {
     let owner = review.surroundings.inventory.object(review.owners.last()?).found()?;
-    let pod = &*review.new.first()?.model;
-    pod.operator.is_none().then_some((pod, owner))
+    let model = &*review.new.first().filter(|pod| pod.model.operator.is_none())?.model;
+    let policy = policies.of(&Target::workload(model, &review.request.object));
+    Some(NewPod { policies, policy, review, model, owner, mark: read_mark_of_plan_or_owner(review, owner) })
 }
 
 /// Returns the mark from the Pod's plan, which matches the Pod's own revision. Falls back to the mark of `owner` if the
@@ -103,12 +109,13 @@ fn find_server_with_changed_limit<'w>(pod: &'w Workload, mark: &Mark, key: &Key)
 }
 
 fn choose_maxmemory_for_changed_limit(
-    review: &Review,
-    policy: &Policy,
+    new_pod: &NewPod,
     pod: &Workload,
     server: &Container,
-    owned_maxmemory: u64,
+    owned: &Entry,
 ) -> Option<u64> {
+    let NewPod { review, policy, .. } = new_pod;
+    let owned_maxmemory = owned.maxmemory_bytes()?;
     let limit = server.memory.limit_bytes()?;
     let derived = policy.derivation.maxmemory_for(pod, server, limit)?;
     if !may_load_data_at_startup(pod, server) {
@@ -124,7 +131,12 @@ fn choose_maxmemory_for_changed_limit(
     };
     if should_protect_autoscaled_pods(policy.ruleset) {
         let highest = policy.derivation.ratio.of(limit) >> 20 << 20;
-        return Some(derived.max(used).max(owned_maxmemory).min(highest));
+        let written = new_pod.find_owned_maxmemory(server).and_then(|entry| entry.maxmemory_bytes());
+        let kept = derived.max(owned_maxmemory).max(written.unwrap_or(0));
+        // Under the template's limit, only a request that a full server can't explain points to more data.
+        let when_full = (memory_needed_without_fork(kept) / 100).saturating_mul(100 + AUTOSCALER_MARGIN_PERCENT);
+        let may_hold_more = Some(limit) > owned.limit_bytes() || used > when_full.max(AUTOSCALER_MINIMUM);
+        return Some(if may_hold_more { kept.max(used) } else { kept }.min(highest));
     }
     Some(derived.max(used)).filter(|bytes| *bytes > owned_maxmemory)
 }

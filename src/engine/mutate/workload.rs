@@ -48,7 +48,7 @@ fn answer_reinvocation(policies: &Policies, review: &Review) -> Option<Vec<Patch
         scope: Scope::All,
         now: review.now,
         is_dry_run: false,
-        is_lone_edit: false,
+        client: review.client,
         prior: PriorSource::Inventory,
     };
     let cached = CachedReads { intent: Some(review.intent.clone()), ..CachedReads::default() };

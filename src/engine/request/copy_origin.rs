@@ -30,7 +30,7 @@ const VELERO_NAMESPACES: [&str; 2] = ["velero", "openshift-adp"];
 pub(crate) enum CopyOrigin {
     /// The object comes from a backup, which contains the object as it ran.
     Restored,
-    /// The object comes from another cluster, whose original lacks Plimsoll's patch. Every copy gets the same patch.
+    /// The object comes from another cluster, whose original lacks Plimsoll's patch.
     Synced,
 }
 

@@ -17,6 +17,7 @@ use crate::engine::capacity::lookups::{
 use crate::engine::capacity::namespace::quota_check_lookups;
 use crate::engine::mutate::pod::resized_pod_lookups;
 use crate::engine::operator::preserve::PreservedResource;
+use crate::engine::resize::resize_lookups;
 use crate::engine::resource::{ComponentModel, expand_components, find_component};
 use crate::engine::validate::small_replicas::small_replica_lookups;
 use crate::engine::verdict::Hook;
@@ -88,6 +89,7 @@ impl Review<'_> {
         let policy = component.policy(policies, &self.request.object);
         let mut needs = LookupNeeds::for_hook(self.hook, policies, policy, self.request, self.received());
         match self.hook {
+            _ if self.kind == RequestKind::Resize => wanted.extend(resize_lookups(self)),
             Hook::Mutate => wanted
                 .extend(self.owners.iter().cloned().map(Lookup::Object).chain(resized_pod_lookups(policies, self))),
             Hook::Validate => wanted.extend(quota_lookup_for_growing_update(self.kind, self.request)),

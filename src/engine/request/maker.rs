@@ -1,8 +1,8 @@
 //! Identifies the controller or operator that creates an object from another. Denying its requests turns a node drain
 //! into an outage, and it reverts patches to its objects.
 //!
-//! An owner reference alone proves nothing, because any user can write it. The request must also come from the account
-//! of the owner's controller.
+//! Any user can write an owner reference, so the request must also come from the account of the owner's controller. The
+//! Pod of a built-in workload is the exception, because some clusters run their controllers under other names.
 
 use std::borrow::Cow;
 
@@ -46,8 +46,9 @@ impl Maker {
             return Some(if owner.is_redis_operator { Self::Operator } else { Self::Controller });
         }
         let owner = find_controller_owner(object)?;
+        let is_workloads_pod = object["kind"] == "Pod" && owner.kind != "Node";
         let is_owners_controller = find_user_name_of_builtin_controller(&owner)
-            .is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
+            .is_some_and(|account| is_workloads_pod || account == user || user == CONTROLLER_MANAGER);
         is_owners_controller.then_some(Self::Controller)
     }
 

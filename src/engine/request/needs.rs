@@ -142,14 +142,14 @@ pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Po
         RequestKind::Workload if is_pod_restored_from_backup(&request.object) => false,
         // The spec of an existing Pod can't be changed.
         RequestKind::Workload if request.target.kind == "Pod" => request.operation == Operation::Create,
-        RequestKind::Workload => true,
+        RequestKind::Workload | RequestKind::Resize => true,
         RequestKind::Child => request.operation == Operation::Create && request.target.kind == "Pod",
         RequestKind::ConfigMap => may_change_config_map_lines(request, policies),
         RequestKind::Service => {
             request.operation == Operation::Create
                 && policies.any_policy_or_fallback_satisfies(fixes_objects_besides_workload)
         }
-        RequestKind::Claim | RequestKind::Resize | RequestKind::Scale | RequestKind::Other => false,
+        RequestKind::Claim | RequestKind::Scale | RequestKind::Other => false,
     }
 }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::intent::Intent;
 use super::marks::RequestMarks;
 use super::prior::PriorState;
+use super::sender::Client;
 use crate::engine::findings::evaluate::Scope;
 use crate::patch::ownership::Update;
 use crate::rules::Lifecycle;
@@ -21,8 +22,7 @@ pub(crate) struct ReviewOptions<'a> {
     pub(crate) now: Option<Timestamp>,
     /// True for the dry run of an apply, which may change other objects too.
     pub(crate) is_dry_run: bool,
-    /// True if a person edits only this object with kubectl, so that no update of a related object follows.
-    pub(crate) is_lone_edit: bool,
+    pub(crate) client: Client,
     pub(crate) prior: PriorSource,
 }
 

@@ -16,6 +16,7 @@ use super::prior::{
     may_have_unscheduled_pod, request_for_component,
 };
 use super::related::{self, RelatedWorkload};
+use super::sender::Client;
 use super::sentinels::OtherWorkloads;
 use crate::engine::assess::assessor::{Assessor, CapacityCheck, ComparisonBase, LeftoverModel, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
@@ -32,7 +33,6 @@ use crate::rules::{Lifecycle, ruleset};
 use crate::workload::{Reading, Surroundings, Workload};
 
 /// An admission request with the objects that it affects, as far as the inventory contains them.
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Review<'a> {
     pub(crate) hook: Hook,
     pub(crate) request: &'a Request,
@@ -72,8 +72,7 @@ pub(crate) struct Review<'a> {
     pub(super) sentinel_lookups: Vec<Lookup>,
     /// True for the dry run of an apply, which may change other objects too.
     pub(crate) is_dry_run: bool,
-    /// True if a person edits only this object with kubectl, so that no update of a related object follows.
-    pub(crate) is_lone_edit: bool,
+    pub(crate) client: Client,
     /// The rules that a validation runs. A simulation needs fewer rules than a real request.
     pub(crate) scope: Scope<'a>,
     /// True if the request is allowed unchanged, regardless of any look-up.
@@ -188,7 +187,7 @@ impl<'a> Review<'a> {
             undecided_lookups: Vec::new(),
             sentinel_lookups: Vec::new(),
             is_dry_run: options.is_dry_run,
-            is_lone_edit: options.is_lone_edit,
+            client: options.client,
             scope: options.scope,
             is_allowed_unchanged: is_unchanged
                 || is_part_of_deletion(request)
@@ -209,6 +208,12 @@ impl<'a> Review<'a> {
     /// Returns the workload's policy, or the namespace's if the object runs no Redis.
     pub(crate) fn policy_of_workload_or_namespace<'p>(&self, policies: &'p Policies) -> &'p Policy {
         self.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&self.request.target.namespace)))
+    }
+
+    /// Returns true if the object gets no new fix. Terraform fails if it gets back other values than it sent, and then
+    /// destroys a new object at its next apply.
+    pub(crate) fn must_stay_as_sent(&self, policy: &Policy) -> bool {
+        self.client == Client::Terraform && ruleset::should_leave_terraform_unpatched(policy.ruleset)
     }
 
     /// Returns true if more look-ups are needed to determine whether the objects run Redis.
@@ -346,7 +351,9 @@ impl<'a> Review<'a> {
             RequestKind::Workload | RequestKind::Scale if self.hook == Hook::Validate => {
                 self.add_sentinels_from_rest_of_namespace();
             }
-            RequestKind::Child => self.owners = related::list_owner_chain(request, &self.surroundings),
+            RequestKind::Child | RequestKind::Resize => {
+                self.owners = related::list_owner_chain(request, &self.surroundings)
+            }
             _ => {}
         }
     }

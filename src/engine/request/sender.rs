@@ -6,13 +6,27 @@
 use serde_json::{Map, Value, json};
 
 use crate::engine::verdict::Request;
+use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
 use crate::kubernetes::{estimate_parsed_json_bytes, parse_json_without_managed_fields, string_in_map, text_at};
 use crate::patch::MARK_ANNOTATION;
 use crate::patch::ownership::{MarkedObject, Update, classify_update, have_same_pod_template, mark_text};
+use crate::rules::MEASURED_ANNOTATION;
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The field managers of the commands that change a stored object, and send no manifest.
 const EDITING_FIELD_MANAGERS: [&str; 4] = ["kubectl-edit", "kubectl-patch", "kubectl-set", "kubectl-replace"];
+
+/// The kind of program that sends a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Client {
+    /// No field manager is known. An autoscaler's updater names none.
+    Unnamed,
+    /// A person edits only this object with kubectl, so no update of a related object follows.
+    LoneEdit,
+    /// Terraform's `kubernetes_manifest`.
+    Terraform,
+    Other,
+}
 
 /// The field manager of a request.
 #[derive(Debug, Default)]
@@ -29,15 +43,28 @@ impl Sender {
     /// text.
     pub(crate) const MAX_TREE_BYTES: usize = 512 << 10;
 
-    /// Returns true if the JSON text of the stored object may have a mark. Without a mark, the sender is irrelevant.
-    pub(crate) fn json_text_may_contain_mark(stored: &str) -> bool {
-        stored.contains(MARK_ANNOTATION)
+    /// Searches the JSON text of the stored object.
+    pub(crate) fn may_be_marked_or_adopted(stored: &str) -> bool {
+        stored.contains(MARK_ANNOTATION) || stored.contains(MEASURED_ANNOTATION)
     }
 
-    /// Returns true for `kubectl edit` and `kubectl patch`. An apply, a create or a replace may be one step of a
-    /// release that changes other objects too.
-    pub(crate) fn is_kubectl_edit_or_patch(&self) -> bool {
-        matches!(self.manager.as_str(), "kubectl-edit" | "kubectl-patch")
+    /// Returns the sender of a stored object's next deploy, if that changes the answer.
+    pub(crate) fn of_next_deploy(stored: &Value) -> Option<Self> {
+        has_field_manager(stored, TERRAFORM_MANIFEST)
+            .then(|| Self { manager: TERRAFORM_MANIFEST.to_owned(), ..Self::default() })
+    }
+
+    pub(crate) fn client(&self) -> Client {
+        match self.manager.as_str() {
+            "kubectl-edit" | "kubectl-patch" => Client::LoneEdit,
+            TERRAFORM_MANIFEST => Client::Terraform,
+            _ => Client::Other,
+        }
+    }
+
+    /// Returns true for the commands that remove an annotation only if their user says so.
+    pub(crate) fn removes_annotations_on_purpose(&self) -> bool {
+        self.client() == Client::LoneEdit || ["kubectl-annotate", "plimsoll-adopt"].contains(&self.manager.as_str())
     }
 
     /// Returns true for a tool that deploys a manifest.

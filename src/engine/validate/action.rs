@@ -12,6 +12,7 @@ use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::is_in_non_governing_service;
 use crate::engine::request::review::Review;
+use crate::engine::resize::may_be_resize_by_autoscaler;
 use crate::engine::verdict::Operation;
 use crate::policy::{Action, OnRecovery, Replaces};
 
@@ -30,7 +31,8 @@ pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prio
         return Action::Warn;
     }
     let action = action_if_workload_had_never_run(review, assessment);
-    let is_exempt_as_recovery = assessment.policy.on_recovery == OnRecovery::Warn
+    let lacks_only_patch = review.must_stay_as_sent(assessment.policy) && assessment.is_policy_action_mutate();
+    let is_exempt_as_recovery = (assessment.policy.on_recovery == OnRecovery::Warn || lacks_only_patch)
         && review.prior.recovery_under(assessment.policy.ruleset).is_some();
     let may_have_run = existed_before
         || is_exempt_as_recovery
@@ -58,7 +60,7 @@ pub(super) fn action_if_workload_had_never_run(review: &Review, assessment: &Ass
         .new
         .get(assessment.component_index)
         .is_some_and(|component| is_in_non_governing_service(&assessment.violation, &component.model));
-    if is_of_service { action.min(Action::Warn) } else { action }
+    if is_of_service || may_be_resize_by_autoscaler(review) { action.min(Action::Warn) } else { action }
 }
 
 /// Returns the policy's action for a finding that was not fixed. If that action is `mutate`, the policy's fallback

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::bad_config_map::explain_config_map_denial;
 use super::denial::DenialFormatter;
 use super::stored_config::{explain_config_map_changed_since_rollout, explain_half_applied_helm_release};
+use super::terraform::UnappliedFixes;
+use super::unknown_images::describe_unknown_images;
 use crate::engine::message;
 use crate::engine::message::redactor::Redactor;
 use crate::engine::message::warning::{warn_of_unfixed_finding_unshortened, warn_of_unfixed_violation};
@@ -32,8 +34,12 @@ pub(super) fn build_verdict(
     let is_brief = review.uses_brief_messages(policies);
     let is_self_contained = should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset);
     let denied = select_findings_with_action(&judged, Action::Deny, review);
+    let unapplied =
+        if denied.is_empty() { UnappliedFixes::default() } else { UnappliedFixes::for_review(policies, review) };
     let mut lines = format_denied_findings(&denied, is_brief, &|finding, suffix| {
-        if is_self_contained {
+        if unapplied.has_fix_for(finding) {
+            denial.format_finding_lines(&Finding { fix: None, ..finding.clone() }, None, suffix).join("\n")
+        } else if is_self_contained {
             denial.format_finding_lines(finding, find_violation(violations, finding), suffix).join("\n")
         } else {
             message::format_denial_line(finding, &review.request.target) + suffix
@@ -46,6 +52,10 @@ pub(super) fn build_verdict(
         message::prefix_with_plimsoll_name(&mut warnings); // Otherwise the mutation's first warning names Plimsoll.
     }
     if !lines.is_empty() {
+        lines.extend(unapplied.lines.iter().map(|line| to_printable_line(line)));
+        for clauses in describe_unknown_images(policies, review) {
+            lines.push(to_printable_line(&format!("Note: {}", clauses.join("; "))));
+        }
         lines.extend(explain_config_map_denial(review, &denied));
         let stored_config = explain_config_map_changed_since_rollout(policies, review, &judged);
         if is_brief {

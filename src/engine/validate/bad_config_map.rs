@@ -7,6 +7,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::kind::{RequestKind, is_sent_by_redis_operator};
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
+use crate::engine::request::sender::Client;
 use crate::kubernetes::{ObjectRef, json, to_printable_line};
 use crate::rules::{
     self, ConfigLoadEffect, Door, Finding, Harm, SettingGroup, Severity, ruleset, setting_group_of_rule,
@@ -34,7 +35,7 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
     // A release may raise the memory limit in a later object, and an operator may set maxmemory itself.
     let has_no_operator =
         find_related_workload(review, &assessment.violation).is_some_and(|reader| reader.workload.operator.is_none());
-    if !review.is_lone_edit || !has_no_operator {
+    if review.client != Client::LoneEdit || !has_no_operator {
         return false;
     }
     when_loaded == Some(ConfigLoadEffect::OutgrowsLimit)
@@ -58,7 +59,7 @@ pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment
 /// rollout is judged with the line.
 pub(super) fn may_come_with_newer_image(review: &Review, assessment: &Assessment) -> bool {
     review.kind == RequestKind::ConfigMap
-        && !review.is_lone_edit
+        && review.client != Client::LoneEdit
         && assessment.violation.when_loaded == Some(ConfigLoadEffect::ExitsUntilUpgrade)
         && ruleset::should_admit_config_map_for_newer_image(assessment.policy.ruleset)
 }
@@ -105,7 +106,7 @@ pub(super) fn explain_config_map_denial(review: &Review, denied: &[&Finding]) ->
             format!("Any Pod of {kind}/{name} that restarts would load this maxmemory, even without a rollout. {FIT_LIMIT_ADVICE}")
         });
     }
-    if review.is_lone_edit {
+    if review.client == Client::LoneEdit {
         return lines.iter().map(|line| to_printable_line(line)).collect();
     }
     if let Some(reader) = review.related.iter().find(|related| has_checksum_in_pod_template(&related.object)) {

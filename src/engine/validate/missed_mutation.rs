@@ -26,6 +26,9 @@ pub(super) fn add_withhold_reasons_for_missed_mutation(
     review: &Review,
     assessments: &mut [Assessment],
 ) {
+    if review.must_stay_as_sent(review.policy_of_workload_or_namespace(policies)) {
+        return;
+    }
     let request = review.request;
     let is_new =
         review.kind == RequestKind::Workload && request.operation == Operation::Create && review.prior.object.is_none();

@@ -137,7 +137,7 @@ fn recompute_mutated_object(policies: &Policies, review: &Review) -> Option<Valu
         scope: Scope::All,
         now: review.now,
         is_dry_run: false,
-        is_lone_edit: false,
+        client: review.client,
         prior: PriorSource::Inventory,
     };
     let cached = CachedReads { marks: Some(review.marks.clone()), ..CachedReads::default() };

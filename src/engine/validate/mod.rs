@@ -6,10 +6,9 @@ mod answer;
 mod bad_config_map;
 mod brief;
 mod caps;
-mod copied_images;
 mod denial;
 mod dry_run;
-pub(super) mod existing_data;
+mod existing_data;
 mod lower_maxmemory;
 mod missed_mutation;
 mod missed_update;
@@ -21,6 +20,9 @@ pub(super) mod recorded_findings;
 mod requests;
 pub(super) mod small_replicas;
 mod stored_config;
+mod terraform;
+pub(super) mod unbounded;
+mod unknown_images;
 
 use std::sync::Arc;
 
@@ -29,10 +31,9 @@ use serde_json::Value;
 use self::action::{action_at_admission, action_for_unfixed_finding, action_if_workload_had_never_run};
 use self::answer::{build_verdict, format_finding_warnings};
 use self::brief::format_brief_finding_warnings;
-use self::copied_images::warn_of_undeclared_copies_of_public_images;
 use self::denial::DenialFormatter;
 use self::dry_run::downgrade_uncertain_dry_run_denials;
-use self::existing_data::{add_withhold_reasons_for_existing_data, warn_of_unbounded_server};
+use self::existing_data::add_withhold_reasons_for_existing_data;
 use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::add_withhold_reasons_for_missed_mutation;
 use self::missed_update::{MissedUpdate, check_update_for_missed_mutation};
@@ -43,6 +44,7 @@ use self::ratchet::{PriorFindings, RequestFindings, RolloutHistory, component_at
 use self::recorded_findings::ConfigMapChange;
 use self::requests::replace_memory_request_advice;
 use self::small_replicas::warn_of_small_replicas;
+use self::unbounded::warn_of_unbounded_servers;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
 use super::capacity::shortage::list_quota_shortage_warnings;
@@ -54,6 +56,7 @@ use super::request::needs::LookupNeeds;
 use super::request::review::Review;
 use super::resource::{ComponentModel, Resource, find_component};
 use super::verdict::{Answer, Hook, Judged, Verdict};
+use crate::engine::resize::warn_of_resize_below_adopted_maxmemory;
 use crate::patch::ownership::{self, Record};
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
 use crate::rules::{Finding, Violation};
@@ -92,7 +95,8 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     };
     let mut all_warnings = None;
     if !is_update_without_change(review) {
-        warnings.extend(warn_of_unbounded_server(policies, review, &judged));
+        warnings.splice(..0, warn_of_unbounded_servers(policies, review, &judged));
+        warnings.extend(warn_of_resize_below_adopted_maxmemory(policies, review));
         warnings.extend(warn_of_unchecked_workloads(policies, review));
         warnings.extend(warn_of_lower_maxmemory(policies, review));
         warnings.extend(warn_of_small_replicas(policies, review));
@@ -191,7 +195,6 @@ fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged])
     let mut warnings =
         Vec::from_iter(review.assessor(policies).warn_of_maxmemory_above_running_limit(&review.request.object));
     warnings.extend(list_quota_shortage_warnings(policies, review));
-    warnings.extend(warn_of_undeclared_copies_of_public_images(policies, review, judged));
     warnings.extend(review.assessor(policies).warn_of_adoption_without_measurement(&review.request.object));
     warnings.extend(review.assessor(policies).warn_of_restart_by_copied_annotations(&review.request.object));
     warnings

@@ -15,6 +15,7 @@ use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::{RelatedWorkload, list_exposed_custom_resources};
 use crate::engine::request::review::Review;
+use crate::engine::request::sender::Client;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, scalar_to_string};
@@ -118,7 +119,7 @@ fn replace_maxmemory_fixes_with_advice(review: &Review, findings: &mut [Assessme
     for assessment in findings.iter_mut().filter(|assessment| assessment.missing_directive() == Some(MAXMEMORY)) {
         if is_in_reviewed_config_map_and_deniable(review, assessment) && assessment.violation.when_loaded.is_some() {
             assessment.replace_fix(Fix::display("correct the line").into());
-        } else if review.kind == RequestKind::ConfigMap && review.is_lone_edit {
+        } else if review.kind == RequestKind::ConfigMap && review.client == Client::LoneEdit {
             assessment.replace_fix(Fix::display("keep the maxmemory line").into());
         }
     }

@@ -26,3 +26,14 @@ pub fn follow_limits(pod: &mut Value, mark: &Mark, value_for_limit: &dyn Fn(&Key
     }
     is_changed
 }
+
+/// Gives a directive of `mark` another value in `pod`. Returns false unless the Pod had the marked value.
+pub(crate) fn replace_directive(pod: &mut Value, mark: &Mark, key: &Key, value: &str) -> bool {
+    let directive = mark.entries.get(key).and_then(|entry| entry_as_directive(key, entry));
+    let Some((delivered, directive)) = directives_with_same_delivery(mark, key).zip(directive) else { return false };
+    let is_replaced = directive.value != value && delivered.contains_directive(pod, directive);
+    if is_replaced {
+        delivered.set_directive_value(pod, directive, value);
+    }
+    is_replaced
+}

@@ -27,6 +27,7 @@ pub use self::chart_values::{ChartValues, chart_values};
 pub(crate) use self::digests::digest;
 pub(crate) use self::earlier_revision::EarlierRevision;
 pub use self::follow::follow_limits;
+pub(crate) use self::follow::replace_directive;
 pub(crate) use self::marked::{MarkedObject, ParsedMark};
 pub use self::marked::{owned_values, still_owned};
 pub(crate) use self::owned::has_marked_value;

@@ -39,6 +39,7 @@ impl Page<'_> {
             && !report.workloads.is_empty()
         {
             self.write_creation_refusals(refusals, report.workloads.len())?;
+            self.write_terraform_workloads(report)?;
         }
         if report.rollouts.is_empty() {
             return Ok(());
@@ -46,6 +47,26 @@ impl Page<'_> {
         writeln!(self.out, "{BOLD}If the policies are enforced, at the next rollout of{BOLD:#}")?;
         self.write_rollout_outcomes(report, listing)?;
         self.write_state_after_rollouts(report, listing)
+    }
+
+    /// Names the workloads that Terraform can't create as they are, whether the webhook refuses or patches them.
+    fn write_terraform_workloads(&mut self, report: &RunReport) -> io::Result<()> {
+        let mut names = Vec::new();
+        for (checked, assessment) in report.list_workloads_with_risk() {
+            let creation = report.creations.get(&checked.workload.object);
+            let is_affected =
+                creation.is_some_and(|creation| !creation.denied.is_empty() || !creation.patched.is_empty());
+            if assessment.memory_plan.is_terraform_manifest && is_affected {
+                names.push(checked.workload.object.to_string());
+            }
+        }
+        if names.is_empty() {
+            return Ok(());
+        }
+        writeln!(self.out, "{BOLD}Terraform's kubernetes_manifest fails on a patched object{BOLD:#}")?;
+        let advice = "Write Plimsoll's values into these manifests before you enforce (docs/tools.md#terraform)";
+        self.write_wrapped(&to_printable_line(&format!("{advice}: {}", names.join(", "))), 2)?;
+        writeln!(self.out)
     }
 
     /// Writes the outcome of each rollout that `listing` selects, and counts the other rollouts by outcome.

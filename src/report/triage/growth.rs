@@ -21,6 +21,9 @@ impl DataGrowthOutlook {
         });
         let incidents = &history.incidents;
         let declared = match checked.worst_memory_headroom() {
+            _ if history.lowered_limit.as_ref().is_some_and(|lowered| lowered.is_below_adopted_maxmemory) => {
+                Self::MaxmemoryTooLarge
+            }
             _ if workload.servers().any(has_no_maxmemory) => Self::Unbounded,
             _ if incidents
                 .iter()

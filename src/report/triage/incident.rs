@@ -17,6 +17,7 @@ pub(crate) struct WorkloadHistory {
     /// The incidents of the workload, the worst first.
     pub(crate) incidents: Vec<Incident>,
     pub(crate) adoption: AdoptionState,
+    pub(crate) lowered_limit: Option<super::memory_plan::LoweredLimit>,
     pub(crate) memory_plan: MemoryPlan,
     /// The verdict on the running servers; `None` unless they were queried and this workload leads their set.
     pub(crate) verdict: Option<ServerSetVerdict>,

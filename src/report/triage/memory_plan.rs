@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::report::changes::RedisChange;
 use crate::report::resize::ResizeCommand;
+use crate::report::template_owner::TemplateOwner;
 
 /// Amounts are in bytes.
 #[derive(Debug, Default)]
@@ -19,7 +20,28 @@ pub(crate) struct MemoryPlan {
     /// The effect of a rollout. It is predicted only where a step may need it.
     pub(crate) restart: Option<Box<RedisChange>>,
     pub(crate) resize_command: Option<ResizeCommand>,
+    pub(crate) template_owner: Option<TemplateOwner>,
+    /// True if Terraform's `kubernetes_manifest` deploys the workload.
+    pub(crate) is_terraform_manifest: bool,
     pub(crate) more_memory: Option<MoreMemory>,
+}
+
+/// A running Pod with a lower memory limit than its template.
+#[derive(Debug)]
+pub(crate) struct LoweredLimit {
+    pub(crate) pod: String,
+    pub(crate) limit: u64,
+    pub(crate) template_limit: u64,
+    pub(crate) resizer: &'static str,
+    /// True if the limit is too low for the maxmemory that `adopt` set.
+    pub(crate) is_below_adopted_maxmemory: bool,
+}
+
+impl LoweredLimit {
+    pub(super) fn describe(&self) -> String {
+        let [limit, template] = [self.limit, self.template_limit].map(crate::kubernetes::Quantity::of_bytes);
+        format!("{} lowered the limit of Pod {} from {template} to {limit}", self.resizer, self.pod)
+    }
 }
 
 /// The change that gives a full server more room.

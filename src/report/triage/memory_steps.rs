@@ -7,7 +7,8 @@ use super::memory_plan::MoreMemory;
 use super::ranking::{AuditNextStep, DataGrowthOutlook, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::kubernetes::{ObjectRef, Quantity};
-use crate::rules::maxmemory::size;
+use crate::report::resize::describe_amounts;
+use crate::report::template_owner::TemplateOwner;
 
 /// The most workloads that one command restarts. The next audit names the others.
 const MAX_ROLLOUTS: usize = 8;
@@ -26,7 +27,9 @@ pub(super) fn list_steps_to_keep_maxmemory(
         if !matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
             continue;
         }
-        let can_roll_out = assessment.is_adopted && workload.object_ref().group() == "apps";
+        let can_roll_out = assessment.is_adopted
+            && workload.object_ref().group() == "apps"
+            && assessment.memory_plan.template_owner.is_none();
         match &assessment.memory_plan.restart {
             // Its own step comes first.
             _ if assessment.risk == WorkloadRisk::Dying => {}
@@ -69,6 +72,16 @@ fn build_rollout_step(
 
 fn build_step_without_rollout(workload: &TriagedWorkload) -> AuditNextStep {
     let plan = &workload.assessment.memory_plan;
+    if let Some((owner, maxmemory)) = plan.template_owner.as_ref().zip(plan.adopted_maxmemory.values().max()) {
+        let advice = owner.describe_lasting_step(&describe_amounts(plan.adopted_limit, *maxmemory));
+        let fix = plan.resize_command.as_ref().zip(plan.adopted_limit).map(|(resize, limit)| resize.format(limit));
+        let (restart, command) = match owner {
+            TemplateOwner::GitOps(_) => (plan.describe_restart(), fix.unwrap_or_default()),
+            TemplateOwner::Terraform => (plan.describe_restart(), String::new()),
+            TemplateOwner::Resource(_) => Default::default(),
+        };
+        return workload.new_step(WorkloadRisk::UntilRestart, &format!("{advice}{restart}"), command);
+    }
     let (advice, command) = match plan.resize_command.as_ref().zip(plan.adopted_limit) {
         _ if workload.assessment.is_adopted => {
             ("its next rollout makes the maxmemory permanent, but needs care", String::new())
@@ -81,6 +94,16 @@ fn build_step_without_rollout(workload: &TriagedWorkload) -> AuditNextStep {
     workload.new_step(WorkloadRisk::UntilRestart, &format!("{advice}{}", plan.describe_restart()), command)
 }
 
+/// Returns the step for a Pod that was given less memory than its template has. A higher limit there would not reach it.
+pub(super) fn find_step_to_restore_limit(workload: &TriagedWorkload, risk: WorkloadRisk) -> Option<AuditNextStep> {
+    let lowered = workload.assessment.lowered_limit.as_ref()?;
+    let advice = format!(
+        "{}; give the Pod its limit back, and give any autoscaler `controlledValues: RequestsOnly`",
+        lowered.describe()
+    );
+    Some(workload.new_step(risk, &advice, String::new()))
+}
+
 pub(super) fn find_step_to_add_memory(
     workload: &TriagedWorkload,
     risk: WorkloadRisk,
@@ -88,9 +111,7 @@ pub(super) fn find_step_to_add_memory(
 ) -> Option<AuditNextStep> {
     let plan = &workload.assessment.memory_plan;
     let by_hand = |limit: Option<u64>, maxmemory: u64| {
-        let limit = limit.map(|limit| format!(" with a memory limit and request of {}", Quantity::of_bytes(limit)));
-        let maxmemory = size::format_mb_rounded_up(maxmemory);
-        (format!("deploy maxmemory {maxmemory}{}{}", limit.unwrap_or_default(), plan.describe_restart()), String::new())
+        (format!("deploy {}{}", describe_amounts(limit, maxmemory), plan.describe_restart()), String::new())
     };
     let (how, command) = match (plan.more_memory?, &plan.resize_command) {
         (MoreMemory::Adopt { limit }, _) => {

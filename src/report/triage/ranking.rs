@@ -49,6 +49,7 @@ pub(crate) struct RiskAssessment {
     pub(crate) growth: DataGrowthOutlook,
     /// True if `adopt` has bounded the running servers, and the next rollout makes that permanent.
     pub(crate) is_adopted: bool,
+    pub(crate) lowered_limit: Option<super::memory_plan::LoweredLimit>,
     pub(in crate::report) memory_plan: MemoryPlan,
     /// The percentage of its memory limit that the fullest server uses; `None` if that is unmeasured or below 50.
     pub(crate) memory_usage_percent: Option<u64>,

@@ -60,9 +60,14 @@ impl RiskAssessment {
             DataGrowthOutlook::for_workload(checked, &history),
             highest_memory_usage_percent_if_at_least_half(workload),
         );
-        let WorkloadHistory { mut incidents, adoption, memory_plan, mut verdict } = history;
+        let WorkloadHistory { mut incidents, adoption, lowered_limit, memory_plan, mut verdict } = history;
         let is_bounded = matches!(growth, DataGrowthOutlook::BoundedUntilRestart(_));
-        let is_adopted = is_bounded && rollout_adds_maxmemory && !memory_plan.adopted_maxmemory.is_empty();
+        // The deploys of these tools may get no patch, but their Pods do.
+        let reaches_pods = memory_plan.template_owner.is_some()
+            && memory_plan.bounds_every_server
+            && memory_plan.is_enforced == Some(true);
+        let is_adopted =
+            is_bounded && (rollout_adds_maxmemory || reaches_pods) && !memory_plan.adopted_maxmemory.is_empty();
         // The audit connects by another route than clients do, so a finding that blocks clients makes the verdict
         // worse.
         if let (Some(verdict), Some(finding)) = (&mut verdict, find_high_severity_finding(checked, Harm::Unreachable)) {
@@ -86,6 +91,9 @@ impl RiskAssessment {
         {
             memory = format!("{memory}; {fill}% of the limit is used");
         }
+        if let Some(lowered) = lowered_limit.as_ref().filter(|_| growth.leads_to_oom_kill()) {
+            memory = format!("{memory}; {}", lowered.describe());
+        }
         if is_adopted && memory_plan.bounds_every_server {
             memory.push_str("; a new Pod gets it too, but a container that restarts in an older Pod loses it");
         } else {
@@ -97,6 +105,7 @@ impl RiskAssessment {
             verdict,
             growth,
             is_adopted,
+            lowered_limit,
             memory_plan,
             memory_usage_percent: fill,
             memory_problem: memory,

@@ -6,7 +6,9 @@ use super::causes::{find_harm_of_rule, find_high_severity_finding, list_unsuppre
 use super::commands::SuggestedCommandBuilder;
 use super::incident::{Incident, IncidentKind, ReadinessBlocker};
 use super::memory_plan::MoreMemory;
-use super::memory_steps::{find_step_to_add_memory, find_step_to_size_replicas, list_steps_to_keep_maxmemory};
+use super::memory_steps::{
+    find_step_to_add_memory, find_step_to_restore_limit, find_step_to_size_replicas, list_steps_to_keep_maxmemory,
+};
 use super::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::diagnosis::{RecoveryStep, ServingState};
@@ -129,7 +131,8 @@ impl TriagedWorkload<'_> {
             return vec![first];
         }
         let risk = first.risk;
-        let more_memory = find_step_to_add_memory(self, risk, commands);
+        let more_memory =
+            find_step_to_restore_limit(self, risk).or_else(|| find_step_to_add_memory(self, risk, commands));
         let mut steps = Vec::new();
         // The stopgap would advise another size, or hide the adopted maxmemory from `adopt`.
         let is_replaced = matches!(self.assessment.memory_plan.more_memory, Some(MoreMemory::Adopt { .. }))
@@ -299,6 +302,10 @@ fn list_steps_to_prevent_oom_kills(
             DataGrowthOutlook::Bounded | DataGrowthOutlook::BoundedUntilRestart(_) => continue,
             DataGrowthOutlook::Unbounded => {
                 unbounded.push(*workload);
+                continue;
+            }
+            _ if workload.assessment.lowered_limit.is_some() => {
+                steps.extend(find_step_to_restore_limit(workload, WorkloadRisk::WillDie));
                 continue;
             }
             DataGrowthOutlook::MaxmemoryTooLarge => commands.format_audit_command(workload.object_ref()),

@@ -11,10 +11,11 @@ use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::maxmemory::first_limit::SMALLEST_FIRST_LIMIT;
 use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
 use crate::rules::maxmemory::size;
+use crate::rules::measurement::Measurement;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::should_report_low_first_memory_limit;
+use crate::rules::ruleset::{should_deny_rollback_below_data, should_report_low_first_memory_limit};
 use crate::rules::scene::{Scene, StartupRole};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Memory};
@@ -29,8 +30,9 @@ rule! {
     ///
     /// In these cases the finding is medium, and no profile denies it:
     ///
-    /// - The server had no maxmemory, or a rollout is unfinished.
-    /// - The update may be a rollback. An operator's resource has no revisions, so any change after its first may be one.
+    /// - The server had no maxmemory, neither in its configuration nor from `plimsoll adopt --now`.
+    /// - A rollout is unfinished or a Pod is not ready, so that a rollback can always free a stuck workload.
+    /// - An operator's resource is changed for the second time or later, since that may be such a rollback.
     /// - The workload is created again, and a Pod or revision still shows what it ran with.
     ///
     /// OpsTree makes the first change to its resources itself, by adding a finalizer. So the webhook denies such a resource only if
@@ -133,8 +135,18 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
         return check_newly_added_memory_limit(scene, old_server, server, limit);
     }
     let (limit, old_limit) = (server.memory.most_bytes()?, old_server.memory.most_bytes());
-    let maxmemory =
+    let mut maxmemory =
         old_server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
+    let mut may_go_back = scene.may_restore_earlier_state();
+    // Only the status of a plain workload shows whether a rollback is needed.
+    if let Some(before) = scene.scene_before_change()
+        && scene.custom_resource_kind().is_none()
+        && should_deny_rollback_below_data(scene.ruleset())
+    {
+        may_go_back = false;
+        maxmemory =
+            maxmemory.or_else(|| Measurement::read_if_adopted(before.object())?.highest_maxmemory_set(&server.name));
+    }
     let data = maxmemory.into_iter().chain(old_limit).min()?;
     let fitting = largest_maxmemory_for_limit(scene, server, limit);
     if old_limit.is_some_and(|old| old <= limit) || data <= fitting || memory_needed_without_fork(data) <= limit {
@@ -151,16 +163,17 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
             size::format_quantity(limit)
         ),
     );
+    let keep = match old_limit {
+        Some(old) => format!("keep the limit {} in the manifest or the Helm values; or ", Quantity::of_bytes(old)),
+        None => String::new(),
+    };
     let shrink = format!(
-        "first lower maxmemory to {} in a rollout of its own, shrink the data to that and save it, then lower the limit",
+        "{keep}first lower maxmemory to {} in a rollout of its own, shrink the data to that and save it, then lower the limit",
         size::format_redis_size(fitting)
     );
     let fix =
         Fix::display(&old_limit.and_then(|old| advise_on_limit_range_default(scene, server, old)).unwrap_or(shrink));
-    let is_certain = maxmemory.is_some()
-        && deleted_server.is_none()
-        && !scene.may_restore_earlier_state()
-        && !scene.is_rolling_out();
+    let is_certain = maxmemory.is_some() && deleted_server.is_none() && !may_go_back && !scene.is_rolling_out();
     let finding = MemoryLimitBelowData::finding(workload, &server.name, locate_memory_limit(scene, server), message)
         .with_fix(fix);
     let severity = if is_certain { Severity::High } else { Severity::Medium };

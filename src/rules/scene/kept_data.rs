@@ -65,7 +65,15 @@ impl<'a> Scene<'a> {
     /// `status`.
     pub(crate) fn is_rolling_out(&self) -> bool {
         let count = |field: &str| json::at(self.object(), field).and_then(Value::as_u64).unwrap_or(0);
-        count("/status/readyReplicas").min(count("/status/updatedReplicas")) < count("/status/replicas")
+        let mut wanted = count("/status/replicas").max(count("/status/desiredNumberScheduled"));
+        if count("/status/observedGeneration") > 0 {
+            // The status does not count a Pod that a quota refuses.
+            let declared = self.context().old.and_then(|old| old.replicas.value());
+            wanted = wanted.max(declared.copied().unwrap_or(0));
+        }
+        let ready = count("/status/readyReplicas").max(count("/status/numberReady"));
+        let updated = count("/status/updatedReplicas").max(count("/status/updatedNumberScheduled"));
+        ready.min(updated) < wanted
     }
 
     /// Returns true if the server's files are on the same inline volume, such as NFS, before and after the update.

@@ -84,6 +84,8 @@ fn replacement_pod_gets_the_maxmemory_and_keeps_its_resources() {
     assert_eq!(read_memory(&replace_pod(shop(), &adopted(with_volume(), LAST_MONTH, 20))), ["-", "-", "116mb"]);
     let limited = adopted(unlimited().limit("256Mi").request("64Mi"), NOW, 20);
     assert_eq!(read_memory(&replace_pod(shop(), &limited)), ["256Mi", "64Mi", "116mb"]);
+    let lowered = adopted(unlimited().limit("128Mi"), NOW, 20);
+    assert_eq!(read_memory(&replace_pod(shop(), &lowered)), ["128Mi", "128Mi", "96mb"]);
 }
 
 #[test]
@@ -94,7 +96,7 @@ fn replacement_pod_is_unchanged_if_the_maxmemory_is_unwanted_or_does_not_fit() {
         edited(&usual, "metadata: {annotations: {plimsoll.dev/opt-out: 'true'}}"),
         edited(&usual, "metadata: {annotations: {plimsoll.dev/measured: '{'}}"),
         adopted(unlimited().args(&["--maxmemory", "1gb"]), NOW, 20),
-        adopted(unlimited().limit("128Mi"), NOW, 20),
+        adopted(with_volume().limit("128Mi"), NOW, 100),
         adopted(with_volume(), NOW, 500),
     ] {
         assert_eq!(replace_pod(shop(), &set)["spec"], set["spec"]["template"]["spec"], "{set}");

@@ -34,31 +34,27 @@ fn with_resources(resources: Value) -> Vec<Value> {
 }
 
 #[test]
-fn pod_gets_the_limit_that_the_users_request_would_give() {
-    for (write_to, maxmemory) in [("workload", "481mb"), ("pods", "470mb")] {
-        assert_eq!(
-            read_memory(&resize_pod(&second_day("autoscaler-shrinks"), write_to)),
-            ["1000Mi", "250Mi", maxmemory]
-        );
+fn pod_gets_the_higher_of_the_floor_and_the_limit_by_the_users_ratio() {
+    for write_to in ["workload", "pods"] {
+        assert_eq!(read_memory(&resize_pod(&second_day("autoscaler-shrinks"), write_to)), ["1023Mi", "250Mi", "481mb"]);
         assert_eq!(read_memory(&resize_pod(&second_day("autoscaler-grows"), write_to)), ["375Mi", "250Mi", "250mb"]);
     }
 }
 
 #[test]
-fn pod_keeps_a_limit_that_plimsoll_wrote() {
-    let objects = with_resources(json!({"requests": {"memory": "1Gi"}}));
-    assert_eq!(read_memory(&resize_pod(&objects, "workload")), ["1024Mi", "250Mi", "481mb"]);
+fn pod_keeps_the_limit_that_its_maxmemory_needs() {
+    for limits in [json!({}), json!({"memory": "1Gi"})] {
+        let objects = with_resources(json!({"requests": {"memory": "1Gi"}, "limits": limits}));
+        assert_eq!(read_memory(&resize_pod(&objects, "workload")), ["1023Mi", "250Mi", "481mb"]);
+    }
 }
 
 #[test]
 fn maxmemory_falls_to_75_percent_where_the_limit_must_stay() {
-    let own_ratio = with_resources(json!({"requests": {"memory": "1Gi"}, "limits": {"memory": "1Gi"}}));
     let mut capped = second_day("autoscaler-shrinks");
     capped.push(json!({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "cap"},
         "spec": {"limits": [{"type": "Container", "max": {"memory": "300Mi"}}]}}));
-    for objects in [own_ratio, capped] {
-        assert_eq!(read_memory(&resize_pod(&objects, "workload")), ["250Mi", "250Mi", "187mb"]);
-    }
+    assert_eq!(read_memory(&resize_pod(&capped, "workload")), ["250Mi", "250Mi", "187mb"]);
 }
 
 #[test]

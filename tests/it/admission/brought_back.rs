@@ -98,16 +98,16 @@ fn restore_label_exempts_a_workload_only_for_the_velero_service_account() {
 }
 
 #[test]
-fn a_synced_pod_gets_the_same_maxmemory_after_a_drain() {
+fn synced_pod_gets_no_guessed_maxmemory_over_its_old_claim() {
     let [claim, pod] = <[Value; 2]>::try_from(working_setup("vcluster-pod-after-drain")).unwrap();
     let mut namespace = production();
     let (first, _) = namespace.apply(&pod, None);
     assert_eq!(first["spec"]["containers"][0]["args"].as_array().unwrap()[4..], ["--maxmemory", "768mb"]);
     namespace.snapshot.insert_object(Arc::new(claim));
     let (again, verdict) = namespace.apply(&pod, None);
-    assert_eq!((&again, verdict.denial), (&first, None));
+    assert_eq!((&*again, verdict.denial), (&pod, None));
     let checked = namespace.judge(&pod);
-    assert!(!checked.is_empty() && checked.iter().all(|judged| judged.action == Action::Mutate), "{checked:#?}");
+    assert!(!checked.is_empty() && checked.iter().all(|judged| judged.action == Action::Warn), "{checked:#?}");
 
     let mut wrong = pod.clone();
     wrong["spec"]["containers"][0]["args"] = json!(["--maxmemory", "1gb"]);

@@ -92,7 +92,8 @@ fn limit_below_existing_data_is_reported_and_not_called_fixed() {
         let told = [mutated.warnings, validated.warnings, Vec::from_iter(validated.denial)].concat().join("\n");
         for words in [
             "maxmemory 192mb was for the limit 256Mi; changed: add `--maxmemory 96mb`",
-            "up to 192mb of data can't be loaded under the limit 128Mi; first lower maxmemory to 96mb in a rollout",
+            "up to 192mb of data can't be loaded under the limit 128Mi",
+            "keep the limit 256Mi in the manifest or the Helm values; or first lower maxmemory to 96mb in a rollout",
             "then lower the limit",
         ] {
             assert_eq!(told.matches(words).count(), 1, "{profile} {ruleset}: {told}");

@@ -119,7 +119,7 @@ fn job_pod_gets_warnings_for_a_server_and_none_for_a_client() {
 
 /// Anybody may write an owner reference, even to a ConfigMap of his own.
 #[test]
-fn owner_reference_does_not_exempt_objects_not_created_by_the_controller() {
+fn owner_reference_alone_exempts_only_the_pod_of_a_built_in_controller() {
     let mut namespace = Namespace::with_only("production", &RULES);
     let set = statefulset("cart").namespace("shop").args(&["--maxmemory", "1gb"]).build();
     for object in [set, pod(&["--maxmemory", "1gb"], "1Gi", None)] {
@@ -134,7 +134,8 @@ fn owner_reference_does_not_exempt_objects_not_created_by_the_controller() {
             child["metadata"]["ownerReferences"] = json!([owner]);
             let request = Request { user: user.to_owned(), ..Namespace::request(&Arc::new(child), None) };
             let verdict = namespace.decide(Hook::Validate, &request);
-            assert!(verdict.denial.is_some() && verdict.made_by.is_none(), "{kind} {user}");
+            let is_exempt = object["kind"] == "Pod" && kind == "StatefulSet";
+            assert!(verdict.denial.is_none() == is_exempt && verdict.made_by.is_none(), "{kind} {user}");
         }
     }
 }

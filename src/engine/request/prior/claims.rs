@@ -10,7 +10,6 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::pods::first_pod_ordinal;
-use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, array_at, is_being_deleted, json, string_in_map, text_at};
 use crate::workload::{VolumeSource, Workload};
@@ -23,8 +22,7 @@ const RESTORE_LABELS: [&str; 2] = ["velero.io/restore-name", "velero.io/backup-n
 
 /// The annotation on a claim whose volume was chosen by Kubernetes' volume binder.
 const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
-/// The annotation of every claim that is bound.
-const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
+
 /// The annotation by which the scheduler notes the node of a claim's first Pod.
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 /// The name prefix of a dynamically provisioned volume.
@@ -70,11 +68,8 @@ pub(crate) fn describe_claim_that_may_have_data(
             return Some("its claims choose existing volumes".to_owned());
         }
     }
-    // A Pod that is synced from another cluster is recreated after each node drain, and must get the same patch as when
-    // its claim was new.
-    let is_synced = CopyOrigin::from_object(object) == Some(CopyOrigin::Synced);
+
     list_claims_of_first_pod(target, object).iter().find_map(|claim| match inventory.object(claim) {
-        Seen::Found(existing) if is_synced && !had_data_at_creation(existing) => None,
         Seen::Found(existing) => Some(format!("claim {} {}", claim.name, reason_claim_may_have_data(existing, now)?)),
         Seen::Absent | Seen::Unknown(_) => None,
     })
@@ -188,14 +183,6 @@ fn reason_claim_may_have_data(claim: &Value, now: Option<Timestamp>) -> Option<&
         return Some("is bound and over ten minutes old");
     }
     selects_existing_volume(claim).then_some("chooses an existing volume")
-}
-
-/// Returns true if a synced claim is known to have contained data when it was created. The sync tool may have removed
-/// the volume binder's annotations.
-fn had_data_at_creation(claim: &Value) -> bool {
-    let is_stripped = text_at(claim, "/status/phase") == "Bound"
-        && string_in_map(claim, "/metadata/annotations", BIND_COMPLETED).is_none();
-    has_data_source(claim) || (selects_existing_volume(claim) && !is_stripped)
 }
 
 /// Returns true if the user gave the claim a `volumeName`. The volume binder sets `volumeName` on every

@@ -106,5 +106,6 @@ fn unmutated_update_that_drops_no_owned_value_is_admitted() {
     assert_eq!(updated_past_mutation(&mut namespace, &without, &ours).denial, None, "the rules are off");
     namespace.policies = policies_with_only("production", &RULES, "mode: warn");
     let verdict = updated_past_mutation(&mut namespace, &without, &ours);
-    assert!(verdict.denial.is_none() && verdict.warnings[0].contains("drops what Plimsoll wrote"), "{verdict:?}");
+    assert!(verdict.denial.is_none() && verdict.warnings[0].contains("loses its maxmemory 192mb"), "{verdict:?}");
+    assert!(verdict.warnings[1].contains("drops what Plimsoll wrote"), "{verdict:?}");
 }

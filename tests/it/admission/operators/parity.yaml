@@ -84,9 +84,9 @@ cases:
 - name: opt out
   profile: baseline
   steps: [*create, &out {edits: true, annotations: {plimsoll.dev/opt-out: "true"}}]
-  answer: 256Mi -, warn:maxmemory-missing, warn:memory-request-below-limit
+  answer: 256Mi -, warn:Plimsoll, warn:maxmemory-missing, warn:memory-request-below-limit
   # OpsTree copies the annotation into its Pod template.
-  except: {opstree: "256Mi -, copied, warn:maxmemory-missing, warn:memory-request-below-limit"}
+  except: {opstree: "256Mi -, copied, warn:Plimsoll, warn:maxmemory-missing, warn:memory-request-below-limit"}
 - name: opt out of what the policy demands
   steps: [*create, *out]
   answer: 1Gi 768mb, demanded

@@ -1,0 +1,117 @@
+//! Keeps an adoption through the updates that drop its annotations, and says what it gives to the next Pod.
+
+use std::sync::Arc;
+
+use json_patch::PatchOperation;
+use serde_json::{Value, json};
+
+use super::request::intent::is_opted_out;
+use super::request::sender::Sender;
+use super::verdict::Request;
+use crate::kubernetes::{Quantity, is_being_deleted, string_in_map};
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH};
+use crate::patch::{self, Entry, Key, Mark};
+use crate::policy::{DeliveryMode, Mode, Policies, Policy, Target};
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::ruleset::should_bound_adopted_servers;
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Ratio, has_no_maxmemory};
+use crate::workload::Workload;
+
+/// Puts the annotations of the stored adoption back into an update that merely lacks them, and returns that patch.
+pub(super) fn restore_adoption(
+    policies: &Policies,
+    request: &mut Request,
+    sender: Option<&Sender>,
+) -> Vec<PatchOperation> {
+    let Some(stored) = request.old.as_deref() else { return Vec::new() };
+    let lacks = |key| string_in_map(&request.object, "/metadata/annotations", key).is_none();
+    if !lacks(MEASURED_ANNOTATION) || request.subresource.is_some() || is_being_deleted(&request.object) {
+        return Vec::new();
+    }
+    let Some(measurement) = Measurement::read_if_adopted(stored) else { return Vec::new() };
+    if sender.is_some_and(Sender::removes_annotations_on_purpose)
+        || policies.of(&Target::namespace(&request.target.namespace)).exempts(&request.user)
+    {
+        return Vec::new();
+    }
+    let mut annotations = json!({MEASURED_ANNOTATION: stored["metadata"]["annotations"][MEASURED_ANNOTATION]});
+    if measurement.annotated && lacks(ADOPT) {
+        annotations[ADOPT] = "true".into();
+    }
+    let sent = Arc::clone(&request.object);
+    json_patch::merge(Arc::make_mut(&mut request.object), &json!({"metadata": {"annotations": annotations}}));
+    patch::diff(&sent, &request.object)
+}
+
+/// Returns the measurement of a workload whose new Pods get their maxmemory from it.
+pub(super) fn read_enforced_adoption(policies: &Policies, policy: &Policy, workload: &Value) -> Option<Measurement> {
+    let measurement = Measurement::read_if_adopted(workload)?;
+    let may_write = should_bound_adopted_servers(policy.ruleset)
+        && policies.effective_mode_of_policy(policy) == Mode::Enforce
+        && policy.delivery == DeliveryMode::Auto
+        && policy.list_rules_that_mutate_workloads().any(|rule| rule.info.adds_directive == Some(MAXMEMORY));
+    (may_write && !is_opted_out(workload)).then_some(measurement)
+}
+
+/// A workload with the values of its adoption that no rollout has written yet.
+pub(crate) struct PendingAdoption {
+    /// The workload with these values in its Pod template and in its mark.
+    pub(crate) object: Value,
+    pub(crate) values: Vec<Key>,
+    /// The containers that have no maxmemory even so.
+    pub(crate) unbounded: Vec<String>,
+}
+
+impl PendingAdoption {
+    /// Returns `None` if the workload is not adopted.
+    pub(crate) fn read(workload: &Workload, object: &Value, ratio: Ratio) -> Option<Self> {
+        let measurement = Measurement::read_if_adopted(object).filter(|_| !is_opted_out(object))?;
+        let mut adoption = Self { object: object.clone(), values: Vec::new(), unbounded: Vec::new() };
+        let mut mark = Mark::of(object);
+        let owned = patch::ownership::still_owned(object);
+        for name in measurement.data.keys() {
+            let key = Key::directive(name, MAXMEMORY);
+            let server = workload.servers().find(|server| server.name == *name);
+            let written_limit = server.and_then(|server| server.memory.most_bytes());
+            let first_limit = measurement.limits.get(name).copied().filter(|_| written_limit.is_none());
+            let configured = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
+            if server.is_some_and(has_no_maxmemory)
+                && let Some(bytes) = measurement.maxmemory_for_next_pod(name, written_limit.or(first_limit), ratio)
+                && adoption.add_maxmemory(&mut mark, workload, &key, bytes)
+            {
+                if let Some(limit) = first_limit {
+                    adoption.add_limit(&mut mark, name, limit);
+                }
+            } else if configured.is_none_or(|setting| setting.value == 0)
+                && !owned.entries.contains_key(&key)
+                && patch::container_at(object, name).is_some()
+            {
+                adoption.unbounded.push(name.clone());
+            }
+        }
+        mark.write(&mut adoption.object);
+        Some(adoption)
+    }
+
+    fn add_maxmemory(&mut self, mark: &mut Mark, workload: &Workload, key: &Key, bytes: u64) -> bool {
+        let value = size::format_redis_size(bytes);
+        mark.entries.remove(key);
+        let is_added =
+            patch::add_and_record_directive((&mut self.object, mark), workload, key, &value, None) == Ok(true);
+        self.values.extend(is_added.then(|| key.clone()));
+        is_added
+    }
+
+    fn add_limit(&mut self, mark: &mut Mark, container_name: &str, limit: u64) {
+        let Some(at) = patch::container_at(&self.object, container_name) else { return };
+        let Some(container) = self.object.pointer_mut(at.as_str()) else { return };
+        let amount = Value::from(Quantity::of_bytes(limit).to_string());
+        for (path, field) in [(MEMORY_LIMIT_PATH, "limits"), (MEMORY_REQUEST_PATH, "requests")] {
+            let was = container.pointer(&format!("/resources/{field}/memory")).cloned();
+            json_patch::merge(container, &json!({"resources": {field: {"memory": amount}}}));
+            let key = Key::directive(container_name, path);
+            mark.entries.insert(key.clone(), Entry { set: amount.clone(), was, ..Entry::awaited() });
+            self.values.push(key);
+        }
+    }
+}

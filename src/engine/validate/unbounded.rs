@@ -1,0 +1,122 @@
+//! The first warnings of an answer, which name each server that is admitted without a maxmemory.
+
+use serde_json::Value;
+
+use super::answer::select_findings_with_action;
+use super::ratchet::component_at_last_rollout;
+use super::unknown_images::describe_unknown_images;
+use crate::engine::adoption::read_enforced_adoption;
+use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
+use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
+use crate::engine::request::intent::{OPT_OUT, is_opted_out};
+use crate::engine::request::kind::RequestKind;
+use crate::engine::request::review::Review;
+use crate::engine::resource::find_component;
+use crate::engine::verdict::Judged;
+use crate::kubernetes::{ObjectRef, quote_for_shell, string_in_map};
+use crate::patch::ownership::have_same_pod_template;
+use crate::policy::{Action, Mode, Policies, Policy};
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::{self, ADOPT, has_no_maxmemory, ruleset};
+use crate::workload::Container;
+
+pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
+    let Some(policy) = review.policy(policies) else { return Vec::new() };
+    if policies.effective_mode_of_policy(policy) == Mode::Observe {
+        return Vec::new();
+    }
+    let mut messages = describe_lost_bounds(policies, policy, review);
+    messages.extend(describe_unbounded_reinstall(policy, review, judged));
+    messages.extend(describe_unknown_images(policies, review));
+    messages.into_iter().flat_map(|clauses| pack_items_into_warnings("Plimsoll", clauses, "; ", "")).collect()
+}
+
+/// Describes a server that is created over existing data and stays without a maxmemory.
+fn describe_unbounded_reinstall(policy: &Policy, review: &Review, judged: &[Judged]) -> Option<Vec<String>> {
+    let is_recreated = review.prior.leftover.is_some() || review.prior.recovery_under(policy.ruleset).is_some();
+    // `adopt` can't change the servers of an operator.
+    if !is_recreated || review.operator.is_some() || !ruleset::should_bound_servers_over_old_volumes(policy.ruleset) {
+        return None;
+    }
+    let lacks_maxmemory = select_findings_with_action(judged, Action::Warn, review)
+        .iter()
+        .any(|finding| rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY)));
+    let target = &review.request.target;
+    lacks_maxmemory.then(|| {
+        vec![
+            format!(
+                "{} may hold data, so it stays without a maxmemory and can be OOMKilled",
+                object_name_or_kind(target)
+            ),
+            format!(
+                "once it runs, bound it with `plimsoll adopt {} --live-secrets --apply --now`",
+                format_arguments(target)
+            ),
+        ]
+    })
+}
+
+/// Describes each server whose maxmemory an update takes out of its template, or away altogether.
+fn describe_lost_bounds(policies: &Policies, policy: &Policy, review: &Review) -> Vec<Vec<String>> {
+    let request = review.request;
+    let mut messages = Vec::new();
+    let Some(stored) = request.old.as_deref().filter(|_| review.kind == RequestKind::Workload) else { return messages };
+    let find_adopted = |object: &Value, server: &Container| {
+        let measurement = read_enforced_adoption(policies, policy, object)?;
+        measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), policy.derivation.ratio)
+    };
+    for component in &review.new {
+        for server in component.model.servers().filter(|server| has_no_maxmemory(server)) {
+            // The same apply may have just changed a ConfigMap.
+            let at_rollout =
+                component_at_last_rollout(review).filter(|_| !have_same_pod_template(stored, &request.object));
+            let Some(old) = at_rollout.as_ref().or(find_component(&review.old, component.name())) else { continue };
+            let Some(old_server) = old.model.servers().find(|old| old.name == server.name) else { continue };
+            let written = find_maxmemory_and_limit(Some(&old.model), &server.name).map(|(bytes, _)| bytes);
+            let Some(before) = written.or_else(|| find_adopted(stored, old_server)) else { continue };
+            match find_adopted(&request.object, server) {
+                None => messages.push(describe_loss(review, before)),
+                Some(after) if written.is_some() || after < before => {
+                    messages.push(describe_return_to_adoption(&request.target, before, after));
+                }
+                Some(_) => {}
+            }
+        }
+    }
+    messages
+}
+
+fn describe_loss(review: &Review, maxmemory: u64) -> Vec<String> {
+    let request = review.request;
+    let (name, maxmemory) = (object_name_or_kind(&request.target), size::format_redis_size(maxmemory));
+    let adopt = format!("`plimsoll adopt {} --live-secrets --apply --now`", format_arguments(&request.target));
+    let way_back = match string_in_map(&request.object, "/metadata/annotations", ADOPT) {
+        _ if review.operator.is_some() => format!("write `maxmemory {maxmemory}` into it to bound it again"),
+        _ if is_opted_out(&request.object) => format!("to bound it again, remove {OPT_OUT} and run {adopt}"),
+        Some(value) if value != "true" => format!("to bound it again, remove {ADOPT} and run {adopt}"),
+        _ => format!("once it runs, bound it again with {adopt}"),
+    };
+    vec![format!("{name} loses its maxmemory {maxmemory}, and can be OOMKilled"), way_back]
+}
+
+fn describe_return_to_adoption(target: &ObjectRef, before: u64, after: u64) -> Vec<String> {
+    let (name, arguments) = (object_name_or_kind(target), format_arguments(target));
+    let mut clauses = vec![format!(
+        "{name} is still adopted, so its Pods get maxmemory {} although its template has none",
+        size::format_redis_size(after)
+    )];
+    if after < before {
+        let before = size::format_redis_size(before);
+        clauses.push(format!(
+            "that is below the earlier {before}, and a server that holds more evicts keys or refuses writes"
+        ));
+    }
+    clauses.push(format!("`plimsoll adopt {arguments} --live-secrets --undo` ends that at once"));
+    clauses.push(format!("`kubectl annotate {arguments} {ADOPT}-` ends it for new Pods"));
+    clauses
+}
+
+fn format_arguments(workload: &ObjectRef) -> String {
+    let name = quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name));
+    format!("{name} -n {}", quote_for_shell(&workload.namespace))
+}

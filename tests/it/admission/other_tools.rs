@@ -1,0 +1,79 @@
+//! New objects from Terraform, from a virtual cluster and from a controller with an unusual name.
+
+use serde_json::{Value, json};
+
+use crate::support::api_in_memory::{ApiInMemory, Call};
+use crate::support::operators::resources_to_fix;
+use crate::support::plans::{child_of, writing_to};
+use crate::support::settings::TestSettings;
+use crate::support::statefulset::{StatefulSet, read_memory, statefulset};
+
+const TERRAFORM: Call = Call { manager: Some("Terraform"), old: None, subresource: None, user: None };
+
+fn recommended() -> ApiInMemory {
+    ApiInMemory::new(TestSettings::recommended().policies())
+}
+
+fn unlimited() -> StatefulSet {
+    statefulset("cart").namespace("shop").container("resources", json!({}))
+}
+
+fn old_claim(name: &str) -> Value {
+    json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": {}, "status": {"phase": "Bound"},
+        "metadata": {"name": name, "creationTimestamp": "2020-01-01T00:00:00Z"}})
+}
+
+#[test]
+fn terraform_gets_back_what_it_sent() {
+    for write_to in ["workload", "pods"] {
+        let api = ApiInMemory::new(writing_to(TestSettings::recommended(), write_to));
+        let sized = statefulset("cart").args(&["--maxmemory", "481mb"]).build();
+        assert_eq!(api.admit(&sized, TERRAFORM).denial, None);
+        for object in resources_to_fix().into_iter().chain([sized, unlimited().build(), unlimited().build_pod()]) {
+            assert_eq!(api.admit(&object, TERRAFORM).object["spec"], object["spec"]);
+        }
+        let denial = api.admit(&unlimited().build(), TERRAFORM).denial.unwrap();
+        assert!(denial.contains("limits: {memory: 512Mi}") && denial.contains("--maxmemory, 238mb"), "{denial}");
+    }
+}
+
+#[test]
+fn terraform_is_not_refused_for_a_recovery_or_an_old_finding() {
+    let api = recommended();
+    let running = unlimited().claim("data", "/data", "8Gi");
+    let upgraded = running.clone().image("redis:7.4.11").build();
+    assert_eq!(api.admit(&upgraded, Call::update(&running.clone().build(), "Terraform")).denial, None);
+    api.put(&old_claim("data-cart-0"));
+    assert_eq!(api.admit(&running.limit("1Gi").build(), TERRAFORM).denial, None);
+}
+
+#[test]
+fn terraform_keeps_the_values_of_ruleset_0_8() {
+    let manifest = statefulset("cart").build();
+    let stored = ApiInMemory::new(TestSettings::pinned("bounded", "0.8").policies()).admit(&manifest, TERRAFORM).object;
+    assert_eq!(read_memory(&stored["spec"]["template"])[2], "481mb");
+    assert_eq!(recommended().admit(&manifest, Call::update(&stored, "Terraform")).object, stored);
+}
+
+#[test]
+fn controllers_pod_is_no_new_server_whoever_sends_it() {
+    let pod = child_of(&unlimited().build());
+    let admitted = recommended().admit(&pod, Call { user: Some("aksService"), ..Call::default() });
+    assert_eq!((admitted.object, admitted.denial), (pod, None));
+}
+
+#[test]
+fn synced_pod_gets_no_raised_request_and_no_limit_over_old_data() {
+    let api = recommended();
+    api.put(&old_claim("data"));
+    let over_data = unlimited().volume("data", "/data", json!({"persistentVolumeClaim": {"claimName": "data"}}));
+    for (set, expected) in [
+        (over_data.clone(), ["-"; 3]),
+        (over_data.limit("1Gi").args(&["--maxmemory-policy", "allkeys-lru"]), ["1Gi", "1Gi", "-"]),
+        (unlimited().limit("1Gi").request("256Mi"), ["1Gi", "256Mi", "481mb"]),
+        (unlimited().request("256Mi"), ["512Mi", "256Mi", "238mb"]),
+    ] {
+        let admitted = api.admit(&set.label("vcluster.loft.sh/managed-by", "team").build_pod(), Call::default());
+        assert_eq!((read_memory(&admitted.object), &admitted.denial), (expected, &None));
+    }
+}
