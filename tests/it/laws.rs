@@ -25,6 +25,7 @@ mod amounts;
 mod doors;
 mod harm;
 mod known;
+mod lasting;
 mod quotes;
 mod sequences;
 

@@ -2,6 +2,7 @@
 
 mod effects;
 mod fixed;
+mod lasting;
 mod printed;
 mod readme;
 mod reinstall;

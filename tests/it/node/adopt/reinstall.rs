@@ -9,7 +9,7 @@ use crate::support::left_out::left_out;
 
 /// Returns the warnings of the installation.
 fn reinstall(shop: &Shop) -> String {
-    shop.shell("kubectl delete -n shop -f apps --cascade=foreground").done();
+    shop.shell("kubectl delete -n shop -f apps/orders.yaml --cascade=foreground").done();
     shop.shell("kubectl apply -n shop -f apps").stderr
 }
 
@@ -22,7 +22,7 @@ fn reinstalled_server_has_its_keys_and_its_maxmemory() {
     programs.retain(|program| !program.ends_with("redis_exporter"));
     let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
     let node = Node::start_with("reinstall", &programs);
-    let shop = Shop::open(&node, &["orders"]);
+    let shop = Shop::open(&node, &["orders", "carts"]);
     assert!(shop.fill("orders", "more", 100));
     shop.install_plimsoll();
     let assert_server = |maxmemory: &str| {
@@ -46,4 +46,5 @@ fn reinstalled_server_has_its_keys_and_its_maxmemory() {
     assert!(reinstall(&shop).contains("maxmemory 116mb"));
     assert_server("116.00M");
     shop.assert_lost_nothing("orders");
+    super::lasting::assert_bounds_last(&shop);
 }
