@@ -7,7 +7,7 @@
 
 .PHONY: try image dist
 .PHONY: test test-slow test-all test-dist bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-report bench-soak bench-survival fuzz
-.PHONY: programs control-plane kubernetes-from-source debian-packages servers newest-servers kustomize krew coredns prometheus sarif-schema nothing-left-out
+.PHONY: programs control-plane kubernetes-from-source debian-packages servers newest-servers kustomize krew terraform coredns prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
 # .ci/run names a file of its own.
@@ -99,7 +99,7 @@ fuzz:
 
 # All that the tests run, installed once into ~/.cache/plimsoll (or $XDG_CACHE_HOME/plimsoll). A plain `cargo test` finds it there.
 # Only debian-packages installs into the system, and only as root.
-programs: control-plane servers kustomize krew coredns debian-packages prometheus sarif-schema
+programs: control-plane servers kustomize krew terraform coredns debian-packages prometheus sarif-schema
 
 control-plane: | nothing-left-out
 	@tests/programs/install.sh kubernetes
@@ -108,7 +108,7 @@ control-plane: | nothing-left-out
 kubernetes-from-source: | nothing-left-out
 	@tests/programs/install.sh kubernetes-newest
 
-servers newest-servers kustomize krew coredns prometheus: | nothing-left-out
+servers newest-servers kustomize krew terraform coredns prometheus: | nothing-left-out
 	@tests/programs/install.sh $@
 
 debian-packages: | nothing-left-out

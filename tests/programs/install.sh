@@ -7,6 +7,7 @@
 #   servers             Redis and Valkey in other versions than Debian's
 #   newest-servers      only the newest Redis and the newest Valkey
 #   kustomize, krew     these clients
+#   terraform           Terraform and its provider for Kubernetes
 #   coredns             the node's DNS
 #   prometheus          prometheus, promtool and redis_exporter out of Debian's packages
 #   linters             shellcheck, ruff, mypy, cargo-deny and actionlint
@@ -125,6 +126,7 @@ for what in "$@"; do
         servers) servers "$(pinned 'redis-|valkey-')" ;;
         newest-servers) servers "$(pinned redis- | tail -n 1) $(pinned valkey- | tail -n 1)" ;;
         kustomize) from_conda kustomize || left_out "Kustomize: it needs micromamba on Linux x86-64" ;;
+        terraform) from_conda terraform || left_out "Terraform: it needs micromamba on Linux x86-64" ;;
         coredns) from_conda coredns || left_out "CoreDNS: it needs micromamba on Linux x86-64" ;;
         krew) from_conda kubectl-krew || left_out "Krew: it needs micromamba on Linux x86-64" ;;
         kubernetes-oldest) kubernetes_from_conda 2 || left_out "the oldest Kubernetes: it needs micromamba on Linux x86-64" ;;

@@ -56,6 +56,7 @@ mod second_day;
 mod self_test;
 mod takeover;
 mod takeover_walk;
+mod terraform;
 mod triage;
 mod updates;
 mod valid;
