@@ -44,7 +44,7 @@ pub(crate) struct RedisLogin {
 /// The settings that all connections of a run share.
 #[derive(Debug, Clone)]
 pub(crate) struct ConnectionSettings {
-    /// The TLS configurations; `None` for connections without TLS.
+    /// The TLS configurations of `--live-ca`.
     pub(crate) tls: Option<TlsClientConfigs>,
     /// The time limit for connecting to one server and reading its replies; `None` for no limit.
     pub(crate) timeout: Option<Duration>,
@@ -57,4 +57,7 @@ pub(crate) struct TlsClientConfigs {
     pub(super) for_addresses: Arc<ClientConfig>,
     /// The configuration that verifies only the CA, since the API server already identifies the Pod.
     pub(super) for_port_forwards: Arc<ClientConfig>,
+    /// The trusted certificates in PEM.
+    pub(super) authorities: Vec<u8>,
+    pub(super) identity: Option<Arc<rustls::sign::CertifiedKey>>,
 }

@@ -36,10 +36,7 @@ pub(super) async fn query_server_state(
     session: &mut RedisSession<'_>,
     directives: &[String],
 ) -> Result<QueryResult, QueryError> {
-    let mut answers = Answers {
-        info: parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?),
-        ..Answers::default()
-    };
+    let mut answers = query_info(session).await?;
     // Valkey may report the mode as `server_mode`.
     let mode = answers.info.text("redis_mode").or(answers.info.text("server_mode")).unwrap_or_default().to_owned();
     let (mut command_errors, mut peers) = (Vec::new(), Vec::new());
@@ -75,6 +72,20 @@ pub(super) async fn query_server_state(
         needs_password: session.has_logged_in,
         has_tried_own_secret: false,
     })
+}
+
+/// Reads `INFO`, with the counts of commands if they can show that a past peak was not data.
+pub(super) async fn query_info(session: &mut RedisSession<'_>) -> Result<Answers, QueryError> {
+    let info = parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?);
+    let mut answers = Answers { info, ..Answers::default() };
+    if answers.may_peak_have_been_buffers()
+        && let Ok(reply) = session.run_command_and_log_in_if_required(ReadOnlyCommand::InfoCommandStats).await
+    {
+        for (name, counts) in parse_info_reply(&reply).iter() {
+            answers.info.insert(name, counts.to_owned());
+        }
+    }
+    Ok(answers)
 }
 
 /// Lists the directives that are not in `answers` yet, and that decide whether a symptom in `INFO`, such as a failed

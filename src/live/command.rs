@@ -12,6 +12,7 @@ pub(super) enum ReadOnlyCommand<'a> {
         password: &'a RedisPassword,
     },
     Info,
+    InfoCommandStats,
     /// `CONFIG GET` with a directive's name or a pattern. Directives that contain passwords are never requested.
     ConfigGet(&'a str),
     LatencyLatest,
@@ -27,7 +28,7 @@ impl ReadOnlyCommand<'_> {
     pub(super) fn name(&self) -> &'static str {
         match self {
             Self::Auth { .. } => "AUTH",
-            Self::Info => "INFO",
+            Self::Info | Self::InfoCommandStats => "INFO",
             Self::ConfigGet(_) => "CONFIG GET",
             Self::LatencyLatest => "LATENCY LATEST",
             Self::ClusterInfo => "CLUSTER INFO",
@@ -46,6 +47,7 @@ impl ReadOnlyCommand<'_> {
                 arguments.push(password.as_bytes());
             }
             Self::ConfigGet(argument) | Self::SentinelCkquorum(argument) => arguments.push(argument.as_bytes()),
+            Self::InfoCommandStats => arguments.push(b"commandstats"),
             Self::Info | Self::LatencyLatest | Self::ClusterInfo | Self::ClusterShards | Self::SentinelMasters => {}
         }
         let mut bytes = format!("*{}\r\n", arguments.len()).into_bytes();
@@ -70,6 +72,7 @@ mod tests {
         let all = [
             ReadOnlyCommand::Auth { user: Some("auditor"), password: &password },
             ReadOnlyCommand::Info,
+            ReadOnlyCommand::InfoCommandStats,
             ReadOnlyCommand::ConfigGet("maxmemory"),
             ReadOnlyCommand::LatencyLatest,
             ReadOnlyCommand::ClusterInfo,
@@ -84,6 +87,7 @@ mod tests {
             [
                 vec!["AUTH", "auditor", "secret"],
                 vec!["INFO"],
+                vec!["INFO", "commandstats"],
                 vec!["CONFIG", "GET", "maxmemory"],
                 vec!["LATENCY", "LATEST"],
                 vec!["CLUSTER", "INFO"],

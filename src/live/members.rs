@@ -49,9 +49,9 @@ impl ServerContext<'_> {
             limit: current_limit.into_iter().chain(self.container.and_then(|container| container.limit)).min(),
             certificate_file: self.container.and_then(|container| container.certificate_file.clone()),
             is_config_command_disabled: refusals.contains(&QueryError::UnknownCommand("CONFIG GET")),
-            is_unresponsive: refusals
-                .iter()
-                .any(|error| matches!(error, QueryError::ConnectionRefused(_) | QueryError::TimedOut(_))),
+            is_unresponsive: refusals.iter().any(|error| {
+                matches!(error, QueryError::ConnectionRefused(_) | QueryError::TimedOut(_) | QueryError::TimedOutTls(_))
+            }),
             ..RedisInstance::new(server_name.to_owned(), &self.query.declared_setup, response)
         }
     }

@@ -7,6 +7,7 @@
 mod access;
 mod address;
 mod answers;
+mod certificates;
 mod command;
 mod credentials;
 mod members;
@@ -17,6 +18,7 @@ mod refusal;
 mod replication;
 mod reply;
 mod route;
+mod secret_reader;
 mod secrets;
 mod session;
 mod survey;

@@ -7,9 +7,10 @@ use super::pods::{ContainerRestarts, RunningPod};
 use super::query::{ContainerQuery, WorkloadQuery};
 use super::refusal::QueryError;
 use super::route::{LoggedInConnection, ServerQuery, ServerRoute};
-use super::secrets::PasswordSecretKey;
+use super::secrets::PodSecrets;
 use super::survey::{MAX_CONCURRENT_QUERIES, ServerSurvey, await_with_index};
 use crate::cluster::ReadError;
+use crate::manifests::count_in_progress;
 use crate::workload::{Answers, LiveServer};
 
 /// The answers of the server in one container of a Pod.
@@ -22,19 +23,23 @@ pub(crate) struct PodServer {
 }
 
 /// The Pod, port and login that are needed to connect to one server.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(crate) struct PodEndpoint {
-    namespace: String,
-    pod: String,
-    port: u16,
+    route: ServerRoute,
     login: RedisLogin,
-    secrets: Option<Vec<PasswordSecretKey>>,
+    secrets: Option<PodSecrets>,
 }
 
 impl PodEndpoint {
     fn to_server_query<'a>(&'a self, directives: &'a [String]) -> ServerQuery<'a> {
-        let route = ServerRoute::Pod { namespace: self.namespace.clone(), name: self.pod.clone(), port: self.port };
-        ServerQuery { route, login: &self.login, secrets: self.secrets.as_deref(), directives }
+        ServerQuery { route: self.route.clone(), login: &self.login, secrets: self.secrets.as_ref(), directives }
+    }
+}
+
+#[cfg(test)]
+impl Default for PodEndpoint {
+    fn default() -> Self {
+        Self { route: ServerRoute::Address(String::new()), login: RedisLogin::default(), secrets: None }
     }
 }
 
@@ -53,8 +58,8 @@ impl ServerSurvey {
         for (index, query) in queries.iter().enumerate() {
             for pod in pods.pods_for_query(index) {
                 for container in &query.containers {
-                    pending_queries
-                        .push(async move { (index, self.query_server_in_container(query, pod, container).await) });
+                    let server = count_in_progress(self.query_server_in_container(query, pod, container));
+                    pending_queries.push(async move { (index, server.await) });
                 }
             }
         }
@@ -91,15 +96,8 @@ impl ServerSurvey {
         pod: &RunningPod,
         container: &ContainerQuery,
     ) -> PodServer {
-        let contact = PodEndpoint {
-            namespace: pod.name.namespace.clone(),
-            pod: pod.name.name.clone(),
-            port: self.tls_port_if_tls_is_enabled_else_plain_port(container),
-            login: self.credentials.login_for_container(query, &container.name, None).clone(),
-            secrets: self
-                .password_secret_keys_if_secrets_may_be_read(pod, container)
-                .map(<[PasswordSecretKey]>::to_vec),
-        };
+        let ServerQuery { route, login, secrets, .. } = self.build_query_for_pod(query, pod, container);
+        let contact = PodEndpoint { route, login: login.clone(), secrets: secrets.cloned() };
         let restarts = pod.container_restarts(&container.name);
         let (answers, refusals) = if restarts.is_down {
             (Answers::default(), vec![QueryError::Unreachable("its container is not running".to_owned())])

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use super::certificates::CertificateKeys;
 use super::query::WorkloadQuery;
-use super::secrets::{ContainerLogin, PasswordSecretKey, list_candidate_password_secret_keys};
+use super::secrets::{ContainerLogin, PodSecrets, list_candidate_password_secret_keys};
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
 use crate::diagnosis::InstancePod;
 use crate::kubernetes::{
@@ -19,8 +20,8 @@ pub(super) struct RunningPod {
     /// The memory limit of each container in bytes, by container name.
     limits: BTreeMap<String, u64>,
     container_restarts: BTreeMap<String, ContainerRestarts>,
-    /// The Secret keys that may contain the password of each server and Sentinel, by container name.
-    candidate_password_secret_keys: BTreeMap<String, Vec<PasswordSecretKey>>,
+    /// The Secret keys for each server and Sentinel, by container name.
+    pub(super) secrets: BTreeMap<String, PodSecrets>,
     own_logins: BTreeMap<String, ContainerLogin>,
     pub(super) member: InstancePod,
     /// Who has changed the Pod's resources.
@@ -101,8 +102,9 @@ fn read_running_pod_with_query_index(
     let index = *workloads.iter().find_map(|workload| query_indexes.get(workload))?;
     let mut running = RunningPod::from_pod_json(pod);
     for container in queries.get(index).iter().flat_map(|query| &query.containers) {
-        let keys = list_candidate_password_secret_keys(pod, &container.name, container.is_sentinel);
-        running.candidate_password_secret_keys.insert(container.name.clone(), keys);
+        let passwords = list_candidate_password_secret_keys(pod, &container.name, container.is_sentinel);
+        let certificates = CertificateKeys::find(pod, container);
+        running.secrets.insert(container.name.clone(), PodSecrets { passwords, certificates });
         running.own_logins.insert(
             container.name.clone(),
             ContainerLogin::from_container_env(pod, &container.name, container.is_sentinel),
@@ -147,7 +149,7 @@ impl RunningPod {
             name: ObjectRef::of(pod),
             limits,
             container_restarts: restarts,
-            candidate_password_secret_keys: BTreeMap::new(),
+            secrets: BTreeMap::new(),
             own_logins: BTreeMap::new(),
             member,
             resizer: crate::kubernetes::managers::describe_resizer(pod),
@@ -160,10 +162,6 @@ impl RunningPod {
 
     pub(super) fn container_restarts(&self, container_name: &str) -> ContainerRestarts {
         self.container_restarts.get(container_name).copied().unwrap_or_default()
-    }
-
-    pub(super) fn candidate_password_secret_keys(&self, container_name: &str) -> &[PasswordSecretKey] {
-        self.candidate_password_secret_keys.get(container_name).map(Vec::as_slice).unwrap_or_default()
     }
 
     pub(super) fn memory_limit_bytes(&self, container_name: &str) -> Option<u64> {

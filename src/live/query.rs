@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::route::ServerRoute;
 use super::secrets::ContainerLogin;
 use crate::diagnosis::{ContainerCli, DeclaredSetup, ServerEndpoint};
 use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment_scaled_to_zero, text_at};
 use crate::redis::{has_one_plain_value, has_placeholder};
-use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene, Tristate};
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
 
 /// The data that is needed to query a workload's servers. The continuous audit keeps this small struct between its
@@ -44,8 +45,13 @@ pub(super) struct ContainerQuery {
     pub(super) directives: Vec<String>,
     pub(super) limit: Option<u64>,
     pub(super) certificate_file: Option<String>,
-    key_file: Option<String>,
+    pub(super) key_file: Option<String>,
+    pub(super) authority_file: Option<String>,
+    pub(super) client_certificate_file: Option<String>,
+    pub(super) client_key_file: Option<String>,
+    pub(super) may_demand_certificate: bool,
     has_tls: bool,
+    is_tls_unknown: bool,
     /// True if the server listens on no TCP port.
     pub(super) is_portless: bool,
     directory: Option<String>,
@@ -151,12 +157,27 @@ impl ContainerQuery {
             limit: container.memory.limit_bytes(),
             certificate_file: configured_absolute_path(container, "tls-cert-file"),
             key_file: configured_absolute_path(container, "tls-key-file"),
+            authority_file: configured_absolute_path(container, "tls-ca-cert-file"),
+            client_certificate_file: configured_absolute_path(container, "tls-client-cert-file"),
+            client_key_file: configured_absolute_path(container, "tls-client-key-file"),
+            may_demand_certificate: auth.client_certificates != Tristate::No,
             has_tls: tls.is_some(),
+            is_tls_unknown: tls.is_none() && auth.tls != Tristate::No,
             is_portless: auth.port == Port::Closed && auth.tls_port == Port::Closed,
             directory: container.storage.as_ref().and_then(|storage| storage.directory.value()).cloned(),
             has_users: ["aclfile", "user"].iter().any(|name| configured_directive_value(container, name).is_some()),
             client: ContainerCli::tool_binary_name(&container.image, "cli"),
         }
+    }
+
+    /// Chooses the server's port. One that has both is reached over TLS only if the user gave a CA.
+    pub(super) fn choose_route(&self, pod: &ObjectRef, has_given_authority: bool) -> ServerRoute {
+        let (port, tls) = if self.has_tls && (has_given_authority || self.port == self.tls_port) {
+            (self.tls_port, Tristate::Yes)
+        } else {
+            (self.port, if self.is_tls_unknown { Tristate::Unknown } else { Tristate::No })
+        };
+        ServerRoute::Pod { namespace: pod.namespace.clone(), name: pod.name.clone(), port, tls }
     }
 
     pub(super) fn build_redis_cli_endpoint(&self, pod: &ObjectRef, port: u16, login: ContainerLogin) -> ServerEndpoint {

@@ -14,6 +14,8 @@ pub(crate) enum QueryError {
     WrongPassword,
     /// `--live-secrets` found no password. The string is the reason.
     NoSecret(String),
+    /// The server accepts only TLS, and nothing can verify its certificate. The string says what to pass.
+    NoAuthority(String),
     /// The server replied `NOPERM` to the named command.
     NotPermitted(&'static str),
     /// The named command is renamed or disabled on the server.
@@ -31,6 +33,8 @@ pub(crate) enum QueryError {
     CommandFailed(&'static str),
     /// The server did not answer within this timeout.
     TimedOut(Duration),
+    /// The same over TLS. A port without TLS never answers the handshake.
+    TimedOutTls(Duration),
     /// Nothing listens on the server's port. The string is the reason, for messages.
     ConnectionRefused(String),
     /// No connection could be made. The string is the reason.
@@ -90,6 +94,12 @@ impl QueryError {
             }
             Self::WrongPassword => format!("a valid user and password for {server_names} (authentication failed)"),
             Self::NoSecret(reason) => format!("a password for {server_names} (--live-secrets: {reason})"),
+            Self::NoAuthority(advice) => format!("the CA for a TLS connection to {server_names} ({advice})"),
+            Self::TimedOutTls(timeout) => {
+                format!(
+                    "a TLS reply from {server_names} within {timeout:?} (is TLS enabled on this port? If so, raise --live-timeout)"
+                )
+            }
             Self::NotPermitted(command) => format!("an ACL user that may run {command} on {server_names}"),
             Self::UnknownCommand(command) => {
                 format!("the command {command}, which is renamed or disabled on {server_names}")

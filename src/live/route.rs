@@ -10,13 +10,14 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use super::access::{ConnectionSettings, RedisLogin};
-use super::answers::{QueryResult, parse_info_reply, query_server_state};
-use super::command::ReadOnlyCommand;
+use super::answers::{QueryResult, query_info, query_server_state};
 use super::refusal::QueryError;
 use super::replication;
-use super::secrets::{LoginsFromSecret, PasswordSecretKey, read_logins_from_first_existing_key};
+use super::secret_reader::{LoginsFromSecret, SecretReader};
+use super::secrets::PodSecrets;
 use super::session::{RedisSession, ServerStream};
 use crate::cluster::{ClusterReader, ReadError};
+use crate::rules::Tristate;
 use crate::workload::Answers;
 
 /// The network path to a server: a direct connection or a port-forward.
@@ -25,7 +26,7 @@ pub(crate) enum ServerRoute {
     /// A direct TCP connection to `host:port`.
     Address(String),
     /// A port-forward through the API server to a port of a Pod.
-    Pod { namespace: String, name: String, port: u16 },
+    Pod { namespace: String, name: String, port: u16, tls: Tristate },
 }
 
 /// A server to query, with its login and the directives to read.
@@ -33,8 +34,8 @@ pub(crate) enum ServerRoute {
 pub(crate) struct ServerQuery<'a> {
     pub(crate) route: ServerRoute,
     pub(crate) login: &'a RedisLogin,
-    /// The Secret keys of the server's Pod, to try if the server rejects `login`; `None` if Secrets may not be read.
-    pub(crate) secrets: Option<&'a [PasswordSecretKey]>,
+    /// The Secret keys of the server's Pod; `None` if Secrets may not be read.
+    pub(crate) secrets: Option<&'a PodSecrets>,
     /// The directives to read with `CONFIG GET`.
     pub(crate) directives: &'a [String],
 }
@@ -61,7 +62,11 @@ impl ServerQuerier {
 
     pub(super) async fn query_and_retry_with_password_from_secret(&self, query: &ServerQuery<'_>) -> QueryResult {
         let mut failed = QueryResult { needs_password: query.login.password.is_some(), ..QueryResult::default() };
-        let mut result = self.query_with_login(query, query.login).await;
+        let tls = match self.choose_tls(query).await {
+            Ok(tls) => tls,
+            Err(error) => return QueryResult { errors: vec![error], ..failed },
+        };
+        let mut result = self.query_with_login(query, tls.as_ref(), query.login).await;
         if query.should_retry_with_secret(result.as_ref().err()) {
             failed.needs_password = true;
             match self.read_logins_from_pod_secret(query).await {
@@ -69,7 +74,7 @@ impl ServerQuerier {
                     failed.has_tried_own_secret = secret.is_own;
                     for login in &secret.logins {
                         if query.should_retry_with_secret(result.as_ref().err()) {
-                            result = self.query_with_login(query, login).await;
+                            result = self.query_with_login(query, tls.as_ref(), login).await;
                         }
                     }
                 }
@@ -81,9 +86,10 @@ impl ServerQuerier {
             Err(error @ QueryError::OutOfConnections) => {
                 QueryResult { answers: Answers::for_maxclients_refusal(), errors: vec![error], ..failed }
             }
-            Err(QueryError::Closed) if self.settings.tls.is_some() => {
-                QueryResult { errors: vec![QueryError::ClosedTls], ..failed }
+            Err(QueryError::TimedOut(timeout)) if tls.is_some() => {
+                QueryResult { errors: vec![QueryError::TimedOutTls(timeout)], ..failed }
             }
+            Err(QueryError::Closed) if tls.is_some() => QueryResult { errors: vec![QueryError::ClosedTls], ..failed },
             Err(error) => QueryResult { errors: vec![error], ..failed },
         }
     }
@@ -92,16 +98,42 @@ impl ServerQuerier {
         &self,
         query: &ServerQuery<'_>,
     ) -> Result<LoggedInConnection, QueryError> {
-        let mut opened = self.connect_with_login_and_read_info(&query.route, query.login).await;
+        let tls = self.choose_tls(query).await?;
+        let mut opened = self.connect_with_login_and_read_info(&query.route, tls.as_ref(), query.login).await;
         if !query.should_retry_with_secret(opened.as_ref().err()) {
             return opened;
         }
         for login in &self.read_logins_from_pod_secret(query).await?.logins {
             if query.should_retry_with_secret(opened.as_ref().err()) {
-                opened = self.connect_with_login_and_read_info(&query.route, login).await;
+                opened = self.connect_with_login_and_read_info(&query.route, tls.as_ref(), login).await;
             }
         }
         opened
+    }
+
+    /// Returns the TLS configuration for a server; `None` for a plain connection.
+    async fn choose_tls(&self, query: &ServerQuery<'_>) -> Result<Option<Arc<ClientConfig>>, QueryError> {
+        let given = self.settings.tls.as_ref();
+        let ServerRoute::Pod { namespace, tls, .. } = &query.route else {
+            return Ok(given.map(|given| Arc::clone(&given.for_addresses)));
+        };
+        let has_tls = match tls {
+            // A TLS port closes a plain connection at once, while a plain port lets a handshake time out.
+            Tristate::Unknown if given.is_some() || query.secrets.is_some() => {
+                match self.connect_with_login_and_read_info(&query.route, None, &RedisLogin::default()).await {
+                    Err(error @ QueryError::TimedOut(_)) => return Err(error),
+                    plain => matches!(plain, Err(QueryError::Closed | QueryError::NotRedis(_))),
+                }
+            }
+            known => *known == Tristate::Yes,
+        };
+        let configs = match (self.cluster.as_ref().zip(query.secrets), given) {
+            _ if !has_tls => return Ok(None),
+            (Some((cluster, keys)), _) => keys.certificates.read(SecretReader::new(cluster, namespace), given).await?,
+            (None, Some(given)) => given.clone(),
+            (None, None) => return Err(QueryError::NoAuthority("pass --live-secrets, or --live-ca FILE".to_owned())),
+        };
+        Ok(Some(configs.for_port_forwards))
     }
 
     /// Reads the logins from the Secret that the server's Pod references. A direct address never gets this password,
@@ -109,7 +141,7 @@ impl ServerQuerier {
     async fn read_logins_from_pod_secret(&self, query: &ServerQuery<'_>) -> Result<LoginsFromSecret, QueryError> {
         match (&query.route, &self.cluster, query.secrets) {
             (ServerRoute::Pod { namespace, .. }, Some(cluster), Some(keys)) => {
-                read_logins_from_first_existing_key(cluster, namespace, keys).await
+                SecretReader::new(cluster, namespace).read_logins(&keys.passwords).await
             }
             _ => Err(QueryError::NoPassword),
         }
@@ -118,20 +150,27 @@ impl ServerQuerier {
     async fn connect_with_login_and_read_info(
         &self,
         route: &ServerRoute,
+        tls: Option<&Arc<ClientConfig>>,
         login: &RedisLogin,
     ) -> Result<LoggedInConnection, QueryError> {
         let open = async {
-            let mut session = RedisSession::start_and_log_in_if_user_given(self.connect(route).await?, login).await?;
-            let info = parse_info_reply(&session.run_command_and_log_in_if_required(ReadOnlyCommand::Info).await?);
-            Ok(LoggedInConnection { stream: session.into_stream(), answers: Answers { info, ..Answers::default() } })
+            let mut session =
+                RedisSession::start_and_log_in_if_user_given(self.connect(route, tls).await?, login).await?;
+            let answers = query_info(&mut session).await?;
+            Ok(LoggedInConnection { stream: session.into_stream(), answers })
         };
         run_with_timeout(self.settings.timeout, open).await
     }
 
-    async fn query_with_login(&self, query: &ServerQuery<'_>, login: &RedisLogin) -> Result<QueryResult, QueryError> {
+    async fn query_with_login(
+        &self,
+        query: &ServerQuery<'_>,
+        tls: Option<&Arc<ClientConfig>>,
+        login: &RedisLogin,
+    ) -> Result<QueryResult, QueryError> {
         let first = async {
             let mut session =
-                RedisSession::start_and_log_in_if_user_given(self.connect(&query.route).await?, login).await?;
+                RedisSession::start_and_log_in_if_user_given(self.connect(&query.route, tls).await?, login).await?;
             let answered = query_server_state(&mut session, query.directives).await?;
             Ok((session, answered))
         };
@@ -146,19 +185,23 @@ impl ServerQuerier {
         Ok(examination)
     }
 
-    async fn connect(&self, route: &ServerRoute) -> Result<Box<dyn ServerStream>, QueryError> {
+    async fn connect(
+        &self,
+        route: &ServerRoute,
+        tls: Option<&Arc<ClientConfig>>,
+    ) -> Result<Box<dyn ServerStream>, QueryError> {
         match route {
             ServerRoute::Address(address) => {
                 let stream = TcpStream::connect(address).await?;
-                let Some(tls) = &self.settings.tls else { return Ok(Box::new(stream)) };
-                start_tls(Box::new(stream), &tls.for_addresses, host_without_port(address)).await
+                let Some(tls) = tls else { return Ok(Box::new(stream)) };
+                start_tls(Box::new(stream), tls, host_without_port(address)).await
             }
-            ServerRoute::Pod { namespace, name, port } => {
+            ServerRoute::Pod { namespace, name, port, .. } => {
                 let cluster = self.cluster.as_ref().ok_or_else(|| QueryError::Unreachable("no cluster".to_owned()))?;
                 let forwarded = cluster.forward(namespace, name, *port).await;
                 let stream = forwarded.map_err(|error| QueryError::Unreachable(describe_port_forward_error(&error)))?;
-                let Some(tls) = &self.settings.tls else { return Ok(Box::new(stream)) };
-                start_tls(Box::new(stream), &tls.for_port_forwards, name).await
+                let Some(tls) = tls else { return Ok(Box::new(stream)) };
+                start_tls(Box::new(stream), tls, name).await
             }
         }
     }

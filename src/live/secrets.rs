@@ -2,9 +2,6 @@
 
 use serde_json::Value;
 
-use super::access::{RedisLogin, RedisPassword};
-use super::refusal::QueryError;
-use crate::cluster::{ClusterReader, ReadError};
 use crate::diagnosis::PasswordSource;
 use crate::kubernetes::{array_at, strings_at, text_at};
 
@@ -32,24 +29,26 @@ const FILE_NAMES: [&str; 3] = ["redis-password", "valkey-password", "keydb-passw
 /// only reading the Secret shows which keys exist.
 const MAX_KEYS: usize = 24;
 
-/// A key of a Secret in the Pod's namespace that may contain a server's password.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct PasswordSecretKey {
-    secret: String,
-    key: String,
-    /// True if the Pod mounts the key as a file. Start scripts drop the last line break of a file, but not of a
-    /// variable.
-    is_file: bool,
-    /// The ACL user from the environment of the container that references this key.
-    user: Option<String>,
-    /// True if an environment variable of the server's own container references this Secret key. False means that the
-    /// key is only a guess.
-    is_own: bool,
+/// The Secret keys that a Pod names for one of its servers.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct PodSecrets {
+    pub(super) passwords: Vec<SecretKey>,
+    pub(super) certificates: super::certificates::CertificateKeys,
 }
 
-/// The logins to try with the password from one Secret key.
-pub(super) struct LoginsFromSecret {
-    pub(super) logins: Vec<RedisLogin>,
+/// A key of a Secret in the Pod's namespace.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct SecretKey {
+    pub(super) secret: String,
+    /// Empty if the Pod takes all keys of the Secret.
+    pub(super) key: String,
+    /// True if the Pod mounts the key as a file. Start scripts drop the last line break of a file, but not of a
+    /// variable.
+    pub(super) is_file: bool,
+    /// The ACL user from the environment of the container that references this key.
+    pub(super) user: Option<String>,
+    /// True if an environment variable of the server's own container references this Secret key. False means that the
+    /// key is only a guess.
     pub(super) is_own: bool,
 }
 
@@ -100,7 +99,7 @@ pub(super) fn list_candidate_password_secret_keys(
     pod: &Value,
     container_name: &str,
     is_sentinel: bool,
-) -> Vec<PasswordSecretKey> {
+) -> Vec<SecretKey> {
     let mut containers: Vec<&Value> = array_at(pod, "/spec/containers").iter().collect();
     containers.extend(array_at(pod, "/spec/initContainers"));
     // Search the server's container first, then the others: an init container or an exporter may have the password too.
@@ -134,30 +133,64 @@ pub(super) fn list_candidate_password_secret_keys(
         );
     }
     keys.truncate(MAX_KEYS);
+    for guess in list_other_secret_keys(pod, container_name).into_iter().take(MAX_KEYS) {
+        if !keys.iter().any(|key| key.secret == guess.secret && key.key == guess.key) {
+            keys.push(guess);
+        }
+    }
     keys
 }
 
-/// Reads the password from the first of `keys` that exists, and returns the logins to try with it.
-pub(super) async fn read_logins_from_first_existing_key(
-    cluster: &ClusterReader,
-    namespace: &str,
-    keys: &[PasswordSecretKey],
-) -> Result<LoginsFromSecret, QueryError> {
-    for PasswordSecretKey { secret, key, is_file, user, is_own } in keys {
-        let value = match cluster.read_secret_value(namespace, secret, key).await {
-            Ok(value) => value,
-            Err(ReadError::NotFound) => continue,
-            Err(ReadError::Forbidden) => return Err(QueryError::NoSecret(format!("Secret {secret} is forbidden"))),
-            Err(error) => return Err(QueryError::NoSecret(format!("Secret {secret}: {error}"))),
-        };
-        let value = String::from_utf8(value).map_err(|_| QueryError::NoSecret("it is not UTF-8".to_owned()))?;
-        let password =
-            if *is_file { RedisPassword::from_first_line_of_file(&value) } else { RedisPassword::from(value) };
-        let users = user.clone().map(Some).into_iter().chain([None]);
-        let logins = users.map(|user| RedisLogin { user, password: Some(password.clone()) }).collect();
-        return Ok(LoginsFromSecret { logins, is_own: *is_own });
+pub(super) fn list_server_and_init_containers<'a>(pod: &'a Value, server_name: &str) -> Vec<&'a Value> {
+    let server = array_at(pod, "/spec/containers").iter().find(|container| text_at(container, "/name") == server_name);
+    server.into_iter().chain(array_at(pod, "/spec/initContainers")).collect()
+}
+
+pub(super) fn is_named_like_password(name: &str) -> bool {
+    let name = name.to_lowercase();
+    ["pass", "pw", "auth", "secret"].iter().any(|word| name.contains(word))
+}
+
+/// Lists whatever else a start script could take from Secrets, the likeliest first.
+fn list_other_secret_keys(pod: &Value, server_name: &str) -> Vec<SecretKey> {
+    let (mut likely, mut whole, mut others) = (Vec::new(), Vec::new(), Vec::new());
+    for container in list_server_and_init_containers(pod, server_name) {
+        let line = [strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" ");
+        let mut variables: Vec<&Value> = array_at(container, "/env").iter().collect();
+        variables.sort_by_key(|variable| !line.contains(text_at(variable, "/name")));
+        let mut paths: Vec<&str> =
+            line.split(|letter: char| letter.is_whitespace() || "\"'()<`;=".contains(letter)).collect();
+        for variable in variables {
+            let name = text_at(variable, "/name");
+            match find_secret_key_of_variable(container, name) {
+                Some(key) if is_named_like_password(name) || is_named_like_password(&key.key) => likely.push(key),
+                Some(key) => others.push(key),
+                None => paths.push(text_at(variable, "/value")),
+            }
+        }
+        likely.extend(paths.iter().filter_map(|path| find_secret_key_mounted_at(pod, container, path)));
+        for source in array_at(container, "/envFrom").iter().filter_map(|source| source.get("secretRef")) {
+            whole.push(SecretKey { secret: text_at(source, "/name").to_owned(), ..SecretKey::default() });
+        }
+        for mount in array_at(container, "/volumeMounts") {
+            let folder = text_at(mount, "/mountPath");
+            whole.extend(find_secret_key_mounted_at(pod, container, folder));
+            for item in list_secret_sources(pod, mount).flat_map(|source| array_at(source, "/items")) {
+                whole.extend(find_secret_key_mounted_at(
+                    pod,
+                    container,
+                    &format!("{folder}/{}", text_at(item, "/path")),
+                ));
+            }
+        }
     }
-    Err(QueryError::NoSecret("the Pod names no Secret key that holds one; use --live-credentials FILE".to_owned()))
+    [likely, whole, others].concat()
+}
+
+fn list_secret_sources<'a>(pod: &'a Value, mount: &Value) -> impl Iterator<Item = &'a Value> {
+    let volume = array_at(pod, "/spec/volumes").iter().find(|volume| volume["name"] == mount["name"]);
+    let sources = volume.into_iter().flat_map(|volume| array_at(volume, "/projected/sources").iter().chain([volume]));
+    sources.filter_map(|source| source.get("secret"))
 }
 
 /// Lists the environment variables that are the value of `requirepass`, as in `--requirepass $PW`, in a container's
@@ -195,13 +228,13 @@ fn find_env_entry<'a>(container: &'a Value, variable_name: &str) -> Option<&'a V
     array_at(container, "/env").iter().rfind(|entry| text_at(entry, "/name") == variable_name)
 }
 
-fn find_secret_key_of_variable(container: &Value, variable_name: &str) -> Option<PasswordSecretKey> {
+fn find_secret_key_of_variable(container: &Value, variable_name: &str) -> Option<SecretKey> {
     let reference = find_env_entry(container, variable_name)?.pointer("/valueFrom/secretKeyRef")?;
     let [secret, key] = ["/name", "/key"].map(|at| text_at(reference, at).to_owned());
-    Some(PasswordSecretKey { secret, key, is_file: false, ..PasswordSecretKey::default() })
+    Some(SecretKey { secret, key, is_file: false, ..SecretKey::default() })
 }
 
-fn list_env_from_secret_keys_that_may_set_variable(container: &Value, variable_name: &str) -> Vec<PasswordSecretKey> {
+fn list_env_from_secret_keys_that_may_set_variable(container: &Value, variable_name: &str) -> Vec<SecretKey> {
     let mut keys = Vec::new();
     // A later `envFrom` source overrides an earlier source, so the list is searched backwards.
     for source in array_at(container, "/envFrom").iter().rev() {
@@ -209,11 +242,11 @@ fn list_env_from_secret_keys_that_may_set_variable(container: &Value, variable_n
         if !secret.is_empty()
             && let Some(key) = variable_name.strip_prefix(text_at(source, "/prefix"))
         {
-            keys.push(PasswordSecretKey {
+            keys.push(SecretKey {
                 secret: secret.to_owned(),
                 key: key.to_owned(),
                 is_file: false,
-                ..PasswordSecretKey::default()
+                ..SecretKey::default()
             });
         }
     }
@@ -221,7 +254,7 @@ fn list_env_from_secret_keys_that_may_set_variable(container: &Value, variable_n
 }
 
 /// Finds the Secret key that is mounted at `path` in the container; `None` if no Secret provides that path.
-fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Option<PasswordSecretKey> {
+pub(super) fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Option<SecretKey> {
     let mut mounts = Vec::new();
     for mount in array_at(container, "/volumeMounts") {
         let rest = path.strip_prefix(text_at(mount, "/mountPath").trim_end_matches('/'));
@@ -230,20 +263,18 @@ fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Opt
     let (mount, rest) = mounts.into_iter().min_by_key(|(_, rest)| rest.len())?;
     let file = format!("{}{rest}", text_at(mount, "/subPath"));
     let file = file.trim_start_matches('/');
-    let volume = array_at(pod, "/spec/volumes").iter().find(|volume| volume["name"] == mount["name"])?;
-    let sources = array_at(volume, "/projected/sources").iter().chain([volume]);
-    for source in sources.filter_map(|source| source.get("secret")) {
+    for source in list_secret_sources(pod, mount) {
         let key = match array_at(source, "/items") {
             [] => Some(file),
             items => items.iter().find(|item| text_at(item, "/path") == file).map(|item| text_at(item, "/key")),
         };
         if let Some(key) = key {
             let secret = source.get("secretName").or(source.get("name"))?.as_str()?;
-            return Some(PasswordSecretKey {
+            return Some(SecretKey {
                 secret: secret.to_owned(),
                 key: key.to_owned(),
                 is_file: true,
-                ..PasswordSecretKey::default()
+                ..SecretKey::default()
             });
         }
     }
@@ -265,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_the_requirepass_variable_first_and_skips_unrelated_variables() {
+    fn lists_the_requirepass_variable_first_and_unrelated_variables_last() {
         let env = [
             secret_env_yaml("DB_PASSWORD", "db"),
             secret_env_yaml("REDIS_PASSWORD", "usual"),
@@ -274,7 +305,7 @@ mod tests {
         .join(", ");
         for args in ["[--requirepass, $(PW)]", r#"[sh, -c, 'redis-server --requirepass "${PW}" --save ""']"#] {
             let spec = format!("{{containers: [{{name: redis, args: {args}, env: [{env}]}}]}}");
-            assert_eq!(list_key_names(&spec, false), ["s/own", "s/usual"], "{args}");
+            assert_eq!(list_key_names(&spec, false), ["s/own", "s/usual", "s/db"], "{args}");
         }
     }
 
@@ -291,11 +322,11 @@ mod tests {
     #[test]
     fn resolves_a_password_file_to_its_mounted_secret_key() {
         for (mount, volume, expected) in [
-            ("mountPath: /secrets/", "secret: {secretName: s}", &["s/pw"][..]),
+            ("mountPath: /secrets/", "secret: {secretName: s}", &["s/pw", "s/"][..]),
             ("mountPath: /secrets", "secret: {secretName: s, items: [{key: k, path: pw}]}", &["s/k"]),
             ("mountPath: /secrets/pw, subPath: k", "projected: {sources: [{secret: {name: s}}]}", &["s/k"]),
-            ("mountPath: /secrets", "secret: {secretName: s, items: [{key: pw, path: other}]}", &[]),
-            ("mountPath: /secret", "secret: {secretName: s}", &[]),
+            ("mountPath: /secrets", "secret: {secretName: s, items: [{key: pw, path: other}]}", &["s/pw"]),
+            ("mountPath: /secret", "secret: {secretName: s}", &["s/"]),
             ("mountPath: /secrets", "emptyDir: {}", &[]),
         ] {
             let env = "[{name: REDIS_PASSWORD_FILE, value: /secrets/pw}]";
@@ -325,6 +356,16 @@ mod tests {
     #[test]
     fn env_from_is_searched_under_its_prefix() {
         let spec = "{containers: [{name: redis, envFrom: [{prefix: VALKEY_, secretRef: {name: s}}, {configMapRef: {name: c}}]}]}";
-        assert_eq!(list_key_names(spec, false), ["s/PASSWORD"]);
+        assert_eq!(list_key_names(spec, false), ["s/PASSWORD", "s/"]);
+    }
+
+    #[test]
+    fn guesses_among_the_variables_of_init_containers_but_not_of_sidecars() {
+        let [host, own, foreign] = [("HOST", "host"), ("PORTAL_PASSWORD", "own"), ("DB_PASSWORD", "db")]
+            .map(|(name, key)| secret_env_yaml(name, key));
+        let spec = format!(
+            "{{containers: [{{name: redis}}, {{name: app, env: [{foreign}]}}], initContainers: [{{env: [{host}, {own}]}}]}}"
+        );
+        assert_eq!(list_key_names(&spec, false), ["s/own", "s/host"]);
     }
 }

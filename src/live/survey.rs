@@ -12,7 +12,6 @@ use super::pods::{RunningPod, RunningPods};
 use super::query::{ContainerQuery, WorkloadAnswers, WorkloadQuery};
 use super::refusal::QueryError;
 use super::route::{ServerQuerier, ServerQuery, ServerRoute, host_without_port};
-use super::secrets::PasswordSecretKey;
 use crate::cluster::ReadError;
 use crate::diagnosis::{QueryOutcome, RedisInstance, ServerSetVerdict, diagnose_server_sets_by_main_workload};
 use crate::kubernetes::ObjectRef;
@@ -165,19 +164,12 @@ impl ServerSurvey {
         }
         for pod in pods {
             for container in &query.containers {
-                let (port, secrets) = (
-                    self.tls_port_if_tls_is_enabled_else_plain_port(container),
-                    self.password_secret_keys_if_secrets_may_be_read(pod, container),
-                );
-                let route =
-                    ServerRoute::Pod { namespace: pod.name.namespace.clone(), name: pod.name.name.clone(), port };
-                let login = self.credentials.login_for_container(query, &container.name, None);
                 let server = new_server_without_answers(
                     &pod.name.name,
                     &container.name,
                     pod.memory_limit_bytes(&container.name),
                 );
-                let server_query = ServerQuery { route, login, secrets, directives: &container.directives };
+                let server_query = self.build_query_for_pod(query, pod, container);
                 targets.push(ServerToQuery {
                     server,
                     query: server_query,
@@ -188,16 +180,18 @@ impl ServerSurvey {
         targets
     }
 
-    pub(super) fn tls_port_if_tls_is_enabled_else_plain_port(&self, container: &ContainerQuery) -> u16 {
-        if self.querier.settings.tls.is_some() { container.tls_port } else { container.port }
-    }
-
-    pub(super) fn password_secret_keys_if_secrets_may_be_read<'a>(
-        &self,
+    pub(super) fn build_query_for_pod<'a>(
+        &'a self,
+        query: &WorkloadQuery,
         pod: &'a RunningPod,
-        container: &ContainerQuery,
-    ) -> Option<&'a [PasswordSecretKey]> {
-        self.credentials.reads_secrets.then(|| pod.candidate_password_secret_keys(&container.name))
+        container: &'a ContainerQuery,
+    ) -> ServerQuery<'a> {
+        ServerQuery {
+            route: container.choose_route(&pod.name, self.querier.settings.tls.is_some()),
+            login: self.credentials.login_for_container(query, &container.name, None),
+            secrets: pod.secrets.get(&container.name).filter(|_| self.credentials.reads_secrets),
+            directives: &container.directives,
+        }
     }
 
     /// Prepares the query of an address from `--live-address`. The address is assumed to lead to the workload's first

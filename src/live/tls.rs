@@ -1,4 +1,4 @@
-//! Sets up TLS to a server. The server's certificate is always verified against the user's own CA.
+//! Sets up TLS to a server. The server's certificate is always verified.
 
 use std::sync::Arc;
 
@@ -32,16 +32,20 @@ impl TlsClientConfigs {
     /// # Errors
     /// Fails if an input is not valid PEM, or if the key does not match the certificate.
     pub(crate) fn from_pem(ca_pem: &[u8], client_cert_and_key: Option<(&[u8], &[u8])>) -> Result<Self, TlsSetupError> {
-        let authorities = CertificateDer::pem_slice_iter(ca_pem).filter_map(Result::ok).collect();
-        let named = CaCertificateVerifier::new(authorities).map_err(|_| TlsSetupError::Authority)?;
+        let identity = client_cert_and_key.map(|(certificate, key)| parse_client_certificate_and_key(certificate, key));
+        Self::new(ca_pem.to_vec(), identity.transpose()?)
+    }
+
+    pub(super) fn new(authorities: Vec<u8>, identity: Option<Arc<CertifiedKey>>) -> Result<Self, TlsSetupError> {
+        let parsed = CertificateDer::pem_slice_iter(&authorities).filter_map(Result::ok).collect();
+        let named = CaCertificateVerifier::new(parsed).map_err(|_| TlsSetupError::Authority)?;
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let client_cert_and_key = client_cert_and_key
-            .map(|(certificate, key)| parse_client_certificate_and_key(certificate, key))
-            .transpose()?;
         let forwarded = named.without_host_name_check();
         Ok(Self {
-            for_addresses: build_client_config(&provider, named, client_cert_and_key.clone())?,
-            for_port_forwards: build_client_config(&provider, forwarded, client_cert_and_key)?,
+            for_addresses: build_client_config(&provider, named, identity.clone())?,
+            for_port_forwards: build_client_config(&provider, forwarded, identity.clone())?,
+            authorities,
+            identity,
         })
     }
 }
@@ -50,13 +54,16 @@ impl TlsClientConfigs {
 pub(super) fn describe_tls_handshake_error(error: &Error) -> String {
     let advice = match error {
         Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
-            "the server's certificate was not issued by the CA of --live-ca"
+            "the server's certificate was not issued by a trusted CA; pass its own with --live-ca FILE"
         }
         Error::InvalidCertificate(
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
         ) => "the server's certificate has no subjectAltName for this host; use a name that it has, or --live",
         Error::AlertReceived(AlertDescription::CertificateRequired) => {
             "the server requires a client certificate; pass --live-cert and --live-key"
+        }
+        Error::AlertReceived(AlertDescription::UnsupportedCertificate | AlertDescription::UnknownCA) => {
+            "the server refuses the client certificate; pass another with --live-ca, --live-cert and --live-key"
         }
         _ => {
             return trust::explain_certificate_error(error)

@@ -21,6 +21,16 @@ pub(crate) fn read_finished_and_queued_progress_counters() -> (usize, usize) {
     (FINISHED_ITEMS.load(Ordering::Relaxed), QUEUED_ITEMS.load(Ordering::Relaxed))
 }
 
+/// Makes `work` an item of the progress bar, from now until it has finished.
+pub(crate) fn count_in_progress<T>(work: impl Future<Output = T>) -> impl Future<Output = T> {
+    QUEUED_ITEMS.fetch_add(1, Ordering::Relaxed);
+    async {
+        let result = work.await;
+        FINISHED_ITEMS.fetch_add(1, Ordering::Relaxed);
+        result
+    }
+}
+
 /// Applies `work` to each item in parallel, and returns the results in the order of the items.
 pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     map_in_parallel_batches(items, DEFAULT_BATCH_SIZE, work)

@@ -129,7 +129,7 @@ pub(crate) fn estimate_limit_from_used_memory(
         Some(scene) => {
             let mut maxmemory = 0;
             for LiveServer { answers, .. } in servers {
-                let peak = answers.info.number("used_memory_peak").unwrap_or(0);
+                let peak = answers.highest_possible_data_bytes();
                 maxmemory =
                     maxmemory.max(maxmemory_with_headroom(answers.bytes_counted_for_maxmemory().unwrap_or(0), peak));
             }

@@ -27,6 +27,7 @@ mod inline_script;
 mod live;
 mod live_workload;
 mod long_names;
+mod memory_use;
 mod mesh;
 mod missing;
 mod model;
