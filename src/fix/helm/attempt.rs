@@ -25,6 +25,8 @@ pub(super) struct HelmEditAttempt {
     /// The name of one of the files that the edit changes.
     pub(super) file: Option<Arc<str>>,
     pub(super) values: Vec<ValueAssignment>,
+    /// True if only the edited template reads one of `values`.
+    pub(super) adds_value: bool,
     /// True if the edit makes a template compute maxmemory from the memory limit.
     pub(super) follows_limit: bool,
     /// The description of the edit, if it is made in another place than the advice names.
@@ -36,6 +38,11 @@ pub(super) struct HelmEditAttempt {
 }
 
 impl HelmEditAttempt {
+    /// Returns the values that a user can set in place of this edit.
+    pub(super) fn values_to_paste(&self) -> Vec<ValueAssignment> {
+        if self.adds_value { Vec::new() } else { self.values.clone() }
+    }
+
     /// Returns the attempt with `text` as the new content of `file`, or with a blocker if the file may not be edited.
     pub(super) fn with_file_text(mut self, file: &HelmSourceFile, text: &str) -> Self {
         match self.drafts.with_file_text(file, text) {

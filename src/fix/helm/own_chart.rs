@@ -195,6 +195,7 @@ impl<'a> ChartEdit<'a> {
             )?;
         }
         attempt.values.push(assignment);
+        attempt.adds_value = true;
         Some(attempt)
     }
 

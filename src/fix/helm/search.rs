@@ -216,7 +216,7 @@ impl EditSearch {
                     tried.push((fix.id.clone(), attempt));
                     break;
                 };
-                self.record_refusal_and_advance(&fix.id, reason, attempt.values);
+                self.record_refusal_and_advance(&fix.id, reason, attempt.values_to_paste());
             }
         }
         let Some((_, first)) = tried.first() else { return false };
@@ -250,7 +250,7 @@ impl EditSearch {
             }
             Err(EditRejection::HarmsOtherRelease(reason)) => {
                 for id in &findings {
-                    self.record_refusal_and_advance(id, reason.clone(), first.values.clone());
+                    self.record_refusal_and_advance(id, reason.clone(), first.values_to_paste());
                 }
             }
         }
