@@ -80,7 +80,7 @@ pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &FixRunOutcome, 
             let effect = find_most_serious_effect(fixes)
                 .map_or(String::new(), |effect| format!(": applying this {}", effect.description));
             page.write_wrapped(&format!("{} in {file}{effect}", fixable.finding.workload), 0)?;
-            let rules: BTreeSet<&str> = fixes.iter().map(|fix| fix.fixable.finding.rule.as_str()).collect();
+            let rules: BTreeSet<&str> = fixes.iter().map(|fix| fix.fixable.label()).collect();
             page.write_wrapped(&format!("{label} {}", Vec::from_iter(rules).join(", ")), 2)?;
             write_memory_measurement_instructions(page, fixes)?;
         }
@@ -270,7 +270,7 @@ fn write_workload_fixes(page: &mut Page<'_>, fixes: &[AppliedFileFix], label: &s
             FixTrust::Unsafe => ", unsafe",
             FixTrust::Suggested | FixTrust::Conditional => ", suggested",
         };
-        page.write_wrapped(&format!("{} ({}{trust})", finding.rule, finding.subject), 2)?;
+        page.write_wrapped(&format!("{} ({}{trust})", fixable.label(), finding.subject), 2)?;
         let elsewhere = if changed_file == file { String::new() } else { format!(", in {changed_file}") };
         page.write_wrapped(&format!("{}{elsewhere}", chosen.description), 4)?;
         if let Some(in_values) = fixable.fix_as_helm_values()

@@ -50,6 +50,8 @@ pub(crate) struct Violation {
     pub(crate) is_never_denied: bool,
     /// True if `plimsoll fix` writes none of the violation's suggestions, since only the user can decide on them.
     pub(crate) needs_user_decision: bool,
+    /// True if nothing is wrong, and the violation only carries an edit of `fix --memory`.
+    pub(crate) is_resize: bool,
     /// The steps of the change that the fix makes or describes; empty if the steps are in `remedies`.
     pub(crate) steps: Vec<AdviceStep>,
     /// The alternatives that the advice offers; empty if the only option is the fix's edits or one user decision.
@@ -397,6 +399,7 @@ impl From<Finding> for Violation {
             is_worse_because_of_replicas: false,
             is_never_denied: false,
             needs_user_decision: false,
+            is_resize: false,
             steps: Vec::new(),
             remedies: Vec::new(),
             remarks: Vec::new(),

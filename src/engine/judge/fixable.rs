@@ -42,9 +42,15 @@ pub(crate) struct FixableFinding {
     pub(crate) alternatives: Vec<Alternative>,
     /// The lines that the user can write to implement a choice that Plimsoll leaves to the user.
     pub(crate) lines: Vec<AdviceSnippet>,
+    is_resize: bool,
 }
 
 impl FixableFinding {
+    /// Names the reason for the fix: its rule, or the option that asked for it.
+    pub(crate) fn label(&self) -> &str {
+        if self.is_resize { "--memory" } else { &self.finding.rule }
+    }
+
     fn new(mut assessment: Assessment, mut alternatives: Vec<Alternative>) -> Self {
         let can_fail = assessment.policy.find_ruleset_needed_to_affect_exit_code(&assessment.violation).is_none()
             && assessment.violation.needs.is_none();
@@ -54,6 +60,7 @@ impl FixableFinding {
         }
         Self {
             container: assessment.violation.container.clone(),
+            is_resize: assessment.violation.is_resize,
             action: can_fail.then(|| assessment.policy.action_and_fallback_for(&assessment.violation).0),
             purpose_source: assessment.violation.purpose_source,
             possible_follow_up_rules: assessment.violation.list_follow_up_rules().to_vec(),

@@ -130,6 +130,7 @@ impl ModelRule for MemoryLimitMissing {
                 let place = scene.workload().place(resize.at);
                 let mut finding =
                     Self::finding(scene.workload(), &resize.subject, place, resize.message).with_fix(resize.fix);
+                finding.is_resize = true;
                 finding.take_cost_remarks(); // The costs of a maxmemory are those of a lower one.
                 findings.push(finding);
             }
