@@ -1,7 +1,8 @@
 //! The clauses that make up a line in a denial or a warning.
 
 use crate::kubernetes::ObjectRef;
-use crate::rules::{ADOPT, Finding, Withheld};
+use crate::operators::find_operator_of_resource;
+use crate::rules::{ADOPT, Finding, Withheld, rule_adds_maxmemory};
 
 /// Formats a finding's message, prefixed with its workload and configuration line if needed.
 pub(crate) fn format_problem_with_location(finding: &Finding, target: &ObjectRef) -> String {
@@ -20,7 +21,14 @@ fn list_fix_clauses(finding: &Finding) -> Vec<String> {
         return vec![format!("not fixed: {why}")];
     }
     let Some(Withheld { why, is_adoptable }) = &fix.withheld else { return vec![fix.description.clone()] };
-    let adopt = if *is_adoptable { format!(", or annotate {ADOPT}=true") } else { String::new() };
+    // `adopt` can't change the servers of an operator.
+    let adopt = if !is_adoptable {
+        String::new()
+    } else if rule_adds_maxmemory(&finding.rule) && find_operator_of_resource(&finding.workload).is_none() {
+        " if its data fits, or run `plimsoll adopt`".to_owned()
+    } else {
+        format!(", or annotate {ADOPT}=true")
+    };
     vec![format!("{}{adopt}", fix.description), format!("not applied: {why}")]
 }
 

@@ -73,22 +73,42 @@ pub(crate) fn prefix_with_plimsoll_name(warnings: &mut Vec<String>) {
     }
 }
 
-/// Fits warnings to the API server's limits: makes each a single line, truncates long ones, and drops duplicates.
+/// Fits warnings to the API server's limits: makes each a single line, splits long ones, and drops duplicates.
 /// Warnings beyond the total length are dropped, so the most severe must come first.
 pub(crate) fn fit_warnings_to_api_limits(warnings: Vec<String>) -> Vec<String> {
-    let mut fitting: Vec<String> = Vec::new();
+    let mut fitting: Vec<Vec<String>> = Vec::new();
     let mut total_length = 0;
     for warning in warnings {
-        let warning = truncate_to_warning_length(&to_printable_line(&warning));
-        if total_length + warning.len() > MAX_TOTAL_WARNING_LENGTH {
+        let parts = split_long_warning(to_printable_line(&warning));
+        let length: usize = parts.iter().map(String::len).sum();
+        if total_length + length > MAX_TOTAL_WARNING_LENGTH {
             break;
         }
-        if !fitting.contains(&warning) {
-            total_length += warning.len();
-            fitting.push(warning);
+        if !fitting.contains(&parts) {
+            total_length += length;
+            fitting.push(parts);
         }
     }
-    fitting
+    fitting.concat()
+}
+
+/// Continues a long warning in further ones, after a clause if possible. Only absurd names make it longer than those.
+fn split_long_warning(mut text: String) -> Vec<String> {
+    const MAX_PARTS: usize = 4;
+    let mut parts = Vec::new();
+    while text.len() > MAX_WARNING_LENGTH && parts.len() + 1 < MAX_PARTS {
+        let head = text.get(..text.floor_char_boundary(MAX_WARNING_LENGTH)).unwrap_or_default();
+        let mut ends = ["; ", ": ", ", ", " "]
+            .into_iter()
+            .flat_map(|gap| head.rmatch_indices(gap).map(|(at, gap)| at + gap.len()));
+        let is_outside_code = |end: usize| head.bytes().take(end).filter(|byte| *byte == b'`').count() % 2 == 0;
+        let Some(end) = ends.find(|end| *end > MAX_WARNING_LENGTH / 4 && is_outside_code(*end)) else { break };
+        let rest = text.split_off(end);
+        parts.push(text.trim_end().to_owned());
+        text = format!("(continued) {rest}");
+    }
+    parts.push(truncate_to_warning_length(&text));
+    parts
 }
 
 /// Truncates `text` to 256 bytes, and so to at most 256 characters.
@@ -107,6 +127,13 @@ fn truncate_to_warning_length(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_advice_continues_with_its_command_whole() {
+        let (problem, command) = (format!("rule: {}run", "word ".repeat(46)), "`plimsoll adopt -A --apply --now`");
+        let warnings = fit_warnings_to_api_limits(vec![format!("{problem} {command}")]);
+        assert_eq!(warnings, [problem, format!("(continued) {command}")]);
+    }
 
     #[test]
     fn warnings_fit_the_api_server() {

@@ -26,16 +26,26 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
         return Vec::new();
     }
     let mut messages = describe_lost_bounds(policies, policy, review);
-    messages.extend(describe_unbounded_reinstall(policy, review, judged));
+    if messages.is_empty() {
+        messages.extend(describe_unbounded_data(policy, review, judged));
+    }
     messages.extend(describe_unknown_images(policies, review));
     messages.into_iter().flat_map(|clauses| pack_items_into_warnings("Plimsoll", clauses, "; ", "")).collect()
 }
 
-/// Describes a server that is created over existing data and stays without a maxmemory.
-fn describe_unbounded_reinstall(policy: &Policy, review: &Review, judged: &[Judged]) -> Option<Vec<String>> {
+/// Describes a server that runs, or is created over existing data, and stays without a maxmemory.
+fn describe_unbounded_data(policy: &Policy, review: &Review, judged: &[Judged]) -> Option<Vec<String>> {
     let is_recreated = review.prior.leftover.is_some() || review.prior.recovery_under(policy.ruleset).is_some();
+    let request = review.request;
+    let can_be_adopted = review.kind == RequestKind::Workload
+        && request.old.is_some()
+        && !is_opted_out(&request.object)
+        && string_in_map(&request.object, "/metadata/annotations", ADOPT).is_none();
     // `adopt` can't change the servers of an operator.
-    if !is_recreated || review.operator.is_some() || !ruleset::should_bound_servers_over_old_volumes(policy.ruleset) {
+    if !(is_recreated || can_be_adopted)
+        || review.operator.is_some()
+        || !ruleset::should_bound_servers_over_old_volumes(policy.ruleset)
+    {
         return None;
     }
     let lacks_maxmemory = select_findings_with_action(judged, Action::Warn, review)
