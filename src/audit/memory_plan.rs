@@ -10,11 +10,12 @@ use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
 use crate::report::{LoweredLimit, TemplateOwner};
-use crate::rules::Ratio;
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::ruleset::should_bound_adopted_servers;
-use crate::rules::{ADOPT, Measurement, OutageCause, has_no_maxmemory};
+use crate::rules::{
+    ADOPT, Context, Derivation, Door, Lifecycle, Measurement, OutageCause, Ratio, Scene, Tristate, has_no_maxmemory,
+};
 use crate::workload::Workload;
 
 pub(super) fn read_adoption_state(workload: &ManifestWorkload, pods: &[&PodState]) -> AdoptionState {
@@ -84,6 +85,7 @@ pub(super) fn plan_memory(
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut plan = MemoryPlan {
         is_enforced,
+        may_need_secrets: may_need_secrets(workload),
         template_owner: TemplateOwner::find(&workload.workload, workload.written_object()),
         is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
         bounds_every_server: should_bound_adopted_servers(policy.ruleset),
@@ -107,6 +109,13 @@ pub(super) fn plan_memory(
         plan.more_memory = double_memory(workload, policy, measurement.as_ref());
     }
     plan
+}
+
+fn may_need_secrets(workload: &ManifestWorkload) -> bool {
+    let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, Derivation::default());
+    let scene = Scene::new(&context, &workload.workload, workload.object(), workload.inventory());
+    let mut logins = workload.workload.servers().map(|server| scene.ports_and_auth(server));
+    logins.any(|auth| auth.password != Tristate::No || auth.tls != Tristate::No)
 }
 
 fn list_adopted_maxmemory(workload: &Workload, measurement: &Measurement, ratio: Ratio) -> BTreeMap<String, u64> {

@@ -92,7 +92,7 @@ pub(crate) use self::topics::ExplainPage;
 pub use self::trend::TrendPoint;
 pub(crate) use self::triage::{
     AdoptionState, Incident, IncidentKind, LocalPasswordSource, LoweredLimit, MemoryPlan, MoreMemory, ReadinessBlocker,
-    SuggestedCommandBuilder, WorkloadHistory,
+    SuggestedCommandBuilder, WorkloadHistory, kubectl_short_kind,
 };
 pub(crate) use self::trial::TrialWithSettings;
 pub use self::trial::{

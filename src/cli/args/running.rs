@@ -57,7 +57,7 @@ pub(crate) struct AccessArgs {
     /// ignored then.
     #[arg(long, value_name = "FILE")]
     live_credentials: Option<PathBuf>,
-    /// Connect with TLS, and verify the servers' certificates against the CA in this file.
+    /// The CA of the servers that use TLS. With it, every --live-address is reached over TLS.
     #[arg(long, value_name = "FILE")]
     live_ca: Option<PathBuf>,
     /// The client certificate for servers that require one.
@@ -162,6 +162,7 @@ impl RunningArgs {
         let (login, addresses) = (format!("{secrets}{}", access.format_as_cli_options()), self.live_address.clone());
         SuggestedCommandBuilder {
             login_options: login,
+            has_login: self.live_secrets || access.live_password_file.is_some() || access.live_credentials.is_some(),
             live_addresses: addresses,
             tls_options: tls.concat(),
             password,

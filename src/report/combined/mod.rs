@@ -52,7 +52,9 @@ impl SavedReport {
         }
         for step in &mut audit.next_steps {
             name_context_in_sentence(&mut step.message, &context);
-            step.command = name_context_in_command(&step.command, &context);
+            let lines: Vec<String> =
+                step.list_command_lines().map(|line| name_context_in_command(&line, &context)).collect();
+            step.command = lines.join("\n");
         }
     }
 

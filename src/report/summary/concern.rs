@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::purpose::Purpose;
 use crate::report::settings::RunSettings;
-use crate::report::triage::{Incident, RiskAssessment, WorkloadRisk};
+use crate::report::triage::{DataGrowthOutlook, Incident, RiskAssessment, WorkloadRisk};
 use crate::report::{CheckedWorkload, RunReport};
 use crate::rules::{self, Harm, Severity};
 
@@ -18,6 +18,8 @@ pub(in crate::report) enum Concern {
     CannotServe,
     OpenToOutside,
     OutOfMemory,
+    /// Only the running servers have a maxmemory. The totals name this concern only if a workload has it.
+    AwaitsRollout,
     DataLoss,
     NoPassword,
 }
@@ -28,6 +30,7 @@ pub(in crate::report) struct WorkloadSymptoms {
     pub(in crate::report) purpose: Option<Purpose>,
     pub(in crate::report) is_down: bool,
     pub(in crate::report) runs_out_of_memory: bool,
+    pub(in crate::report) awaits_rollout: bool,
 }
 
 /// The number of workloads with each concern.
@@ -57,6 +60,7 @@ impl Concern {
             Self::Down | Self::CannotServe => "down",
             Self::OpenToOutside => "open",
             Self::OutOfMemory => "memory",
+            Self::AwaitsRollout => "rollout",
             Self::DataLoss => "loss",
             Self::NoPassword => "password",
         }
@@ -69,6 +73,7 @@ impl Concern {
             Self::CannotServe => "would not serve",
             Self::OpenToOutside => "open to the outside",
             Self::OutOfMemory => "will run out of memory",
+            Self::AwaitsRollout => "waiting for a rollout",
             Self::DataLoss => "can lose data",
             Self::NoPassword => "without a password",
         }
@@ -90,6 +95,7 @@ impl WorkloadSymptoms {
         // The risk is checked too, since `--rule` may have filtered out the finding that the server is exposed.
         concerns.extend((self.risk == WorkloadRisk::Open).then_some(Concern::OpenToOutside));
         concerns.extend(self.runs_out_of_memory.then_some(Concern::OutOfMemory));
+        concerns.extend(self.awaits_rollout.then_some(Concern::AwaitsRollout));
         concerns
     }
 }
@@ -103,6 +109,7 @@ pub(in crate::report) fn list_workload_concerns(
         risk: assessment.risk,
         purpose: checked.purpose.as_ref().map(|purpose| purpose.value),
         is_down: assessment.has_outage(checked),
+        awaits_rollout: matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)),
         runs_out_of_memory: assessment.growth.leads_to_oom_kill()
             || assessment.incidents.iter().any(Incident::is_current_oom_kill),
     };
@@ -154,6 +161,9 @@ impl ConcernTotals {
 
     pub(super) fn add_workload(&mut self, concerns: &BTreeSet<Concern>) {
         self.workloads += 1;
+        if concerns.contains(&Concern::AwaitsRollout) {
+            self.counts.entry(Concern::AwaitsRollout).or_default();
+        }
         for (concern, count) in &mut self.counts {
             *count += usize::from(concerns.contains(concern));
         }
@@ -191,7 +201,8 @@ mod tests {
             (WorkloadRisk::Endangered, Some(Purpose::Cache), Severity::High, false),
             (WorkloadRisk::Idle, None, Severity::High, false),
         ] {
-            let symptoms = WorkloadSymptoms { risk, purpose, is_down: false, runs_out_of_memory: false };
+            let symptoms =
+                WorkloadSymptoms { risk, purpose, is_down: false, runs_out_of_memory: false, awaits_rollout: false };
             let concerns = symptoms.list_concerns([("storage-ephemeral", severity)].into_iter());
             assert_eq!(concerns.contains(&Concern::DataLoss), loses, "{risk:?} {purpose:?} {severity:?}");
         }

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use jiff::Timestamp;
 
-use super::concern::ConcernTotals;
+use super::concern::{Concern, ConcernTotals};
 use super::standing::{WorkloadSummary, count_workloads_by_concern, format_first_workload_names, summarise_workloads};
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::page::format_count_with_noun;
@@ -37,6 +37,8 @@ impl ChangesSinceReport {
             if summary
                 .concerns
                 .iter()
+                // An adoption is progress.
+                .filter(|concern| **concern != Concern::AwaitsRollout || !summary.is_adopted())
                 .any(|concern| !old_concerns.contains(&(summary.workload.display_name(), concern.html_link_name())))
             {
                 worsened.push(summary);

@@ -131,6 +131,9 @@ impl<'a> WorkloadSummary<'a> {
             purpose: self.purpose.as_ref().map(|purpose| purpose.value),
             is_down: self.audit_results.as_ref().is_some_and(is_down),
             runs_out_of_memory: self.will_run_out_of_memory(),
+            awaits_rollout: self.audit_results.as_ref().is_some_and(|audited| {
+                audited.risk.adopted || audited.risk.outgrows_memory == OutgrowsMemory::AfterRestart
+            }),
         };
         let mut concerns = symptoms.list_concerns(
             self.list_unsuppressed_known_findings().map(|finding| (finding.rule.as_str(), finding.severity)),

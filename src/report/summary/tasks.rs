@@ -79,6 +79,9 @@ impl TaskSubject<'_> {
             Self::Concern(Concern::CannotServe) => format!("Repair {workloads} that would not start or be reached"),
             Self::Concern(Concern::OpenToOutside) => format!("Close {workloads} to the outside"),
             Self::Concern(Concern::OutOfMemory) => format!("Give {workloads} a memory cap that fits"),
+            Self::Concern(Concern::AwaitsRollout) => {
+                format!("Roll out the memory cap of {workloads}, so that it survives a restart")
+            }
             Self::Concern(Concern::DataLoss) => format!("Keep {workloads} from losing data"),
             Self::Concern(Concern::NoPassword) => format!("Set a password on {workloads}"),
             Self::Rule(_, rule) => {

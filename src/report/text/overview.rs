@@ -171,8 +171,8 @@ fn write_incidents(page: &mut Page<'_>, workload_summary: &WorkloadSummary, step
     }
     for step in steps.iter().filter(|step| step.workloads == std::slice::from_ref(&workload_summary.workload.object)) {
         page.write_wrapped(&format!("next step: {}", step.message), 2)?;
-        if !step.command.is_empty() {
-            writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&step.command))?;
+        for line in step.list_command_lines() {
+            writeln!(page.out, "    {BOLD}{line}{BOLD:#}")?;
         }
     }
     Ok(())

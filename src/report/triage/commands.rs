@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::incident::{Incident, IncidentKind};
+use super::workload::TriagedWorkload;
 use crate::kubernetes::{Kind, ObjectRef, quote_for_shell};
 
 /// Builds the commands that an audit suggests, with the audit's own options so that they read the same cluster and
@@ -20,6 +21,8 @@ pub(crate) struct SuggestedCommandBuilder {
     pub(crate) policy_options: String,
     /// The options that log in to running servers.
     pub(crate) login_options: String,
+    /// True if those options name a source of passwords.
+    pub(crate) has_login: bool,
     /// The audit's TLS settings, written as options of `redis-cli`.
     pub(crate) tls_options: String,
     pub(crate) password: LocalPasswordSource,
@@ -40,11 +43,13 @@ pub(crate) enum LocalPasswordSource {
 }
 
 impl SuggestedCommandBuilder {
-    pub(super) fn format_adopt_command(&self, workloads: &[&ObjectRef], flags: &str) -> String {
+    pub(super) fn format_adopt_command(&self, workloads: &[TriagedWorkload], flags: &str) -> String {
+        let needs_login = workloads.iter().any(|workload| workload.assessment.memory_plan.may_need_secrets);
+        let secrets = if needs_login && !self.has_login { " --live-secrets" } else { "" };
         self.format_command_for_workloads(
-            workloads,
+            &workloads.iter().map(TriagedWorkload::object_ref).collect::<Vec<_>>(),
             "plimsoll adopt",
-            &format!("{}{}{}{flags}", self.login_options, self.cluster_options, self.policy_options),
+            &format!("{secrets}{}{}{}{flags}", self.login_options, self.cluster_options, self.policy_options),
         )
     }
 
@@ -158,7 +163,7 @@ fn format_arguments_selecting(objects: &[&ObjectRef]) -> String {
 }
 
 /// Returns the kind of an object as users type it for kubectl, such as `sts`.
-pub(in crate::report) fn kubectl_short_kind(object: &ObjectRef) -> String {
+pub(crate) fn kubectl_short_kind(object: &ObjectRef) -> String {
     match Kind::of(object) {
         Some(kind) if kind.group() == "apps" && !kind.short.is_empty() => kind.short.to_owned(),
         _ => object.kind.to_lowercase(),

@@ -11,6 +11,8 @@ use crate::report::template_owner::TemplateOwner;
 pub(crate) struct MemoryPlan {
     /// True if the webhook patches the workload's rollouts; `None` if a dump does not show that.
     pub(crate) is_enforced: Option<bool>,
+    /// True unless the servers are known to have neither a password nor TLS.
+    pub(crate) may_need_secrets: bool,
     /// True under a ruleset whose adoption needs no memory limit, and reaches replacement Pods.
     pub(crate) bounds_every_server: bool,
     /// The maxmemory that `adopt` set, for each container whose template has none.

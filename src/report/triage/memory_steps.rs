@@ -6,7 +6,7 @@ use super::commands::SuggestedCommandBuilder;
 use super::memory_plan::MoreMemory;
 use super::ranking::{AuditNextStep, DataGrowthOutlook, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
-use crate::kubernetes::{ObjectRef, Quantity};
+use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::report::resize::describe_amounts;
 use crate::report::template_owner::TemplateOwner;
 
@@ -65,9 +65,10 @@ fn build_rollout_step(
     let mut lines = Vec::new();
     // One at a time, so that no master restarts together with its replicas.
     for object in &objects {
-        lines.extend(["rollout restart", "rollout status"].map(|verb| commands.format_kubectl_command(verb, object)));
+        let both = ["rollout restart", "rollout status"].map(|verb| commands.format_kubectl_command(verb, object));
+        lines.push(to_printable_line(&both.join(" && ")));
     }
-    new_step_for_workloads(WorkloadRisk::UntilRestart, message, lines.join(" && "), &objects)
+    new_step_for_workloads(WorkloadRisk::UntilRestart, message, lines.join("\n"), &objects)
 }
 
 fn build_step_without_rollout(workload: &TriagedWorkload) -> AuditNextStep {
@@ -116,7 +117,7 @@ pub(super) fn find_step_to_add_memory(
     let (how, command) = match (plan.more_memory?, &plan.resize_command) {
         (MoreMemory::Adopt { limit }, _) => {
             let flags = format!(" --memory {} --apply --now", Quantity::of_bytes(limit));
-            ("this needs no restart".to_owned(), commands.format_adopt_command(&[workload.object_ref()], &flags))
+            ("this needs no restart".to_owned(), commands.format_adopt_command(&[*workload], &flags))
         }
         (MoreMemory::Fix { limit, .. }, Some(resize)) => (
             format!("run this in the folder of its manifests, and deploy them{}", plan.describe_restart()),

@@ -15,7 +15,7 @@ mod workload;
 use std::collections::HashMap;
 
 pub(super) use self::causes::group_findings_by_cause;
-pub(super) use self::commands::kubectl_short_kind;
+pub(crate) use self::commands::kubectl_short_kind;
 pub(crate) use self::commands::{LocalPasswordSource, SuggestedCommandBuilder};
 pub(super) use self::growth::{find_server_memory_limit, list_servers_reporting_maxmemory};
 pub(super) use self::incident::is_outage;

@@ -106,3 +106,11 @@ pub(crate) struct AuditNextStep {
     pub(crate) command: String,
     pub(crate) workloads: Vec<ObjectRef>,
 }
+
+impl AuditNextStep {
+    /// Lists the lines of the command. Only a step of rollouts has several.
+    pub(crate) fn list_command_lines(&self) -> impl Iterator<Item = String> {
+        let lines = self.command.split_terminator(|letter| letter == '\n' && self.risk == WorkloadRisk::UntilRestart);
+        lines.map(crate::kubernetes::to_printable_line)
+    }
+}

@@ -182,7 +182,7 @@ impl TriagedWorkload<'_> {
         let cause = incident.likely_cause.as_ref();
         match (incident.kind, cause.and_then(|cause| Some((&cause.rule, cause.fix.as_ref()?)))) {
             (IncidentKind::OomKilled, _) if is_unbounded => {
-                ("measure its data, and give it a maxmemory".to_owned(), commands.format_adopt_command(&[object], ""))
+                ("measure its data, and give it a maxmemory".to_owned(), commands.format_adopt_command(&[*self], ""))
             }
             (_, Some((rule, fix))) => {
                 (format!("{rule}: {fix}"), commands.format_audit_command_for_rule(&[object], rule))
@@ -316,20 +316,23 @@ fn list_steps_to_prevent_oom_kills(
         let tier = if *fill > Some(NEARLY_FULL_PERCENT) { &mut steps } else { &mut others };
         tier.push(workload.new_step(WorkloadRisk::WillDie, memory, command));
     }
-    let (plan, flags) = if unbounded.iter().all(|workload| workload.assessment.memory_plan.bounds_every_server) {
+    let is_unenforced = unbounded.iter().all(|workload| workload.assessment.memory_plan.is_enforced == Some(false));
+    let (plan, flags) = if is_unenforced {
+        (
+            "let the webhook enforce there first, since only it makes a new maxmemory last (docs/install.md#enforcing); then audit again",
+            "",
+        )
+    } else if unbounded.iter().all(|workload| workload.assessment.memory_plan.bounds_every_server) {
         ("measure the data, and set one without a restart where it fits; the command asks first", " --apply --now")
     } else {
         ("measure the data, and see which maxmemory fits", "")
     };
+    let command = if is_unenforced { String::new() } else { commands.format_adopt_command(&unbounded, flags) };
     let fullest = unbounded.iter().max_by_key(|workload| workload.assessment.memory_usage_percent);
     let step = match (unbounded.as_slice(), fullest) {
         ([only], _) => {
             let advice = format!("{}; {plan}", only.assessment.memory_problem);
-            Some(only.new_step(
-                WorkloadRisk::WillDie,
-                &advice,
-                commands.format_adopt_command(&[only.object_ref()], flags),
-            ))
+            Some(only.new_step(WorkloadRisk::WillDie, &advice, command))
         }
         (all, Some(fullest)) => {
             let urgent = match fullest.assessment.memory_usage_percent.filter(|fill| *fill > NEARLY_FULL_PERCENT) {
@@ -342,12 +345,7 @@ fn list_steps_to_prevent_oom_kills(
             let noun = if total > all.len() { "more workload" } else { "workload" };
             let message = format!("No maxmemory in {}{urgent}; {plan}", format_count_with_noun(all.len(), noun));
             let objects: Vec<&ObjectRef> = all.iter().map(TriagedWorkload::object_ref).collect();
-            Some(new_step_for_workloads(
-                WorkloadRisk::WillDie,
-                message,
-                commands.format_adopt_command(&objects, flags),
-                &objects,
-            ))
+            Some(new_step_for_workloads(WorkloadRisk::WillDie, message, command, &objects))
         }
         (_, None) => None,
     };

@@ -47,19 +47,12 @@ pub(super) fn format_worst_problem_headline(
         (totals.count_workloads_with(Concern::DataLoss), "can lose data", "can lose data"),
         (totals.count_workloads_with(Concern::NoPassword), "has no password", "have no password"),
         (
-            rows.iter()
-                .filter(|row| row.standing.risk_level() == WorkloadRisk::UntilRestart && !row.standing.is_adopted())
-                .count(),
-            "loses its memory cap at a restart",
-            "lose their memory cap at a restart",
+            totals.count_workloads_with(Concern::AwaitsRollout),
+            "loses its memory cap at a restart, until that is rolled out",
+            "lose their memory cap at a restart, until that is rolled out",
         ),
         (with_risk(WorkloadRisk::Endangered), "is at risk", "are at risk"),
         (denied, "breaks the policy", "break the policy"),
-        (
-            rows.iter().filter(|row| row.standing.is_adopted()).count(),
-            "is bounded, and its next rollout makes that permanent",
-            "are bounded, and their next rollout makes that permanent",
-        ),
     ];
     let workload_total = format_count_with_noun(rows.len(), "workload");
     match problems.into_iter().find(|(count, ..)| *count > 0) {

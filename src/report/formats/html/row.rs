@@ -167,6 +167,7 @@ impl WorkloadRow<'_> {
         for concern in &standing.concerns {
             reasons.push(match (concern, self.server) {
                 (Concern::OutOfMemory, Some(server)) if server.headroom().is_deadly() => label_memory_risk(server),
+                (Concern::AwaitsRollout, _) => continue,
                 (Concern::NoPassword, _) => "no password",
                 _ => concern.display_phrase(),
             });
