@@ -17,6 +17,7 @@ use super::server::QueriedServer;
 use super::write::{ConfigWriteError, MaxmemoryWriter, RequiredHeadroom};
 use crate::cluster::{Annotator, ClusterReader, ReadError};
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey};
+use crate::manifests::count_in_progress;
 use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
@@ -33,27 +34,20 @@ impl AdoptionPlan {
     pub(crate) fn summarise_pending_changes(&self, timing: ApplyTiming) -> Option<String> {
         let to_annotate: Vec<&WorkloadAdoptionPlan> =
             self.entries.iter().filter(|entry| entry.should_write_adoption_annotations()).collect();
-        let workloads = format_count_with_noun(to_annotate.len(), "workload");
+        let first = match to_annotate.iter().filter(|entry| !entry.subject.is_adopted).count() {
+            0 => format!("Record the data of {}", format_count_with_noun(to_annotate.len(), "adopted workload")),
+            new => format!("Annotate {}", format_count_with_noun(new, "workload")),
+        };
         match to_annotate.iter().map(|entry| entry.list_server_index_and_maxmemory_to_set_now(timing).len()).sum() {
             _ if to_annotate.is_empty() => None,
-            0 => Some(format!("Annotate {workloads}")),
-            servers => Some(format!(
-                "Annotate {workloads} and set maxmemory on {}",
-                format_count_with_noun(servers, "running server")
-            )),
+            0 => Some(first),
+            servers => {
+                Some(format!("{first} and set maxmemory on {}", format_count_with_noun(servers, "running server")))
+            }
         }
     }
 
-    /// Returns one line of text for each workload that gets no maxmemory without `--allow-eviction`.
-    pub(crate) fn list_messages_on_missing_allow_eviction_flag(&self) -> Vec<String> {
-        let waiting = self.list_workloads_sorted_by_step().into_iter().filter(|entry| entry.decision.needs_consent);
-        waiting
-            .map(|entry| format!("{}: no maxmemory without --allow-eviction", entry.subject.workload_ref()))
-            .collect()
-    }
-
-    /// Measures the servers again, and makes the planned changes that are still valid. `print_progress` is called with
-    /// one line for each workload.
+    /// Measures the servers again, and makes the planned changes that are still valid.
     ///
     /// # Errors
     /// Fails if the Pods can't be listed. In that case nothing is changed.
@@ -62,7 +56,6 @@ impl AdoptionPlan {
         survey: &ServerSurvey,
         reader: &ClusterReader,
         timing: ApplyTiming,
-        print_progress: &dyn Fn(&str),
     ) -> Result<(), ReadError> {
         let mut to_annotate: Vec<&mut WorkloadAdoptionPlan> =
             self.entries.iter_mut().filter(|entry| entry.should_write_adoption_annotations()).collect();
@@ -84,11 +77,11 @@ impl AdoptionPlan {
             to_annotate.into_iter().partition(|entry| entry.has_master_or_unmeasured_server());
         let annotator = &Annotator(reader.clone());
         for wave in [replicas, masters] {
-            let work = stream::iter(wave).for_each_concurrent(MAX_CONCURRENT_QUERIES, |entry| async move {
-                entry.annotate_and_set_maxmemory(survey, annotator, timing).await;
-                entry.print_done_or_failed(print_progress);
-            });
-            work.await;
+            let mut changes = Vec::new();
+            for entry in wave {
+                changes.push(count_in_progress(entry.annotate_and_set_maxmemory(survey, annotator, timing)));
+            }
+            stream::iter(changes).for_each_concurrent(MAX_CONCURRENT_QUERIES, |change| change).await;
         }
         Ok(())
     }

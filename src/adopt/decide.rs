@@ -58,6 +58,8 @@ pub(super) struct AdoptionDecision {
     pub(super) restored_run_ids: BTreeSet<String>,
     /// True if the maxmemory is withheld until the user passes `--allow-eviction`.
     pub(super) needs_consent: bool,
+    /// True if a server holds more than its own maxmemory.
+    pub(super) is_full: bool,
 }
 
 /// A server that has answered `INFO`, with the maxmemory that is planned for its container.
@@ -102,6 +104,7 @@ impl AdoptionDecision {
             maxmemory_by_container: BTreeMap::new(),
             restored_run_ids: BTreeSet::new(),
             needs_consent: false,
+            is_full: false,
         }
     }
 
@@ -382,7 +385,10 @@ fn decide_when_all_servers_have_user_set_maxmemory(
             "{} holds more than its maxmemory, and evicts keys or refuses writes; `plimsoll audit --live` says what to do",
             full.server.pod
         );
-        return Some(AdoptionDecision::new(AdoptionStep::HasUserSetMaxmemory, message));
+        return Some(AdoptionDecision {
+            is_full: true,
+            ..AdoptionDecision::new(AdoptionStep::HasUserSetMaxmemory, message)
+        });
     }
     if !subject.first_limits.is_empty() {
         return Some(decide_for_data_that_fits(subject, answering));
@@ -444,9 +450,7 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
         return if is_marked {
             let message = match subject.rollout.outlook {
                 _ if subject.template_owner.is_some() => "adopted",
-                MaxmemoryAfterRollout::AddedByWebhook => {
-                    "adopted: it is bounded, and its next rollout makes that permanent"
-                }
+                MaxmemoryAfterRollout::AddedByWebhook => "adopted: its next rollout makes its maxmemory permanent",
                 _ => "adopted",
             };
             AdoptionDecision::new(AdoptionStep::Adopted, message.to_owned())

@@ -6,12 +6,14 @@
 
 mod apply;
 mod decide;
+mod details;
 mod eviction;
 mod first_limit;
 mod json;
 mod masters;
 mod notes;
 mod plan;
+mod remaining;
 mod resize;
 mod rollout;
 mod server;

@@ -1,27 +1,23 @@
-//! The notes that are printed below an adoption plan. Each explains a later effect of the adoption, and the command to
-//! run then. A note that applies to several workloads is printed once.
+//! The notes that are printed below an adoption plan. A note that applies to several workloads is printed once.
 
 use std::collections::BTreeSet;
 
 use super::decide::AdoptionStep;
-use super::eviction::{describe_behaviour_at_maxmemory, is_evicting_policy};
+use super::eviction::is_evicting_policy;
 use super::plan::WorkloadAdoptionPlan;
+use super::remaining::Progress;
 use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
-use super::subject::AdoptionCandidate;
 use crate::kubernetes::quote_for_shell;
-use crate::purpose::PURPOSE;
-use crate::rules::ruleset::should_infer_and_respect_server_purpose;
+use crate::rules::maxmemory::size;
 
-/// Lists the notes on what a later restart, rollout or full server means for one adopted workload. `adopt_command` is
-/// the `plimsoll adopt` command line that the notes quote.
-pub(super) fn list_notes_on_restart_rollout_and_eviction(
-    entry: &WorkloadAdoptionPlan,
-    adopt_command: &str,
-) -> Vec<String> {
+/// Lists what is unusual about a workload's adoption.
+pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
     let mut notes = BTreeSet::new();
     let WorkloadAdoptionPlan { subject, decision, .. } = entry;
     if decision.step.is_adoptable_or_adopted() {
-        notes.insert(format_note_on_next_rollout(subject, adopt_command));
+        if let (Progress::ToAdopt, MaxmemoryAfterRollout::Lost(reason)) = (entry.progress(), &subject.rollout.outlook) {
+            notes.insert(format!("the next rollout will NOT keep maxmemory, because {reason}."));
+        }
         let is_patched = subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook;
         if is_patched && subject.rollout.lacks_limit {
             notes.insert(format!("the next rollout adds no memory limit, because {WITHHOLDS_LIMIT} rules it out."));
@@ -34,9 +30,7 @@ pub(super) fn list_notes_on_restart_rollout_and_eviction(
         );
     }
     if !decision.restored_run_ids.is_empty() {
-        notes.insert(format!(
-            "a restart has cost a server its maxmemory; `{adopt_command} --apply --now` gives it back."
-        ));
+        notes.insert("a restart has cost a server its maxmemory; --apply --now gives it back.".to_owned());
     }
     if decision.needs_consent && subject.is_adopted && subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook
     {
@@ -47,23 +41,12 @@ pub(super) fn list_notes_on_restart_rollout_and_eviction(
     }
     for server in &entry.servers {
         let Ok(sample) = &server.info else { continue };
-        if entry.does_decision_allow_setting_maxmemory_on(server)
-            || decision.step == AdoptionStep::NeedsManualConfiguration
-            || (decision.needed_limit.is_some() && subject.resize_command.is_some())
-        {
-            for policy in
-                [&sample.eviction_policy].into_iter().chain(subject.rollout.eviction_policies.get(&server.container))
+        if decision.step.is_adoptable_or_adopted() {
+            notes.extend(subject.describe_differing_limits(server).map(|limits| format!("{limits}.")));
+            if sample.was_peak_buffers && entry.planned_maxmemory(server).is_some_and(|bytes| bytes < sample.peak_bytes)
             {
-                let is_undeclared = subject.purpose.is_none() && !is_evicting_policy(policy);
-                let choice = if is_undeclared && should_infer_and_respect_server_purpose(subject.ruleset) {
-                    format!(" If it is a cache, annotate it {PURPOSE}=cache and write `maxmemory-policy allkeys-lru`.")
-                } else {
-                    String::new()
-                };
-                notes.insert(format!(
-                    "under {policy}, a server at its maxmemory {}.{choice}",
-                    describe_behaviour_at_maxmemory(policy)
-                ));
+                let peak = size::format_mb_rounded_up(sample.peak_bytes);
+                notes.insert(format!("{} once used {peak}, for buffers; maxmemory does not bound those.", server.pod));
             }
         }
         let looks_bounded =
@@ -106,31 +89,23 @@ pub(super) fn format_note_if_undo_leaves_maxmemory(
     ))
 }
 
-/// Explains the effect of a restart and of the next rollout on the maxmemory of an adopted workload.
-fn format_note_on_next_rollout(subject: &AdoptionCandidate, adopt_command: &str) -> String {
-    let restart =
-        format!("a server that restarts has no maxmemory again; `{adopt_command} --apply --now` sets it anew");
-    match &subject.rollout.outlook {
-        MaxmemoryAfterRollout::AlreadyConfigured if !subject.first_limits.is_empty() => {
-            "once adopted, the next rollout adds the memory limit.".to_owned()
-        }
-        MaxmemoryAfterRollout::AddedByWebhook if subject.bounds_every_server() => format!(
-            "after --now, a replacement Pod keeps the maxmemory. A container that restarts in its present Pod loses it until \
-             the next rollout; `{adopt_command} --apply --now` sets it anew."
-        ),
-        MaxmemoryAfterRollout::AlreadyConfigured => {
-            format!(
-                "a Pod that started without the maxmemory of its workload gets it when it is replaced. Until then, {restart}."
-            )
-        }
-        MaxmemoryAfterRollout::AddedByWebhook => {
-            format!("once adopted, the webhook writes maxmemory at the next rollout. Until then, {restart}.")
-        }
-        MaxmemoryAfterRollout::Lost(reason) => format!(
-            "the next rollout will NOT keep maxmemory, because {reason}. Write it into the configuration. Until then, {restart}."
-        ),
-        MaxmemoryAfterRollout::Unknown(reason) => {
-            format!("it is unknown whether the next rollout keeps maxmemory: {reason}. Until one does, {restart}.")
+/// Lists the eviction policies under which the servers get a maxmemory.
+pub(super) fn list_policies_of_new_bounds(entry: &WorkloadAdoptionPlan) -> BTreeSet<&str> {
+    let mut policies = BTreeSet::new();
+    for server in entry.servers.iter().filter(|server| entry.planned_maxmemory(server).is_some()) {
+        if !matches!(entry.progress(), Progress::LeftAlone | Progress::AwaitsConsent) {
+            policies.extend(server.info.iter().map(|sample| sample.eviction_policy.as_str()));
+            policies.extend(entry.subject.rollout.eviction_policies.get(&server.container).map(String::as_str));
         }
     }
+    policies
+}
+
+/// Returns true for a server that is known to be a cache, but would refuse writes because nobody has declared that.
+pub(super) fn is_undeclared_cache(entry: &WorkloadAdoptionPlan) -> bool {
+    let policies = list_policies_of_new_bounds(entry);
+    entry.subject.purpose.as_ref().is_some_and(|purpose| !purpose.is_queue_or_store() && !purpose.is_declared())
+        && entry.subject.resource.is_none()
+        && !policies.is_empty()
+        && !policies.into_iter().any(is_evicting_policy)
 }

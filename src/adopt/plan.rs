@@ -27,6 +27,8 @@ pub(crate) struct AdoptionPlan {
     pub(super) entries: Vec<WorkloadAdoptionPlan>,
     /// True if the command is `adopt --undo`, whose output shows no next steps.
     pub(super) is_undo: bool,
+    /// True once the plan was shown before a question, so that the result does not repeat it.
+    pub(super) was_shown: bool,
     pub(super) command: AdoptCommand,
 }
 
@@ -43,6 +45,8 @@ pub(crate) struct PlanOptions {
 pub(crate) struct AdoptCommand {
     /// The arguments that choose the workloads.
     pub(crate) scope: String,
+    /// True if `scope` names one workload.
+    pub(crate) names_workload: bool,
     /// The other options, each after a space.
     pub(crate) options: String,
     /// Those of `options` that choose the cluster, which kubectl accepts too.
@@ -119,7 +123,7 @@ impl AdoptionPlan {
             .await;
             link_replicas_to_masters_and_update_decisions(&mut entries);
         }
-        Ok(Self { time: Timestamp::now(), entries, is_undo: false, command: options.command })
+        Ok(Self { time: Timestamp::now(), entries, is_undo: false, was_shown: false, command: options.command })
     }
 
     pub(crate) fn has_failures(&self) -> bool {

@@ -1,10 +1,10 @@
 //! The command that gives a workload the memory that its data needs, and what a restart does to that data.
 
 use super::decide::AdoptionStep;
-use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
+use super::plan::{AdoptCommand, WorkloadAdoptionPlan};
 use super::subject::configured_nonzero_maxmemory;
-use crate::kubernetes::{Quantity, quote_for_shell, string_in_map};
-use crate::workload::Topology;
+use crate::kubernetes::Quantity;
+use crate::workload::{ChartRelease, ChartSection};
 
 impl WorkloadAdoptionPlan {
     /// Returns true if the limit is only recorded so far, so that `adopt --memory` changes it without a restart.
@@ -24,43 +24,25 @@ impl WorkloadAdoptionPlan {
         Some(self.subject.resize_command.as_ref()?.format(limit))
     }
 
-    /// Returns the commands that raise the limit in the cluster and then adopt the server. `None` if Helm or a
-    /// controller would undo that, if the restart needs care, or if more than one container's limit has to change.
-    pub(super) fn format_resize_without_manifests(&self, adopt: &AdoptCommand) -> Option<String> {
-        let subject = &self.subject;
-        let name = subject.workload_ref();
-        let [server] = subject.workload.servers().collect::<Vec<_>>()[..] else { return None };
-        let is_managed = subject.resource.is_some()
-            || subject.workload.gitops.is_some()
-            || string_in_map(&subject.stored, "/metadata/annotations", "meta.helm.sh/release-name").is_some();
-        let is_rehearsed = name.group() == "apps"
-            && (name.kind == "StatefulSet" || name.kind == "Deployment")
-            && matches!(subject.workload.topology, Topology::Standalone | Topology::Replication);
-        let has_pod_resources = subject.stored.pointer("/spec/template/spec/resources").is_some();
-        if is_managed
-            || !is_rehearsed
-            || has_pod_resources
-            || self.can_resize_running_servers()
-            || configured_nonzero_maxmemory(server).is_some()
-            || !subject.restart.as_ref()?.is_plain_restart()
-        {
-            return None;
-        }
-        let limit = Quantity::of_bytes(self.decision.needed_limit?);
-        let target = format!("{}{}", format_workload_arguments(name), adopt.cluster_options);
-        Some(format!(
-            "kubectl set resources {target} -c {} --limits=memory={limit} --requests=memory={limit} \
-             && kubectl rollout status {target} && {} --apply --now",
-            quote_for_shell(&server.name),
-            adopt.for_workload(name)
-        ))
+    /// Returns the Helm values keys of the server, if a known chart has rendered it.
+    pub(super) fn find_chart_section(&self) -> Option<(&'static str, &'static ChartSection)> {
+        let server = self.subject.workload.servers().next().filter(|_| self.subject.resource.is_none())?;
+        let release = ChartRelease::recognise_from_workload(&self.subject.stored, &server.name)?;
+        Some((release.chart.name, release.values_section_of_server_or_sentinel(false)?))
     }
 
-    /// Describes the loss of data at the rollout that makes an adoption permanent; `None` if the data comes back.
-    pub(super) fn describe_loss_after_adoption(&self) -> Option<String> {
-        let restart = self.subject.restart.as_ref()?;
-        (self.decision.step == AdoptionStep::Adopted && !restart.keeps_data())
-            .then(|| restart.describe_effect_of_applying())
+    /// Lists the values that give the servers a memory limit, for whoever deploys them.
+    pub(super) fn list_values_for_limit(&self, limit: u64) -> Vec<String> {
+        let limit = Quantity::of_bytes(limit);
+        let assign = |key: &str| format!("{key}.limits.memory={limit},{key}.requests.memory={limit}");
+        if let Some((chart, section)) = self.find_chart_section() {
+            return vec![format!("values of chart {chart}: {}", assign(section.resources))];
+        }
+        if let Some(resource) = &self.subject.resource {
+            return vec![format!("{resource}: a memory limit and request of {limit}")];
+        }
+        let servers = self.subject.workload.servers();
+        servers.map(|server| format!("container {}: {}", server.name, assign("resources"))).collect()
     }
 
     /// Describes the restart that the next step needs; `None` if it needs none.

@@ -30,6 +30,8 @@ pub(super) struct ServerInfo {
     /// The used memory that Redis compares with maxmemory.
     pub(super) used_bytes: u64,
     pub(super) peak_bytes: u64,
+    /// True if the peak is known to have been buffers, and not data.
+    pub(super) was_peak_buffers: bool,
     /// The current maxmemory; 0 means unlimited.
     pub(super) maxmemory: u64,
     pub(super) uptime_seconds: u64,
@@ -85,6 +87,7 @@ impl ServerInfo {
             run_id: sanitise_info_value(info.text("run_id")?),
             used_bytes: data,
             peak_bytes: info.number("used_memory_peak").unwrap_or(0).max(data),
+            was_peak_buffers: Some(answers.highest_possible_data_bytes()) < info.number("used_memory_peak"),
             maxmemory: info.number(MAXMEMORY)?,
             uptime_seconds: info.number("uptime_in_seconds").unwrap_or(0),
             is_replica: matches!(info.text("role"), Some("slave" | "replica")),
@@ -103,7 +106,7 @@ impl ServerInfo {
 
     /// Returns the lowest maxmemory with enough headroom: the data takes at most 80% of it, and the peak usage fits.
     pub(super) fn lowest_maxmemory_with_headroom(&self) -> u64 {
-        maxmemory_with_headroom(self.used_bytes, self.peak_bytes)
+        maxmemory_with_headroom(self.used_bytes, if self.was_peak_buffers { 0 } else { self.peak_bytes })
     }
 }
 

@@ -1,46 +1,65 @@
-//! The text output of `adopt`: each workload with its next step and its servers, then a summary and shared notes.
+//! The text output of `adopt`: a table of the workloads, a total, and the steps that remain.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use anstyle::Style;
 
 use super::decide::AdoptionStep;
-use super::notes::{format_note_if_undo_leaves_maxmemory, list_notes_on_restart_rollout_and_eviction};
-use super::plan::{AdoptionPlan, WorkloadAdoptionPlan};
-use super::rollout::{MaxmemoryAfterRollout, RolloutValue};
-use super::server::QueriedServer;
+use super::eviction::describe_behaviour_at_maxmemory;
+use super::notes::{
+    format_note_if_undo_leaves_maxmemory, is_undeclared_cache, list_cautions, list_policies_of_new_bounds,
+};
+use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, format_workload_arguments};
+use super::remaining::Progress;
 use crate::kubernetes::{Quantity, to_printable_line};
-use crate::report::{Page, ToText, format_count_with_noun};
+use crate::purpose::PURPOSE;
+use crate::report::{Page, ToText, format_count_with_noun, kubectl_short_kind};
 use crate::rules::maxmemory::size;
 
 const BOLD: Style = Style::new().bold();
-/// The most workloads that a closing note lists by name. For more, the note gives only their number.
+/// The most workloads that a note lists by name. For more, the note gives only their number.
 const MAX_WORKLOADS_NAMED_IN_NOTE: usize = 3;
 
 impl ToText for AdoptionPlan {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        let entries = self.list_workloads_sorted_by_step();
-        if entries.is_empty() {
+        if self.entries.is_empty() {
             let none = if self.is_undo { "No workload has an adoption to undo." } else { "No Redis server was found." };
             return page.write_wrapped(none, 0);
         }
-        let servers = entries.iter().flat_map(|entry| &entry.servers);
-        let pod_name_width = servers.map(|server| server.pod.len()).max().unwrap_or(0);
-        for entry in &entries {
-            self.write_workload_section(page, entry, pod_name_width)?;
+        if self.is_undo || !self.was_shown {
+            self.write_plan(page)?;
         }
-        let command = self.command.for_same_workloads();
-        if !self.is_undo {
-            writeln!(page.out)?;
-            page.write_wrapped(&format_summary_line(&entries), 0)?;
+        if self.is_undo { Ok(()) } else { self.write_total_and_remaining_steps(page) }
+    }
+}
+
+impl AdoptionPlan {
+    /// Writes the plan, which the result then leaves out.
+    pub(crate) fn write_before_question(&mut self, page: &mut Page<'_>) -> io::Result<()> {
+        self.was_shown = true;
+        self.write_plan(page)
+    }
+
+    fn list_workloads_by_progress(&self) -> Vec<&WorkloadAdoptionPlan> {
+        let mut entries = self.list_workloads_sorted_by_step();
+        entries.sort_by_cached_key(|entry| entry.progress());
+        entries
+    }
+
+    fn write_plan(&self, page: &mut Page<'_>) -> io::Result<()> {
+        let entries = self.list_workloads_by_progress();
+        if self.is_undo || self.command.names_workload {
+            entries.iter().try_for_each(|entry| self.write_workload_section(page, entry))?;
+        } else {
+            write_table(page, &entries)?;
         }
         let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for entry in &entries {
             let entry_notes = if self.is_undo {
-                Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry, &command))
+                Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry, &self.command.for_same_workloads()))
             } else {
-                list_notes_on_restart_rollout_and_eviction(entry, &command)
+                list_cautions(entry)
             };
             for note in entry_notes {
                 notes.entry(note).or_default().push(entry.subject.workload_ref().to_string());
@@ -55,160 +74,149 @@ impl ToText for AdoptionPlan {
             writeln!(page.out)?;
             page.write_wrapped(&format!("{names}: {note}"), 0)?;
         }
+        if self.is_undo { Ok(()) } else { self.write_costs(page, &entries) }
+    }
+
+    fn write_costs(&self, page: &mut Page<'_>, entries: &[&WorkloadAdoptionPlan]) -> io::Result<()> {
+        let mut sentences = Vec::new();
+        let adopted = entries.iter().filter(|entry| entry.may_adopt_or_lacks_only_allow_eviction());
+        let requests =
+            adopted.map(|entry| entry.memory_request_added_at_rollout_for_all_pods()).fold(0, u64::saturating_add);
+        if requests > 0 {
+            sentences.push(format!(
+                "The next rollouts raise memory requests by {} in all.",
+                size::format_mi_rounded_up(requests)
+            ));
+        }
+        let policies: BTreeSet<&str> = entries.iter().flat_map(|entry| list_policies_of_new_bounds(entry)).collect();
+        for policy in policies {
+            sentences.push(format!("Under {policy}, a full server {}.", describe_behaviour_at_maxmemory(policy)));
+        }
+        let caches: Vec<_> = entries.iter().filter(|entry| is_undeclared_cache(entry)).collect();
+        if !caches.is_empty() {
+            sentences
+                .push("Declare these known caches before their rollout, so that they evict keys instead:".to_owned());
+        }
+        if !sentences.is_empty() {
+            writeln!(page.out)?;
+            page.write_wrapped(&sentences.join(" "), 0)?;
+        }
+        for cache in caches {
+            let target = format_workload_arguments(cache.subject.workload_ref());
+            write_command(page, &format!("kubectl annotate {target}{} {PURPOSE}=cache", self.command.cluster_options))?;
+        }
         Ok(())
     }
-}
 
-impl AdoptionPlan {
-    fn write_workload_section(
-        &self,
-        page: &mut Page<'_>,
-        entry: &WorkloadAdoptionPlan,
-        pod_name_width: usize,
-    ) -> io::Result<()> {
-        let name = to_printable_line(&entry.subject.workload_ref().to_string());
-        let heading = format!("{BOLD}{name}{BOLD:#}: {}", to_printable_line(&entry.decision.message));
-        if !self.is_undo && page.fits_terminal_width(&heading) {
-            writeln!(page.out, "{heading}")?;
-        } else {
-            writeln!(page.out, "{BOLD}{name}{BOLD:#}")?;
-            if !self.is_undo {
-                page.write_wrapped(&entry.decision.message, 2)?;
-            }
+    fn write_total_and_remaining_steps(&self, page: &mut Page<'_>) -> io::Result<()> {
+        let entries = self.list_workloads_by_progress();
+        let mut counts: BTreeMap<Progress, usize> = BTreeMap::new();
+        for entry in &entries {
+            *counts.entry(entry.progress()).or_default() += 1;
         }
-        for server in &entry.servers {
-            writeln!(
-                page.out,
-                "  {:pod_name_width$}  {}",
-                to_printable_line(&server.pod),
-                to_printable_line(&self.format_server_memory_line(entry, server))
+        let parts: Vec<String> =
+            counts.iter().map(|(progress, count)| format!("{count} {}", progress.label())).collect();
+        writeln!(page.out)?;
+        page.write_wrapped(
+            &format!("{}: {}.", format_count_with_noun(entries.len(), "workload"), parts.join(", ")),
+            0,
+        )?;
+        if counts.contains_key(&Progress::AwaitsRollout) {
+            page.write_wrapped("Until its rollout, a container that restarts can lose its maxmemory.", 0)?;
+        }
+        let mut previous = None;
+        for entry in entries {
+            let Some(step) = entry.find_remaining_step(&self.command) else { continue };
+            if previous.replace(entry.progress()) != Some(entry.progress()) {
+                writeln!(page.out)?;
+            }
+            page.write_wrapped(&format!("{}: {}", entry.subject.workload_ref(), step.advice), 0)?;
+            for line in &step.values {
+                writeln!(page.out, "    {}", to_printable_line(line))?;
+            }
+            step.command.iter().try_for_each(|command| write_command(page, command))?;
+        }
+        // A server that still lacks its maxmemory after `--apply --now` counts as failed.
+        if let Some(count) = counts.get(&Progress::ToAdopt) {
+            writeln!(page.out)?;
+            page.write_wrapped(
+                &format!("This adopts {} without a restart:", format_count_with_noun(*count, "workload")),
+                0,
             )?;
-        }
-        if !self.is_undo && entry.may_adopt_or_lacks_only_allow_eviction() && !entry.subject.rollout.changes.is_empty()
-        {
-            page.write_wrapped(&format_values_written_at_rollout(entry), 2)?;
-        }
-        if !entry.changes.is_empty() {
-            page.write_wrapped(&format!("done: {}", entry.changes.join("; ")), 2)?;
-        }
-        for (label, lines) in [("skipped", &entry.skipped), ("failed", &entry.failures)] {
-            for line in lines {
-                page.write_wrapped(&format!("{label}: {line}"), 2)?;
-            }
-        }
-        if self.is_undo { Ok(()) } else { self.write_next_step(page, entry) }
-    }
-
-    fn write_next_step(&self, page: &mut Page<'_>, entry: &WorkloadAdoptionPlan) -> io::Result<()> {
-        for line in entry.list_maxmemory_edits_user_must_make_in_manifest() {
-            let place =
-                entry.subject.workload.gitops.map_or("to keep it".to_owned(), |tool| format!("in Git ({tool})"));
-            page.write_wrapped(&format!("{place}: {line}"), 2)?;
-        }
-        if let Some(effect) = entry.describe_restart().or_else(|| entry.describe_loss_after_adoption()) {
-            page.write_wrapped(&format!("a rollout {effect}"), 2)?;
-        }
-        if let Some(command) = entry.format_resize_command(&self.command) {
-            let how = if entry.can_resize_running_servers() {
-                "this needs no restart:"
-            } else {
-                "run this in the folder of its manifests, and deploy them:"
-            };
-            page.write_wrapped(how, 2)?;
-            writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&command))?;
-            if let Some(command) = entry.format_resize_without_manifests(&self.command) {
-                page.write_wrapped(
-                    "or run this if it has no manifests. Check first that its node and its quota have room for the \
-                     new request, or it stays down. Deploying the old limit again could kill it:",
-                    2,
-                )?;
-                writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&command))?;
-            }
+            write_command(page, &self.format_apply_command())?;
         }
         Ok(())
     }
 
-    fn format_server_memory_line(&self, entry: &WorkloadAdoptionPlan, server: &QueriedServer) -> String {
-        let limit = entry
-            .subject
-            .lower_of_running_and_template_memory_limit(server)
-            .map_or("none".to_owned(), |bytes| Quantity::of_bytes(bytes).to_string());
-        let container = if entry.subject.workload.servers().count() > 1 {
-            format!("  ({})", server.container)
-        } else {
-            String::new()
-        };
-        let Ok(sample) = &server.info else {
-            return format!("data {:>6}  peak {:>6}  limit {limit:>6}{container}", "?", "?");
-        };
-        let mut maxmemory =
-            if sample.maxmemory == 0 { "none".to_owned() } else { size::format_redis_size(sample.maxmemory) };
-        match entry.planned_maxmemory(server).filter(|bytes| *bytes != sample.maxmemory && !self.is_undo) {
-            Some(bytes) if entry.does_decision_allow_setting_maxmemory_on(server) => {
-                maxmemory = format!("{maxmemory} -> {}", size::format_redis_size(bytes));
-            }
-            Some(bytes) => maxmemory = format!("{maxmemory} (would be {})", size::format_redis_size(bytes)),
-            None => {}
-        }
-        let (data, peak) =
-            (size::format_mb_rounded_up(sample.used_bytes), size::format_mb_rounded_up(sample.peak_bytes));
-        let role = if sample.is_replica { "  replica" } else { "" };
-        format!(
-            "data {data:>6}  peak {peak:>6}  limit {limit:>6}  maxmemory {maxmemory}  {}{role}{container}",
-            sample.eviction_policy
-        )
+    fn format_apply_command(&self) -> String {
+        let subject = self.entries.first().map(|entry| &entry.subject);
+        let mut words = vec![self.command.for_same_workloads()];
+        words.extend(
+            subject
+                .and_then(|subject| subject.given_memory)
+                .map(|bytes| format!("--memory {}", Quantity::of_bytes(bytes))),
+        );
+        words.extend(subject.filter(|subject| subject.allows_eviction).map(|_| "--allow-eviction".to_owned()));
+        format!("{} --apply --now", words.join(" "))
     }
 }
 
-fn format_summary_line(entries: &[&WorkloadAdoptionPlan]) -> String {
-    let groups: [(&[AdoptionStep], &str); 8] = [
-        (&[AdoptionStep::AdoptNow, AdoptionStep::AdoptAtRollout], "to adopt"),
-        (&[AdoptionStep::AdoptedWithMaxmemoryPending], "adopted but not yet bounded"),
-        (&[AdoptionStep::NeedsAllowEvictionFlag], "waiting for --allow-eviction"),
-        (&[AdoptionStep::RaiseLimit, AdoptionStep::NeedsLimit], "waiting for a limit"),
-        (&[AdoptionStep::NeedsManualConfiguration], "to configure"),
-        (&[AdoptionStep::CannotMeasure], "skipped"),
-        (&[AdoptionStep::Excluded], "left alone"),
-        (&[AdoptionStep::Adopted, AdoptionStep::HasUserSetMaxmemory], "bounded"),
-    ];
-    let mut parts = Vec::new();
-    for (steps, label) in groups {
-        let count = entries.iter().filter(|entry| steps.contains(&entry.decision.step)).count();
-        if count > 0 {
-            parts.push(format!("{count} {label}"));
-        }
-    }
-    let can_adopt_now =
-        entries.iter().any(|entry| entry.decision.step == AdoptionStep::AdoptNow && entry.failures.is_empty());
-    let hint =
-        if can_adopt_now { " With --apply --now, those that fit get their maxmemory without a restart." } else { "" };
-    let shown = entries.iter().filter(|entry| entry.may_adopt_or_lacks_only_allow_eviction());
-    let requests =
-        match shown.map(|entry| entry.memory_request_added_at_rollout_for_all_pods()).fold(0, u64::saturating_add) {
-            0 => String::new(),
-            bytes => {
-                format!(
-                    " After adoption, the next rollouts raise memory requests by {} in all.",
-                    size::format_mi_rounded_up(bytes)
-                )
-            }
-        };
-    format!("{}: {}.{hint}{requests}", format_count_with_noun(entries.len(), "workload"), parts.join(", "))
+/// A command is never wrapped, so that it can be copied.
+fn write_command(page: &mut Page<'_>, command: &str) -> io::Result<()> {
+    writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(command))
 }
 
-/// Returns one line of text that lists the values that the webhook writes at the next rollout.
-fn format_values_written_at_rollout(entry: &WorkloadAdoptionPlan) -> String {
-    let rollout = &entry.subject.rollout;
-    let mut values = Vec::new();
-    for RolloutValue { container, setting, value } in &rollout.changes {
-        let place = if entry.subject.workload.redis_containers().count() > 1 {
-            format!(" ({container})")
-        } else {
-            String::new()
-        };
-        let value = if value.is_empty() { "\"\"" } else { value };
-        values.push(format!("{setting} {value}{place}"));
+fn write_table(page: &mut Page<'_>, entries: &[&WorkloadAdoptionPlan]) -> io::Result<()> {
+    let mut rows = vec![["NAMESPACE", "WORKLOAD", "DATA", "LIMIT", "MAXMEMORY", "STEP"].map(str::to_owned)];
+    rows.extend(entries.iter().map(|entry| list_cells(entry).map(|cell| to_printable_line(&cell))));
+    let mut widths = [0; 6];
+    for row in &rows {
+        for (width, cell) in widths.iter_mut().zip(row) {
+            *width = cell.len().max(*width);
+        }
     }
-    let verb = if matches!(rollout.outlook, MaxmemoryAfterRollout::Unknown(_)) { "may write" } else { "writes" };
-    format!("the next rollout {verb}: {}", values.join(", "))
+    for (index, row) in rows.iter().enumerate() {
+        let cells: Vec<String> = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}")).collect();
+        let style = if index == 0 { BOLD } else { Style::new() };
+        writeln!(page.out, "{style}{}{style:#}", cells.join("  ").trim_end())?;
+    }
+    page.write_wrapped("`plimsoll adopt KIND/NAME -n NAMESPACE` shows the details of one workload.", 0)
+}
+
+/// Describes a workload by its most data, its lowest limit and its lowest maxmemory.
+fn list_cells(entry: &WorkloadAdoptionPlan) -> [String; 6] {
+    let WorkloadAdoptionPlan { subject, servers, decision, .. } = entry;
+    let samples = || servers.iter().flat_map(|server| &server.info);
+    let changes = entry.may_adopt_or_lacks_only_allow_eviction();
+    let limit = servers.iter().map(|server| server.limit.unwrap_or(0)).min();
+    let next_limit = servers.iter().filter_map(|server| subject.present_or_first_limit(server)).min();
+    let maxmemory = samples().map(|sample| sample.maxmemory).min();
+    let next_maxmemory = servers.iter().filter_map(|server| entry.planned_maxmemory(server)).min();
+    let step = match (entry.progress(), decision.needed_limit) {
+        (Progress::ToAdopt, _) if decision.step == AdoptionStep::AdoptAtRollout => "adopt at a rollout".to_owned(),
+        (Progress::ToAdopt, _) => "adopt now".to_owned(),
+        (Progress::AwaitsLimit, Some(needed)) => format!("needs a limit of {}", Quantity::of_bytes(needed)),
+        (progress, _) => progress.label().to_owned(),
+    };
+    let name = subject.workload_ref();
+    [
+        name.namespace.clone(),
+        format!("{}/{}", kubectl_short_kind(name), name.name),
+        format_change(samples().map(|sample| sample.used_bytes).max(), None, size::format_mb_rounded_up),
+        format_change(limit, next_limit.filter(|_| changes), |bytes| Quantity::of_bytes(bytes).to_string()),
+        format_change(maxmemory, next_maxmemory.filter(|_| changes), size::format_redis_size),
+        step,
+    ]
+}
+
+fn format_change(present: Option<u64>, next: Option<u64>, format: fn(u64) -> String) -> String {
+    let text = match present {
+        None => "?".to_owned(),
+        Some(0) => "none".to_owned(),
+        Some(bytes) => format(bytes),
+    };
+    match next {
+        Some(bytes) if next != present => format!("{text} -> {}", format(bytes)),
+        _ => text,
+    }
 }

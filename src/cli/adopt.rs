@@ -19,7 +19,7 @@ use crate::cluster::{ClusterReader, ReadError};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::live::{ConnectionSettings, ServerCredentials, ServerQuerier, ServerSurvey};
 use crate::policy::MemorySize;
-use crate::report::{Format, Page, ToText as _};
+use crate::report::{Format, Page};
 use crate::rules::ruleset::should_bound_adopted_servers;
 
 /// The arguments.
@@ -65,7 +65,7 @@ pub(crate) struct Adopt {
     output: Format,
     #[command(flatten)]
     policies: PolicyArgs,
-    /// Read a server's password from the Secret that its Pod names, and send it to that Pod alone.
+    /// Read a server's password and certificates from the Secrets that its Pod names, and use them for that Pod alone.
     #[arg(long, help_heading = "Running servers")]
     live_secrets: bool,
     #[command(flatten)]
@@ -90,18 +90,13 @@ impl Adopt {
         let (mut plan, is_complete) = self.make_plan_and_check_completeness(&access, &credentials)?;
         let timing = if self.now { ApplyTiming::Now } else { ApplyTiming::AtRollout };
         let change = if self.undo { plan.summarise_pending_undo() } else { plan.summarise_pending_changes(timing) };
-        if self.apply && !self.undo {
-            for line in plan.list_messages_on_missing_allow_eviction_flag() {
-                print_progress(&line);
-            }
-            if change.is_none() {
-                print_progress("Nothing is changed: no workload is ready for it.");
-            }
+        if self.apply && !self.undo && change.is_none() {
+            print_progress("Nothing is changed: no workload is ready for it.");
         }
         if writes && let Some(change) = change {
             if self.yes {
                 print_progress(&format!("{change}:"));
-            } else if !show_plan_and_ask_confirmation(&plan, &change)
+            } else if !show_plan_and_ask_confirmation(&mut plan, &change)
                 .map_err(|error| CliError::Run(format!("can't ask: {error}")))?
             {
                 return Err(CliError::Run("nothing was changed".to_owned()));
@@ -112,7 +107,9 @@ impl Adopt {
                     plan.undo_adoptions(&survey, &reader, &print_progress).await;
                     return Ok(());
                 }
-                plan.remeasure_and_apply_planned_changes(&survey, &reader, timing, &print_progress)
+                let _progress = ProgressGuard::start();
+                progress::start_stage("Adopting");
+                plan.remeasure_and_apply_planned_changes(&survey, &reader, timing)
                     .await
                     .map_err(|error| to_pod_listing_failure(&error))
             })?;
@@ -185,7 +182,7 @@ impl Adopt {
         let policies = self.policies.format_as_cli_options_with_file_overrides(&self.settings.given);
         let cluster_options = self.cluster.format_as_cli_options();
         let options = [secrets, &self.access.format_as_cli_options(), &cluster_options, &policies].concat();
-        AdoptCommand { scope: words.join(" "), options, cluster_options }
+        AdoptCommand { scope: words.join(" "), names_workload: self.target.is_some(), options, cluster_options }
     }
 
     async fn connect_to_cluster(
@@ -200,9 +197,9 @@ impl Adopt {
 }
 
 /// Prints the plan on the terminal, and returns true if the user confirms the change.
-fn show_plan_and_ask_confirmation(plan: &AdoptionPlan, question: &str) -> io::Result<bool> {
+fn show_plan_and_ask_confirmation(plan: &mut AdoptionPlan, question: &str) -> io::Result<bool> {
     let mut terminal = anstream::AutoStream::auto(io::stderr());
-    plan.write_text(&mut Page::new(&mut terminal, Some(textwrap::termwidth())))?;
+    plan.write_before_question(&mut Page::new(&mut terminal, Some(textwrap::termwidth())))?;
     write!(terminal, "\n{question}? [y/N] ")?;
     terminal.flush()?;
     let mut answer = String::new();

@@ -46,7 +46,12 @@ fn plan_without_limit(server: QueriedServer) -> WorkloadAdoptionPlan {
 }
 
 fn adopt_command(options: &str) -> AdoptCommand {
-    AdoptCommand { scope: "-A".to_owned(), options: options.to_owned(), cluster_options: options.to_owned() }
+    AdoptCommand {
+        names_workload: false,
+        scope: "-A".to_owned(),
+        options: options.to_owned(),
+        cluster_options: options.to_owned(),
+    }
 }
 
 fn resize_command(entry: &WorkloadAdoptionPlan) -> String {
@@ -111,32 +116,37 @@ fn a_small_limit_gets_the_whole_command_and_the_cost_of_its_restart() {
 }
 
 #[test]
-fn a_limit_is_raised_in_the_cluster_only_where_that_is_enough() {
-    let adopt = adopt_command(" --context prod");
-    let entry = plan_under(&policies("bounded"), &super::stateful_set(1), server(0, 60));
-    assert_eq!(
-        entry.format_resize_without_manifests(&adopt).unwrap(),
-        "kubectl set resources statefulset/a -n shop --context prod -c redis --limits=memory=256Mi --requests=memory=256Mi \
-         && kubectl rollout status statefulset/a -n shop --context prod \
-         && plimsoll adopt statefulset/a -n shop --context prod --apply --now"
-    );
-    for change in [
-        json!({"metadata": {"labels": {"argocd.argoproj.io/instance": "shop"}}}),
-        json!({"metadata": {"annotations": {"meta.helm.sh/release-name": "shop"}}}),
-        json!({"kind": "DaemonSet"}),
-        json!({"spec": {"updateStrategy": {"type": "OnDelete"}}}),
-        json!({"spec": {"template": {"spec": {"resources": {"limits": {"memory": "128Mi"}}}}}}),
+fn a_limit_is_raised_where_the_workload_is_deployed_from() {
+    let step_for = |object| {
+        plan_under(&policies("bounded"), object, server(0, 60)).find_remaining_step(&adopt_command("")).unwrap()
+    };
+    let cluster = stateful_set_with("args", json!(["--cluster-enabled", "yes"]));
+    let step = step_for(&cluster);
+    assert_eq!(step.values, ["container redis: resources.limits.memory=256Mi,resources.requests.memory=256Mi"]);
+    assert!(step.command.unwrap().starts_with("plimsoll fix"));
+
+    let mut harbor = stateful_set_with("workingDir", json!("/var/lib/redis"));
+    harbor["metadata"]["labels"] = json!({"chart": "harbor", "component": "redis"});
+    let step = step_for(&harbor);
+    assert!(step.values[0].contains("redis.internal.resources.limits.memory=256Mi"), "{:?}", step.values);
+    assert_eq!(step.command, None, "`fix` can't write a maxmemory for this chart");
+}
+
+#[test]
+fn a_restart_is_printed_only_where_it_lasts() {
+    for (change, command) in [
+        (json!({}), "kubectl rollout restart statefulset/a -n shop --context prod &&"),
+        (json!({"metadata": {"labels": {"argocd.argoproj.io/instance": "shop"}}}), "plimsoll fix . --workload"),
+        (json!({"spec": {"updateStrategy": {"type": "OnDelete"}}}), "plimsoll audit"),
     ] {
         let mut set = super::stateful_set(1);
         json_patch::merge(&mut set, &change);
-        let entry = plan_under(&policies("bounded"), &set, server(0, 60));
-        assert!(entry.decision.needed_limit.is_some(), "{change}");
-        assert_eq!(entry.format_resize_without_manifests(&adopt), None, "{change}");
+        let mut entry = plan_under(&policies("bounded"), &set, server(0, 10));
+        entry.subject.rollout.outlook = super::MaxmemoryAfterRollout::AddedByWebhook;
+        let bounded = super::with_sample(server(0, 10), |info| info.maxmemory = 55 << 20);
+        let step = super::after_apply(entry, vec![bounded]).find_remaining_step(&adopt_command(" --context prod"));
+        assert!(step.unwrap().command.unwrap().starts_with(command), "{change}");
     }
-    let cluster = stateful_set_with("args", json!(["--cluster-enabled", "yes"]));
-    let entry = plan_under(&policies("bounded"), &cluster, server(0, 60));
-    assert!(entry.decision.needed_limit.is_some());
-    assert_eq!(entry.format_resize_without_manifests(&adopt), None);
 }
 
 #[test]

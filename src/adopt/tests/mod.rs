@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
-use super::notes::list_notes_on_restart_rollout_and_eviction;
+use super::notes::list_cautions;
 use super::plan::{WorkloadAdoptionPlan, link_replicas_to_masters_and_update_decisions};
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::{QueriedServer, ServerInfo};
@@ -42,6 +42,7 @@ fn server(index: usize, data_mib: u64) -> QueriedServer {
         run_id: format!("run{index}"),
         used_bytes: data_mib * MIB,
         peak_bytes: data_mib * MIB,
+        was_peak_buffers: false,
         maxmemory: 0,
         uptime_seconds: 100_000,
         is_replica: false,
@@ -353,9 +354,7 @@ fn requires_a_replica_limit_that_fits_the_masters_maxmemory() {
             "to 256Mi first: replica a-1",
         );
     }
-    let warns = |entry: &WorkloadAdoptionPlan| {
-        list_notes_on_restart_rollout_and_eviction(entry, "").concat().contains("grows with its master")
-    };
+    let warns = |entry: &WorkloadAdoptionPlan| list_cautions(entry).concat().contains("grows with its master");
     let equal = follow(Some(128 * MIB), 0);
     assert!(equal.decision.step == AdoptionStep::AdoptNow && !warns(&equal));
     assert!(warns(&follow(None, 0)));

@@ -1,0 +1,159 @@
+//! The one step that remains until a workload keeps its maxmemory through every restart.
+
+use super::apply::ApplyTiming;
+use super::decide::AdoptionStep;
+use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
+use super::rollout::MaxmemoryAfterRollout;
+use crate::report::{TemplateOwner, describe_amounts};
+
+/// How far a workload is. Those that need the most attention come last, so that they stay on the screen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Progress {
+    Bounded,
+    LeftAlone,
+    AwaitsRollout,
+    ToAdopt,
+    AwaitsConsent,
+    AwaitsLimit,
+    ToConfigure,
+    Skipped,
+    Failed,
+}
+
+pub(super) struct RemainingStep {
+    pub(super) advice: String,
+    /// Lines for whoever deploys the workload.
+    pub(super) values: Vec<String>,
+    pub(super) command: Option<String>,
+}
+
+impl Progress {
+    pub(super) fn label(self) -> &'static str {
+        match self {
+            Self::Bounded => "bounded",
+            Self::LeftAlone => "left alone",
+            Self::AwaitsRollout => "waiting for a rollout",
+            Self::ToAdopt => "to adopt",
+            Self::AwaitsConsent => "waiting for --allow-eviction",
+            Self::AwaitsLimit => "waiting for a limit",
+            Self::ToConfigure => "to configure",
+            Self::Skipped => "skipped",
+            Self::Failed => "failed",
+        }
+    }
+}
+
+impl RemainingStep {
+    fn new(advice: String, command: Option<String>) -> Self {
+        Self { advice, values: Vec::new(), command }
+    }
+}
+
+impl WorkloadAdoptionPlan {
+    pub(super) fn progress(&self) -> Progress {
+        let is_permanent = self.subject.rollout.outlook == MaxmemoryAfterRollout::AlreadyConfigured
+            && !self.servers.iter().any(|server| self.subject.has_adopted_maxmemory(server));
+        let can_set_now = !self.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now).is_empty();
+        match self.decision.step {
+            _ if !self.failures.is_empty() => Progress::Failed,
+            AdoptionStep::AdoptNow | AdoptionStep::AdoptAtRollout => Progress::ToAdopt,
+            AdoptionStep::AdoptedWithMaxmemoryPending if can_set_now => Progress::ToAdopt,
+            AdoptionStep::Adopted if is_permanent => Progress::Bounded,
+            AdoptionStep::Adopted | AdoptionStep::AdoptedWithMaxmemoryPending => Progress::AwaitsRollout,
+            AdoptionStep::NeedsAllowEvictionFlag => Progress::AwaitsConsent,
+            AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit => Progress::AwaitsLimit,
+            AdoptionStep::NeedsManualConfiguration => Progress::ToConfigure,
+            AdoptionStep::CannotMeasure => Progress::Skipped,
+            AdoptionStep::Excluded => Progress::LeftAlone,
+            AdoptionStep::HasUserSetMaxmemory => Progress::Bounded,
+        }
+    }
+
+    /// Returns `None` if nothing remains, or only `--apply --now`.
+    pub(super) fn find_remaining_step(&self, adopt: &AdoptCommand) -> Option<RemainingStep> {
+        let message = self.decision.message.clone();
+        let again = format!("{} --apply --now", adopt.for_workload(self.subject.workload_ref()));
+        // A run for this workload alone would advise itself.
+        let retry = (!adopt.names_workload).then(|| again.clone());
+        Some(match self.progress() {
+            Progress::Bounded if self.decision.is_full => RemainingStep::new(message, None),
+            Progress::Bounded | Progress::LeftAlone | Progress::ToAdopt => return None,
+            Progress::AwaitsRollout => self.build_lasting_step(adopt),
+            Progress::AwaitsConsent => RemainingStep::new(message, Some(format!("{again} --allow-eviction"))),
+            Progress::AwaitsLimit => self.build_step_to_raise_limit(adopt),
+            Progress::ToConfigure if self.subject.resource.is_some() => RemainingStep::new(message, None),
+            Progress::ToConfigure => RemainingStep::new(self.add_effect_of_rollout(&message), None),
+            Progress::Skipped if retry.is_some() => {
+                RemainingStep::new(format!("{message}. With that mended, run"), retry)
+            }
+            Progress::Skipped => RemainingStep::new(message, None),
+            Progress::Failed => RemainingStep::new(format!("failed: {}", self.failures.join("; ")), retry),
+        })
+    }
+
+    fn build_step_to_raise_limit(&self, adopt: &AdoptCommand) -> RemainingStep {
+        let message = &self.decision.message;
+        let Some(limit) = self.decision.needed_limit else { return RemainingStep::new(message.clone(), None) };
+        if self.can_resize_running_servers() {
+            return RemainingStep::new(format!("{message}. This needs no restart"), self.format_resize_command(adopt));
+        }
+        let command = self.format_fix_command(limit);
+        let how = if command.is_some() { ", by hand or with the command" } else { "" };
+        let advice =
+            format!("{message}. Set these values where it is deployed from{how}, deploy it, and adopt it again");
+        RemainingStep {
+            advice: self.add_effect_of_rollout(&advice),
+            values: self.list_values_for_limit(limit),
+            command,
+        }
+    }
+
+    fn build_lasting_step(&self, adopt: &AdoptCommand) -> RemainingStep {
+        let subject = &self.subject;
+        let limit = self.servers.iter().filter_map(|server| subject.present_or_first_limit(server)).max();
+        let amounts =
+            describe_amounts(limit, self.decision.maxmemory_by_container.values().copied().max().unwrap_or(0));
+        let fix = limit.and_then(|limit| self.format_fix_command(limit));
+        let is_plain = subject.workload_ref().group() == "apps"
+            && subject.restart.as_ref().is_some_and(|restart| restart.is_plain_restart());
+        let target = format!("{}{}", format_workload_arguments(subject.workload_ref()), adopt.cluster_options);
+        let restart = is_plain.then(|| format!("kubectl rollout restart {target} && kubectl rollout status {target}"));
+        let (advice, command) = match (&subject.rollout.outlook, &subject.template_owner) {
+            (MaxmemoryAfterRollout::AlreadyConfigured, _) => {
+                ("its template has a maxmemory, which its Pods get when they are replaced".to_owned(), restart)
+            }
+            (_, Some(owner @ TemplateOwner::Resource(_))) => {
+                return RemainingStep::new(owner.describe_lasting_step(&amounts), None);
+            }
+            (_, Some(owner)) => (owner.describe_lasting_step(&amounts), fix),
+            (MaxmemoryAfterRollout::Lost(reason), None) => {
+                (format!("a rollout loses its maxmemory, because {reason}; write {amounts} into its manifests"), fix)
+            }
+            (MaxmemoryAfterRollout::Unknown(reason), None) => {
+                (format!("a rollout may lose its maxmemory ({reason}); write {amounts} into its manifests"), fix)
+            }
+            (MaxmemoryAfterRollout::AddedByWebhook, None) if is_plain => ("roll it out".to_owned(), restart),
+            (MaxmemoryAfterRollout::AddedByWebhook, None) => {
+                let audit = format!("plimsoll audit {target}");
+                ("its rollout needs care, so first follow the findings of this command".to_owned(), Some(audit))
+            }
+        };
+        let is_unbounded = self.decision.step == AdoptionStep::AdoptedWithMaxmemoryPending;
+        let state = if is_unbounded { "it refuses CONFIG, so it has no maxmemory yet; " } else { "" };
+        RemainingStep::new(self.add_effect_of_rollout(&format!("{state}{advice}")), command)
+    }
+
+    /// Returns `None` where `fix` could not write the maxmemory.
+    fn format_fix_command(&self, limit: u64) -> Option<String> {
+        let is_writable = self.subject.template_owner != Some(TemplateOwner::Terraform)
+            && self.find_chart_section().is_none_or(|(_, section)| section.directives.is_some());
+        Some(self.subject.resize_command.as_ref().filter(|_| is_writable)?.format(limit))
+    }
+
+    fn add_effect_of_rollout(&self, advice: &str) -> String {
+        match &self.subject.restart {
+            Some(restart) => format!("{advice}. The rollout {}", restart.describe_effect_of_applying()),
+            None => advice.to_owned(),
+        }
+    }
+}
