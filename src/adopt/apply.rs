@@ -17,7 +17,7 @@ use super::server::QueriedServer;
 use super::write::{ConfigWriteError, MaxmemoryWriter, RequiredHeadroom};
 use crate::cluster::{Annotator, ClusterReader, ReadError};
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey};
-use crate::manifests::count_in_progress;
+use crate::manifests::ProgressItem;
 use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
@@ -79,7 +79,11 @@ impl AdoptionPlan {
         for wave in [replicas, masters] {
             let mut changes = Vec::new();
             for entry in wave {
-                changes.push(count_in_progress(entry.annotate_and_set_maxmemory(survey, annotator, timing)));
+                let pending = ProgressItem::queue();
+                changes.push(async move {
+                    entry.annotate_and_set_maxmemory(survey, annotator, timing).await;
+                    drop(pending);
+                });
             }
             stream::iter(changes).for_each_concurrent(MAX_CONCURRENT_QUERIES, |change| change).await;
         }

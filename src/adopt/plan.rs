@@ -15,7 +15,7 @@ use crate::cluster::{ClusterReader, ReadError};
 use crate::engine::OwnerRelation;
 use crate::kubernetes::{ObjectRef, quote_for_shell};
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, WorkloadQuery};
-use crate::manifests::{ManifestWorkload, map_in_parallel};
+use crate::manifests::{ManifestWorkload, ProgressItem, map_in_parallel};
 use crate::policy::Policies;
 use crate::report::{TemplateOwner, describe_amounts};
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -146,7 +146,9 @@ pub(super) async fn query_servers_and_update_decisions(
     entries: &mut [&mut WorkloadAdoptionPlan],
 ) -> Result<(), ReadError> {
     let queries: Vec<WorkloadQuery> = entries.iter().map(|entry| entry.query.clone()).collect();
-    for (entry, pod_servers) in entries.iter_mut().zip(survey.query_servers_in_running_pods(&queries).await?) {
+    for (entry, pod_servers) in
+        entries.iter_mut().zip(survey.query_servers_in_running_pods(&queries, ProgressItem::queue).await?)
+    {
         entry.servers = pod_servers.into_iter().filter_map(QueriedServer::from_query_unless_sentinel).collect();
         entry.update_decision();
     }

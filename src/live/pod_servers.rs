@@ -6,11 +6,9 @@ use super::access::RedisLogin;
 use super::pods::{ContainerRestarts, RunningPod};
 use super::query::{ContainerQuery, WorkloadQuery};
 use super::refusal::QueryError;
-use super::route::{LoggedInConnection, ServerQuery, ServerRoute};
-use super::secrets::PodSecrets;
+use super::route::{LoggedInConnection, PodSecrets, ServerQuery, ServerRoute};
 use super::survey::{MAX_CONCURRENT_QUERIES, ServerSurvey, await_with_index};
 use crate::cluster::ReadError;
-use crate::manifests::count_in_progress;
 use crate::workload::{Answers, LiveServer};
 
 /// The answers of the server in one container of a Pod.
@@ -45,21 +43,25 @@ impl Default for PodEndpoint {
 
 impl ServerSurvey {
     /// Queries the servers in the workloads' running Pods. Returns one list of servers for each of `queries`, in the
-    /// same order.
+    /// same order. The result of `track` is kept for each server until it has answered.
     ///
     /// # Errors
     /// Fails if the Pods can't be listed.
-    pub(crate) async fn query_servers_in_running_pods(
+    pub(crate) async fn query_servers_in_running_pods<T>(
         &self,
         queries: &[WorkloadQuery],
+        track: fn() -> T,
     ) -> Result<Vec<Vec<PodServer>>, ReadError> {
         let pods = self.list_running_pods(queries).await?;
         let mut pending_queries = Vec::new();
         for (index, query) in queries.iter().enumerate() {
             for pod in pods.pods_for_query(index) {
                 for container in &query.containers {
-                    let server = count_in_progress(self.query_server_in_container(query, pod, container));
-                    pending_queries.push(async move { (index, server.await) });
+                    let pending = track();
+                    pending_queries.push(async move {
+                        let _pending = pending;
+                        (index, self.query_server_in_container(query, pod, container).await)
+                    });
                 }
             }
         }

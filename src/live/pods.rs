@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::certificates::CertificateKeys;
 use super::query::WorkloadQuery;
-use super::secrets::{ContainerLogin, PodSecrets, list_candidate_password_secret_keys};
+use super::route::PodSecrets;
+use super::secrets::{ContainerLogin, list_candidate_password_secret_keys};
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
 use crate::diagnosis::InstancePod;
 use crate::kubernetes::{

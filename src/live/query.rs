@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::route::ServerRoute;
 use super::secrets::ContainerLogin;
 use crate::diagnosis::{ContainerCli, DeclaredSetup, ServerEndpoint};
 use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment_scaled_to_zero, text_at};
@@ -50,8 +49,8 @@ pub(super) struct ContainerQuery {
     pub(super) client_certificate_file: Option<String>,
     pub(super) client_key_file: Option<String>,
     pub(super) may_demand_certificate: bool,
-    has_tls: bool,
-    is_tls_unknown: bool,
+    pub(super) has_tls: bool,
+    pub(super) is_tls_unknown: bool,
     /// True if the server listens on no TCP port.
     pub(super) is_portless: bool,
     directory: Option<String>,
@@ -168,16 +167,6 @@ impl ContainerQuery {
             has_users: ["aclfile", "user"].iter().any(|name| configured_directive_value(container, name).is_some()),
             client: ContainerCli::tool_binary_name(&container.image, "cli"),
         }
-    }
-
-    /// Chooses the server's port. One that has both is reached over TLS only if the user gave a CA.
-    pub(super) fn choose_route(&self, pod: &ObjectRef, has_given_authority: bool) -> ServerRoute {
-        let (port, tls) = if self.has_tls && (has_given_authority || self.port == self.tls_port) {
-            (self.tls_port, Tristate::Yes)
-        } else {
-            (self.port, if self.is_tls_unknown { Tristate::Unknown } else { Tristate::No })
-        };
-        ServerRoute::Pod { namespace: pod.namespace.clone(), name: pod.name.clone(), port, tls }
     }
 
     pub(super) fn build_redis_cli_endpoint(&self, pod: &ObjectRef, port: u16, login: ContainerLogin) -> ServerEndpoint {

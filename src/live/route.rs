@@ -11,12 +11,15 @@ use tokio_rustls::TlsConnector;
 
 use super::access::{ConnectionSettings, RedisLogin};
 use super::answers::{QueryResult, query_info, query_server_state};
+use super::certificates::CertificateKeys;
+use super::query::ContainerQuery;
 use super::refusal::QueryError;
 use super::replication;
 use super::secret_reader::{LoginsFromSecret, SecretReader};
-use super::secrets::PodSecrets;
+use super::secrets::SecretKey;
 use super::session::{RedisSession, ServerStream};
 use crate::cluster::{ClusterReader, ReadError};
+use crate::kubernetes::ObjectRef;
 use crate::rules::Tristate;
 use crate::workload::Answers;
 
@@ -27,6 +30,25 @@ pub(crate) enum ServerRoute {
     Address(String),
     /// A port-forward through the API server to a port of a Pod.
     Pod { namespace: String, name: String, port: u16, tls: Tristate },
+}
+
+impl ServerRoute {
+    /// A server with both kinds of port is reached over TLS only if the user gave a CA.
+    pub(super) fn to_pod(pod: &ObjectRef, server: &ContainerQuery, has_given_authority: bool) -> Self {
+        let (port, tls) = if server.has_tls && (has_given_authority || server.port == server.tls_port) {
+            (server.tls_port, Tristate::Yes)
+        } else {
+            (server.port, if server.is_tls_unknown { Tristate::Unknown } else { Tristate::No })
+        };
+        Self::Pod { namespace: pod.namespace.clone(), name: pod.name.clone(), port, tls }
+    }
+}
+
+/// The Secret keys that a Pod names for one of its servers.
+#[derive(Debug, Clone)]
+pub(crate) struct PodSecrets {
+    pub(super) passwords: Vec<SecretKey>,
+    pub(super) certificates: CertificateKeys,
 }
 
 /// A server to query, with its login and the directives to read.

@@ -29,13 +29,6 @@ const FILE_NAMES: [&str; 3] = ["redis-password", "valkey-password", "keydb-passw
 /// only reading the Secret shows which keys exist.
 const MAX_KEYS: usize = 24;
 
-/// The Secret keys that a Pod names for one of its servers.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct PodSecrets {
-    pub(super) passwords: Vec<SecretKey>,
-    pub(super) certificates: super::certificates::CertificateKeys,
-}
-
 /// A key of a Secret in the Pod's namespace.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct SecretKey {

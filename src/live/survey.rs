@@ -187,7 +187,7 @@ impl ServerSurvey {
         container: &'a ContainerQuery,
     ) -> ServerQuery<'a> {
         ServerQuery {
-            route: container.choose_route(&pod.name, self.querier.settings.tls.is_some()),
+            route: ServerRoute::to_pod(&pod.name, container, self.querier.settings.tls.is_some()),
             login: self.credentials.login_for_container(query, &container.name, None),
             secrets: pod.secrets.get(&container.name).filter(|_| self.credentials.reads_secrets),
             directives: &container.directives,

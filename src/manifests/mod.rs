@@ -57,7 +57,7 @@ pub(crate) use self::labels::{
 pub(crate) use self::locate::locate_places;
 pub(crate) use self::misplaced::report_misplaced_cpu_and_memory_fields;
 pub(crate) use self::parallel::{
-    count_in_progress, map_in_parallel, map_in_parallel_batches, read_finished_and_queued_progress_counters,
+    ProgressItem, map_in_parallel, map_in_parallel_batches, read_finished_and_queued_progress_counters,
 };
 pub(crate) use self::purposes::declaration_matches_any_workload;
 pub(crate) use self::read::STDIN;

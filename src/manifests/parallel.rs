@@ -21,13 +21,19 @@ pub(crate) fn read_finished_and_queued_progress_counters() -> (usize, usize) {
     (FINISHED_ITEMS.load(Ordering::Relaxed), QUEUED_ITEMS.load(Ordering::Relaxed))
 }
 
-/// Makes `work` an item of the progress bar, from now until it has finished.
-pub(crate) fn count_in_progress<T>(work: impl Future<Output = T>) -> impl Future<Output = T> {
-    QUEUED_ITEMS.fetch_add(1, Ordering::Relaxed);
-    async {
-        let result = work.await;
+/// An item of the progress bar, which is finished when it is dropped.
+pub(crate) struct ProgressItem(());
+
+impl ProgressItem {
+    pub(crate) fn queue() -> Self {
+        QUEUED_ITEMS.fetch_add(1, Ordering::Relaxed);
+        Self(())
+    }
+}
+
+impl Drop for ProgressItem {
+    fn drop(&mut self) {
         FINISHED_ITEMS.fetch_add(1, Ordering::Relaxed);
-        result
     }
 }
 
