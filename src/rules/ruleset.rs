@@ -350,6 +350,16 @@ pub(crate) fn should_leave_terraform_unpatched(ruleset: Option<Ruleset>) -> bool
     ruleset >= Some(Ruleset::V0_9)
 }
 
+/// Returns true if a new server gets no maxmemory that its backlog or its empty databases would mostly fill.
+pub(crate) fn should_demand_room_beside_reserved_memory(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_9)
+}
+
+/// Returns true if a startup probe that gives up during a load is reported in place of the liveness probe, and fixed.
+pub(crate) fn should_judge_startup_probe_first(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_9)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

@@ -42,7 +42,7 @@ pub(crate) struct FixableFinding {
     pub(crate) alternatives: Vec<Alternative>,
     /// The lines that the user can write to implement a choice that Plimsoll leaves to the user.
     pub(crate) lines: Vec<AdviceSnippet>,
-    is_resize: bool,
+    pub(crate) is_resize: bool,
 }
 
 impl FixableFinding {

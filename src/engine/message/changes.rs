@@ -76,6 +76,7 @@ fn change_from_field(at: &Pointer, value: &Value) -> Change<'static> {
         ("limits", _) => (format!("{key} limit"), scalar_to_string(value)),
         (probe, "timeoutSeconds") => (format!("{probe} timeout"), format!("{value}s")),
         (probe, "initialDelaySeconds") => (format!("{probe} initial delay"), format!("{value}s")),
+        (probe, "failureThreshold") => (format!("{probe} {key}"), value.to_string()),
         ("command", _) => (format!("{} command", keys.nth(1).unwrap_or("probe")), String::new()),
         _ if value.is_number() || value.is_boolean() => (key.to_owned(), value.to_string()),
         _ => (key.replace("~1", "/"), String::new()),

@@ -1,4 +1,4 @@
-//! The rule that reports a liveness probe which restarts a server before the server has loaded its data set.
+//! The rule that reports a liveness or startup probe which restarts a server before the server has loaded its data set.
 
 use serde_json::{Value, json};
 
@@ -16,13 +16,14 @@ use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::{Ruleset, should_probes_wait_for_aof_load};
+use crate::rules::ruleset::{Ruleset, should_judge_startup_probe_first, should_probes_wait_for_aof_load};
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Probe};
 
 const STARTUP_PROBE_FIELD: &str = "startupProbe";
+const SLOW_AOF_CAUSE: &str = "an append-only file of any size can take minutes to load: then the server";
 const PERIOD_SECONDS: u64 = 10;
 /// The time that probes must allow for loading an append-only file. Redis replays the file's commands one by one, so
 /// the load time can't be estimated from maxmemory.
@@ -40,7 +41,7 @@ rule! {
     /// A liveness probe that demands PONG (by `grep`, a comparison or `redis-cli -e`) must leave the server time to
     /// load a full data set. Plimsoll assumes that the server loads its maxmemory at 100 MB/s, or proportionally slower
     /// under a CPU limit below one core. A startupProbe adds time only if it demands PONG too, since one that only
-    /// connects passes at once.
+    /// connects passes at once. Such a startupProbe restarts the server when it gives up, so it must allow the whole time by itself.
     ///
     /// A server with an append-only file must get at least 30 minutes, whatever its size. Five minutes are enough if
     /// you wrote a startupProbe that waits for the load, or if an operator makes the probes.
@@ -76,8 +77,8 @@ rule! {
     ///
     /// ## Fix safety
     /// Safe on CREATE, and unsafe on a running server. The fix adds a startupProbe with the liveness probe's own
-    /// command. It allows three times the load time, and at least 30 minutes with an append-only file. The fix is
-    /// manual if a startupProbe exists, or if the command may hold a password.
+    /// command. It allows three times the load time, and at least 30 minutes with an append-only file. A startupProbe that gives up too early
+    /// gets a `failureThreshold` for the same time. The fix is manual if another startupProbe exists, or if the command may hold a password.
     ///
     /// ## Sources
     /// spotahome/redis-operator#316, bitnami/charts#31373. Tried on Redis 7.0 and 8.8 and on Valkey 9.1: `redis-cli ping` exits 0 on LOADING, and 1
@@ -104,10 +105,58 @@ impl SceneRule for LivenessFailsWhileLoading {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(liveness) = server.probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
-            findings.extend(report_liveness_failure_during_load(scene, server, liveness));
+            let liveness = server.probes.liveness.as_ref().filter(|probe| !probe.is_open);
+            let of_liveness =
+                liveness.and_then(|liveness| report_liveness_failure_during_load(scene, server, liveness));
+            let of_startup = report_startup_failure_during_load(scene, server);
+            let is_startup_first = should_judge_startup_probe_first(scene.ruleset());
+            findings.extend(if is_startup_first { of_startup.or(of_liveness) } else { of_liveness.or(of_startup) });
         }
     }
+}
+
+fn report_startup_failure_during_load(scene: &Scene, server: &Container) -> Option<Violation> {
+    let (context, workload) = (scene.context(), scene.workload());
+    let startup =
+        server.probes.startup.as_ref().filter(|_| !context.owned.contains(&server.name, STARTUP_PROBE_FIELD))?;
+    let (bytes, speed) = (scene.max_data_set_bytes(server).unwrap_or(0), scene.estimate_load_and_save_speed(server));
+    let (load_seconds, allowed_seconds) = (speed.seconds_to_save_or_load(bytes), seconds_until_probe_fails(startup));
+    let has_aof = matches!(Scene::intended_persistence(server), Some(Persistence::Aof | Persistence::Both));
+    if load_seconds.max(if has_aof { MIN_AOF_SECONDS } else { 0 }) <= allowed_seconds
+        || !may_load_data_at_startup(scene, server)
+        || compute_startup_probe_delay(scene, server).is_none()
+        || !scene.parse_probe_script(server, startup).fails_on_ping_error("loading")
+        || probe_always_fails(scene, server, startup)
+    {
+        return None;
+    }
+    let cause = if load_seconds > allowed_seconds {
+        format!(
+            "loading {} takes about {load_seconds} s{}: a full server",
+            size::format_mb_rounded_up(bytes),
+            speed.describe_cpu_limit()
+        )
+    } else {
+        SLOW_AOF_CAUSE.to_owned()
+    };
+    let text = format!(
+        "startupProbe expects PONG and fails after {allowed_seconds} s, but {cause} is restarted again and again"
+    );
+    let wait_seconds = load_seconds.saturating_mul(3).max(if has_aof { AOF_SECONDS } else { 0 });
+    let tries = i32::try_from(wait_seconds.div_ceil(startup.period_seconds.unsigned_abs().max(1))).unwrap_or(i32::MAX);
+    let at = startup.at.key("failureThreshold");
+    let fix = if scene.custom_resource_kind().is_some() {
+        AdviceStep::set_workload_field(at, tries).into()
+    } else {
+        let step = AdviceStep::ProbeTiming { at, seconds: tries.into(), command: None };
+        ProposedFix::from_step(context.safe_on_create(&server.name, "startupProbe.failureThreshold"), step)
+            .with_replaces_user_value(startup.declared.get("failureThreshold").is_some())
+    };
+    let message = ViolationMessage::with_container_label(&server.name, text);
+    let finding =
+        LivenessFailsWhileLoading::finding(workload, &server.name, workload.place(startup.at.clone()), message);
+    let gap = fraction_of(load_seconds.saturating_sub(allowed_seconds), load_seconds.max(1));
+    Some(finding.since_ruleset(Ruleset::V0_9).with_gap_to_allowed_value(gap).with_fix(fix))
 }
 
 fn report_liveness_failure_during_load(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Violation> {
@@ -139,7 +188,7 @@ fn report_liveness_failure_during_load(scene: &Scene, server: &Container, livene
     };
     let wait_seconds = load_seconds.saturating_mul(3);
     if load_seconds <= allowed_seconds {
-        let finding = new_finding("an append-only file of any size can take minutes to load: then the server");
+        let finding = new_finding(SLOW_AOF_CAUSE);
         // The gap (the distance from the allowed value) is 0, so that the ratchet does not let this finding excuse a
         // probe that is too short for the size of the data set.
         return Some(
@@ -298,6 +347,17 @@ mod tests {
         passes::<Rule>(&startup("exec: {command: [/unseen.sh]}"));
         shows::<Rule>(&startup("tcpSocket: {port: 6379}"));
         shows::<Rule>(&startup("exec: {command: [redis-cli, ping]}"));
+    }
+
+    #[test]
+    fn a_startup_probe_that_gives_up_first_gets_more_tries() {
+        let server = |script: &str, tries: u32| {
+            let startup = format!("{{exec: {{command: [sh, -c, '{script}']}}, failureThreshold: {tries}}}");
+            format!("{{args: [--maxmemory, 6gb], startupProbe: {startup}}}")
+        };
+        fixes::<Rule>(&server(PONG, 3), &server(PONG, 20));
+        passes::<Rule>(&server(PONG, 7));
+        passes::<Rule>(&server("redis-cli ping", 3));
     }
 
     #[test]
