@@ -13,6 +13,9 @@ use crate::workload::{Container, Topology};
 
 /// The commands that join a node to a Redis Cluster.
 const CLUSTER_JOIN_COMMANDS: [&str; 3] = ["cluster meet", "add-node", "cluster_meet"];
+/// A node without its `nodes.conf` needs a role again, which `CLUSTER MEET` does not give it.
+const NODE_REPLACEMENT_COMMANDS: [&str; 6] =
+    ["add-node", "replicate", "addslots", "setslot", "--cluster fix", "rebalance"];
 
 /// The `nodes.conf` file in which a Redis Cluster node stores its identity and its peers.
 pub(crate) struct NodesConfFile<'a> {
@@ -41,8 +44,10 @@ impl<'a> Scene<'a> {
         if (!is_lost && workload.flavour.name() == "bitnami-cluster") || self.count_cluster_nodes(2)? < 2 {
             return None;
         }
-        let lacks_rejoin = self.scripts_lack_cluster_join_commands()
-            && !scripts_may_edit_nodes_conf(self.script_text(CommandScope::All), file);
+        let scripts = self.script_text(CommandScope::All);
+        let lacks_commands = self.scripts_lack_cluster_join_commands()
+            || (is_lost && scripts.certainly_lacks_all(&NODE_REPLACEMENT_COMMANDS));
+        let lacks_rejoin = lacks_commands && !scripts_may_edit_nodes_conf(scripts, file);
         lacks_rejoin.then_some(NodesConfFile { server, start_variant: variant, is_lost_with_pod: is_lost })
     }
 

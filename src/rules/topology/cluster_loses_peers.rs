@@ -169,6 +169,10 @@ mod tests {
         finds::<ClusterLosesPeers>(&nodes("", "--cluster-config-file /tmp/nodes.conf", ""), "new identity");
         finds::<ClusterLosesPeers>("{image: 'bitnami/redis-cluster:8.2.1', set: {replicas: 6}}", "new identity");
         passes::<ClusterLosesPeers>("args: [--cluster-enabled, 'yes']");
+        let (meet, in_tmp) =
+            ("(sleep 5; redis-cli cluster meet $SEED 6379) &", "--cluster-config-file /tmp/nodes.conf");
+        finds::<ClusterLosesPeers>(&nodes(meet, in_tmp, ""), "new identity");
+        passes::<ClusterLosesPeers>(&nodes(&meet.replace(')', "; redis-cli cluster replicate $ID)"), in_tmp, ""));
     }
 
     #[test]
