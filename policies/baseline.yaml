@@ -149,3 +149,4 @@ spec:
     live-slots-uncovered: audit
     live-cluster-not-ok: audit
     live-queue-filling: audit
+    live-writes-refused: audit

@@ -687,6 +687,9 @@ spec:
                   live-queue-filling:
                     description: A running queue uses more than half of its maxmemory
                     x-kubernetes-preserve-unknown-fields: true
+                  live-writes-refused:
+                    description: A running server has refused writes because it was full
+                    x-kubernetes-preserve-unknown-fields: true
                   deployment-splits-data:
                     description: Another name for servers-split-data
                     x-kubernetes-preserve-unknown-fields: true

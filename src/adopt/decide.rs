@@ -411,6 +411,9 @@ fn advise_more_memory_if_data_does_not_fit(
     if answer.maxmemory_needed_for_data_and_headroom() == sample.peak_bytes && sample.peak_bytes > sample.used_bytes {
         reason = format!("{reason}, and {} at its peak", size::format_mb_rounded_up(sample.peak_bytes));
     }
+    if sample.reserved.is_large() {
+        reason = format!("{reason}, and {}", sample.reserved);
+    }
     let mut limit = find_memory_limit_for_maxmemory(subject, server, answer.maxmemory_needed_for_data_and_headroom());
     let Some((target, current_limit)) = target.zip(subject.present_or_first_limit(server)) else {
         return Some(build_decision_to_add_or_raise_memory_limit(subject, server, limit, &reason));
@@ -504,6 +507,8 @@ fn build_decision_to_add_or_raise_memory_limit(
         }
         _ => needed_limit,
     };
+    // Somebody has raised the Pod's limit, and its data may be about to grow into that.
+    let needed_limit = needed_limit.max(server.resizer.and(server.limit).unwrap_or(0));
     let amount = Quantity::of_bytes(needed_limit);
     let both_limits = subject.describe_differing_limits(server);
     let reason = both_limits.map_or(reason.to_owned(), |limits| format!("{limits}; {reason}"));

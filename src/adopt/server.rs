@@ -2,6 +2,7 @@
 
 use crate::live::{ContainerRestarts, PodEndpoint, PodServer, QueryError};
 use crate::rules::maxmemory::first_limit::maxmemory_with_headroom;
+use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::Answers;
 
@@ -32,6 +33,9 @@ pub(super) struct ServerInfo {
     pub(super) peak_bytes: u64,
     /// True if the peak is known to have been buffers, and not data.
     pub(super) was_peak_buffers: bool,
+    pub(super) reserved: ReservedMemory,
+    /// The bytes by which the replication backlog will still grow.
+    pub(super) unfilled_backlog: u64,
     /// The current maxmemory; 0 means unlimited.
     pub(super) maxmemory: u64,
     pub(super) uptime_seconds: u64,
@@ -88,6 +92,8 @@ impl ServerInfo {
             used_bytes: data,
             peak_bytes: info.number("used_memory_peak").unwrap_or(0).max(data),
             was_peak_buffers: Some(answers.highest_possible_data_bytes()) < info.number("used_memory_peak"),
+            reserved: ReservedMemory::for_running_server(answers),
+            unfilled_backlog: answers.unfilled_backlog_bytes(),
             maxmemory: info.number(MAXMEMORY)?,
             uptime_seconds: info.number("uptime_in_seconds").unwrap_or(0),
             is_replica: matches!(info.text("role"), Some("slave" | "replica")),
@@ -106,7 +112,8 @@ impl ServerInfo {
 
     /// Returns the lowest maxmemory with enough headroom: the data takes at most 80% of it, and the peak usage fits.
     pub(super) fn lowest_maxmemory_with_headroom(&self) -> u64 {
-        maxmemory_with_headroom(self.used_bytes, if self.was_peak_buffers { 0 } else { self.peak_bytes })
+        let peak = if self.was_peak_buffers { 0 } else { self.peak_bytes };
+        maxmemory_with_headroom(self.used_bytes.saturating_add(self.unfilled_backlog), peak, self.reserved)
     }
 }
 

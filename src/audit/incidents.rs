@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use jiff::Timestamp;
 
+use super::kill_suspects::add_suspects_to_oom_kills;
 use super::late_maxmemory::add_missing_maxmemory_incident;
 use super::memory_plan::{find_lowered_limit, read_adoption_state};
 use super::oom_loop::{self, OomLoopingPod};
@@ -50,6 +51,13 @@ pub(crate) fn read_workload_histories(
         add_missing_maxmemory_incident(&mut incidents, workload, &workload_pods, now);
         incidents.extend(find_incidents_of_pods_without_plan(workload, &workload_pods));
         incidents.extend(find_older_revision_incident(workload, pods, &workload_pods));
+        // Pods of another revision, or without their plan, may lack the template's maxmemory.
+        if !incidents
+            .iter()
+            .any(|incident| matches!(incident.kind, IncidentKind::OlderRevision | IncidentKind::WithoutPlan))
+        {
+            add_suspects_to_oom_kills(&mut incidents, workload);
+        }
         incidents.extend(find_sentinels_on_one_node(workload, &workload_pods));
         histories.push(WorkloadHistory {
             incidents,

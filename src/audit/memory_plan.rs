@@ -11,6 +11,7 @@ use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
 use crate::report::{LoweredLimit, TemplateOwner};
 use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::rules::{
@@ -105,7 +106,9 @@ pub(super) fn plan_memory(
             .filter_map(|server| server.memory.limit_bytes().or(measurement.limits.get(&server.name).copied()));
         plan.adopted_limit = limits.max();
     }
-    if history.incidents.iter().any(|incident| incident.fault == Some(OutageCause::Full)) {
+    let mut answers = workload.workload.live.iter().map(|server| &server.answers);
+    let was_full = answers.any(|answers| answers.count_refused_writes() > 0 && !answers.has_room_for_its_peak());
+    if was_full || history.incidents.iter().any(|incident| incident.fault == Some(OutageCause::Full)) {
         plan.more_memory = double_memory(workload, policy, measurement.as_ref());
     }
     plan
@@ -137,7 +140,9 @@ fn double_memory(
     let model = &*workload.workload;
     let fullest = model.live.iter().max_by_key(|server| server.answers.bytes_counted_for_maxmemory())?;
     let server = model.container_of(fullest)?;
-    let maxmemory = fullest.answers.bytes_counted_for_maxmemory()?.saturating_mul(2);
+    let when_full = fullest.answers.bytes_counted_for_maxmemory().max(fullest.answers.info.number(MAXMEMORY))?;
+    let maxmemory =
+        when_full.saturating_mul(2).max(ReservedMemory::for_running_server(&fullest.answers).lowest_maxmemory());
     let needed = policy.derivation.limit_that_derives(model, server, maxmemory);
     let present = server.memory.limit_bytes();
     let is_recorded = measurement.is_some_and(|measurement| measurement.limits.contains_key(&server.name));

@@ -7,6 +7,7 @@ mod choice;
 mod config_maps;
 mod incidents;
 mod installation;
+mod kill_suspects;
 mod late_maxmemory;
 mod memory_plan;
 mod oom_loop;

@@ -296,7 +296,8 @@ fn resolve_workload(sets: &[&ManifestSet], wanted: &str, takes_cluster_names: bo
         names.insert(format_workload_argument(name));
     }
     if names.is_empty() {
-        hint = ". Run this in the folder of its manifests; if you have none, see docs/adopt.md#without-the-manifests";
+        hint =
+            ". Run this in the folder of its manifests; if you have none, see docs/adopt.md#a-limit-that-is-too-small";
     }
     let known = if names.is_empty() { "no Redis".to_owned() } else { Vec::from_iter(names).join(", ") };
     Err(CliError::Usage(format!("--workload: there is no `{wanted}`; the input has {known}{hint}")))

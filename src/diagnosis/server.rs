@@ -5,8 +5,10 @@ use super::member::{QueryOutcome, RedisInstance, RejectionReason, format_instanc
 use super::sets::ServerSet;
 use super::verdict::Diagnosis;
 use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
+use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{MAXMEMORY_POLICY, OutageCause};
+use crate::rules::{MAXMEMORY_POLICY, OutageCause, describe_what_fills_server};
+use crate::workload::MemoryContent;
 
 const MIB: u64 = 1 << 20;
 /// A `CLIENT PAUSE` longer than this counts as an outage. A planned failover pauses writes for less.
@@ -223,12 +225,17 @@ fn diagnose_maxmemory_reached(set: &ServerSet, master: &RedisInstance) -> Option
     }
     let effect = if used > maxmemory { "writes get OOM" } else { "some writes got OOM" };
     let message = format!(
-        "{} is full at maxmemory {} and {reason}, so {effect}",
+        "{} is full at maxmemory {} and {reason}, so {effect}{}",
         master.name,
-        size::format_redis_size(maxmemory)
+        size::format_redis_size(maxmemory),
+        describe_what_fills_server(&master.answers)
     );
-    let mut cure = plan_maxmemory_increase(set, master, used.max(maxmemory));
-    if master.sum_keyspace_counter_over_databases("keys") > 0 {
+    let content = master.answers.find_what_fills_maxmemory().unwrap_or(MemoryContent::Data);
+    let mut cure = match content {
+        MemoryContent::Backlog => plan_smaller_backlog(master, maxmemory),
+        _ => plan_maxmemory_increase(set, master, used.max(maxmemory), content),
+    };
+    if content == MemoryContent::Data && master.answers.count_keys() > 0 {
         let advice =
             "let it evict keys, and write `maxmemory-policy allkeys-lru` into its configuration so that this lasts";
         cure.for_cache =
@@ -239,8 +246,26 @@ fn diagnose_maxmemory_reached(set: &ServerSet, master: &RedisInstance) -> Option
     )
 }
 
+/// A higher maxmemory would not last, since the backlog grows into it.
+fn plan_smaller_backlog(master: &RedisInstance, maxmemory: u64) -> RecoveryStep {
+    let answers = &master.answers;
+    let largest =
+        ReservedMemory::for_running_server(answers).largest_backlog(maxmemory, answers.bytes_of(MemoryContent::Data));
+    let amount =
+        size::format_redis_size((largest.min(answers.bytes_of(MemoryContent::Backlog)) / 2 / MIB).max(1) * MIB);
+    let advice = format!(
+        "lower repl-backlog-size to {amount}, and write that into its configuration; a replica that falls further behind then needs a full sync"
+    );
+    plan_config_set_or_manual_directive_change(master, &advice, "repl-backlog-size", &amount)
+}
+
 /// Returns the step that raises maxmemory by a tenth, or as far as the smallest memory limit in the set allows.
-fn plan_maxmemory_increase(set: &ServerSet, master: &RedisInstance, used_bytes: u64) -> RecoveryStep {
+fn plan_maxmemory_increase(
+    set: &ServerSet,
+    master: &RedisInstance,
+    used_bytes: u64,
+    content: MemoryContent,
+) -> RecoveryStep {
     let wanted = used_bytes.saturating_add((used_bytes / 10).max(2 * MIB));
     let limit = set.servers.iter().filter_map(|server| server.limit).min();
     let fitting = limit.map_or(wanted, |limit| wanted.min(max_data_bytes_under_limit(limit)));
@@ -249,8 +274,12 @@ fn plan_maxmemory_increase(set: &ServerSet, master: &RedisInstance, used_bytes: 
             if limit.is_some() { "which leaves less room for snapshots" } else { "if its machine has the memory" };
         let amount = size::format_mb_rounded_up(fitting);
         let until = if master.is_config_command_disabled { "" } else { " until its next restart" };
-        let advice = format!("raise maxmemory to {amount}{until}, {caveat}; then remove data or resize it");
+        let lasting = content.advise_unless_data().unwrap_or("remove data or resize it");
+        let advice = format!("raise maxmemory to {amount}{until}, {caveat}; then {lasting}");
         return plan_config_set_or_manual_directive_change(master, &advice, MAXMEMORY, &amount);
+    }
+    if let Some(advice) = content.advise_unless_data() {
+        return RecoveryStep::without_command(advice);
     }
     // The step has no command: changing the limit restarts the server, which would bring back the old maxmemory.
     let (limit, amount) = (

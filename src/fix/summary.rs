@@ -162,7 +162,7 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
         // A rendering still has its old limit, from which `plimsoll fix -` would derive too low a maxmemory.
         let advice = if by_hand.iter().any(sets_memory_limit) {
             "change their values or patches. If a chart has no value for maxmemory, see \
-             docs/adopt.md#a-chart-without-a-value-for-maxmemory"
+             docs/adopt.md#a-limit-that-is-too-small"
         } else {
             "change their values or patches, or pipe the rendering through `plimsoll fix -`"
         };

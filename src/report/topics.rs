@@ -58,7 +58,11 @@ const RULESETS: [(Ruleset, &str); Ruleset::AFTER_FIRST.len() + 1] = [
         "`adopt` also bounds a running server that has no memory limit. A replacement Pod keeps its maxmemory, and the \
          next rollout adds the limit.",
     ),
-    (Ruleset::V0_9, "A server keeps its bound beside the other tools that deploy it."),
+    (
+        Ruleset::V0_9,
+        "A rollback to a limit that can't hold the data is refused. Terraform's kubernetes_manifest is refused with the \
+         lines to write, instead of being patched.",
+    ),
 ];
 
 const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changing your workloads: a new rule is enforced \

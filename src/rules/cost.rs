@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::maxmemory::disk::SaveLoadSpeed;
+use super::maxmemory::reserved::ReservedMemory;
 use super::maxmemory::resilient::OutputBufferClass;
 use super::maxmemory::size::{self, MAXMEMORY};
 use crate::purpose::PURPOSE;
@@ -40,6 +41,11 @@ pub(crate) enum FixSideEffect {
     /// A server may load more data from its volume than its new maxmemory, which is in bytes.
     StartsFull {
         maxmemory: u64,
+    },
+    /// Memory that holds no key takes most of the new maxmemory. The limit, in bytes, would leave enough for data.
+    LeavesLittleForData {
+        reserved: ReservedMemory,
+        needed_limit: u64,
     },
     /// A Service is made headless.
     NoClusterIp,
@@ -172,6 +178,11 @@ impl fmt::Display for FixSideEffect {
                 formatter,
                 "if its volume holds over {}, it is full from the start until you raise its memory limit",
                 size::format_redis_size(*maxmemory)
+            ),
+            Self::LeavesLittleForData { reserved, needed_limit } => write!(
+                formatter,
+                "{reserved} of maxmemory, which leaves little for data unless the limit is {}",
+                size::format_quantity(*needed_limit)
             ),
             Self::NoClusterIp => {
                 formatter.write_str("clients need its DNS name, since it sets no *_SERVICE_HOST variable")

@@ -8,13 +8,14 @@ use super::finding::{Applicability, Edit, Fix, Severity};
 use super::info::Door;
 use super::maxmemory::first_limit::{FirstLimit, maxmemory_with_headroom};
 use super::maxmemory::headroom::memory_needed_without_fork;
+use super::maxmemory::reserved::ReservedMemory;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::remark::ViolationRemark;
 use super::rule::{Described, new_violation};
 use super::ruleset::should_bound_adopted_servers;
 use super::scene::Scene;
 use super::violation::Violation;
-use crate::workload::{Container, LiveServer, SLOTS, Workload};
+use crate::workload::{Answers, Container, LiveServer, MemoryContent, SLOTS, Workload};
 
 /// The maximum number of other affected servers that a message lists by name. Above it, the message gives a count.
 const MAX_LISTED_SERVERS: usize = 4;
@@ -130,8 +131,10 @@ pub(crate) fn estimate_limit_from_used_memory(
             let mut maxmemory = 0;
             for LiveServer { answers, .. } in servers {
                 let peak = answers.highest_possible_data_bytes();
+                let used =
+                    answers.bytes_counted_for_maxmemory().unwrap_or(0).saturating_add(answers.unfilled_backlog_bytes());
                 maxmemory =
-                    maxmemory.max(maxmemory_with_headroom(answers.bytes_counted_for_maxmemory().unwrap_or(0), peak));
+                    maxmemory.max(maxmemory_with_headroom(used, peak, ReservedMemory::for_running_server(answers)));
             }
             let needed = context.derivation.limit_that_derives(workload, container, maxmemory);
             FirstLimit::for_server(container, needed, scene.default_memory_limit()).bytes()
@@ -177,6 +180,9 @@ pub(crate) fn quote_for_redis_cli(argument: &str) -> String {
 /// raise both.
 pub(crate) fn advise_on_full_server(context: &Context, workload: &Workload, server: &LiveServer) -> String {
     let running_maxmemory = server.answers.info.number(MAXMEMORY).unwrap_or(0);
+    if let Some(advice) = server.answers.find_what_fills_maxmemory().and_then(MemoryContent::advise_unless_data) {
+        return advice.to_owned();
+    }
     let limit = server.limit_bytes.zip(workload.container_of(server));
     let higher = limit.and_then(|(limit, container)| context.maxmemory_for(workload, container, limit));
     match higher.filter(|higher| *higher > running_maxmemory) {
@@ -188,6 +194,12 @@ pub(crate) fn advise_on_full_server(context: &Context, workload: &Workload, serv
         }
         None => "raise the memory limit and maxmemory together, or store less".to_owned(),
     }
+}
+
+/// Returns a clause that names what takes most of a full server's memory; empty if `INFO` does not show it.
+pub(crate) fn describe_what_fills_server(answers: &Answers) -> String {
+    let Some(content) = answers.find_what_fills_maxmemory() else { return String::new() };
+    format!("; {} of that is {}", size::format_mb_rounded_up(answers.bytes_of(content)), content.name())
 }
 
 /// Returns `text` if it is short, printable ASCII, or else a placeholder. Text from a server is untrusted.

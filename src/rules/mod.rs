@@ -88,6 +88,8 @@ pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Re
 pub(crate) use self::gap::is_made_worse;
 pub(crate) use self::harm::Harm;
 pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};
+pub(crate) use self::live::describe_refused_writes;
+pub(crate) use self::live_check::describe_what_fills_server;
 pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
 pub use self::maxmemory::derivation::Derivation;
 pub use self::maxmemory::existing::Existing;

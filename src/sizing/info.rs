@@ -3,6 +3,7 @@
 use super::load::{LoadInput, PersistenceKind, TopologyKind};
 use crate::rules::maxmemory::disk::SaveLoadSpeed;
 use crate::rules::maxmemory::headroom::{measure_write_rate, memory_needed_without_fork};
+use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::format_mi_rounded_up;
 use crate::workload::{Answers, Fields};
 
@@ -42,7 +43,7 @@ pub(crate) fn estimate_load_from_info(answers: &Answers, fallback_shards: Option
     }
     let used = info.number("used_memory").ok_or(InfoError::MissingUsedMemory)?;
     // The buffers of replicas and of the append-only file don't count against maxmemory.
-    let data = used.saturating_sub(info.number("mem_not_counted_for_evict").unwrap_or(0));
+    let mut data = used.saturating_sub(info.number("mem_not_counted_for_evict").unwrap_or(0));
     let replicas =
         info.number("connected_slaves").and_then(|count| u16::try_from(count).ok()).filter(|count| *count > 0);
     let topology = match info.number("cluster_enabled") {
@@ -55,6 +56,11 @@ pub(crate) fn estimate_load_from_info(answers: &Answers, fallback_shards: Option
     let masters = if topology == TopologyKind::Cluster { reported_shards.or(fallback_shards).unwrap_or(3) } else { 1 };
     let total_over_masters = |rate: u64| u32::try_from(rate.saturating_mul(masters.into())).unwrap_or(u32::MAX);
     let mut notes = list_measurement_caveats(info, data);
+    let reserved = ReservedMemory::for_running_server(answers);
+    if reserved.is_large() {
+        data = data.saturating_add(answers.unfilled_backlog_bytes()).max(reserved.lowest_maxmemory());
+        notes.push(format!("The data includes room for memory that holds no key: {reserved}."));
+    }
     if masters > 1 {
         notes.push(format!("Each of the {masters} masters is taken to be as large and as busy as this node."));
     }

@@ -79,6 +79,7 @@ pub(crate) use self::image_alias::{ImageAliases, guess_public_image_behind_priva
 pub(crate) use self::inline_script::InlineScript;
 pub use self::live::{Answers, Fields, LiveServer, SLOTS};
 pub(crate) use self::live_workload::ADDRESS_ONLY_KIND;
+pub(crate) use self::memory_use::MemoryContent;
 pub(crate) use self::missing::{
     AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container, is_busybox_or_alpine_image,
 };

@@ -19,6 +19,7 @@ use super::write::ConfigRewriteEvidence;
 use crate::kubernetes::Snapshot;
 use crate::live::{ContainerRestarts, PodEndpoint, WorkloadQuery};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
+use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::{ADOPT, Derivation, MEASURED_ANNOTATION, Measurement};
 use crate::workload::Workload;
 
@@ -43,6 +44,8 @@ fn server(index: usize, data_mib: u64) -> QueriedServer {
         used_bytes: data_mib * MIB,
         peak_bytes: data_mib * MIB,
         was_peak_buffers: false,
+        reserved: ReservedMemory::default(),
+        unfilled_backlog: 0,
         maxmemory: 0,
         uptime_seconds: 100_000,
         is_replica: false,
@@ -429,5 +432,30 @@ fn never_activates_eviction_for_a_queue() {
         entry.subject.purpose = Some(KnownPurpose::from_declaration(purpose, PurposeSource::Annotation));
         entry.update_decision();
         assert_eq!(entry.decision.step.is_adoptable_or_adopted(), is_adopted, "{}", entry.decision.message);
+    }
+}
+
+#[test]
+fn backlog_that_would_fill_the_maxmemory_needs_a_higher_limit() {
+    let master = with_sample(server(0, 4), |info| info.reserved.backlog = 64 * MIB);
+    assert_not_adopted(&plan(stateful_set(1), vec![master]), AdoptionStep::RaiseLimit, "takes up to 64mb");
+}
+
+#[test]
+fn peak_of_buffers_is_only_mentioned() {
+    let master = with_sample(server(0, 16), |info| (info.peak_bytes, info.was_peak_buffers) = (154 * MIB, true));
+    let entry = plan(stateful_set(1), vec![master]);
+    assert_eq!(entry.decision.step, AdoptionStep::AdoptNow);
+    assert!(list_cautions(&entry).concat().contains("once used 154mb"));
+}
+
+#[test]
+fn resized_pod_is_judged_with_both_limits_named() {
+    for (limit, words) in
+        [(1024, "raise the limit to 1Gi first: a-0 has 1Gi from"), (64, "give the Pod its limit back")]
+    {
+        let data = if limit > 128 { 100 } else { 50 };
+        let resized = QueriedServer { limit: Some(limit * MIB), resizer: Some("a resize"), ..server(0, data) };
+        assert_not_adopted(&plan(stateful_set(1), vec![resized]), AdoptionStep::RaiseLimit, words);
     }
 }

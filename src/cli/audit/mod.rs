@@ -313,6 +313,8 @@ impl Audit {
         SuggestedCommandBuilder {
             cluster_options: self.cluster.format_as_cli_options(),
             source_options: source,
+            is_live: self.running.uses_port_forwards(),
+            names_workloads: !self.names.is_empty(),
             policy_options: self.policies.format_as_cli_options_with_file_overrides(&self.settings.given),
             has_namespace_filter: !self.named_namespaces().is_empty(),
             should_suggest_logs: !self.logs && self.from_dump.is_empty(),

@@ -4,17 +4,20 @@
 use std::collections::BTreeMap;
 
 use super::incident::{Incident, IncidentKind};
+use super::ranking::AuditNextStep;
 use super::workload::TriagedWorkload;
 use crate::kubernetes::{Kind, ObjectRef, quote_for_shell};
 
 /// Builds the commands that an audit suggests, with the audit's own options so that they read the same cluster and
 /// policies. Each string of options starts with a space, or is empty.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct SuggestedCommandBuilder {
     /// The options that selected the cluster, which kubectl accepts too.
     pub(crate) cluster_options: String,
     /// The option that selects the audit's input: `--from-dump` with its paths, or `--live`.
     pub(crate) source_options: String,
+    pub(crate) is_live: bool,
     /// The values of `--live-address`.
     pub(crate) live_addresses: Vec<String>,
     /// The options that chose the policies.
@@ -30,6 +33,8 @@ pub(crate) struct SuggestedCommandBuilder {
     pub(crate) should_suggest_logs: bool,
     /// True if `-n` selected the namespaces, so that a command with `-A` would cover more than the audit did.
     pub(crate) has_namespace_filter: bool,
+    /// True if the audit was given workloads by name, and so shows their findings.
+    pub(crate) names_workloads: bool,
 }
 
 /// The place on the user's machine from which the audit took the default user's password.
@@ -51,6 +56,15 @@ impl SuggestedCommandBuilder {
             "plimsoll adopt",
             &format!("{secrets}{}{}{}{flags}", self.login_options, self.cluster_options, self.policy_options),
         )
+    }
+
+    /// Returns true if a step's command would only show what this audit, with these `--rule`s, has just shown.
+    pub(super) fn would_repeat_audit(&self, step: &AuditNextStep, rules: &[String]) -> bool {
+        let workloads: Vec<&ObjectRef> = step.workloads.iter().collect();
+        if self.names_workloads && rules.is_empty() {
+            return workloads.iter().any(|workload| step.command == self.format_audit_command(workload));
+        }
+        rules.iter().any(|rule| step.command == self.format_audit_command_for_rule(&workloads, rule))
     }
 
     pub(super) fn format_command_to_adopt_namespace(&self, namespace: &str) -> String {
@@ -111,7 +125,7 @@ impl SuggestedCommandBuilder {
     }
 
     pub(super) fn format_live_audit_command(&self, workload: &ObjectRef) -> String {
-        if self.format_audit_input_options(&[workload]) != self.source_options {
+        if self.is_live || self.format_audit_input_options(&[workload]) != self.source_options {
             return self.format_audit_command(workload);
         }
         format!(

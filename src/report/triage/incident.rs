@@ -74,6 +74,9 @@ pub(crate) struct Incident {
     pub(crate) log_command: Option<String>,
     #[serde(skip)]
     pub(crate) recovery: Option<RecoveryStep>,
+    /// The step for an OOM kill that no finding explains.
+    #[serde(skip)]
+    pub(crate) check_of_suspects: Option<RecoveryStep>,
     /// The kind of harm that a finding's rule must lead to for the finding to be a possible cause of this incident.
     #[serde(skip)]
     pub(crate) harm: Option<Harm>,
@@ -158,6 +161,7 @@ impl Incident {
             fault: None,
             log_command: None,
             recovery: None,
+            check_of_suspects: None,
             harm: None,
         }
     }

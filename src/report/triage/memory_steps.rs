@@ -9,6 +9,7 @@ use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::report::resize::describe_amounts;
 use crate::report::template_owner::TemplateOwner;
+use crate::rules::{OutageCause, describe_refused_writes};
 
 /// The most workloads that one command restarts. The next audit names the others.
 const MAX_ROLLOUTS: usize = 8;
@@ -110,6 +111,32 @@ pub(super) fn find_step_to_add_memory(
     risk: WorkloadRisk,
     commands: &SuggestedCommandBuilder,
 ) -> Option<AuditNextStep> {
+    build_step_to_add_memory(workload, risk, "give it room for twice what it holds", commands)
+}
+
+/// Returns the step for a server that was full, and no longer is.
+pub(super) fn find_step_after_refused_writes(
+    workload: &TriagedWorkload,
+    commands: &SuggestedCommandBuilder,
+) -> Option<AuditNextStep> {
+    if workload.assessment.incidents.iter().any(|incident| incident.fault == Some(OutageCause::Full)) {
+        return None;
+    }
+    let refusals = workload.checked.workload.live.iter().find_map(|server| describe_refused_writes(&server.answers))?;
+    build_step_to_add_memory(
+        workload,
+        WorkloadRisk::Endangered,
+        &format!("it {refusals}. Give it twice the room"),
+        commands,
+    )
+}
+
+fn build_step_to_add_memory(
+    workload: &TriagedWorkload,
+    risk: WorkloadRisk,
+    advice: &str,
+    commands: &SuggestedCommandBuilder,
+) -> Option<AuditNextStep> {
     let plan = &workload.assessment.memory_plan;
     let by_hand = |limit: Option<u64>, maxmemory: u64| {
         (format!("deploy {}{}", describe_amounts(limit, maxmemory), plan.describe_restart()), String::new())
@@ -126,7 +153,7 @@ pub(super) fn find_step_to_add_memory(
         (MoreMemory::Fix { limit, maxmemory }, None) => by_hand(Some(limit), maxmemory),
         (MoreMemory::ByHand { limit, maxmemory }, _) => by_hand(limit, maxmemory),
     };
-    Some(workload.new_step(risk, &format!("give it room for twice its data: {how}"), command))
+    Some(workload.new_step(risk, &format!("{advice}: {how}"), command))
 }
 
 /// Returns the step for replicas in other workloads, which hold all that their master holds.

@@ -82,7 +82,10 @@ impl RunReport {
         let shown = all.iter().filter(|(_, assessment)| assessment.is_shown);
         let triaged: Vec<TriagedWorkload> =
             shown.map(|(checked, assessment)| TriagedWorkload { checked, assessment }).collect();
-        let steps = choose_next_steps(&triaged, commands);
+        let mut steps = choose_next_steps(&triaged, commands);
+        for step in steps.iter_mut().filter(|step| commands.would_repeat_audit(step, &rules)) {
+            step.command.clear();
+        }
         let (workloads, assessments) = all.into_iter().unzip();
         self.workloads = workloads;
         self.triage = Some(Triage { assessments, steps, rules });

@@ -7,16 +7,17 @@ use super::commands::SuggestedCommandBuilder;
 use super::incident::{Incident, IncidentKind, ReadinessBlocker};
 use super::memory_plan::MoreMemory;
 use super::memory_steps::{
-    find_step_to_add_memory, find_step_to_restore_limit, find_step_to_size_replicas, list_steps_to_keep_maxmemory,
+    find_step_after_refused_writes, find_step_to_add_memory, find_step_to_restore_limit, find_step_to_size_replicas,
+    list_steps_to_keep_maxmemory,
 };
 use super::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::diagnosis::{RecoveryStep, ServingState};
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{ObjectRef, quote_for_shell};
 use crate::purpose::KnownPurpose;
 use crate::report::page::format_count_with_noun;
 use crate::rules::{self, Finding, Harm, OutageCause, Severity};
-use crate::workload::ADDRESS_ONLY_KIND;
+use crate::workload::{ADDRESS_ONLY_KIND, MemoryContent};
 
 const MAX_STEPS: usize = 5;
 /// The percentage of its memory limit above which a server counts as nearly full, and is highlighted in the next steps.
@@ -67,6 +68,7 @@ pub(super) fn choose_next_steps(
         }
         steps.extend(tier);
     }
+    steps.extend(workloads.iter().filter_map(|workload| find_step_after_refused_writes(workload, commands)).take(2));
     steps.extend(list_steps_to_keep_maxmemory(workloads, commands));
     steps.extend(workloads.iter().find_map(|workload| workload.find_step_for_sentinels_on_one_node(commands)));
     steps.extend(list_steps_for_remaining_high_findings(workloads, commands));
@@ -137,7 +139,9 @@ impl TriagedWorkload<'_> {
         // The stopgap would advise another size, or hide the adopted maxmemory from `adopt`.
         let is_replaced = matches!(self.assessment.memory_plan.more_memory, Some(MoreMemory::Adopt { .. }))
             || (first.command.is_empty() && more_memory.as_ref().is_some_and(|step| !step.command.is_empty()));
-        if !is_replaced {
+        let mut contents =
+            self.checked.workload.live.iter().filter_map(|server| server.answers.find_what_fills_maxmemory());
+        if !is_replaced || contents.any(|content| content != MemoryContent::Data) {
             steps.push(first);
         }
         steps.extend(more_memory);
@@ -187,10 +191,24 @@ impl TriagedWorkload<'_> {
             (_, Some((rule, fix))) => {
                 (format!("{rule}: {fix}"), commands.format_audit_command_for_rule(&[object], rule))
             }
-            (IncidentKind::OomKilled, None) => (
-                "compare the memory that it uses with its limit".to_owned(),
-                commands.format_live_audit_command(object),
-            ),
+            (IncidentKind::OomKilled, None) => match &incident.check_of_suspects {
+                Some(check) => (check.advice.clone(), commands.format_actions_as_shell_line(&check.actions)),
+                None if !self.checked.workload.live.is_empty() => {
+                    let logs = format!(
+                        "{} -c {}",
+                        commands.format_kubectl_command("logs --previous", &pod),
+                        quote_for_shell(name)
+                    );
+                    (
+                        "see in its last log whether it was loading or saving, which needs a higher limit".to_owned(),
+                        logs,
+                    )
+                }
+                None => (
+                    "compare the memory that it uses with its limit".to_owned(),
+                    commands.format_live_audit_command(object),
+                ),
+            },
             (_, None) => {
                 if let Some(command) =
                     incident.log_command.clone().filter(|_| incident.fault != Some(OutageCause::ProbeFailed))

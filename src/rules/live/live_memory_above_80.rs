@@ -5,7 +5,9 @@ use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{ServerProblem, advise_on_full_server, check_running_servers, percent_of_whole};
+use crate::rules::live_check::{
+    ServerProblem, advise_on_full_server, check_running_servers, describe_what_fills_server, percent_of_whole,
+};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -42,7 +44,8 @@ rule! {
     ///
     /// ## Fix safety
     /// Manual fix. If the memory limit leaves room for a higher maxmemory, the finding gives the command that sets it until the
-    /// next start. Otherwise raise the limit, or delete keys.
+    /// next start. Otherwise raise the limit, or delete keys. If the replication backlog, client buffers or scripts take more than
+    /// the data, the advice is about those.
     ///
     /// ## Sources
     /// Redis, "Key eviction".
@@ -80,8 +83,9 @@ impl ModelRule for LiveMemoryAbove80 {
                 severity: Severity::Medium,
                 gap: fraction_of(used, maxmemory),
                 message: format!(
-                    "uses {used_text}, {}% of maxmemory {maxmemory_text}",
-                    percent_of_whole(used, maxmemory)
+                    "uses {used_text}, {}% of maxmemory {maxmemory_text}{}",
+                    percent_of_whole(used, maxmemory),
+                    describe_what_fills_server(&server.answers)
                 ),
                 fix: advise_on_full_server(context, workload, server),
             })

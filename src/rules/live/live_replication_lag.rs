@@ -5,12 +5,13 @@ use crate::rules::finding::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers};
+use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::violation::Violation;
-use crate::workload::{Answers, Workload};
+use crate::workload::{Answers, MemoryContent, Workload};
 
 rule! {
     /// A running replica is behind its master
@@ -105,6 +106,20 @@ fn report_most_lagging_replica(answers: &Answers) -> Option<ServerProblem> {
         } else {
             format!("a replica is {behind} behind, more than the replication backlog holds")
         },
-        fix: "check the replica's CPU and network; a larger `repl-backlog-size` avoids a full sync".to_owned(),
+        fix: format!(
+            "check the replica's CPU and network; a larger `repl-backlog-size` avoids a full sync{}",
+            describe_room_for_backlog(answers)
+        ),
     })
+}
+
+fn describe_room_for_backlog(answers: &Answers) -> String {
+    let Some(maxmemory) = answers.info.number(size::MAXMEMORY).filter(|bytes| *bytes > 0) else { return String::new() };
+    let reserved = ReservedMemory::for_running_server(answers);
+    match reserved.largest_backlog(maxmemory, answers.bytes_of(MemoryContent::Data)) {
+        room if room > reserved.backlog => {
+            format!(", but counts toward maxmemory, which has room for {}", size::format_redis_size(room))
+        }
+        _ => ", but needs a higher maxmemory first".to_owned(),
+    }
 }

@@ -16,7 +16,9 @@ mod live_quorum_unreachable;
 mod live_replication_lag;
 mod live_save_failing;
 mod live_slots_uncovered;
+mod live_writes_refused;
 
+pub(crate) use self::live_writes_refused::describe_refused_writes;
 use super::registry::Entry;
 
 /// The rules of this group, in the order in which Plimsoll lists them.
@@ -36,4 +38,5 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::for_model_rule::<live_slots_uncovered::LiveSlotsUncovered>(),
     Entry::for_model_rule::<live_cluster_not_ok::LiveClusterNotOk>(),
     Entry::for_scene_rule::<live_queue_filling::LiveQueueFilling>(),
+    Entry::for_model_rule::<live_writes_refused::LiveWritesRefused>(),
 ];

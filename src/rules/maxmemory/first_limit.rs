@@ -1,6 +1,7 @@
 //! The size of a server's first memory limit, for every command that advises one.
 
 use super::derivation::Derivation;
+use super::reserved::ReservedMemory;
 use crate::workload::{Container, Workload};
 
 /// `check --before` fails for a first limit below this size, because files don't show the size of the data. The
@@ -35,9 +36,9 @@ impl FirstLimit {
     }
 }
 
-/// Returns the lowest maxmemory of which the data takes at most 80%, and which holds its peak.
-pub(crate) fn maxmemory_with_headroom(used: u64, peak: u64) -> u64 {
-    used.saturating_add(used / 4).max(peak)
+/// Returns the lowest maxmemory of which the data takes at most 80% and the reserved memory half, and which holds the peak.
+pub(crate) fn maxmemory_with_headroom(used: u64, peak: u64, reserved: ReservedMemory) -> u64 {
+    used.saturating_add(used / 4).max(peak).max(reserved.lowest_maxmemory())
 }
 
 impl Derivation {

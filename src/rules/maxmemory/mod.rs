@@ -7,6 +7,7 @@ pub(crate) mod existing;
 pub(crate) mod first_limit;
 pub(crate) mod headroom;
 pub(crate) mod ratio;
+pub(crate) mod reserved;
 pub(crate) mod resilient;
 pub(crate) mod size;
 pub(crate) mod unwritten_limit;

@@ -2,25 +2,29 @@
 
 use super::memory_limit_missing::MemoryLimitMissing;
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::context::Context;
+use crate::rules::context::{Context, Lifecycle};
+use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::live_check::estimate_limit_from_used_memory;
+use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
+use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
 use crate::rules::rule::{Described, ModelRule};
+use crate::rules::ruleset::should_demand_room_beside_reserved_memory;
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
-use crate::workload::{Container, Fact, FactName, Workload, Wrong};
+use crate::workload::{Container, Fact, FactName, Topology, Workload, Wrong};
 
 rule! {
     /// A Redis server has no maxmemory
@@ -62,6 +66,9 @@ rule! {
     ///
     /// There is no fix for a limit below 32 MiB, or if the server shares a limit of the whole Pod (`spec.resources`) with
     /// containers that have none of their own.
+    ///
+    /// The replication backlog and empty databases count toward maxmemory. If they would take more than half of it, a new server gets no
+    /// fix, and the finding names the limit that it needs. A server that may hold data, or has no known replica, gets the fix with a warning.
     ///
     /// ## Sources
     /// redis.conf, "maxmemory"; alphagov/govuk-helm-charts#2870; OT-CONTAINER-KIT/redis-operator#769.
@@ -183,7 +190,35 @@ fn suggest_derived_maxmemory(
     };
     let reasons = context.derivation.explain_derived_maxmemory(workload, server, bytes, &text);
     let value = DirectiveValue::from(size::format_redis_size(bytes)).derived(text, context.derivation.name());
-    ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, reasons)
+    let fix = ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, reasons);
+    let reserved = ReservedMemory::for_server(workload, server);
+    if reserved.lowest_maxmemory() <= bytes {
+        return fix;
+    }
+    let lowest = reserved.lowest_maxmemory();
+    let needed_limit =
+        context.derivation.limit_that_derives(workload, server, lowest).max(context.derivation.limit_for(lowest));
+    let is_refused = scene.is_some_and(|scene| {
+        should_demand_room_beside_reserved_memory(scene.ruleset())
+            && context.lifecycle == Lifecycle::Creating
+            && !context.owned.contains(&server.name, size::MAXMEMORY)
+            && (has_replicas(scene) || reserved.without_backlog().lowest_maxmemory() > bytes)
+    });
+    if is_refused {
+        let reason =
+            format!("the present limit gives maxmemory {}, and {reserved} of that", size::format_redis_size(bytes));
+        return AdviceStep::Memory(size::format_quantity(needed_limit)).suggest_with_note(reason).into();
+    }
+    fix.with_remark(ViolationRemark::Cost(FixSideEffect::LeavesLittleForData { reserved, needed_limit }))
+}
+
+/// Only a server with a replica keeps a backlog. A Cluster needs three masters first.
+fn has_replicas(scene: &Scene) -> bool {
+    match scene.workload().topology {
+        Topology::Replication | Topology::Sentinel => true,
+        Topology::Cluster => scene.workload().replicas.value() >= Some(&6),
+        Topology::Standalone | Topology::Unknown => false,
+    }
 }
 
 /// Returns the change to the memory limit that the user must make before a maxmemory can be derived.
@@ -214,6 +249,9 @@ fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let Some(bytes) = limit.and_then(|limit| context.maxmemory_for(chart.workload, server, limit)) else {
         return chart.translate_own_suggestions_to_helm_advice();
     };
+    if chart.fix.edits.is_empty() && ReservedMemory::for_server(chart.workload, server).lowest_maxmemory() > bytes {
+        return chart.translate_own_suggestions_to_helm_advice();
+    }
     if chart.context.derivation.is_resilient() && !chart.fix.edits.is_empty() {
         return chart.translate_fix_to_helm_advice(); // Only the fix accounts for replicas in other workloads.
     }

@@ -34,6 +34,7 @@ mod quotas;
 mod ratchet;
 mod recorded_findings;
 mod reinstalls;
+mod reserved;
 mod resilient;
 mod scheduling;
 mod secrets;

@@ -349,3 +349,27 @@ fn a_request_that_adoption_would_raise_is_adoptable() {
     assert_eq!(report["adoptable"][0]["rules"], json!(["maxmemory-missing", "memory-request-below-limit"]));
     assert_eq!(audit(&[stored], &["-o", "json"]).json()["rollouts"][0]["patched"], report["adoptable"][0]["rules"]);
 }
+
+#[test]
+fn no_next_step_is_the_command_that_was_just_run() {
+    let too_large = set("full").args(&["--maxmemory", "1gb"]);
+    let killed = pod_of(&bounded("killed"), 0, restarted("OOMKilled", 137, [NOON, NOON]));
+    let typo = set("typo").args(&["--appendonly", "yse"]).build();
+    let dump = tempfile::Builder::new().suffix(".json").tempfile().unwrap();
+    std::fs::write(&dump, json!([too_large.build(), bounded("killed").build(), killed, typo]).to_string()).unwrap();
+    let dumps = [dump.path().to_str().unwrap(), "tests/fixtures/readme/cluster.yaml"];
+    let mut commands = Vec::from(dumps.map(|dump| format!("plimsoll audit -A --from-dump {dump}")));
+    let mut index = 0;
+    while let Some(command) = commands.get(index).cloned() {
+        let words: Vec<&str> = command.split(' ').skip(1).chain(["-o", "json"]).collect();
+        for step in piped(&words, String::new()).json()["audit"]["nextSteps"].as_array().unwrap() {
+            let next = step["command"].as_str().unwrap().to_owned();
+            assert_ne!(next, command);
+            if next.contains("--from-dump") && !commands.contains(&next) {
+                commands.push(next);
+            }
+        }
+        index += 1;
+    }
+    assert!(commands.len() > 4, "{commands:?}");
+}

@@ -7,6 +7,7 @@ mod cluster;
 mod dumps;
 mod files;
 mod last_words;
+mod memory;
 mod replication;
 mod restarts;
 mod sentinels;

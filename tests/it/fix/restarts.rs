@@ -238,7 +238,7 @@ fn unknown_workload_option_is_a_usage_error() {
     let answer = Repository::new(&[("redis.yaml", REDIS)]).plimsoll("fix . --workload shop/cache");
     assert!(answer.code == 2 && answer.err.contains("there is no `shop/cache`; the input has cache"), "{}", answer.err);
     let answer = Repository::new(&[("values.yaml", "mode: enforce\n")]).plimsoll("fix . --workload shop/cache");
-    assert!(answer.code == 2 && answer.err.contains("docs/adopt.md#without-the-manifests"), "{}", answer.err);
+    assert!(answer.code == 2 && answer.err.contains("docs/adopt.md#a-limit-that-is-too-small"), "{}", answer.err);
 }
 
 #[test]

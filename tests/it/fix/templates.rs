@@ -153,7 +153,7 @@ fn a_limit_is_not_written_without_its_maxmemory() {
     let files = [CHART, ("values.yaml", "redis: {resources: {}}\n"), ("templates/redis.yaml", &template)];
     let Some(answer) = fixes_marked("fix::a_limit_is_not_written", ". --memory 512Mi", &files) else { return };
     assert!(answer.out.contains("it is generated") && answer.out.contains("only written together"), "{}", answer.out);
-    assert!(answer.out.contains("docs/adopt.md#a-chart-without") && !answer.out.contains("pipe"), "{}", answer.out);
+    assert!(answer.out.contains("docs/adopt.md#a-limit-that") && !answer.out.contains("pipe"), "{}", answer.out);
 }
 
 #[test]

@@ -41,4 +41,6 @@ fn fix_restarts_each_server_once_and_loses_no_write() {
     run_and_deploy(find_command(&printed, "--workload baskets"), 2);
     run_and_deploy("plimsoll fix . --suggested", 2);
     assert!(shop.await_servers().values().all(|info| info["maxmemory_human"] == "116.00M"));
+
+    super::mixed::assert_one_run_reaches_every_server(&shop);
 }

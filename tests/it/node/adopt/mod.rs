@@ -2,7 +2,9 @@
 
 mod effects;
 mod fixed;
+mod kills;
 mod lasting;
+mod mixed;
 mod printed;
 mod readme;
 mod reinstall;
@@ -269,8 +271,10 @@ fn adopt_sets_maxmemory_on_a_fleet_without_a_restart() {
 
 fn the_plan_changes_nothing(fleet: &Fleet) {
     let text = fleet.plimsoll(&["adopt", "-A", "--live-secrets"]).done();
-    assert!(text.contains("StatefulSet fleet/plain: adopt now") && text.contains("maxmemory none -> 96mb"), "{text}");
-    assert!(text.contains("in Git (Flux): add `--maxmemory 96mb` to args"), "{text}");
+    let row = text.lines().find(|line| line.contains(" sts/plain ")).unwrap();
+    assert!(row.contains("none -> 96mb") && row.ends_with("adopt now"), "{text}");
+    let locked = fleet.plimsoll(&["adopt", "sts/locked", "-n", NAMESPACE, "--live-secrets", "-o", "json"]).done();
+    assert!(locked.contains("add `--maxmemory 96mb` to args"), "{locked}");
     assert_eq!(fleet.annotations("plain"), [""; 0]);
     fleet.runs_with("0");
     let asks_for_password = |flags: &[&str]| {

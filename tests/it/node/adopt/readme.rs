@@ -1,4 +1,4 @@
-//! Runs the five steps of the README beside three running servers.
+//! Runs the steps of the README beside three running servers.
 
 use std::sync::PoisonError;
 
@@ -45,21 +45,29 @@ fn steps_of_the_readme_bound_running_servers() {
         assert!(is_expected, "{command}\n{}{}", ran.stdout, ran.stderr);
         if command.contains(" adopt ") {
             assert!(ran.stdout.contains("its data is lost"), "{}", ran.stdout);
-            follow(&shop, &ran.stdout, "kubectl set resources");
+            follow(&shop, &ran.stdout, "plimsoll fix");
+            shop.deploy();
         }
     }
     let summary = shop.shell("cd ../empty; plimsoll adopt -A").done();
-    assert!(summary.contains("3 workloads: 3 bounded."), "{summary}");
+    assert!(summary.contains("3 workloads: 1 bounded, 2 waiting for a rollout."), "{summary}");
     let bounded = shop.await_servers();
     for (pod, info) in &bounded {
         assert!(before[pod]["maxmemory"] == "0" && info["maxmemory"] != "0", "{pod}");
         assert_eq!(info["run_id"] != before[pod]["run_id"], pod == "orders-0", "the restart of {pod}");
     }
-    shop.shell("kubectl rollout restart statefulsets -n shop").done();
+    follow(&shop, &summary, "restart statefulset/jobs");
     for (pod, info) in shop.await_servers() {
         assert_eq!(info["maxmemory"], bounded[&pod]["maxmemory"], "{pod}");
     }
     for name in shop.names {
         shop.assert_lost_nothing(name);
     }
+    follow(&shop, &summary, "restart deployment/pages");
+    shop.deploy();
+    let summary = shop.shell("cd ../empty; plimsoll adopt -A").done();
+    assert!(summary.ends_with("3 workloads: 3 bounded.\n"), "{summary}");
+
+    super::kills::assert_short_startup_probe_waits_for_the_load(&shop);
+    super::kills::assert_audit_suspects_large_replies(&shop);
 }

@@ -200,6 +200,27 @@ impl<'a> Shop<'a> {
         self.await_servers();
     }
 
+    /// Starts more StatefulSets, in a new namespace.
+    pub(super) fn deploy_elsewhere(&self, namespace: &str, objects: &[Value]) {
+        self.node.cluster.namespace(namespace);
+        self.node.cluster.apply(namespace, &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
+        self.shell(&format!("kubectl rollout status statefulsets -n {namespace} --timeout=5m")).done();
+        for set in objects.iter().filter(|object| object["kind"] == "StatefulSet") {
+            self.await_output(
+                &format!("kubectl logs -n {namespace} sts/{}", set["metadata"]["name"]),
+                "Ready to accept",
+            );
+        }
+    }
+
+    #[track_caller]
+    pub(super) fn await_output(&self, line: &str, words: &str) -> String {
+        wait_until(line, PATIENCE, || {
+            let ran = self.shell(line);
+            if ran.stdout.contains(words) { Ok(ran.stdout) } else { Err(ran.stdout + &ran.stderr) }
+        })
+    }
+
     /// Waits until all workloads have rolled out, and returns their Pods.
     pub(super) fn await_pods(&self) -> Vec<Value> {
         let cluster = &self.node.cluster;
