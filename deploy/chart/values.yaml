@@ -14,7 +14,7 @@ defaultMemory: ""
 # The version whose rules the profile enforces; newer rules only audit. The newest is "0.9", which suits a new installation.
 # With "", rules newer than 0.1 warn at most. `latest` is refused, since an upgrade would then start to deny.
 ruleset: "0.2"
-# Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/gitops.md).
+# Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/tools.md).
 # From ruleset 0.4 on, a RedisPolicy inherits the profile, the ruleset and writeTo unless it names its own.
 writeTo: workload
 # Images in your own registry that are copies of public ones. Without an entry, such a server may get no maxmemory.

@@ -357,3 +357,18 @@ fn the_index_lists_all_commands() {
         index.lines().filter_map(|line| line.strip_prefix("| `plimsoll ")?.split('`').next()).collect();
     assert_eq!(listed, commands);
 }
+
+pub(crate) fn read_documented_chart_values() -> String {
+    blocks_of(&root().join("docs/install.md")).into_iter().find(|block| block.language == "yaml").unwrap().text
+}
+
+#[test]
+fn documented_chart_values_are_those_of_init() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("main.tf"), "resource \"kubernetes_manifest\" \"redis\" {}\n").unwrap();
+    let printed = output(&format!("plimsoll init --webhook -y {}", folder.path().display()));
+    assert!(printed.contains("docs/tools.md#terraform"), "{printed}");
+    let written = fs::read_to_string(folder.path().join("plimsoll-values.yaml")).unwrap();
+    let parse = |text: &str| serde_saphyr::from_str::<Value>(text).unwrap();
+    assert_eq!(parse(&written), parse(&read_documented_chart_values()));
+}

@@ -49,10 +49,12 @@ impl<'a> ChartRelease<'a> {
         run(self.cluster.command(self.helm, &[verb, self.name, "-n", self.namespace]).args(more), "")
     }
 
-    /// Runs the documented command that needs no file of values.
+    /// Installs the chart with the values that the manual shows.
     #[track_caller]
     pub(crate) fn install_as_documented(&self) {
-        run_documented(self.cluster, self.helm, "docs/install.md", "--create-namespace --set", &[]);
+        let values = self.cluster.folder().join("documented-values.yaml");
+        fs::write(&values, crate::docs::read_documented_chart_values()).unwrap();
+        self.run("install", &[CHART, "--create-namespace", "-f", values.to_str().unwrap()]).done();
     }
 
     /// Changes some values and keeps the others.
