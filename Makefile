@@ -2,7 +2,7 @@
 # `make test` is the quick suite and `make test-slow` the other (tests/suites.txt); .ci/run runs both, and the linters.
 # `make test-all` is the long suite, which goes on where it stopped. `make test-dist` tests the image of a release.
 # `make bless` writes all that is generated or expected; read its diff as you would read a change of the code.
-# `make bench` measures; docs/performance.md says what the rows mean.
+# `make bench` measures; docs/development/performance.md says what the rows mean.
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
 
 .PHONY: try image dist
@@ -67,7 +67,7 @@ PROFILE := dist
 bench:
 	cargo bench --profile $(PROFILE) --bench review --bench policies
 
-# What the worst objects of a tenant cost: docs/performance.md.
+# What the worst objects of a tenant cost: docs/development/performance.md.
 bench-hostile:
 	cargo bench --profile $(PROFILE) --bench hostile
 

@@ -1,7 +1,7 @@
 //! Checks and fixes Redis on Kubernetes. An admission webhook, a cluster audit and a CLI share one engine.
 //!
 //! Data flows in one direction: `kubernetes` and `redis` → `workload` → `rules` → `patch` and `policy` → `engine` → an
-//! entry point. The modules up to `engine` do no I/O. `docs/architecture.md` describes each module, and
+//! entry point. The modules up to `engine` do no I/O. `docs/development/architecture.md` describes each module, and
 //! `tests/it/architecture/` checks the imports between them.
 //!
 //! # Example

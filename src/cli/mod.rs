@@ -47,7 +47,7 @@ pub(crate) use self::failure::CliError;
 
 /// Keeps Redis on Kubernetes from running out of memory.
 ///
-/// Start with `plimsoll init` and `plimsoll check` in your repository. Neither needs a cluster.
+/// Start with `plimsoll init --webhook` in your repository, and then `plimsoll audit -A`.
 #[derive(Debug, Parser)]
 #[command(name = "plimsoll", version, propagate_version = true, max_term_width = 100)]
 struct Plimsoll {
@@ -74,7 +74,7 @@ enum Command {
     /// Set up a repository: write its plimsoll.toml.
     ///
     /// It writes the newest ruleset, a profile and each server's purpose. At a terminal it asks what it can't tell. It
-    /// overwrites nothing, so `--webhook` and `--workflow` also work later (docs/init.md).
+    /// overwrites nothing, so `--webhook` and `--workflow` also work later (docs/check.md).
     Init(Box<init::InitCommand>),
     /// Check manifests, Kustomize overlays and Helm charts.
     ///

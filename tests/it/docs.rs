@@ -16,7 +16,7 @@ use crate::support::statefulset::statefulset;
 const ELISION: &str = "...\n";
 
 /// The folders whose pages are tested.
-const FOLDERS: [&str; 4] = ["", "docs", "docs/reference", "docs/rules"];
+const FOLDERS: [&str; 5] = ["", "docs", "docs/development", "docs/reference", "docs/rules"];
 
 /// The page whose commands need a cluster. `chart::tutorial` runs them.
 pub(crate) const TUTORIAL: &str = "docs/tutorial.md";
@@ -276,7 +276,7 @@ fn relative_links_and_anchors_resolve() {
 #[test]
 fn the_index_lists_all_pages() {
     let index = fs::read_to_string(root().join("docs/README.md")).unwrap();
-    for page in ["docs", "docs/reference"].iter().flat_map(|folder| markdown(&root().join(folder))) {
+    for page in ["docs", "docs/reference", "docs/development"].iter().flat_map(|folder| markdown(&root().join(folder))) {
         let link = format!("]({})", page.strip_prefix(root().join("docs")).unwrap().display());
         assert!(page.ends_with("README.md") || index.contains(&link), "docs/README.md lacks {}", page.display());
     }
@@ -331,14 +331,18 @@ fn serve_reference_matches_the_flags_env_vars_and_defaults_in_help() {
 
 #[test]
 fn the_ignore_annotation_of_the_page_suppresses_its_rules() {
-    let example = blocks().into_iter().find(|block| block.page == "docs/annotations.md").unwrap().text;
+    let is_example = |block: &Block| block.page == "docs/check.md" && block.text.contains("plimsoll.dev/ignore:");
+    let shown: Value = serde_saphyr::from_str(&blocks().into_iter().find(is_example).unwrap().text).unwrap();
+    let mut example = crate::support::statefulset::statefulset("sessions").image("redis:7.2.4").build();
+    example["metadata"]["annotations"] = shown["metadata"]["annotations"].clone();
+    let example = example.to_string();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("sessions.yaml");
     for (manifest, is_reported) in [(example.replace("plimsoll.dev/ignore", "note"), true), (example, false)] {
         fs::write(&file, manifest).unwrap();
         let found = output(&format!("plimsoll check {}", file.display()));
         let (reported, suppressed) = found.split_once("\nSuppressed\n").unwrap_or((&found, ""));
-        for rule in ["maxmemory-missing", "maxmemory-policy-missing"] {
+        for rule in shown["metadata"]["annotations"]["plimsoll.dev/ignore"].as_str().unwrap().split(", ") {
             assert_eq!((reported.contains(rule), suppressed.contains(rule)), (is_reported, !is_reported), "{found}");
         }
     }

@@ -44,7 +44,7 @@ ruleset: \"{}\"
 profile: {profile}
 {default_memory}
 
-# workload or pods. Argo CD takes a patched workload for drift, so it needs pods.
+# workload or pods. Argo CD takes a patched workload for drift, which pods avoids (docs/tools.md).
 writeTo: {write_to}
 
 # Whoever may write in Plimsoll's namespace can lift a denial, with the command that it prints.

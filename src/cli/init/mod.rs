@@ -132,10 +132,10 @@ impl InitCommand {
         }
         let has_excludes = is_kept && settings.excludes.has_settings_file_patterns();
         let has_manifests = coverage.has_manifests() || has_excludes || !steps.is_empty();
-        if has_manifests {
-            steps.extend(self.list_steps_for_files(&settings, &charts));
-        }
-        steps.extend(list_steps_for_cluster(&settings));
+        let for_files = if has_manifests { self.list_steps_for_files(&settings, &charts) } else { Vec::new() };
+        let for_cluster = list_steps_for_cluster(&settings);
+        // With `--webhook`, the order is that of the README.
+        steps.extend(if self.webhook { [for_cluster, for_files] } else { [for_files, for_cluster] }.concat());
         if folder != start_folder {
             steps.insert(
                 0,

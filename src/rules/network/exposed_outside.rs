@@ -37,7 +37,7 @@ rule! {
     ///
     /// A private image that looks like a copy of a public one gets a high finding, unless it is known to require a
     /// password. That finding is never denied. To have the image judged exactly,
-    /// [declare it](../init.md#images-from-your-own-registry).
+    /// [declare it](../reference/settings.md#images-from-your-own-registry).
     ///
     /// ## Why it matters
     /// Scanners find an open Redis within hours. Without TLS the password and all data cross the network in the clear.

@@ -1,4 +1,4 @@
-//! The example in docs/architecture.md: the mark of one StatefulSet after a create, the same apply, and a raised limit.
+//! The example in docs/development/architecture.md: the mark of one StatefulSet after a create, the same apply, and a raised limit.
 
 use plimsoll::patch::MARK_ANNOTATION;
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use crate::support::namespace::Namespace;
 
 #[test]
 fn the_architecture_page_shows_the_mark_after_each_step() {
-    let blocks = blocks_of(&root().join("docs/architecture.md"));
+    let blocks = blocks_of(&root().join("docs/development/architecture.md"));
     let manifest = blocks.iter().find(|block| block.language == "yaml").unwrap();
     let manifest: Value = serde_saphyr::from_str(&manifest.text).unwrap();
     let mut raised = manifest.clone();

@@ -1,4 +1,4 @@
-//! Data flows one way: which module may import which, as docs/architecture.md has it, and no circle between files.
+//! Data flows one way: which module may import which, as docs/development/architecture.md has it, and no circle between files.
 
 mod charts;
 mod imports;
@@ -234,7 +234,7 @@ fn modules_import_only_allowed_modules() {
 
 #[test]
 fn architecture_doc_matches_the_import_table() {
-    let page = include_str!("../../../docs/architecture.md");
+    let page = include_str!("../../../docs/development/architecture.md");
     for (module, allowed) in MAY_IMPORT {
         let row = page.lines().find(|line| line.starts_with(&format!("| `{module}` |"))).unwrap();
         let shown = row.trim_end_matches(" |").rsplit(" | ").next().unwrap();
@@ -243,7 +243,7 @@ fn architecture_doc_matches_the_import_table() {
             _ if allowed.is_empty() => "nothing here".to_owned(),
             _ => allowed.join(", "),
         };
-        assert_eq!(shown, expected, "{module} in docs/architecture.md");
+        assert_eq!(shown, expected, "{module} in docs/development/architecture.md");
     }
 }
 

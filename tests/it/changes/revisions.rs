@@ -153,7 +153,7 @@ fn the_gitlab_job_is_the_documented_one_and_gates_a_merge_request() {
     let mut repository = Repository::new(&[("apps/redis.yaml", QUEUE), (".gitlab-ci.yml", "")]).committed();
     repository.shell("plimsoll init --workflow && test ! -e .github && git add . && git commit -qm gate");
     let written = documents(&repository.shell("cat .gitlab/plimsoll.yml")).remove(0);
-    let page = fs::read_to_string(root().join("docs/ci.md")).unwrap().replace("VERSION", VERSION);
+    let page = fs::read_to_string(root().join("docs/reference/releases.md")).unwrap().replace("VERSION", VERSION);
     let block = page.split("```").find(|block| block.contains("before_script")).unwrap();
     assert_eq!(written, documents(block.trim_start_matches("yaml"))[0]);
 

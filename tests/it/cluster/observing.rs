@@ -1,4 +1,4 @@
-//! Where an SRE looks while nothing is denied or patched: docs/operations.md shows what a real API server and the webhook say.
+//! Where an SRE looks while nothing is denied or patched: docs/monitoring.md shows what a real API server and the webhook say.
 
 use std::fs;
 
@@ -45,7 +45,7 @@ fn observe_mode_log_metrics_and_audit_log_match_the_docs() {
     let created = cluster.kubectl(&["create", "-n", &namespace, "-f", "-"], &set("cache"));
     assert!(created.ok && created.stderr.is_empty(), "nobody is warned: {}", created.stderr);
 
-    let page = fs::read_to_string(root().join("docs/operations.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/monitoring.md")).unwrap();
     let (text, json) = (blocks(&page, "text"), blocks(&page, "json"));
     let shown: Value = serde_json::from_str(&json[0]).unwrap();
     let lines = webhook.log();

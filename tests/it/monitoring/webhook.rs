@@ -44,7 +44,7 @@ fn page(name: &str) -> String {
 }
 
 fn documented_query() -> String {
-    page("operations.md").split_once("```promql\n").unwrap().1.split_once("```").unwrap().0.to_owned()
+    page("monitoring.md").split_once("```promql\n").unwrap().1.split_once("```").unwrap().0.to_owned()
 }
 
 #[test]

@@ -7,7 +7,7 @@
 //! (both are tested in tests/it/cluster/orphans.rs).
 //!
 //! A StatefulSet's first Pod is looked up by name, `<set>-<ordinal>` (kubernetes.io, "StatefulSets", "Pod Identity"): a
-//! list by selector costs much more, see docs/performance.md. If that Pod is gone, other running Pods are not seen.
+//! list by selector costs much more, see docs/development/performance.md. If that Pod is gone, other running Pods are not seen.
 
 use std::sync::Arc;
 

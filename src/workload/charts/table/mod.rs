@@ -1,4 +1,4 @@
-//! The table of known Helm charts. "Add a chart" in CONTRIBUTING.md explains how to add an entry.
+//! The table of known Helm charts. "Add a chart" in docs/development/recipes.md explains how to add an entry.
 
 mod applications;
 mod bitnami;
