@@ -27,7 +27,10 @@ const AUDIT: &str = include_str!("../../deploy/audit/deployment.yaml");
 
 /// The namespace and the image that appear in the built-in manifests.
 const DEFAULT_NAMESPACE: &str = "plimsoll-system";
-const DEFAULT_IMAGE: &str = concat!("plimsoll:", env!("CARGO_PKG_VERSION"));
+const DEFAULT_IMAGE: &str = match option_env!("PLIMSOLL_RELEASE_IMAGE") {
+    Some(published) => published,
+    None => concat!("plimsoll:", env!("CARGO_PKG_VERSION")),
+};
 
 const SELF_MANAGED_ARGS: [&str; 3] =
     ["--tls-secret=plimsoll-tls", "--tls-service=plimsoll", "--webhook-configuration=plimsoll"];
