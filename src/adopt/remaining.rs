@@ -4,7 +4,8 @@ use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
 use super::rollout::MaxmemoryAfterRollout;
-use crate::report::{TemplateOwner, describe_amounts};
+use crate::report::{RedisChange, TemplateOwner, describe_amounts};
+use crate::rules::{Precaution, find_volume_shared_during_rollout};
 
 /// How far a workload is. Those that need the most attention come last, so that they stay on the screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,7 +85,7 @@ impl WorkloadAdoptionPlan {
             Progress::ToConfigure if self.subject.resource.is_some() => RemainingStep::new(message, None),
             Progress::ToConfigure => RemainingStep::new(self.add_effect_of_rollout(&message), None),
             Progress::Skipped if retry.is_some() => {
-                RemainingStep::new(format!("{message}. With that mended, run"), retry)
+                RemainingStep::new(format!("{message}. Once that has changed, run:"), retry)
             }
             Progress::Skipped => RemainingStep::new(message, None),
             Progress::Failed => RemainingStep::new(format!("failed: {}", self.failures.join("; ")), retry),
@@ -115,9 +116,10 @@ impl WorkloadAdoptionPlan {
             describe_amounts(limit, self.decision.maxmemory_by_container.values().copied().max().unwrap_or(0));
         let fix = limit.and_then(|limit| self.format_fix_command(limit));
         let is_plain = subject.workload_ref().group() == "apps"
-            && subject.restart.as_ref().is_some_and(|restart| restart.is_plain_restart());
+            && subject.restart.as_ref().is_some_and(RedisChange::is_plain_restart);
         let target = format!("{}{}", format_workload_arguments(subject.workload_ref()), adopt.cluster_options);
-        let restart = is_plain.then(|| format!("kubectl rollout restart {target} && kubectl rollout status {target}"));
+        let rollout = format!("kubectl rollout restart {target} && kubectl rollout status {target}");
+        let restart = is_plain.then(|| rollout.clone());
         let (advice, command) = match (&subject.rollout.outlook, &subject.template_owner) {
             (MaxmemoryAfterRollout::AlreadyConfigured, _) => {
                 ("its template has a maxmemory, which its Pods get when they are replaced".to_owned(), restart)
@@ -133,6 +135,12 @@ impl WorkloadAdoptionPlan {
                 (format!("a rollout may lose its maxmemory ({reason}); write {amounts} into its manifests"), fix)
             }
             (MaxmemoryAfterRollout::AddedByWebhook, None) if is_plain => ("roll it out".to_owned(), restart),
+            (MaxmemoryAfterRollout::AddedByWebhook, None) if self.needs_only_recreate_strategy() => {
+                let advice = "roll it out with the strategy Recreate, and write that into its manifest too. A rolling update would \
+                    put two servers on one folder, and lose writes. This way it restarts, and loads what it has saved";
+                let command = format!("kubectl patch {target}{} && {rollout}", Precaution::RECREATE_PATCH);
+                return RemainingStep::new(advice.to_owned(), Some(command));
+            }
             (MaxmemoryAfterRollout::AddedByWebhook, None) => {
                 let audit = format!("plimsoll audit {target}");
                 ("its rollout needs care, so first follow the findings of this command".to_owned(), Some(audit))
@@ -141,6 +149,12 @@ impl WorkloadAdoptionPlan {
         let is_unbounded = self.decision.step == AdoptionStep::AdoptedWithMaxmemoryPending;
         let state = if is_unbounded { "it refuses CONFIG, so it has no maxmemory yet; " } else { "" };
         RemainingStep::new(self.add_effect_of_rollout(&format!("{state}{advice}")), command)
+    }
+
+    fn needs_only_recreate_strategy(&self) -> bool {
+        self.subject.workload_ref().kind == "Deployment"
+            && find_volume_shared_during_rollout(&self.subject.workload).is_some()
+            && self.subject.restart.as_ref().is_some_and(|restart| restart.restarts && restart.notes.len() == 1)
     }
 
     /// Returns `None` where `fix` could not write the maxmemory.
@@ -152,6 +166,11 @@ impl WorkloadAdoptionPlan {
 
     fn add_effect_of_rollout(&self, advice: &str) -> String {
         match &self.subject.restart {
+            Some(_) if self.needs_only_recreate_strategy() => {
+                format!(
+                    "{advice}. That restarts it. Give it the strategy Recreate first, or two servers share one folder and writes are lost"
+                )
+            }
             Some(restart) => format!("{advice}. The rollout {}", restart.describe_effect_of_applying()),
             None => advice.to_owned(),
         }

@@ -25,6 +25,7 @@ pub(super) struct QueriedServer {
 
 /// The values from one `INFO` reply that adoption needs. Amounts are in bytes.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct ServerInfo {
     /// The `run_id`, which changes each time the server starts.
     pub(super) run_id: String,

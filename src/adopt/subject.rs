@@ -97,7 +97,8 @@ impl AdoptionCandidate {
         subject.masters = KnownMasters::from_manifest(manifest, policy.derivation);
         subject.ruleset = policy.ruleset;
         subject.default_memory = policy.default_memory.map(MemorySize::bytes);
-        subject.resize_command = ResizeCommand::new(manifest.name(), policy);
+        subject.resize_command = ResizeCommand::new(manifest.name(), policy)
+            .map(|command| command.with_release_of(manifest.written_object()));
         subject.restart = predict_restart(manifest, policies);
         if rules::ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
             subject.purpose = manifest.find_purpose(policies);

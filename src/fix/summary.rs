@@ -161,7 +161,8 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
         let count = format_count_with_noun(by_hand.len(), "finding");
         // A rendering still has its old limit, from which `plimsoll fix -` would derive too low a maxmemory.
         let advice = if by_hand.iter().any(sets_memory_limit) {
-            "change their values or patches. If a chart has no value for maxmemory, see \
+            "change their values or patches. If a chart has no value for maxmemory, set only its limit and request, deploy it, \
+             and run `plimsoll adopt`; see \
              docs/adopt.md#a-limit-that-is-too-small"
         } else {
             "change their values or patches, or pipe the rendering through `plimsoll fix -`"

@@ -1,6 +1,8 @@
 //! The `fix` command that gives a running workload a memory limit, a request and a maxmemory in its files.
 
-use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
 use crate::policy::{ALL_PROFILE_NAMES, Policy};
 use crate::rules::maxmemory::size;
 use crate::rules::ruleset::should_fix_resize_named_workloads;
@@ -24,6 +26,16 @@ impl ResizeCommand {
         };
         let name = format!("{}/{}", workload.namespace, workload.name);
         Some(Self { workload: quote_for_shell(name.trim_start_matches('/')), settings })
+    }
+
+    /// Names the Helm release of `object`, since a chart is otherwise rendered under its own name.
+    pub(crate) fn with_release_of(mut self, object: &Value) -> Self {
+        let [name, namespace] = ["meta.helm.sh/release-name", "meta.helm.sh/release-namespace"]
+            .map(|key| string_in_map(object, "/metadata/annotations", key).map(quote_for_shell));
+        if let Some((name, namespace)) = name.zip(namespace) {
+            self.settings = format!("--release-name {name} -n {namespace} {}", self.settings);
+        }
+        self
     }
 
     pub(crate) fn format(&self, limit: u64) -> String {

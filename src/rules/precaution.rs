@@ -42,6 +42,9 @@ pub(crate) enum Cascade {
 }
 
 impl Precaution {
+    /// The option of `kubectl patch` that gives a Deployment the strategy `Recreate`.
+    pub(crate) const RECREATE_PATCH: &str = r#" -p '{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}'"#;
+
     /// Returns the precaution of deleting a bare Pod, whose containers can't be updated; `None` for other workloads.
     pub(crate) fn delete_if_bare_pod(workload: &ObjectRef) -> Option<Self> {
         (workload.kind == "Pod").then(|| Self::Delete(workload.clone(), Cascade::Delete))
@@ -89,8 +92,7 @@ impl Precaution {
             Self::Delete(object, cascade) => return format_delete_instruction(object, *cascade, is_brief),
             Self::DropRollingUpdate(_) if is_brief => "drop rollingUpdate by a patch",
             Self::DropRollingUpdate(deployment) => {
-                let patch = r#" -p '{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}'"#;
-                return format_kubectl_instruction("patch deployment", deployment, patch);
+                return format_kubectl_instruction("patch deployment", deployment, Self::RECREATE_PATCH);
             }
             Self::TurnOnAof if is_brief => "run `CONFIG SET appendonly yes` and wait for the rewrite",
             Self::TurnOnAof => {

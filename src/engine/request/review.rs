@@ -352,7 +352,7 @@ impl<'a> Review<'a> {
                 self.add_sentinels_from_rest_of_namespace();
             }
             RequestKind::Child | RequestKind::Resize => {
-                self.owners = related::list_owner_chain(request, &self.surroundings)
+                self.owners = related::list_owner_chain(request, &self.surroundings);
             }
             _ => {}
         }

@@ -33,7 +33,7 @@ fn steps_of_the_readme_bound_running_servers() {
     programs.retain(|program| !program.ends_with("redis_exporter"));
     let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
     let node = Node::start_with("readme", &programs);
-    let shop = Shop::open(&node, &["pages", "orders", "jobs"]);
+    let shop = Shop::open(&node, &["pages", "orders", "jobs", "baskets"]);
     let before = shop.await_servers();
     shop.shell("mkdir ../empty").done();
     for command in list_commands_from_init_to_adopt() {
@@ -41,7 +41,7 @@ fn steps_of_the_readme_bound_running_servers() {
         let consent = if command.contains("--apply") { " --yes" } else { "" };
         let ran = shop.shell(&format!("cd ../empty; CHART='{CHART}' IMAGE=plimsoll; {command}{consent}"));
         let is_expected =
-            if command.contains(" audit ") { ran.stdout.matches("\nwill die").count() == 3 } else { ran.ok };
+            if command.contains(" audit ") { ran.stdout.matches("\nwill die").count() == 4 } else { ran.ok };
         assert!(is_expected, "{command}\n{}{}", ran.stdout, ran.stderr);
         if command.contains(" adopt ") {
             assert!(ran.stdout.contains("its data is lost"), "{}", ran.stdout);
@@ -50,7 +50,7 @@ fn steps_of_the_readme_bound_running_servers() {
         }
     }
     let summary = shop.shell("cd ../empty; plimsoll adopt -A").done();
-    assert!(summary.contains("3 workloads: 1 bounded, 2 waiting for a rollout."), "{summary}");
+    assert!(summary.contains("4 workloads: 1 bounded, 3 waiting for a rollout."), "{summary}");
     let bounded = shop.await_servers();
     for (pod, info) in &bounded {
         assert!(before[pod]["maxmemory"] == "0" && info["maxmemory"] != "0", "{pod}");
@@ -63,10 +63,12 @@ fn steps_of_the_readme_bound_running_servers() {
     for name in shop.names {
         shop.assert_lost_nothing(name);
     }
+    follow(&shop, &summary, "restart deployment/baskets");
     follow(&shop, &summary, "restart deployment/pages");
     shop.deploy();
+    shop.assert_lost_nothing("baskets");
     let summary = shop.shell("cd ../empty; plimsoll adopt -A").done();
-    assert!(summary.ends_with("3 workloads: 3 bounded.\n"), "{summary}");
+    assert!(summary.ends_with("4 workloads: 4 bounded.\n"), "{summary}");
 
     super::kills::assert_short_startup_probe_waits_for_the_load(&shop);
     super::kills::assert_audit_suspects_large_replies(&shop);
