@@ -276,7 +276,8 @@ fn relative_links_and_anchors_resolve() {
 #[test]
 fn the_index_lists_all_pages() {
     let index = fs::read_to_string(root().join("docs/README.md")).unwrap();
-    for page in ["docs", "docs/reference", "docs/development"].iter().flat_map(|folder| markdown(&root().join(folder))) {
+    for page in ["docs", "docs/reference", "docs/development"].iter().flat_map(|folder| markdown(&root().join(folder)))
+    {
         let link = format!("]({})", page.strip_prefix(root().join("docs")).unwrap().display());
         assert!(page.ends_with("README.md") || index.contains(&link), "docs/README.md lacks {}", page.display());
     }
@@ -362,10 +363,6 @@ fn the_index_lists_all_commands() {
     assert_eq!(listed, commands);
 }
 
-pub(crate) fn read_documented_chart_values() -> String {
-    blocks_of(&root().join("docs/install.md")).into_iter().find(|block| block.language == "yaml").unwrap().text
-}
-
 #[test]
 fn documented_chart_values_are_those_of_init() {
     let folder = tempfile::tempdir().unwrap();
@@ -374,5 +371,5 @@ fn documented_chart_values_are_those_of_init() {
     assert!(printed.contains("docs/tools.md#terraform"), "{printed}");
     let written = fs::read_to_string(folder.path().join("plimsoll-values.yaml")).unwrap();
     let parse = |text: &str| serde_saphyr::from_str::<Value>(text).unwrap();
-    assert_eq!(parse(&written), parse(&read_documented_chart_values()));
+    assert_eq!(parse(&written), parse(&crate::support::chart::read_documented_chart_values()));
 }

@@ -373,3 +373,28 @@ fn no_next_step_is_the_command_that_was_just_run() {
     }
     assert!(commands.len() > 4, "{commands:?}");
 }
+
+#[test]
+fn adopted_server_is_judged_by_its_pods_limit_and_its_deployer() {
+    let record = json!({"v": 1, "time": NOON, "data": {"redis": 1 << 20},
+        "set": [{"pod": "cart-0", "container": "redis", "run": "1", "bytes": 481 << 20}]});
+    let mut adopted = set("cart").build();
+    adopted["metadata"]["annotations"] =
+        json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": record.to_string()});
+    adopted["metadata"]["labels"] = json!({"argocd.argoproj.io/instance": "shop"});
+    let mut pod = pod_of(&set("cart"), 0, running());
+    let text = |pod: &Value, more: &[&str]| {
+        audit(&[adopted.clone(), pod.clone()], &[&["--profile=bounded", "--ruleset=latest"], more].concat()).out
+    };
+    let waiting = text(&pod, &[]);
+    assert!(waiting.contains("commit maxmemory 481mb") && !waiting.contains("kubectl rollout"), "{waiting}");
+    assert!(text(&pod, &["-o=html"]).contains("Roll out the memory cap of 1 workload"));
+
+    pod["metadata"]["generation"] = json!(2);
+    pod["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "250Mi"}, "requests": {"memory": "250Mi"}});
+    let shrunk = text(&pod, &[]);
+    assert!(
+        shrunk.contains("lowered the limit of Pod cart-0 from 1Gi to 250Mi") && !shrunk.contains("bounded now"),
+        "{shrunk}"
+    );
+}

@@ -56,7 +56,7 @@ fn past_burst(program: &Path) {
         let writes: String = (0..150).map(|key| format!("setrange {key} 60000 x\n")).collect();
         pipe(server.port, &[], &format!("{writes}flushall sync\n")).matches("OOM").count()
     };
-    let exit_code = || stage.run(&["--ruleset=0.8", "--rule=live-writes-refused", "--fail-on=low"]).code;
+    let exit_code = || stage.run(&["--ruleset=0.8", "--rule=live-writes-refused", "--threshold=low"]).code;
     let refused = burst();
     stage.serves();
     let report = stage.report();

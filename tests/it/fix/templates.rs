@@ -180,3 +180,17 @@ fn a_diff_shows_a_template_without_its_passwords() {
     assert!(answer.out.contains("+            - 192mb") && answer.out.contains("REDIS_PASSWORD"), "{}", answer.out);
     assert!(answer.code == 1 && !answer.out.contains("hunter2"), "{}", answer.out);
 }
+
+#[test]
+fn value_that_only_a_declined_edit_would_read_is_not_offered() {
+    let files = [
+        CHART,
+        ("values.yaml", include_str!("../../data/queue-chart/values.yaml")),
+        ("values.dev.yaml", include_str!("../../data/queue-chart/values.dev.yaml")),
+        ("templates/queue.yaml", include_str!("../../data/queue-chart/templates/queue.yaml")),
+        ("mine.yaml", "{}\n"),
+    ];
+    let arguments = ". --values mine.yaml --release-name queue --workload queue --memory 2176Mi --ruleset latest";
+    let Some(answer) = fixes_marked("fix::value_that_only_a_declined", arguments, &files) else { return };
+    assert!(answer.out.contains("not written") && !answer.out.contains("memoryLimit"), "{}", answer.out);
+}

@@ -53,7 +53,7 @@ impl<'a> ChartRelease<'a> {
     #[track_caller]
     pub(crate) fn install_as_documented(&self) {
         let values = self.cluster.folder().join("documented-values.yaml");
-        fs::write(&values, crate::docs::read_documented_chart_values()).unwrap();
+        fs::write(&values, read_documented_chart_values()).unwrap();
         self.run("install", &[CHART, "--create-namespace", "-f", values.to_str().unwrap()]).done();
     }
 
@@ -69,6 +69,11 @@ impl<'a> ChartRelease<'a> {
         let more: &[&str] = if self.helm == "helm4" { &["--server-side=false"] } else { &[] };
         run_documented(self.cluster, self.helm, "docs/reference/installation.md", "--take-ownership --set", more);
     }
+}
+
+pub(crate) fn read_documented_chart_values() -> String {
+    let page = fs::read_to_string(root().join("docs/install.md")).unwrap();
+    page.split("```").find_map(|block| block.strip_prefix("yaml\n")).unwrap().to_owned()
 }
 
 /// Runs the first command of a page that has `part`, with `program` for its first word.
