@@ -66,7 +66,7 @@ impl Snippet {
             let heading = format!("At the end of the last configuration file that container {} reads", server.name);
             return Some(Self { heading, body: line });
         }
-        let mut args = vec![format!("--{directive}")];
+        let mut args = format!("--{directive}").split(' ').map(str::to_owned).collect::<Vec<_>>();
         args.extend(value.split(' ').map(|word| word.trim_matches('"').to_owned()));
         Some(Self { heading: format!("Add to container {}", server.name), body: json!({"args": args}) })
     }

@@ -183,7 +183,7 @@ fn assess_overridden_maxmemory<'p>(
 }
 
 /// Returns the inventory as it was before the request.
-fn inventory_before_request<'a>(review: &Review<'a>) -> Layered<'a> {
+pub(super) fn inventory_before_request<'a>(review: &Review<'a>) -> Layered<'a> {
     match &review.request.old {
         Some(old) => Layered::with(review.surroundings.inventory, Arc::clone(old)),
         None => Layered::without(review.surroundings.inventory, ObjectRef::of(&review.request.object)),

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::answer::select_findings_with_action;
+use super::neighbours::inventory_before_request;
 use super::ratchet::component_at_last_rollout;
 use super::unknown_images::describe_unknown_images;
 use crate::engine::adoption::read_enforced_adoption;
@@ -26,6 +27,7 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
         return Vec::new();
     }
     let mut messages = describe_lost_bounds(policies, policy, review);
+    messages.extend(describe_bounds_lost_with_config_map(review));
     if messages.is_empty() {
         messages.extend(describe_unbounded_data(policy, review, judged));
     }
@@ -91,6 +93,30 @@ fn describe_lost_bounds(policies: &Policies, policy: &Policy, review: &Review) -
                 }
                 Some(_) => {}
             }
+        }
+    }
+    messages
+}
+
+/// Describes each server whose only maxmemory an update takes out of its ConfigMap.
+fn describe_bounds_lost_with_config_map(review: &Review) -> Vec<Vec<String>> {
+    let mut messages = Vec::new();
+    if review.kind != RequestKind::ConfigMap || review.request.old.is_none() {
+        return messages;
+    }
+    let inventory = inventory_before_request(review);
+    for related in review.related.iter().filter(|related| related.workload.operator.is_none()) {
+        let Some(server) = related.workload.servers().find(|server| has_no_maxmemory(server)) else { continue };
+        let before = review.surroundings.with(&inventory).read_workload(&related.object);
+        if find_maxmemory_and_limit(before.as_deref(), &server.name).is_some() {
+            let workload = &related.workload.object;
+            messages.push(vec![
+                format!("{} loses its maxmemory at its next restart, unless a rollout gives it one", workload.name),
+                format!(
+                    "then bound it again with `plimsoll adopt {} --live-secrets --apply --now`",
+                    format_arguments(workload)
+                ),
+            ]);
         }
     }
     messages

@@ -1,12 +1,16 @@
 //! New objects from Terraform, from a virtual cluster and from a controller with an unusual name.
 
+use std::sync::Arc;
+
+use plimsoll::kubernetes::Snapshot;
 use serde_json::{Value, json};
 
 use crate::support::api_in_memory::{ApiInMemory, Call};
+use crate::support::namespace::Namespace;
 use crate::support::operators::resources_to_fix;
 use crate::support::plans::{child_of, writing_to};
 use crate::support::settings::TestSettings;
-use crate::support::statefulset::{StatefulSet, read_memory, statefulset};
+use crate::support::statefulset::{StatefulSet, config_map, in_namespace, read_memory, statefulset};
 
 const TERRAFORM: Call = Call { manager: Some("Terraform"), old: None, subresource: None, user: None };
 
@@ -75,5 +79,20 @@ fn synced_pod_gets_no_raised_request_and_no_limit_over_old_data() {
     ] {
         let admitted = api.admit(&set.label("vcluster.loft.sh/managed-by", "team").build_pod(), Call::default());
         assert_eq!((read_memory(&admitted.object), &admitted.denial), (expected, &None));
+    }
+}
+
+#[test]
+fn config_map_that_drops_the_only_maxmemory_names_adopt_first() {
+    let conf = |text: &str| Arc::new(in_namespace(config_map("conf", text), "shop"));
+    let set = statefulset("cart").namespace("shop").args(&["/conf/redis.conf"]);
+    let set = Arc::new(set.volume("conf", "/conf", json!({"configMap": {"name": "conf"}})).build());
+    let mut namespace = Namespace::new(TestSettings::recommended());
+    for (before, is_lost) in [("maxmemory 100mb", true), ("hz 10", false)] {
+        namespace.snapshot = Snapshot::complete(&[Arc::clone(&set), conf(before)]);
+        let warnings = namespace.apply(&conf("hz 20"), Some(&conf(before))).1.warnings;
+        let names_adopt =
+            warnings.first().is_some_and(|first| first.contains("`plimsoll adopt statefulset/cart -n shop"));
+        assert_eq!(names_adopt, is_lost, "{warnings:?}");
     }
 }
