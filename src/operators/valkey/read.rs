@@ -126,14 +126,16 @@ fn build_server_container(resource: &OperatorResource) -> Value {
             ("failureThreshold", failures),
         ])
     };
-    // The operator's liveness script also accepts a server that is loading or has lost its master.
-    let mut liveness = probe(5, 5);
+    // The operator's script for liveness and startup also accepts a server that is loading or has lost its master.
+    let (mut liveness, mut startup) = (probe(5, 5), probe(5, 20));
     let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
-    json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
+    for probe in [&mut liveness, &mut startup] {
+        json_patch::merge(probe, &json!({"exec": {"command": command}}));
+    }
     json!({
         "name": "server", "image": resource.text_at_or_default("/spec/image", DATED_FACTS.default_server_image_of_operator(OPERATOR)),
         "command": ["valkey-server", "/config/valkey.conf"],
-        "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
+        "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": startup,
     })
 }
 

@@ -122,6 +122,7 @@ fn report_startup_failure_during_load(scene: &Scene, server: &Container) -> Opti
     let (bytes, speed) = (scene.max_data_set_bytes(server).unwrap_or(0), scene.estimate_load_and_save_speed(server));
     let (load_seconds, allowed_seconds) = (speed.seconds_to_save_or_load(bytes), seconds_until_probe_fails(startup));
     let has_aof = matches!(Scene::intended_persistence(server), Some(Persistence::Aof | Persistence::Both));
+    let has_aof = has_aof && should_probes_wait_for_aof_load(scene.ruleset());
     if load_seconds.max(if has_aof { MIN_AOF_SECONDS } else { 0 }) <= allowed_seconds
         || !may_load_data_at_startup(scene, server)
         || compute_startup_probe_delay(scene, server).is_none()
@@ -353,7 +354,7 @@ mod tests {
     fn a_startup_probe_that_gives_up_first_gets_more_tries() {
         let server = |script: &str, tries: u32| {
             let startup = format!("{{exec: {{command: [sh, -c, '{script}']}}, failureThreshold: {tries}}}");
-            format!("{{args: [--maxmemory, 6gb], startupProbe: {startup}}}")
+            format!("{{args: [--maxmemory, 6gb, --save, '60 1'], startupProbe: {startup}}}")
         };
         fixes::<Rule>(&server(PONG, 3), &server(PONG, 20));
         passes::<Rule>(&server(PONG, 7));

@@ -13,7 +13,7 @@ fn server(name: &str, limit: &str) -> StatefulSet {
 /// The load takes ten seconds, and the manifest's probe gives up after three.
 pub(super) fn assert_short_startup_probe_waits_for_the_load(shop: &Shop) {
     let probe = json!({"exec": {"command": ["redis-cli", "-e", "ping"]}, "periodSeconds": 1, "failureThreshold": 3});
-    let slow = ["--key-load-delay", "50000", "--loading-process-events-interval-bytes", "1024"];
+    let slow = ["--save", "3600 1", "--key-load-delay", "50000", "--loading-process-events-interval-bytes", "1024"];
     shop.deploy_elsewhere("probe", &[server("catalog", "2Gi").args(&slow).container("startupProbe", probe).build()]);
     shop.shell(
         "(seq -f 'setrange %g 99999 x' 200; echo shutdown save) | kubectl exec -i catalog-0 -n probe -- redis-cli",
