@@ -18,6 +18,14 @@ pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
         if let (Progress::ToAdopt, MaxmemoryAfterRollout::Lost(reason)) = (entry.progress(), &subject.rollout.outlook) {
             notes.insert(format!("the next rollout will NOT keep maxmemory, because {reason}."));
         }
+        if !subject.first_limits.is_empty()
+            && entry.servers.iter().all(|server| entry.planned_maxmemory(server).is_none())
+        {
+            notes.insert(
+                "the next rollout adds the limit and the request that its own maxmemory needs; lower that maxmemory if they are too high."
+                    .to_owned(),
+            );
+        }
         let is_patched = subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook;
         if is_patched && subject.rollout.lacks_limit {
             notes.insert(format!("the next rollout adds no memory limit, because {WITHHOLDS_LIMIT} rules it out."));

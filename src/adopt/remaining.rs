@@ -4,6 +4,7 @@ use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
 use super::rollout::MaxmemoryAfterRollout;
+use crate::kubernetes::string_in_map;
 use crate::report::{RedisChange, TemplateOwner, describe_amounts};
 use crate::rules::{Precaution, find_volume_shared_during_rollout};
 
@@ -99,7 +100,15 @@ impl WorkloadAdoptionPlan {
             return RemainingStep::new(format!("{message}. This needs no restart"), self.format_resize_command(adopt));
         }
         let command = self.format_fix_command(limit);
-        let how = if command.is_some() { ", by hand or with the command" } else { "" };
+        let is_release =
+            string_in_map(&self.subject.stored, "/metadata/annotations", "meta.helm.sh/release-name").is_some();
+        let how = match command {
+            None => "",
+            Some(_) if is_release && self.find_chart_section().is_none() => {
+                " (the command does that only if the chart is your own, or has a value for maxmemory)"
+            }
+            Some(_) => ", by hand or with the command",
+        };
         let advice =
             format!("{message}. Set these values where it is deployed from{how}, deploy it, and adopt it again");
         RemainingStep {

@@ -308,7 +308,7 @@ mod tests {
             (secret_env_yaml("REDIS_PASSWORD", "usual"), secret_env_yaml("REDIS_SENTINEL_PASSWORD", "sentinel"));
         let exporter = secret_env_yaml("REDIS_PASSWORD", "exporter");
         let spec = format!("{{containers: [{{name: a, env: [{exporter}]}}, {{name: redis, env: [{usual}, {own}]}}]}}");
-        assert_eq!(list_key_names(&spec, false), ["s/usual", "s/exporter"]);
+        assert_eq!(list_key_names(&spec, false), ["s/usual", "s/exporter", "s/sentinel"]);
         assert_eq!(list_key_names(&spec, true), ["s/sentinel", "s/usual", "s/exporter"]);
     }
 

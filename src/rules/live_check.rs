@@ -188,7 +188,7 @@ pub(crate) fn advise_on_full_server(context: &Context, workload: &Workload, serv
     match higher.filter(|higher| *higher > running_maxmemory) {
         Some(higher) => {
             format!(
-                "{}; the memory limit has room for it",
+                "{}; the memory limit has room for it, but it lasts only until a restart",
                 format_config_set_advice(server, MAXMEMORY, &size::format_redis_size(higher))
             )
         }

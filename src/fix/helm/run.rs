@@ -269,7 +269,7 @@ fn report_unwritten_fixes(
         let Some(refusal) = search.refusals.get(&fix.id).filter(|refusal| !is_withheld(&refusal.reason)) else {
             continue;
         };
-        reasons.push((fix.id.rule.clone(), refusal.reason.to_string()));
+        reasons.push((fix.applied.fixable.label().to_owned(), refusal.reason.to_string()));
         for (at, value) in &refusal.values {
             let joined = merge_appended_lines_or_items(find_non_null_value(&values, at), value);
             set_value_creating_parents(&mut values, at, joined);

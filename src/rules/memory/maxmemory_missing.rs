@@ -68,7 +68,7 @@ rule! {
     /// containers that have none of their own.
     ///
     /// The replication backlog and empty databases count toward maxmemory. If they would take more than half of it, a new server gets no
-    /// fix, and the finding names the limit that it needs. A server that may hold data, or has no known replica, gets the fix with a warning.
+    /// fix, and the finding names a limit that is high enough. A server that may hold data, or has no known replica, gets the fix with a warning.
     ///
     /// ## Sources
     /// redis.conf, "maxmemory"; alphagov/govuk-helm-charts#2870; OT-CONTAINER-KIT/redis-operator#769.
@@ -207,7 +207,9 @@ fn suggest_derived_maxmemory(
     if is_refused {
         let reason =
             format!("the present limit gives maxmemory {}, and {reserved} of that", size::format_redis_size(bytes));
-        return AdviceStep::Memory(size::format_quantity(needed_limit)).suggest_with_note(reason).into();
+        let advice = AdviceStep::Memory(size::format_quantity(needed_limit))
+            .suggest_with_note("that leaves half of maxmemory for data".to_owned());
+        return ProposedFix::from(advice).with_remark(ViolationRemark::Detail(reason));
     }
     fix.with_remark(ViolationRemark::Cost(FixSideEffect::LeavesLittleForData { reserved, needed_limit }))
 }
