@@ -93,7 +93,7 @@ fn unpacked_tarball_runs_standalone_and_as_a_kubectl_plugin() {
 /// Runs the commands of the security page, also on a bill that was changed.
 fn verify_as_documented(folder: &Path) {
     let page = fs::read_to_string(root().join("docs/reference/releases.md")).unwrap();
-    let commands = page[page.find("sha256sum -c").unwrap()..].split("```").next().unwrap();
+    let commands = page[page.find("sha256sum -c plimsoll").unwrap()..].split("```").next().unwrap();
     let verify = || run(Command::new("sh").args(["-ec", commands]).current_dir(folder), "");
     verify().done();
     shell(folder, "echo | tee -a *.cdx.json");

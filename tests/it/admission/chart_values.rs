@@ -63,7 +63,9 @@ fn running_server_warning_names_helm_values_and_why_the_fix_is_withheld() {
     assert!(told.contains("set `maxmemory 768mb` in master.configuration (Helm values of redis)"), "{told}");
     assert!(told.contains("set master.resources.requests.memory and master.resources.limits.memory to 1Gi"), "{told}");
     assert!(!told.contains("` to master.conf") && told.contains("not applied: it may already hold data"), "{told}");
-    assert_eq!(told.matches("or annotate plimsoll.dev/adopt=true").count(), 2, "{told}");
+    for way in ["or annotate plimsoll.dev/adopt=true", "or run `plimsoll adopt`"] {
+        assert_eq!(told.matches(way).count(), 1, "{told}");
+    }
     // A warning holds 256 bytes, so the longer reason goes on in a second one.
     assert!(told.contains("\nmemory-request-below-limit: not applied: it might then fit on no node"), "{told}");
 }

@@ -135,7 +135,7 @@ fn owner_reference_alone_exempts_only_the_pod_of_a_built_in_controller() {
             let request = Request { user: user.to_owned(), ..Namespace::request(&Arc::new(child), None) };
             let verdict = namespace.decide(Hook::Validate, &request);
             let is_exempt = object["kind"] == "Pod" && kind == "StatefulSet";
-            assert!(verdict.denial.is_none() == is_exempt && verdict.made_by.is_none(), "{kind} {user}");
+            assert!(verdict.denial.is_none() == is_exempt && verdict.made_by.is_some() == is_exempt, "{kind} {user}");
         }
     }
 }

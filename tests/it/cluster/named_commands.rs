@@ -30,6 +30,7 @@ fn commands_quoted_in_messages_run_without_error() {
     let manifest = Release::new("cart").manifest();
     cluster.apply(&namespace, &manifest);
     let any_namespace = Regex::new(r"-n (\{+[^}]*\}+|NAMESPACE)").unwrap();
+    let adopt = format!("adopt sts/cart -n {namespace}");
     let commands = list_commands();
     assert!(commands.len() > 20, "{commands:?}");
     for command in commands {
@@ -37,6 +38,9 @@ fn commands_quoted_in_messages_run_without_error() {
         for (placeholder, value) in [
             ("KIND/NAME", "sts/cart"),
             ("{workload}", "sts/cart"),
+            ("adopt {arguments}", &adopt),
+            ("adopt {}", &adopt),
+            ("--undo", "--undo --yes"),
             ("NAME", "resilient"),
             ("RULE", "maxmemory-missing"),
             ("{0}", "maxmemory-missing"),

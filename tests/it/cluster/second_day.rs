@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::manifests::list;
 use super::other_hook::OtherHook;
 use super::takeover_walk::{Tool, send};
-use super::webhook::{Webhook, recommended, with_controllers};
+use super::webhook::{Webhook, with_controllers};
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
 use crate::support::operators::edited;
 use crate::support::releases::{documents, second_day};
@@ -24,8 +24,7 @@ impl Team {
         static WEBHOOK: OnceLock<Webhook> = OnceLock::new();
         let cluster = with_controllers(name)?;
         let webhook = WEBHOOK.get_or_init(|| {
-            let options = TestSettings::recommended();
-            let webhook = Webhook::start(cluster, "second-day", options);
+            let webhook = Webhook::start(cluster, "second-day", TestSettings::recommended());
             webhook.await_index();
             webhook
         });
@@ -119,7 +118,9 @@ fn lines_of_a_denial_cover_the_request_of_the_whole_pod() {
 
 #[test]
 fn denial_of_a_chart_names_the_subchart_and_the_default() {
-    let Some(webhook) = recommended("denial_of_a_chart_names_the_subchart_and_the_default") else { return };
+    let Some(cluster) = with_controllers("denial_of_a_chart_names_the_subchart_and_the_default") else { return };
+    let webhook =
+        Webhook::start(cluster, "no-default", TestSettings { default_memory: None, ..TestSettings::recommended() });
     let team = Team { cluster: webhook.cluster, namespace: webhook.namespace("second-day-subchart") };
     let denial =
         team.refuses(&second_day("aliased-subchart"), "Helm values, where the key may stand below a subchart's name");

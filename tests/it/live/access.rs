@@ -102,7 +102,7 @@ fn tls_uses_the_given_ca_and_client_certificate() {
     assert!(answer.code == 2 && answer.err.contains("--live-cert"), "{}", answer.err);
     let other = write("other.crt", &Identity::for_loopback().authority);
     let found = messages(&audit(&address, &["--live-ca", &other, "--live-cert", &certificate, "--live-key", &key]));
-    assert!(found["unknown-fact"].contains("not issued by the CA of --live-ca"), "{found:#?}");
+    assert!(found["unknown-fact"].contains("not issued by a trusted CA; pass its own with --live-ca"), "{found:#?}");
 }
 
 /// The certificates that `openssl` makes by default, which redis-cli takes.

@@ -90,7 +90,7 @@ fn existing_statefulset_gets_maxmemory_according_to_maxmemory_existing() {
         assert_eq!(given, after, "{existing} {before:?}");
         if after.is_empty() {
             let why = if before == HIGHER { "it had 230mb" } else { "it may already hold data" };
-            says_why(&verdict, &format!("or annotate plimsoll.dev/adopt=true; not applied: {why}"));
+            says_why(&verdict, &format!("or run `plimsoll adopt`; not applied: {why}"));
         }
         assert_eq!(next_rollout(&spec, before, json!({"plimsoll.dev/adopt": "true"})).0, "192mb");
     }

@@ -20,7 +20,7 @@ fn created_past_mutation(namespace: &mut Namespace) -> Verdict {
 
 #[test]
 fn create_that_missed_mutation_reports_why_fixes_were_not_applied() {
-    for (profile, advice) in [("baseline", "or annotate plimsoll.dev/adopt=true; "), ("cache", "")] {
+    for (profile, advice) in [("baseline", "or run `plimsoll adopt`; "), ("cache", "")] {
         let mut namespace = namespace(profile);
         configure(&mut namespace, "appendonly yes\n");
         let verdict = created_past_mutation(&mut namespace);

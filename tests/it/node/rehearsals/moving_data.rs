@@ -77,7 +77,7 @@ fn split_first_claim() -> (Vec<&'static str>, Vec<&'static str>) {
 }
 
 fn take_item(site: &Site, item: &str) {
-    if item.contains("Take steps 3 to 5") {
+    if item.contains("Copy the data") {
         let spare = site.shell("kubectl get pod spare -o jsonpath={.status.podIP}").done();
         let (_, master) = find_master(site);
         let is_parked = item.contains("the spare server as `old`");
