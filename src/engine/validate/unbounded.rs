@@ -22,13 +22,13 @@ use crate::rules::{self, ADOPT, has_no_maxmemory, ruleset};
 use crate::workload::Container;
 
 pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
-    let Some(policy) = review.policy(policies) else { return Vec::new() };
+    let policy = review.policy_of_workload_or_namespace(policies);
     if policies.effective_mode_of_policy(policy) == Mode::Observe {
         return Vec::new();
     }
     let mut messages = describe_lost_bounds(policies, policy, review);
     messages.extend(describe_bounds_lost_with_config_map(review));
-    if messages.is_empty() {
+    if messages.is_empty() && !review.new.is_empty() {
         messages.extend(describe_unbounded_data(policy, review, judged));
     }
     messages.extend(describe_unknown_images(policies, review));
