@@ -133,6 +133,8 @@ async fn responses_logs_and_metrics_do_not_leak_looked_up_values() {
     let writer = log.clone();
     let subscriber =
         tracing_subscriber::fmt().with_max_level(tracing::Level::DEBUG).with_writer(move || writer.clone());
+    // With a single subscriber, tracing lets the first thread that reaches a log line turn it off for all.
+    let _second = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::default());
     // For this thread alone, on which the server runs too.
     let _logged = tracing::subscriber::set_default(subscriber.finish());
     let scenes = scenes();
