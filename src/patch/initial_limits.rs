@@ -78,6 +78,17 @@ mod tests {
     }
 
     #[test]
+    fn released_record_opens_whole() {
+        let mut stored = resource("512Mi", 1);
+        let mark = r#"{"v":1,"revisions":{"limits":{"bytes":[536870912],"generation":1}}}"#;
+        stored["metadata"]["annotations"] = json!({"plimsoll.dev/applied": mark});
+        assert_eq!(
+            InitialLimits::from_mark(&MarkContent::read(&stored)),
+            Some(InitialLimits::for_new_resource(&stored))
+        );
+    }
+
+    #[test]
     fn record_is_valid_only_up_to_the_next_generation() {
         let first = InitialLimits::for_new_resource(&resource("0.5Gi", 1));
         assert!(first.are_unchanged_since_creation(&resource("512Mi", 2)));

@@ -158,10 +158,15 @@ pub(crate) fn mark_of(object: &Value) -> Value {
 fn assert_mark_opens_whole(Stored { title, object, .. }: &Stored) {
     let (mark, written) = (Mark::of(object), mark_of(object));
     let mut copy = json!({"metadata": {}});
+    // Writing a mark keeps the object's receipt, and the first limits of an operator's resource.
+    let mut kept = json!({"v": 1});
     if let Some(receipt) = written.get("receipt") {
-        // Writing a mark keeps the receipt of the object.
-        copy["metadata"]["annotations"][MARK_ANNOTATION] = json!({"v": 1, "receipt": receipt}).to_string().into();
+        kept["receipt"] = receipt.clone();
     }
+    if let Some(limits) = written.pointer("/revisions/limits") {
+        kept["revisions"] = json!({"limits": limits});
+    }
+    copy["metadata"]["annotations"][MARK_ANNOTATION] = kept.to_string().into();
     mark.write(&mut copy);
     if let Some(record) = Record::of(object) {
         record.write(&mut copy);
