@@ -130,7 +130,9 @@ fn webhooks_match_the_same_requests_as_in_the_released_chart() {
         template.args(["--show-only=templates/webhook/configurations.yaml", "--set", values]);
         recorder.register(&cluster, registration, &run(&mut template, "").done())
     };
-    let released_policies = register("released", RELEASED_CHART, "mode=enforce");
+    let mut released_policies = register("released", RELEASED_CHART, "mode=enforce");
+    // The released chart lacks this webhook, which must fail open and get the same resizes as the validating one.
+    released_policies.insert("resize.mutate".to_owned(), "Ignore".into());
     assert_eq!(register("current", CHART, "mode=enforce"), released_policies);
     let labelled_policies = register("labelled", CHART, "enforceLabel=wave=1");
     let objects = fixtures();
@@ -139,6 +141,7 @@ fn webhooks_match_the_same_requests_as_in_the_released_chart() {
     }
 
     let mut expected = recorder.requests("released/pilot");
+    expected.insert("resize.mutate".to_owned(), expected["resize.validate"].clone());
     assert_eq!(
         expected.keys().collect::<Vec<_>>(),
         released_policies.keys().collect::<Vec<_>>(),

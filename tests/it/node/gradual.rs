@@ -53,7 +53,10 @@ fn upgrade_from_release<'a>(node: &'a Node, release: &ChartRelease) -> Redis<'a>
     let before = failure_policies(&node.cluster);
     release.run("upgrade", &[CHART, "--reuse-values"]).done();
     await_replicas(release);
-    assert_eq!(failure_policies(&node.cluster), before);
+    let (kept, added): (Vec<_>, Vec<_>) =
+        failure_policies(&node.cluster).into_iter().partition(|hook| before.contains(hook));
+    assert_eq!(kept, before);
+    assert!(added.iter().all(|hook| hook[1] == "Ignore"), "{added:?}");
     redis.sync();
     redis.assert_undisturbed();
 

@@ -121,7 +121,7 @@ fn fleet_audit_lists_crashing_servers_first() {
     assert!(all.contains("nodes that take Pods have"), "{all}");
     let will_die = text.lines().find(|line| line.starts_with("will die")).unwrap();
     assert!(will_die.contains("sts/votes") && will_die.contains("% full"), "{text}");
-    for command in ["plimsoll adopt sts/wiki -n shop", "kubectl edit service/public -n shop", "plimsoll adopt -A"] {
+    for command in ["plimsoll adopt sts/wiki -n shop", "kubectl edit service/public -n shop", "enforce there first"] {
         assert!(text.rsplit_once("Next steps").unwrap().1.contains(command), "{text}");
     }
     let probed = plimsoll(&node, &["audit", "sts/probed", "-n", "shop", "--rule", "probe-cannot-pass"]);

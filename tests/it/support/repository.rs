@@ -50,7 +50,7 @@ impl Repository {
     pub(crate) fn with_tools(test: &str, files: &[(&str, &str)]) -> Option<Self> {
         let mut repository = Self::with_helm_and_kubectl(test, files)?;
         if let Ok(kustomize) = client("kustomize") {
-            repository.path = format!("{}:{}", repository.path, kustomize.parent().unwrap().display());
+            repository.path = format!("{}:{}", repository.path, kustomize.parent()?.display());
         }
         Some(repository)
     }

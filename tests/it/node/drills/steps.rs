@@ -64,7 +64,6 @@ fn risks(site: &Site) {
     site.kubectl(r#"patch service public -p '{"spec":{"type":"LoadBalancer"}}'"#);
     let site = site.with_options("--profile production");
     site.follow("kubectl edit service/public", "type: LoadBalancer");
-    site.follow("plimsoll adopt sts/cart", "cart");
     site.follow(" --rule ", "Only the findings of");
     for (maxmemory, words, shown) in [
         ("30mb", " --live", "takes writes"),
