@@ -19,7 +19,7 @@ rule! {
     ///
     /// ## Why it matters
     /// A maxmemory turns an OOM kill into refused writes. The Pod stays ready, and after a burst the server looks healthy again, so only
-    /// its clients have seen the errors.
+    /// its clients know of the errors.
     ///
     /// ## Fails
     /// ```yaml
