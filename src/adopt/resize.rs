@@ -33,6 +33,8 @@ impl WorkloadAdoptionPlan {
 
     /// Lists the values that give the servers a memory limit, for whoever deploys them.
     pub(super) fn list_values_for_limit(&self, limit: u64) -> Vec<String> {
+        // Another server of the Pod may need its higher limit.
+        let servers = self.subject.workload.servers().filter(|server| server.memory.limit_bytes() <= Some(limit));
         let limit = Quantity::of_bytes(limit);
         let assign = |key: &str| format!("{key}.limits.memory={limit},{key}.requests.memory={limit}");
         if let Some((chart, section)) = self.find_chart_section() {
@@ -41,7 +43,6 @@ impl WorkloadAdoptionPlan {
         if let Some(resource) = &self.subject.resource {
             return vec![format!("{resource}: a memory limit and request of {limit}")];
         }
-        let servers = self.subject.workload.servers();
         servers.map(|server| format!("container {}: {}", server.name, assign("resources"))).collect()
     }
 
