@@ -4,7 +4,7 @@ use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
 use super::rollout::MaxmemoryAfterRollout;
-use crate::kubernetes::string_in_map;
+use crate::kubernetes::{Quantity, string_in_map};
 use crate::report::{RedisChange, TemplateOwner, describe_amounts};
 use crate::rules::{Precaution, find_volume_shared_during_rollout};
 
@@ -74,7 +74,9 @@ impl WorkloadAdoptionPlan {
     /// Returns `None` if nothing remains, or only `--apply --now`.
     pub(super) fn find_remaining_step(&self, adopt: &AdoptCommand) -> Option<RemainingStep> {
         let message = self.decision.message.clone();
-        let again = format!("{} --apply --now", adopt.for_workload(self.subject.workload_ref()));
+        let memory = self.subject.given_memory.map(|bytes| format!(" --memory {}", Quantity::of_bytes(bytes)));
+        let again =
+            format!("{}{} --apply --now", adopt.for_workload(self.subject.workload_ref()), memory.unwrap_or_default());
         // A run for this workload alone would advise itself.
         let retry = (!adopt.names_workload).then(|| again.clone());
         Some(match self.progress() {

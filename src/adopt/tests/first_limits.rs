@@ -174,3 +174,21 @@ fn every_first_limit_holds_the_data_and_passes_the_gate() {
         }
     }
 }
+
+#[test]
+fn printed_values_lower_no_other_servers_limit() {
+    let mut set = super::stateful_set(1);
+    let large = json!({"name": "large", "image": "redis:7.4", "resources": {"limits": {"memory": "4Gi"}}});
+    set["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().push(large);
+    let values = super::plan(set, vec![server(0, 100)]).list_values_for_limit(256 << 20);
+    assert_eq!(values, ["container redis: resources.limits.memory=256Mi,resources.requests.memory=256Mi"]);
+}
+
+#[test]
+fn command_for_consent_keeps_the_given_memory() {
+    let cache = super::with_sample(server(0, 10), |info| info.eviction_policy = "allkeys-lru".to_owned());
+    let mut entry = super::plan(super::stateful_set(1), vec![cache]);
+    entry.subject.given_memory = Some(2 << 30);
+    let command = entry.find_remaining_step(&adopt_command("")).unwrap().command.unwrap();
+    assert!(command.ends_with(" --memory 2Gi --apply --now --allow-eviction"), "{command}");
+}
