@@ -8,6 +8,7 @@ use super::annotation::MarkContent;
 use super::mark::{Key, Mark};
 use super::marked::{MarkedObject, ParsedMark};
 use super::owned::{directives_with_same_delivery, entry_as_directive};
+use super::rollout::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH};
 use crate::patch::container_path;
 use crate::patch::delivery::overlay;
 use crate::patch::edit;
@@ -36,6 +37,14 @@ pub(crate) fn remove_values_not_owned_in_stored(
     resubmitted.entries.retain(|key, entry| stored.owned.entries.get(key) != Some(entry));
     if resubmitted.entries.is_empty() {
         return None;
+    }
+    // One fix replaces a limit of zero and adds the request. Without that zero, the request would not be added again.
+    for (key, limit) in &received.mark.owned.entries {
+        let request = resubmitted.entries.get(&Key::directive(&key.container, MEMORY_REQUEST_PATH));
+        if key.path == MEMORY_LIMIT_PATH && limit.was.is_some() && request.is_some_and(|request| request.was.is_none())
+        {
+            resubmitted.entries.insert(key.clone(), limit.clone());
+        }
     }
     let mut object = received.object.clone();
     revert_owned_values(&mut object, &received.mark.owned, &resubmitted);

@@ -46,6 +46,17 @@ fn mutation_is_idempotent_for_resource_changes_with_a_user_set_maxmemory() {
     change_all_amounts(statefulset("cache").args(&["--maxmemory", "700mb"]));
 }
 
+#[test]
+fn mutation_is_idempotent_if_the_request_beside_a_zero_limit_is_removed() {
+    let set = statefulset("cache").namespace("shop");
+    let [before, after] = [json!({"memory": "0"}), json!({})].map(|requests| {
+        set.clone().container("resources", json!({"requests": requests, "limits": {"memory": "0"}})).build()
+    });
+    let mut namespace = Namespace::new(TestSettings::recommended());
+    let stored = apply_twice(&mut namespace, &before, None);
+    assert_eq!(apply_twice(&mut namespace, &after, Some(&stored))["spec"], stored["spec"]);
+}
+
 fn change_all_amounts(set: StatefulSet) {
     let manifests = with_all_amounts(&set.namespace("shop").build());
     // `make test` starts from every fourth pair, which still has each request and each limit.
