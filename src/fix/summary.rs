@@ -164,6 +164,9 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
             "change their values or patches. If a chart has no value for maxmemory, set only its limit and request, deploy it, \
              and run `plimsoll adopt`; see \
              docs/adopt.md#a-limit-that-is-too-small"
+        } else if applied.iter().any(|fix| fix.fixable.is_resize) && by_hand.iter().any(sets_memory_limit_or_maxmemory)
+        {
+            "deploy the raised limit, and then run `plimsoll adopt`, which sets maxmemory without a value in the chart"
         } else {
             "change their values or patches, or pipe the rendering through `plimsoll fix -`"
         };

@@ -169,7 +169,7 @@ impl EditSearch {
     }
 
     /// Lists the fixes of each server that got a memory limit without its maxmemory, or the reverse. Under a new limit,
-    /// a server without maxmemory is OOM-killed when it is full.
+    /// a server without maxmemory is OOM-killed when it is full. A raised limit only gives it more room, so it may stand alone.
     fn list_incomplete_limit_and_maxmemory_fixes(
         &self,
         initial_progress: &VerifiedEdits,
@@ -187,6 +187,9 @@ impl EditSearch {
             let is_made = |id: &&FindingId| {
                 self.verified_fixes.iter().any(|made| made.release == release_index && made.fix.id == **id)
             };
+            if limit.applied.fixable.is_resize && is_made(&&limit.id) {
+                continue;
+            }
             if group.iter().any(is_made) && remaining.iter().any(|fix| group.contains(&&fix.id)) {
                 incomplete.extend(group.into_iter().cloned());
             }
