@@ -18,7 +18,7 @@ impl AdoptionPlan {
         let pod_name_width = entry.servers.iter().map(|server| server.pod.len()).max().unwrap_or(0);
         let name = to_printable_line(&entry.subject.workload_ref().to_string());
         writeln!(page.out, "{BOLD}{name}{BOLD:#}")?;
-        if !self.is_undo && entry.find_remaining_step(&self.command).is_none() {
+        if !self.is_undo && entry.find_remaining_step(&self.command, &self.entries).is_none() {
             page.write_wrapped(&entry.decision.message, 2)?;
         }
         for server in &entry.servers {

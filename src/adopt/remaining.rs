@@ -4,8 +4,8 @@ use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
 use super::rollout::MaxmemoryAfterRollout;
-use crate::kubernetes::{Quantity, string_in_map};
-use crate::report::{RedisChange, TemplateOwner, describe_amounts};
+use crate::kubernetes::Quantity;
+use crate::report::{RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
 use crate::rules::{Precaution, find_volume_shared_during_rollout};
 
 /// How far a workload is. Those that need the most attention come last, so that they stay on the screen.
@@ -72,7 +72,7 @@ impl WorkloadAdoptionPlan {
     }
 
     /// Returns `None` if nothing remains, or only `--apply --now`.
-    pub(super) fn find_remaining_step(&self, adopt: &AdoptCommand) -> Option<RemainingStep> {
+    pub(super) fn find_remaining_step(&self, adopt: &AdoptCommand, all: &[Self]) -> Option<RemainingStep> {
         let message = self.decision.message.clone();
         let memory = self.subject.given_memory.map(|bytes| format!(" --memory {}", Quantity::of_bytes(bytes)));
         let again =
@@ -84,7 +84,7 @@ impl WorkloadAdoptionPlan {
             Progress::Bounded | Progress::LeftAlone | Progress::ToAdopt => return None,
             Progress::AwaitsRollout => self.build_lasting_step(adopt),
             Progress::AwaitsConsent => RemainingStep::new(message, Some(format!("{again} --allow-eviction"))),
-            Progress::AwaitsLimit => self.build_step_to_raise_limit(adopt),
+            Progress::AwaitsLimit => self.build_step_to_raise_limit(adopt, all),
             Progress::ToConfigure if self.subject.resource.is_some() => RemainingStep::new(message, None),
             Progress::ToConfigure => RemainingStep::new(self.add_effect_of_rollout(&message), None),
             Progress::Skipped if retry.is_some() => {
@@ -95,22 +95,14 @@ impl WorkloadAdoptionPlan {
         })
     }
 
-    fn build_step_to_raise_limit(&self, adopt: &AdoptCommand) -> RemainingStep {
+    fn build_step_to_raise_limit(&self, adopt: &AdoptCommand, all: &[Self]) -> RemainingStep {
         let message = &self.decision.message;
         let Some(limit) = self.decision.needed_limit else { return RemainingStep::new(message.clone(), None) };
         if self.can_resize_running_servers() {
             return RemainingStep::new(format!("{message}. This needs no restart"), self.format_resize_command(adopt));
         }
-        let command = self.format_fix_command(limit);
-        let is_release =
-            string_in_map(&self.subject.stored, "/metadata/annotations", "meta.helm.sh/release-name").is_some();
-        let how = match command {
-            None => "",
-            Some(_) if is_release && self.find_chart_section().is_none() => {
-                " (the command does that only if the chart is your own, or has a value for maxmemory)"
-            }
-            Some(_) => ", by hand or with the command",
-        };
+        let command = self.format_fix_command_for_release(limit, all);
+        let how = if command.is_some() { ", by hand or with the next command" } else { "" };
         let advice =
             format!("{message}. Set these values where it is deployed from{how}, deploy it, and adopt it again");
         RemainingStep {
@@ -125,7 +117,7 @@ impl WorkloadAdoptionPlan {
         let limit = self.servers.iter().filter_map(|server| subject.present_or_first_limit(server)).max();
         let amounts =
             describe_amounts(limit, self.decision.maxmemory_by_container.values().copied().max().unwrap_or(0));
-        let fix = limit.and_then(|limit| self.format_fix_command(limit));
+        let fix = self.find_fix_command().zip(limit).map(|(command, limit)| command.format(limit));
         let is_plain = subject.workload_ref().group() == "apps"
             && subject.restart.as_ref().is_some_and(RedisChange::is_plain_restart);
         let target = format!("{}{}", format_workload_arguments(subject.workload_ref()), adopt.cluster_options);
@@ -169,10 +161,24 @@ impl WorkloadAdoptionPlan {
     }
 
     /// Returns `None` where `fix` could not write the maxmemory.
-    fn format_fix_command(&self, limit: u64) -> Option<String> {
+    fn find_fix_command(&self) -> Option<&ResizeCommand> {
         let is_writable = self.subject.template_owner != Some(TemplateOwner::Terraform)
             && self.find_chart_section().is_none_or(|(_, section)| section.directives.is_some());
-        Some(self.subject.resize_command.as_ref().filter(|_| is_writable)?.format(limit))
+        if is_writable { self.subject.resize_command.as_ref() } else { None }
+    }
+
+    /// One command raises all workloads of a release that need this limit, so that replicas grow with their master.
+    fn format_fix_command_for_release(&self, limit: u64, all: &[Self]) -> Option<String> {
+        let mut command = self.find_fix_command()?.clone();
+        for other in all {
+            if other.decision.step == AdoptionStep::RaiseLimit
+                && other.decision.needed_limit == Some(limit)
+                && let Some(other) = &other.subject.resize_command
+            {
+                command.merge_if_same_release(other);
+            }
+        }
+        Some(command.format(limit))
     }
 
     fn add_effect_of_rollout(&self, advice: &str) -> String {

@@ -125,8 +125,11 @@ impl AdoptionPlan {
             page.write_wrapped("Until its rollout, a container that restarts can lose its maxmemory.", 0)?;
         }
         let mut previous = None;
-        for entry in entries {
-            let Some(step) = entry.find_remaining_step(&self.command) else { continue };
+        let mut remaining = entries
+            .iter()
+            .filter_map(|entry| Some((entry, entry.find_remaining_step(&self.command, &self.entries)?)))
+            .peekable();
+        while let Some((entry, step)) = remaining.next() {
             if previous.replace(entry.progress()) != Some(entry.progress()) {
                 writeln!(page.out)?;
             }
@@ -134,7 +137,10 @@ impl AdoptionPlan {
             for line in &step.values {
                 writeln!(page.out, "    {}", to_printable_line(line))?;
             }
-            step.command.iter().try_for_each(|command| write_command(page, command))?;
+            // The workloads of one release share their command.
+            if remaining.peek().is_none_or(|(_, next)| next.command != step.command) {
+                step.command.iter().try_for_each(|command| write_command(page, command))?;
+            }
         }
         // A server that still lacks its maxmemory after `--apply --now` counts as failed.
         if let Some(count) = counts.get(&Progress::ToAdopt) {

@@ -1,5 +1,7 @@
 //! The `fix` command that gives a running workload a memory limit, a request and a maxmemory in its files.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
@@ -7,10 +9,11 @@ use crate::policy::{ALL_PROFILE_NAMES, Policy};
 use crate::rules::maxmemory::size;
 use crate::rules::ruleset::should_fix_resize_named_workloads;
 
-/// The command for one workload, apart from the size.
+/// The command, apart from the size.
 #[derive(Debug, Clone)]
 pub(crate) struct ResizeCommand {
-    workload: String,
+    workloads: BTreeSet<String>,
+    names_release: bool,
     /// The settings may have come from the cluster, which `fix` does not read.
     settings: String,
 }
@@ -25,7 +28,7 @@ impl ResizeCommand {
             format!("--ruleset {ruleset}")
         };
         let name = format!("{}/{}", workload.namespace, workload.name);
-        Some(Self { workload: quote_for_shell(name.trim_start_matches('/')), settings })
+        Some(Self { workloads: [quote_for_shell(name.trim_start_matches('/'))].into(), names_release: false, settings })
     }
 
     /// Names the Helm release of `object`, since a chart is otherwise rendered under its own name.
@@ -34,12 +37,21 @@ impl ResizeCommand {
             .map(|key| string_in_map(object, "/metadata/annotations", key).map(quote_for_shell));
         if let Some((name, namespace)) = name.zip(namespace) {
             self.settings = format!("--release-name {name} -n {namespace} {}", self.settings);
+            self.names_release = true;
         }
         self
     }
 
+    /// Adds the workloads of `other` if they belong to the same Helm release, and so to the same files.
+    pub(crate) fn merge_if_same_release(&mut self, other: &Self) {
+        if self.names_release && self.settings == other.settings {
+            self.workloads.extend(other.workloads.iter().cloned());
+        }
+    }
+
     pub(crate) fn format(&self, limit: u64) -> String {
-        format!("plimsoll fix . --workload {} --memory {} {}", self.workload, Quantity::of_bytes(limit), self.settings)
+        let workloads: Vec<String> = self.workloads.iter().map(|name| format!("--workload {name}")).collect();
+        format!("plimsoll fix . {} --memory {} {}", workloads.join(" "), Quantity::of_bytes(limit), self.settings)
     }
 }
 

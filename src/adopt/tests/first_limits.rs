@@ -118,7 +118,7 @@ fn a_small_limit_gets_the_whole_command_and_the_cost_of_its_restart() {
 #[test]
 fn a_limit_is_raised_where_the_workload_is_deployed_from() {
     let step_for = |object| {
-        plan_under(&policies("bounded"), object, server(0, 60)).find_remaining_step(&adopt_command("")).unwrap()
+        plan_under(&policies("bounded"), object, server(0, 60)).find_remaining_step(&adopt_command(""), &[]).unwrap()
     };
     let cluster = stateful_set_with("args", json!(["--cluster-enabled", "yes"]));
     let step = step_for(&cluster);
@@ -133,6 +133,23 @@ fn a_limit_is_raised_where_the_workload_is_deployed_from() {
 }
 
 #[test]
+fn workloads_of_one_release_share_their_fix_command() {
+    let workloads = [("a", "cart", 60), ("b", "cart", 60), ("c", "cart", 100), ("d", "mail", 60)];
+    let entries = workloads.map(|(name, release, data)| {
+        let mut set = super::stateful_set(1);
+        set["metadata"]["name"] = json!(name);
+        set["metadata"]["annotations"] =
+            json!({"meta.helm.sh/release-name": release, "meta.helm.sh/release-namespace": "shop"});
+        plan_under(&policies("bounded"), &set, server(0, data))
+    });
+    let expected = ["shop/a --workload shop/b", "shop/a --workload shop/b", "shop/c", "shop/d"];
+    for (entry, names) in entries.iter().zip(expected) {
+        let command = entry.find_remaining_step(&adopt_command(""), &entries).unwrap().command.unwrap();
+        assert!(command.starts_with(&format!("plimsoll fix . --workload {names} --memory ")), "{command}");
+    }
+}
+
+#[test]
 fn a_restart_is_printed_only_where_it_lasts() {
     for (change, command) in [
         (json!({}), "kubectl rollout restart statefulset/a -n shop --context prod &&"),
@@ -144,7 +161,7 @@ fn a_restart_is_printed_only_where_it_lasts() {
         let mut entry = plan_under(&policies("bounded"), &set, server(0, 10));
         entry.subject.rollout.outlook = super::MaxmemoryAfterRollout::AddedByWebhook;
         let bounded = super::with_sample(server(0, 10), |info| info.maxmemory = 55 << 20);
-        let step = super::after_apply(entry, vec![bounded]).find_remaining_step(&adopt_command(" --context prod"));
+        let step = super::after_apply(entry, vec![bounded]).find_remaining_step(&adopt_command(" --context prod"), &[]);
         assert!(step.unwrap().command.unwrap().starts_with(command), "{change}");
     }
 }
@@ -189,6 +206,6 @@ fn command_for_consent_keeps_the_given_memory() {
     let cache = super::with_sample(server(0, 10), |info| info.eviction_policy = "allkeys-lru".to_owned());
     let mut entry = super::plan(super::stateful_set(1), vec![cache]);
     entry.subject.given_memory = Some(2 << 30);
-    let command = entry.find_remaining_step(&adopt_command("")).unwrap().command.unwrap();
+    let command = entry.find_remaining_step(&adopt_command(""), &[]).unwrap().command.unwrap();
     assert!(command.ends_with(" --memory 2Gi --apply --now --allow-eviction"), "{command}");
 }
