@@ -81,7 +81,7 @@ fn answer(outcome: &Outcome) -> String {
 pub(super) fn denials(outcome: &Outcome) -> Vec<String> {
     let answer = answer(outcome);
     let told = answer.split("denied the request: ").skip(1);
-    told.filter_map(|rest| Some(rest.split_once(':')?.0.to_owned())).collect()
+    told.filter_map(|rest| Some(rest.split_once(':')?.0.lines().last()?.trim().to_owned())).collect()
 }
 
 /// The rules that warned of something that Plimsoll did not put right, each once.
