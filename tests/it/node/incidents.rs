@@ -106,7 +106,9 @@ fn fleet_audit_lists_crashing_servers_first() {
     conforms(&report, "check.schema.json");
 
     let text = audit_when_settled(&node, &["audit", "-A", "--live"]);
-    let rows: Vec<&str> = text.lines().skip(1).collect();
+    // The order of these three depends on which is between two restarts.
+    let mut rows: Vec<&str> = text.lines().skip(1).take(3).collect();
+    rows.sort_unstable();
     let happened = text.split_once("What has happened").unwrap().1;
     for (row, name) in rows.iter().zip(["probed", "typo", "wiki"]) {
         assert!(row.starts_with("dying now") && row.contains(&format!("sts/{name} ")), "{text}");
