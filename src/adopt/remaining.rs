@@ -103,8 +103,12 @@ impl WorkloadAdoptionPlan {
         }
         let command = self.format_fix_command_for_release(limit, all);
         let how = if command.is_some() { ", by hand or with the next command" } else { "" };
-        let advice =
+        let mut advice =
             format!("{message}. Set these values where it is deployed from{how}, deploy it, and adopt it again");
+        // Helm sends the ConfigMap with the new maxmemory before the workload.
+        if command.is_some() && self.find_chart_section().is_some() {
+            advice.push_str(". Ignore that deploy's warnings about the old limit");
+        }
         RemainingStep {
             advice: self.add_effect_of_rollout(&advice),
             values: self.list_values_for_limit(limit),

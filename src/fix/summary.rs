@@ -166,7 +166,8 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
              docs/adopt.md#a-limit-that-is-too-small"
         } else if applied.iter().any(|fix| fix.fixable.is_resize) && by_hand.iter().any(sets_memory_limit_or_maxmemory)
         {
-            "deploy the raised limit, and then run `plimsoll adopt`, which sets maxmemory without a value in the chart"
+            "deploy the raised limit, and then run `plimsoll adopt`, which needs no value in the chart. One more \
+             rollout makes its maxmemory permanent"
         } else {
             "change their values or patches, or pipe the rendering through `plimsoll fix -`"
         };
