@@ -83,10 +83,9 @@ impl NewPod<'_> {
             Some(entry) => entry.maxmemory_bytes()?,
             None if self.policies.effective_mode_of_policy(self.policy) != Mode::Enforce => return None,
             None if is_opted_out(self.owner) => return None,
-            None => match find_maxmemory_and_limit(Some(self.model), &server.name) {
-                Some((configured, _)) => configured,
-                None => read_enforced_adoption(self.policies, self.policy, self.owner)?
-                    .highest_maxmemory_set(&server.name)?,
+            None => match self.find_adopted_maxmemory(server) {
+                Some(adopted) => adopted,
+                None => find_maxmemory_and_limit(Some(self.model), &server.name)?.0,
             },
         };
         let needed = self.policy.derivation.smallest_limit_for_server(self.model, server, maxmemory);
@@ -95,6 +94,16 @@ impl NewPod<'_> {
             Memory::from_limit_range_defaults(ranges).limit_bytes()
         });
         Some(earlier.map_or(needed, |earlier| earlier.min(needed)))
+    }
+
+    /// Returns `None` if the template has a maxmemory. The Pod can't tell, because a first call may have given it one.
+    fn find_adopted_maxmemory(&self, server: &Container) -> Option<u64> {
+        let adoption = read_enforced_adoption(self.policies, self.policy, self.owner)?;
+        let template = self.review.surroundings.read_draft(self.controller()?);
+        match find_maxmemory_and_limit(template.as_deref(), &server.name) {
+            Some(_) => None,
+            None => adoption.highest_maxmemory_set(&server.name),
+        }
     }
 
     pub(super) fn find_template_limit(&self, server: &Container) -> Option<u64> {
