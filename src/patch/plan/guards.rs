@@ -5,6 +5,7 @@
 
 use serde_json::{Value, json};
 
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{array_at, json, string_in_map, text_at};
 use crate::patch::container_path;
 use crate::patch::delivery::path::DeliveryPath;
@@ -54,7 +55,10 @@ pub(super) fn can_replace_with_planned_value(object: &Value, key: &Key, entry: &
     }
     let default = match key.path.as_str() {
         MEMORY_REQUEST_PATH => {
-            read_value_unless_from_limit_range(object, &Key::directive(&key.container, MEMORY_LIMIT_PATH)).cloned()
+            // A request above the planned one stays, since an autoscaler may have raised it with the limit.
+            read_value_unless_from_limit_range(object, &Key::directive(&key.container, MEMORY_LIMIT_PATH))
+                .filter(|limit| parse_quantity_as_bytes(limit) <= parse_quantity_as_bytes(&entry.set))
+                .cloned()
         }
         path => default_of_probe_setting(path).map(Value::from),
     };

@@ -110,6 +110,23 @@ fn request_moves_and_limit_keeps_its_floor() {
 }
 
 #[test]
+fn plan_does_not_lower_a_raised_request() {
+    let site = Site::created("pods", Manifest::default());
+    create_autoscaler(&site);
+    assert_eq!(Memory::of(&site.admit_pod(&scale(&site.next_pod(), 2000))).request, Some(2000));
+}
+
+#[test]
+fn second_call_changes_no_adopted_pod_whose_floor_is_forbidden() {
+    let site = Site::adopted("workload", Manifest::store(256));
+    create_autoscaler(&site);
+    Constraint::Ratio.store(&site);
+    let pod = site.admit_pod(&scale(&site.pod_from_template(), 100));
+    assert_eq!(Memory::of(&pod), Memory { limit: Some(100), request: Some(100), maxmemory: Some(75) });
+    assert_eq!(site.admit_pod(&pod), pod);
+}
+
+#[test]
 fn resize_keeps_both_amounts_where_the_api_server_would_refuse_the_floor() {
     for (class, constraint) in [("Guaranteed", Constraint::None), ("Burstable", Constraint::Ratio)] {
         let site = Site::created("workload", Manifest::store(1024));
