@@ -6,7 +6,7 @@ use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments}
 use super::rollout::MaxmemoryAfterRollout;
 use crate::kubernetes::Quantity;
 use crate::report::{RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
-use crate::rules::{Precaution, find_volume_shared_during_rollout};
+use crate::rules::{Precaution, find_volume_shared_during_rollout, has_no_maxmemory};
 
 /// How far a workload is. Those that need the most attention come last, so that they stay on the screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -105,6 +105,9 @@ impl WorkloadAdoptionPlan {
         let how = if command.is_some() { ", by hand or with the next command" } else { "" };
         let mut advice =
             format!("{message}. Set these values where it is deployed from{how}, deploy it, and adopt it again");
+        if !self.subject.is_adopted && self.subject.workload.servers().any(has_no_maxmemory) {
+            advice.push_str(". Unless that deploy sets maxmemory too, a second rollout follows");
+        }
         // Helm sends the ConfigMap with the new maxmemory before the workload.
         if command.is_some() && self.find_chart_section().is_some() {
             advice.push_str(". Ignore that deploy's warnings about the old limit");
@@ -125,9 +128,13 @@ impl WorkloadAdoptionPlan {
         let is_plain = subject.workload_ref().group() == "apps"
             && subject.restart.as_ref().is_some_and(RedisChange::is_plain_restart);
         let target = format!("{}{}", format_workload_arguments(subject.workload_ref()), adopt.cluster_options);
-        let rollout = format!("kubectl rollout restart {target} && kubectl rollout status {target}");
+        let status = format!("kubectl rollout status {target}");
+        let rollout = format!("kubectl rollout restart {target} && {status}");
         let restart = is_plain.then(|| rollout.clone());
         let (advice, command) = match (&subject.rollout.outlook, &subject.template_owner) {
+            (MaxmemoryAfterRollout::AlreadyConfigured, _) if subject.is_rolling_out() => {
+                return RemainingStep::new("its rollout is under way, so wait for it".to_owned(), Some(status));
+            }
             (MaxmemoryAfterRollout::AlreadyConfigured, _) => {
                 ("its template has a maxmemory, which its Pods get when they are replaced".to_owned(), restart)
             }

@@ -144,6 +144,17 @@ impl AdoptionCandidate {
         self.workload.replicas.value().copied().or(scheduled).unwrap_or(1)
     }
 
+    /// Returns true if the workload's controller is replacing all its Pods.
+    pub(super) fn is_rolling_out(&self) -> bool {
+        let number = |pointer| self.stored.pointer(pointer).and_then(Value::as_u64).unwrap_or(0);
+        // The status counts even if it lags, because the annotations of `adopt` raise a Deployment's generation.
+        let updated = number("/status/updatedReplicas").max(number("/status/updatedNumberScheduled"));
+        number("/status/observedGeneration") > 0
+            && number("/spec/updateStrategy/rollingUpdate/partition") == 0
+            && self.restart.as_ref().is_some_and(|restart| restart.restarts)
+            && updated < self.expected_pod_count()
+    }
+
     pub(super) fn find_server_container(&self, name: &str) -> Option<&Container> {
         self.workload.servers().find(|container| container.name == name)
     }

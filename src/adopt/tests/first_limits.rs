@@ -130,6 +130,7 @@ fn a_limit_is_raised_where_the_workload_is_deployed_from() {
     let step = step_for(&harbor);
     assert!(step.values[0].contains("redis.internal.resources.limits.memory=256Mi"), "{:?}", step.values);
     assert_eq!(step.command, None, "`fix` can't write a maxmemory for this chart");
+    assert!(step.advice.contains("a second rollout follows"), "{}", step.advice);
 }
 
 #[test]
@@ -163,6 +164,25 @@ fn a_restart_is_printed_only_where_it_lasts() {
         let bounded = super::with_sample(server(0, 10), |info| info.maxmemory = 55 << 20);
         let step = super::after_apply(entry, vec![bounded]).find_remaining_step(&adopt_command(" --context prod"), &[]);
         assert!(step.unwrap().command.unwrap().starts_with(command), "{change}");
+    }
+}
+
+#[test]
+fn a_rollout_under_way_is_not_started_again() {
+    for (updated, strategy, command) in [
+        (0, json!({}), "kubectl rollout status"),
+        (1, json!({}), "kubectl rollout restart"),
+        (0, json!({"type": "OnDelete"}), ""),
+    ] {
+        let mut set = super::stateful_set(1);
+        let change = json!({"metadata": {"generation": 3}, "spec": {"updateStrategy": strategy},
+            "status": {"observedGeneration": 2, "updatedReplicas": updated}});
+        json_patch::merge(&mut set, &change);
+        let bounded = super::with_sample(server(0, 10), |info| info.maxmemory = 55 << 20);
+        let mut entry = super::after_apply(plan_under(&policies("bounded"), &set, server(0, 10)), vec![bounded]);
+        entry.subject.rollout.outlook = super::MaxmemoryAfterRollout::AlreadyConfigured;
+        let printed = entry.find_remaining_step(&adopt_command(""), &[]).unwrap().command.unwrap_or_default();
+        assert_eq!(printed.split(" statefulset/a").next(), Some(command), "{change}");
     }
 }
 
