@@ -28,15 +28,22 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
     }
     let mut messages = describe_lost_bounds(policies, policy, review);
     messages.extend(describe_bounds_lost_with_config_map(review));
-    if messages.is_empty() && !review.new.is_empty() {
-        messages.extend(describe_unbounded_data(policy, review, judged));
+    if messages.is_empty() && !review.new.is_empty() && warns_of_missing_maxmemory(review, judged) {
+        messages.extend(describe_unbounded_data(policy, review));
+        messages.extend(describe_adoption_before_rollout(policies, policy, review));
     }
     messages.extend(describe_unknown_images(policies, review));
     messages.into_iter().flat_map(|clauses| pack_items_into_warnings("Plimsoll", clauses, "; ", "")).collect()
 }
 
+fn warns_of_missing_maxmemory(review: &Review, judged: &[Judged]) -> bool {
+    select_findings_with_action(judged, Action::Warn, review)
+        .iter()
+        .any(|finding| rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY)))
+}
+
 /// Describes a server that runs, or is created over existing data, and stays without a maxmemory.
-fn describe_unbounded_data(policy: &Policy, review: &Review, judged: &[Judged]) -> Option<Vec<String>> {
+fn describe_unbounded_data(policy: &Policy, review: &Review) -> Option<Vec<String>> {
     let is_recreated = review.prior.leftover.is_some() || review.prior.recovery_under(policy.ruleset).is_some();
     let request = review.request;
     let can_be_adopted = review.kind == RequestKind::Workload
@@ -50,22 +57,33 @@ fn describe_unbounded_data(policy: &Policy, review: &Review, judged: &[Judged]) 
     {
         return None;
     }
-    let lacks_maxmemory = select_findings_with_action(judged, Action::Warn, review)
-        .iter()
-        .any(|finding| rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY)));
     let target = &review.request.target;
-    lacks_maxmemory.then(|| {
-        vec![
-            format!(
-                "{} may hold data, so it stays without a maxmemory and can be OOMKilled",
-                object_name_or_kind(target)
-            ),
-            format!(
-                "once it runs, bound it with `plimsoll adopt {} --live-secrets --apply --now`",
-                format_arguments(target)
-            ),
-        ]
-    })
+    Some(vec![
+        format!("{} may hold data, so it stays without a maxmemory and can be OOMKilled", object_name_or_kind(target)),
+        format!(
+            "once it runs, bound it with `plimsoll adopt {} --live-secrets --apply --now`",
+            format_arguments(target)
+        ),
+    ])
+}
+
+/// Explains why an adopted workload still has findings about its memory, which would otherwise read as a failed adoption.
+fn describe_adoption_before_rollout(policies: &Policies, policy: &Policy, review: &Review) -> Option<Vec<String>> {
+    let request = review.request;
+    if review.kind != RequestKind::Workload || !have_same_pod_template(request.old.as_deref()?, &request.object) {
+        return None;
+    }
+    let server = review.new.first()?.model.servers().find(|server| has_no_maxmemory(server))?;
+    let maxmemory = size::format_redis_size(find_adopted_maxmemory(policies, policy, &request.object, server)?);
+    Some(vec![
+        format!("{} is adopted, so its new Pods get maxmemory {maxmemory}", object_name_or_kind(&request.target)),
+        "the next warnings are about its template, which Plimsoll changes only at a rollout".to_owned(),
+    ])
+}
+
+fn find_adopted_maxmemory(policies: &Policies, policy: &Policy, workload: &Value, server: &Container) -> Option<u64> {
+    let measurement = read_enforced_adoption(policies, policy, workload)?;
+    measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), policy.derivation.ratio)
 }
 
 /// Describes each server whose maxmemory an update takes out of its template, or away altogether.
@@ -73,10 +91,6 @@ fn describe_lost_bounds(policies: &Policies, policy: &Policy, review: &Review) -
     let request = review.request;
     let mut messages = Vec::new();
     let Some(stored) = request.old.as_deref().filter(|_| review.kind == RequestKind::Workload) else { return messages };
-    let find_adopted = |object: &Value, server: &Container| {
-        let measurement = read_enforced_adoption(policies, policy, object)?;
-        measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), policy.derivation.ratio)
-    };
     for component in &review.new {
         for server in component.model.servers().filter(|server| has_no_maxmemory(server)) {
             // The same apply may have just changed a ConfigMap.
@@ -85,8 +99,10 @@ fn describe_lost_bounds(policies: &Policies, policy: &Policy, review: &Review) -
             let Some(old) = at_rollout.as_ref().or(find_component(&review.old, component.name())) else { continue };
             let Some(old_server) = old.model.servers().find(|old| old.name == server.name) else { continue };
             let written = find_maxmemory_and_limit(Some(&old.model), &server.name).map(|(bytes, _)| bytes);
-            let Some(before) = written.or_else(|| find_adopted(stored, old_server)) else { continue };
-            match find_adopted(&request.object, server) {
+            let Some(before) = written.or_else(|| find_adopted_maxmemory(policies, policy, stored, old_server)) else {
+                continue;
+            };
+            match find_adopted_maxmemory(policies, policy, &request.object, server) {
                 None => messages.push(describe_loss(review, before)),
                 Some(after) if written.is_some() || after < before => {
                     messages.push(describe_return_to_adoption(&request.target, before, after));

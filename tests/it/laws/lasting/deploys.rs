@@ -76,6 +76,14 @@ fn rollback_says_that_the_adoption_stays_and_how_to_end_it() {
 }
 
 #[test]
+fn update_before_the_rollout_says_that_the_adoption_holds() {
+    let mut site = Site::adopted("workload", Manifest::store(256));
+    let warnings = site.annotate("kubectl-annotate", &json!({"plimsoll.dev/purpose": "store"})).warnings;
+    assert!(warnings[0].starts_with("Plimsoll: cart is adopted, so its new Pods get maxmemory 116mb"), "{warnings:?}");
+    assert!(!site.restart().warnings.join("\n").contains("is adopted"));
+}
+
+#[test]
 fn values_for_an_uninstall_include_an_adoption_before_its_rollout() {
     let mut site = Site::adopted("workload", Manifest::default());
     let why = piped(&["why", "-A", "-f", "-"], site.stored.to_string()).out;
