@@ -24,9 +24,8 @@ const POD_MEMORY: [&str; 4] = [
 
 /// What the API server refuses of ours as it is.
 const INVALID: [&str; 1] = ["tests/fixtures/cases/limit-1gb.yaml"];
-/// The API server does not serve the kinds of these cases, which only `make test-all` reads.
-const NOT_SERVED: [&str; 2] =
-    ["tests/data/cases/kinds/apps-v1beta1.yaml", "tests/data/cases/kinds/deploymentconfig.yaml"];
+/// The API server does not serve the kind of this case, which only `make test-all` reads.
+const NOT_SERVED: [&str; 1] = ["tests/data/cases/kinds/apps-v1beta1.yaml"];
 
 /// An object, as its user wrote it and patched.
 struct Asked {
@@ -101,6 +100,8 @@ fn taken(cluster: &ControlPlane, namespace: &str, objects: &[Value]) -> BTreeSet
 fn patched_workloads_pass_api_server_validation() {
     const TEST: &str = "patched_workloads_pass_api_server_validation";
     let Some(cluster) = shared(TEST) else { return };
+    // Other tests install these definitions too, so without this the result would depend on their order.
+    super::kinds::install(cluster);
     let namespace = cluster.namespace("valid");
     let all = patched_workloads();
     let mut objects = Vec::new();
