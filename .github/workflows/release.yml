@@ -46,7 +46,7 @@ jobs:
           make dist
           tar -xzf target/dist/plimsoll-*.tar.gz -C "$RUNNER_TEMP" --strip-components=1
           "$RUNNER_TEMP/plimsoll" try
-          "$RUNNER_TEMP/plimsoll" generate manifests | grep -F "$PLIMSOLL_RELEASE_IMAGE"
+          "$RUNNER_TEMP/plimsoll" generate manifests --mode observe | grep -F "$PLIMSOLL_RELEASE_IMAGE"
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
