@@ -4,9 +4,9 @@
 use std::path::PathBuf;
 
 /// The settings that `plimsoll init` writes. `policy.yaml` has them for the benchmarks that run in process.
-const NEWEST: Settings = Settings { profile: "bounded", ruleset: "0.9" };
+const NEWEST: Settings = Settings { profile: "bounded", ruleset: "0.11" };
 /// Those of the last release. Both builds run under them, so that they do the same work.
-const RELEASED: Settings = Settings { profile: "bounded", ruleset: "0.8" };
+const RELEASED: Settings = Settings { profile: "bounded", ruleset: "0.9" };
 
 #[derive(Clone, Copy)]
 struct Settings {

@@ -4,4 +4,4 @@ kind: RedisPolicy
 metadata: {name: benchmarks}
 spec:
   extends: bounded
-  ruleset: "0.9"
+  ruleset: "0.11"

@@ -25,7 +25,7 @@ import survive
 Json = dict[str, Any]
 UNPATCHED = "unpatched"
 PROFILES = [UNPATCHED, "production", "bounded"]
-RULESET = "0.9"
+RULESET = "0.11"
 LIMITS_MIB = [64, 128, 256]
 LARGE_MIB = 1024
 # The rule that names a server's weakest point.

@@ -11,7 +11,7 @@ enforceLabel: ""
 profile: baseline
 # The memory limit of a new server that names no memory, such as 512Mi. Without it, bounded refuses such a server.
 defaultMemory: ""
-# The version whose rules the profile enforces; newer rules only audit. The newest is "0.9", which suits a new installation.
+# The version whose rules the profile enforces; newer rules only audit. The newest is "0.11", which suits a new installation.
 # With "", rules newer than 0.1 warn at most. `latest` is refused, since an upgrade would then start to deny.
 ruleset: "0.2"
 # Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/tools.md).

@@ -227,7 +227,7 @@ spec:
                 x-kubernetes-validations:
                 - rule: self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')
                   message: >-
-                    write a number such as 0.9; with latest, an upgrade would start to deny
+                    write a number such as 0.11; with latest, an upgrade would start to deny
                     workloads
               purpose:
                 description: "The purpose of the servers, from ruleset 0.4 on. A workload's annotation `plimsoll.dev/purpose` can only make it stricter. cache: It evicts keys when it is full, and may be empty after a restart. store: It holds sessions, locks or data. It refuses writes when it is full, and drops nothing. queue: It holds jobs. It refuses writes when it is full, and keeps its jobs through a restart."

@@ -13,7 +13,7 @@ use crate::rules::{self, NOTICES, Ruleset};
 
 #[derive(Debug, Args)]
 pub(crate) struct ExplainCommand {
-    /// The id of a rule, a profile such as `resilient`, a ruleset such as `0.9`, or `profiles` or `rulesets` for all.
+    /// The id of a rule, a profile such as `resilient`, a ruleset such as `0.11`, or `profiles` or `rulesets` for all.
     #[arg(value_name = "NAME")]
     name: String,
 }

@@ -75,7 +75,7 @@ pub(crate) struct InstallationArgs {
     /// The profile for workloads that no RedisPolicy matches; without it baseline.
     #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
     profile: Option<String>,
-    /// The version whose rules the profile enforces, such as 0.9; `latest` is written as its number.
+    /// The version whose rules the profile enforces, such as 0.11; `latest` is written as its number.
     ///
     /// Without it, rules newer than 0.1 warn at most.
     #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_number_or_latest)]

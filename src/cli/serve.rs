@@ -82,7 +82,7 @@ pub(crate) struct ServeCommand {
 }
 
 fn disallow_latest_ruleset(ruleset_option: clap::Arg) -> clap::Arg {
-    let help = "The version whose rules the profile enforces, such as 0.9; without it, rules after 0.1 warn at most";
+    let help = "The version whose rules the profile enforces, such as 0.11; without it, rules after 0.1 warn at most";
     ruleset_option.value_parser(str::parse::<Ruleset>).help(help).long_help(None)
 }
 

@@ -63,6 +63,11 @@ const RULESETS: [(Ruleset, &str); Ruleset::AFTER_FIRST.len() + 1] = [
         "A rollback to a limit that can't hold the data is refused. Terraform's kubernetes_manifest is refused with the \
          lines to write, instead of being patched.",
     ),
+    (
+        Ruleset::V0_11,
+        "An update that leaves no place for a server's maxmemory is refused. So is a server whose configuration file is \
+         proved missing.",
+    ),
 ];
 
 const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changing your workloads: a new rule is enforced \

@@ -27,9 +27,11 @@ impl Ruleset {
     pub(crate) const V0_7: Self = Self((0, 7));
     pub(crate) const V0_8: Self = Self((0, 8));
     pub(crate) const V0_9: Self = Self((0, 9));
+    /// There is no 0.10, because YAML reads that number as 0.1 unless it is quoted.
+    pub(crate) const V0_11: Self = Self((0, 11));
     /// The newest ruleset. No behaviour may depend on this constant, or a new release would change what an older
     /// ruleset does.
-    pub(crate) const CURRENT: Self = Self::V0_9;
+    pub(crate) const CURRENT: Self = Self::V0_11;
     /// The ruleset with which Plimsoll's Helm chart installs the webhook by default.
     pub(crate) const HELM_CHART_DEFAULT: Self = Self::V0_2;
     /// The ruleset under which `check --before` judges a change, as if the user had configured it.
@@ -38,8 +40,8 @@ impl Ruleset {
     pub(crate) const NEWEST_COUNTED_BY_DEFAULT: Self = Self::V0_2;
 
     /// The rulesets that a user must opt into before their rules deny or patch, oldest first.
-    pub(crate) const AFTER_FIRST: [Self; 7] =
-        [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6, Self::V0_7, Self::V0_8, Self::V0_9];
+    pub(crate) const AFTER_FIRST: [Self; 8] =
+        [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6, Self::V0_7, Self::V0_8, Self::V0_9, Self::V0_11];
 
     /// Parses the `since` field of an entry in the built-in data on images, such as a known vulnerability. An invalid
     /// value counts as the newest ruleset, so that the entry causes no unexpected denial.

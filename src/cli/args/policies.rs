@@ -33,7 +33,7 @@ pub(crate) struct PolicyArgs {
     /// Several may also be given at once, separated by commas. Where none of them matches a workload, the profile holds.
     #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',')]
     policy: Vec<PathBuf>,
-    /// The version whose rules the profile enforces, such as 0.9 or latest.
+    /// The version whose rules the profile enforces, such as 0.11 or latest.
     ///
     /// Use the one in plimsoll.toml. Rules of a later version only audit, and without a version those after 0.1 warn at most.
     /// From 0.4 on, a RedisPolicy inherits the profile, the ruleset and --write-to unless it names its own.

@@ -54,7 +54,7 @@ pub(crate) struct RawSpec {
     /// at most, unless `rules` names them.
     #[schemars(length(max = 32), extend("x-kubernetes-validations" = [
         {"rule": r"self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')",
-         "message": "write a number such as 0.9; with latest, an upgrade would start to deny workloads"}
+         "message": "write a number such as 0.11; with latest, an upgrade would start to deny workloads"}
     ]))]
     pub(crate) ruleset: Option<String>,
     /// The purpose of the servers, from ruleset 0.4 on. A workload's annotation `plimsoll.dev/purpose` can only make it

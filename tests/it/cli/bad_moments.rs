@@ -105,7 +105,7 @@ fn burst_finding_fails_a_run_only_from_ruleset_0_3() {
         }
         let junit = piped(&["check", "-", "--policy", &policy, "-o", "junit"], fixed.clone());
         assert_eq!(junit.out.contains("<failure"), code != 0, "{}", junit.out);
-        assert_eq!(junit.err.contains("fail no run yet; name ruleset 0.9"), code == 0, "{}", junit.err);
+        assert_eq!(junit.err.contains("fail no run yet; name ruleset 0.11"), code == 0, "{}", junit.err);
     }
 }
 

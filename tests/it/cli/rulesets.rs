@@ -98,7 +98,7 @@ fn fail_on_deny_says_what_the_helm_chart_would_deny() {
         assert_eq!(unnamed.code, 0);
         let note = format!("ruleset {ruleset}, as the Helm chart installs it, would deny: server-leaves-container.");
         assert!(unnamed.err.contains(&note), "{}", unnamed.err);
-        assert!(unnamed.err.contains("webhook's ruleset with `--ruleset`; the newest is 0.9"), "{}", unnamed.err);
+        assert!(unnamed.err.contains("webhook's ruleset with `--ruleset`; the newest is 0.11"), "{}", unnamed.err);
     }
     let named = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "--ruleset", ruleset]);
     assert_eq!((named.code, named.err.as_str()), (14, ""));
@@ -131,7 +131,7 @@ fn finding_shows_its_action_under_a_newer_ruleset() {
         (&[][..], "warns; denies with --ruleset latest"),
         (&["--ruleset", "0.1"], "allows; denies with --ruleset latest"),
         (&["--ruleset", "0.2"], "denies"),
-        (&["--policy", &policy], "warns; denies with spec.ruleset 0.9"),
+        (&["--policy", &policy], "warns; denies with spec.ruleset 0.11"),
         (&["--mode", "warn"], "warns"),
     ] {
         let text = plimsoll(&[&["check", DAEMONIZED], options].concat()).out;
@@ -151,7 +151,7 @@ fn rules_shows_the_actions_of_the_newest_ruleset_and_names_no_other() {
 #[test]
 fn the_name_of_a_resource_does_not_change_its_verdict() {
     let file = "tests/fixtures/rulesets/named-conflict.yaml";
-    for ruleset in ["0.1", "0.2", "0.3", "0.4", "0.6", "0.7", "0.8", "0.9"] {
+    for ruleset in ["0.1", "0.2", "0.3", "0.4", "0.6", "0.7", "0.8", "0.9", "0.11"] {
         let report = plimsoll(&["check", file, "--ruleset", ruleset, "-o", "json"]).json();
         let mut denied = Vec::new();
         for finding in report["findings"].as_array().unwrap() {

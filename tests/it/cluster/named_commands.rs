@@ -46,7 +46,7 @@ fn commands_quoted_in_messages_run_without_error() {
             ("{0}", "maxmemory-missing"),
             ("PATH", "."),
             ("FILE", "out.json"),
-            ("{newest}", "0.9"),
+            ("{newest}", "0.11"),
             ("--apply", "--apply --yes"), // There is no terminal to ask at.
             ("generate values", "generate values -"),
         ] {

@@ -25,7 +25,7 @@ fn strictest_declared_purpose_wins() {
 
 #[test]
 fn cost_of_a_maxmemory_suggests_no_cache_to_a_queue_or_store() {
-    let command = "try - --profile bounded --ruleset 0.9";
+    let command = "try - --profile bounded --ruleset 0.11";
     let unknown = run(command, &[server("")]).out;
     assert!(unknown.contains("purpose=cache"), "{unknown}");
     for workload in [declared("queue", server("")), declared("store", server("")), labelled("airflow", server(""))] {
@@ -51,7 +51,7 @@ fn misspelt_purpose_error_lists_the_valid_values() {
 
 #[test]
 fn a_declaration_without_effect_is_reported() {
-    assert!(run("check - --ruleset 0.3", &[declared("queue", server(""))]).err.contains("name ruleset 0.9"));
+    assert!(run("check - --ruleset 0.3", &[declared("queue", server(""))]).err.contains("name ruleset 0.11"));
     let settings = format!("{QUEUES}workloads = ['rdis']\n");
     let repository = Repository::new(&[("plimsoll.toml", &settings), ("redis.yaml", &to_yaml(&[server("")]))]);
     assert!(repository.check(".").err.contains("rdis"));
@@ -147,7 +147,7 @@ fn the_purpose_of_one_overlay_stays_out_of_its_base() {
 
 #[test]
 fn fix_warns_when_the_ruleset_ignores_a_purpose() {
-    const NOTE: &str = "declared purposes change no value yet; name ruleset 0.9";
+    const NOTE: &str = "declared purposes change no value yet; name ruleset 0.11";
     let queue = [declared("queue", server(""))];
     assert!(run("fix -", &queue).err.contains(NOTE));
     assert!(!run("fix - --ruleset 0.4", &queue).err.contains(NOTE));

@@ -7,7 +7,7 @@ use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
 /// The ruleset that `latest` names. The tests of invariants follow it.
-pub(crate) const NEWEST_RULESET: &str = "0.9";
+pub(crate) const NEWEST_RULESET: &str = "0.11";
 
 /// The shipped profiles. The public `PROFILE_NAMES` is frozen, and lacks the later ones.
 pub(crate) const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
