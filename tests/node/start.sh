@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A Kubernetes node for the tests: start.sh FOLDER NAME PLIMSOLL. Runs until it gets SIGTERM, then leaves nothing behind.
+# A Kubernetes node for the tests: start.sh FOLDER NAME PLIMSOLL. Runs until it gets SIGTERM, then leaves only an empty
+# /var/lib/kubelet behind.
 #
 # All of the node lives in network, mount and process namespaces of its own, so that two runs cannot meet and
 # everything (containers, mounts, interfaces) goes when the first process of the namespaces goes. This script stands
@@ -20,7 +21,6 @@ clean() {
         sleep 0.1
     done
     rm -rf "$folder/containerd" "$folder/kubelet" "$folder/image" "$folder/pods" 2>/dev/null || true
-    [ "$made" = no ] || rmdir /var/lib/kubelet 2>/dev/null || true
 }
 
 remove_groups() {
@@ -33,8 +33,8 @@ remove_groups() {
     return $left
 }
 
-made=no
-[ -d /var/lib/kubelet ] || { mkdir -p /var/lib/kubelet; made=yes; }
+# All nodes mount over this folder, so it stays: removing it would take the mount away from another node.
+mkdir -p /var/lib/kubelet
 trap 'clean; exit 0' TERM INT
 trap clean EXIT
 if [ -f /sys/fs/cgroup/cgroup.controllers ]; then
