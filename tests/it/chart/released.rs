@@ -7,14 +7,14 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::released::{
-    RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, file_of, read, read_json,
+    RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, file_of, read, read_json,
 };
 use crate::support::chart::{CHART, helms};
 use crate::support::control_plane::{run, tool};
 use crate::support::releases::documents;
 
 /// The files in `chart/values/`. Together they set every key of the released schema.
-const VALUES: [(&str, &str); 9] = [
+const VALUES: [(&str, &str); 10] = [
     (RELEASE_0_2, "everything"),
     (RELEASE_0_2, "cert-manager"),
     (RELEASE_0_2, "secret"),
@@ -24,6 +24,7 @@ const VALUES: [(&str, &str); 9] = [
     (RELEASE_0_6, "added"),
     (RELEASE_0_7, "added"),
     (RELEASE_0_8, "added"),
+    (RELEASE_0_9, "added"),
 ];
 
 fn read_values(release: &str, name: &str) -> Value {
@@ -73,7 +74,7 @@ fn list_keys(found: &mut BTreeSet<String>, schema: &Value, part: &Value, at: &st
 
 #[test]
 fn the_recorded_values_set_every_key_of_the_schema() {
-    let schema = read_json(file_of(RELEASE_0_8, "chart/values.schema.json"));
+    let schema = read_json(file_of(RELEASE_0_9, "chart/values.schema.json"));
     let mut unset = BTreeSet::new();
     list_keys(&mut unset, &schema, &schema, "");
     assert!(unset.contains("/audit/resources/limits/memory"), "{unset:?}");
@@ -138,7 +139,7 @@ fn the_templates_render_with_the_released_defaults() {
     let chart = folder.path().join("chart");
     run(Command::new("cp").args(["-RL", CHART]).arg(&chart), "").done();
     for helm in helms("the_templates_render_with_the_released_defaults") {
-        for installed in [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8] {
+        for installed in [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9] {
             fs::write(chart.join("values.yaml"), read(file_of(installed, "chart/values.yaml"))).unwrap();
             let rendered = render(helm, CHART, &read_values(installed, "values")).unwrap();
             assert!(rendered.contains("--ruleset=0.2"), "{helm}: {rendered}");

@@ -19,8 +19,9 @@ use serde_json::Value;
 use crate::support::command::{plimsoll, root};
 
 /// The released commits, the oldest first.
-const RELEASES: [&str; 9] =
-    ["df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e", "d6e44581", "bda2814d"];
+const RELEASES: [&str; 10] = [
+    "df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e", "d6e44581", "bda2814d", "3ecb2c1c",
+];
 
 /// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
 pub(crate) const RELEASE_0_2: &str = RELEASES[2];
@@ -42,6 +43,9 @@ pub(crate) const RELEASE_0_7: &str = RELEASES[7];
 
 /// The release 0.8.0: the first whose adoptions record a limit.
 pub(crate) const RELEASE_0_8: &str = RELEASES[8];
+
+/// The release 0.9.0: the first that knows hardened and proxied images.
+pub(crate) const RELEASE_0_9: &str = RELEASES[9];
 
 /// Returns the path of a release's file, from the folder of the project.
 pub(crate) fn file_of(release: &str, name: &str) -> String {

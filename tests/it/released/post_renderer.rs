@@ -1,6 +1,8 @@
 //! `fix -` prints the objects that a release printed. Helm runs it at every upgrade, so a difference would restart a server.
 
-use super::{RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, file_of, files_in, read};
+use super::{
+    RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, file_of, files_in, read,
+};
 use crate::support::command::piped;
 use crate::support::releases::documents;
 
@@ -33,6 +35,12 @@ fn post_renderer_output_matches_release_0_7() {
 fn post_renderer_output_matches_release_0_8() {
     let inputs = [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8];
     assert_prints_as_released(RELEASE_0_8, &inputs, 5);
+}
+
+#[test]
+fn post_renderer_output_matches_release_0_9() {
+    let inputs = [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9];
+    assert_prints_as_released(RELEASE_0_9, &inputs, 5);
 }
 
 /// Fixes the manifests of the releases in `inputs`, once for each output that `release` recorded.

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, file_of, items, read};
+use super::{
+    RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, file_of, items, read,
+};
 use crate::support::command::plimsoll;
 use crate::support::policy::{only, policy_file};
 
@@ -122,4 +124,10 @@ fn actions_and_exit_codes_match_releases_under_ruleset_0_7() {
 #[test]
 fn actions_and_exit_codes_match_releases_under_ruleset_0_8() {
     assert_runs_as_released(RELEASE_0_8, Some("0.8"), 6);
+    assert_runs_as_released(RELEASE_0_9, Some("0.8"), 12);
+}
+
+#[test]
+fn actions_and_exit_codes_match_releases_under_ruleset_0_9() {
+    assert_runs_as_released(RELEASE_0_9, Some("0.9"), 12);
 }

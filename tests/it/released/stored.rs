@@ -9,7 +9,7 @@ use plimsoll::patch::ownership::{Record, still_owned};
 use plimsoll::patch::{MARK_ANNOTATION, Mark};
 use serde_json::{Value, json};
 
-use super::{RELEASE_0_3, RELEASE_0_5, RELEASE_0_8, RELEASES, file_of, files_in, read, read_json};
+use super::{RELEASE_0_3, RELEASE_0_5, RELEASE_0_8, RELEASE_0_9, RELEASES, file_of, files_in, read, read_json};
 use crate::support::command::{piped, root};
 use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
@@ -80,7 +80,7 @@ pub(crate) fn own_objects() -> Vec<Stored> {
             all.push(Stored::read(release, &path));
         }
     }
-    assert_eq!(all.len(), 139);
+    assert_eq!(all.len(), 146);
     all
 }
 
@@ -99,9 +99,11 @@ fn shared_objects(test: &str) -> Option<Vec<Stored>> {
             }
         }
     }
-    for settings in ["bounded-workload", "bounded-pods"] {
-        for path in files_in(&format!("{SHARED}/released/{RELEASE_0_8}/{settings}/stored")) {
-            all.push(Stored::read(RELEASE_0_8, &path));
+    for release in [RELEASE_0_8, RELEASE_0_9] {
+        for settings in ["bounded-workload", "bounded-pods"] {
+            for path in files_in(&format!("{SHARED}/released/{release}/{settings}/stored")) {
+                all.push(Stored::read(release, &path));
+            }
         }
     }
     assert!(all.len() >= 140, "only {} objects", all.len());
