@@ -42,7 +42,7 @@ const MODULE_IMAGES: [&str; 10] = [
 
 /// Words that accompany "redis" in the names of server images and containers. Any other word may indicate a tool, a
 /// client or an application, as in `redis-ui` or `redis-backup`.
-const SERVER_WORDS: [&str; 36] = [
+const SERVER_WORDS: [&str; 38] = [
     "server",
     "master",
     "primary",
@@ -79,6 +79,8 @@ const SERVER_WORDS: [&str; 36] = [
     "base",
     "image",
     "docker",
+    "dhi",
+    "chainguard",
 ];
 
 /// Detects the role of a container, such as server, Sentinel or exporter.

@@ -57,18 +57,25 @@ fn guess_public_original_of_private_image(container: &Value) -> Option<String> {
         words.iter().any(|candidate| candidate.trim_end_matches(|letter: char| letter.is_ascii_digit()) == word)
     };
     let product = ["redis", "valkey", "keydb"].into_iter().find(|product| has(product))?;
-    let original = match product {
+    // Chainguard also builds images that start as Bitnami's do.
+    let hardened = guess_hardened_repository(image).filter(|_| !has("bitnami"));
+    let original = match (product, hardened) {
+        (_, Some(repository)) => {
+            let is_other_build = ["sentinel", "cluster", "stack", "bundle", "iamguarded"].into_iter().any(has)
+                || split_repository_and_tag(image).1.is_some_and(|tag| tag.contains("sentinel"));
+            (!is_other_build).then(|| format!("{repository}/{product}"))?
+        }
         _ if looks_like_bitnami_container(container) => {
             let part = ["cluster", "sentinel"].into_iter().find(|part| has(part));
             format!("bitnami/{product}{}", part.map(|part| format!("-{part}")).unwrap_or_default())
         }
         _ if has("sentinel") => return None,
-        "redis" if has("stack") && has("server") => "redis/redis-stack-server".to_owned(),
-        "redis" if has("stack") => "redis/redis-stack".to_owned(),
-        "redis" if has("photon") => "goharbor/redis-photon".to_owned(),
-        "redis" => "redis".to_owned(),
-        "valkey" if has("bundle") => "valkey/valkey-bundle".to_owned(),
-        "valkey" => "valkey/valkey".to_owned(),
+        ("redis", _) if has("stack") && has("server") => "redis/redis-stack-server".to_owned(),
+        ("redis", _) if has("stack") => "redis/redis-stack".to_owned(),
+        ("redis", _) if has("photon") => "goharbor/redis-photon".to_owned(),
+        ("redis", _) => "redis".to_owned(),
+        ("valkey", _) if has("bundle") => "valkey/valkey-bundle".to_owned(),
+        ("valkey", _) => "valkey/valkey".to_owned(),
         _ => "eqalpha/keydb".to_owned(),
     };
     // A major version outside 5 to 99 in the tag is taken for a company's own numbering, so that it is not mistaken for
@@ -78,6 +85,16 @@ fn guess_public_original_of_private_image(container: &Value) -> Option<String> {
     (is_known_server_or_sentinel_image(&original)
         && split_repository_and_tag(image).0 != split_repository_and_tag(&original).0)
         .then_some(original)
+}
+
+/// Returns the home of the hardened images that a name points to. Docker calls a mirror `ORGANIZATION/dhi-redis`, and
+/// Chainguard's customers pull `cgr.dev/ORGANIZATION/redis`.
+fn guess_hardened_repository(image: &str) -> Option<&'static str> {
+    split_repository_and_tag(image).0.split(['/', '-', '_', '.']).find_map(|word| match word {
+        "dhi" => Some("dhi.io"),
+        "cgr" | "chainguard" => Some("cgr.dev/chainguard"),
+        _ => None,
+    })
 }
 
 fn looks_like_bitnami_container(container: &Value) -> bool {
@@ -179,6 +196,16 @@ mod tests {
             ("images.example.com/library/redis:7.4.1", "/data", None),
             ("images.example.com/redis-exporter:1", "/data", None),
             ("images.example.com/cache:7", "/data", None),
+            ("cgr.dev/example.com/valkey:9.1", "/data", Some("cgr.dev/chainguard/valkey")),
+            ("images.example.com/cgr.dev/example.com/redis-fips:8", "/data", Some("cgr.dev/chainguard/redis")),
+            ("images.example.com/chainguard-remote/redis", "/data", Some("cgr.dev/chainguard/redis")),
+            ("cgr.dev/example.com/redis-bitnami:8", "/data", Some("bitnami/redis")),
+            ("cgr.dev/example.com/redis-iamguarded:8", "/data", None),
+            ("images.example.com/dhi/redis:8.8", "/bitnami/redis/data", Some("dhi.io/redis")),
+            ("example/dhi-valkey:9.1-dev", "/data", Some("dhi.io/valkey")),
+            ("example/dhi-valkey:9.1-sentinel", "/data", None),
+            ("example/dhi-keydb:6", "/data", None),
+            ("images.example.com/gandhi/redis:8.8", "/data", Some("redis")),
         ] {
             let container = json!({"image": image, "volumeMounts": [{"mountPath": mount}]});
             assert_eq!(guess_public_original_of_private_image(&container).as_deref(), expected, "{image}");
