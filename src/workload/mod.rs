@@ -71,7 +71,7 @@ pub use self::fact::{Fact, Setting};
 pub use self::fields::WorkloadView;
 pub use self::flavours::Flavour;
 pub(crate) use self::flavours::{
-    entrypoint_drops_root_without_capability_check, image_starts_as_root,
+    WrongStart, entrypoint_drops_root_without_capability_check, image_starts_as_root,
     is_default_data_or_config_path_of_known_image, is_known_server_or_sentinel_image, keeps_default_capability,
 };
 pub(crate) use self::image::{parse_tag_version_numbers, split_repository_and_tag};

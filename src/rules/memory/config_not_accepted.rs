@@ -1,5 +1,6 @@
 //! The rule for a configuration that redis-server refuses.
 
+use crate::kubernetes::array_at;
 use crate::redis::{BUS_PROTECTION, RefusalKind, Server};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::context::Context;
@@ -14,7 +15,7 @@ use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{BusProtectionCause, Scene, StartVariant};
 use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
-use crate::workload::{Config, ConfigProblem, Container, Workload};
+use crate::workload::{Config, ConfigProblem, Container, Workload, WrongStart};
 
 /// The marker in a finding's subject for directives whose combination keeps the server from starting.
 const CONFLICT_MARKER: &str = "/conflict/";
@@ -44,6 +45,10 @@ rule! {
     ///
     /// A newer release may allow a missing CA, `user` with `aclfile`, or `replicaof`. These get only a warning if the image may be
     /// such a release.
+    ///
+    /// From ruleset 0.11 on, it also reports a start that a hardened image can't run:
+    /// - On `dhi.io/redis`, `args` that begin with an option or a file need a `-compat` tag. A shell needs `-compat` or `-dev`.
+    /// - On Chainguard's images, `args` must not begin with a program, because the entrypoint is the server.
     ///
     /// On Redis 8.12 or later, a Cluster must set `tls-cluster yes` or `cluster-bus-port-protected-mode no`. On `redis:8`, `latest`
     /// or a private image tagged 8.12, this finding is medium and never denied. Operators' resources and Bitnami's entrypoint are
@@ -124,6 +129,7 @@ impl ModelRule for ConfigNotAccepted {
                     report_conflicting_directives(scene, redis).or_else(|| report_missing_tls_variable(scene, redis)),
                 );
                 findings.extend(report_cluster_bus_without_tls(scene, redis));
+                findings.extend(report_wrong_start_of_hardened_image(scene, redis));
             }
         }
     }
@@ -185,6 +191,27 @@ fn report_misspelt_directives(workload: &Workload, redis: &Container) -> Vec<Vio
         );
     }
     findings
+}
+
+fn report_wrong_start_of_hardened_image(scene: &Scene, redis: &Container) -> Option<Violation> {
+    let (sentence, advice) = match StartVariant::list_for_container(redis).next()?.wrong_start()? {
+        WrongStart::ProgramMissing => (
+            "it can't start: this image takes the first of `args` for a program",
+            "begin `args` with `redis-server`, or use a `-compat` tag",
+        ),
+        WrongStart::ProgramRepeated => (
+            "it can't start: this image runs the server itself, which takes the first of `args` for its configuration file",
+            "remove the program from `args`, or move it to `command`",
+        ),
+        WrongStart::NoShell => {
+            ("it can't start: this image has no shell", "run `redis-server` directly, or use a `-compat` tag")
+        }
+    };
+    let field = if array_at(scene.container_json(redis), "/command").is_empty() { "args" } else { "command" };
+    let (workload, message) = (scene.workload(), ViolationMessage::with_container_label(&redis.name, sentence));
+    let subject = format!("{}/entrypoint", redis.name);
+    let finding = ConfigNotAccepted::finding(workload, &subject, workload.place(redis.at.join(field)), message);
+    Some(finding.since_ruleset(Ruleset::V0_11).with_fix(Fix::display(advice)))
 }
 
 fn report_missing_tls_variable(scene: &Scene, redis: &Container) -> Option<Violation> {
@@ -286,6 +313,44 @@ mod tests {
     fn finding_severities(fragment: &str) -> Vec<Severity> {
         let rule = crate::rules::entry("config-not-accepted").unwrap().build_configured_rule(None).unwrap();
         Fixture::new(fragment).findings(&*rule).iter().map(|finding| finding.severity).collect()
+    }
+
+    #[test]
+    fn a_hardened_image_needs_the_start_that_its_entrypoint_takes() {
+        let shell = "[sh, -c, 'exec redis-server']";
+        for (image, start, words) in [
+            ("dhi.io/redis:8.8", "args: [--hz, '20']", Some("for a program")),
+            ("dhi.io/redis:8.6-alpine3.23-dev", "args: [/etc/redis/redis.conf]", Some("for a program")),
+            ("dhi.io/redis:8.8-debian13-compat-dev", "args: [--hz, '20']", None),
+            ("dhi.io/redis@sha256:0a", "args: [--hz, '20']", None),
+            ("dhi.io/redis:8.8", "command: [redis-server], args: [--hz, '20']", None),
+            ("dhi.io/valkey:9.1", "args: [--hz, '20']", None),
+            ("dhi.io/redis:8.8", &format!("command: {shell}"), Some("no shell")),
+            ("dhi.io/redis:8.8", &format!("args: {shell}"), Some("no shell")),
+            ("dhi.io/redis:8.8-dev", &format!("command: {shell}"), None),
+            ("dhi.io/valkey:9.1", &format!("command: {shell}"), None),
+            ("cgr.dev/chainguard/redis", "args: [redis-server]", Some("configuration file")),
+            ("cgr.dev/chainguard/valkey:latest-dev", "args: [/usr/bin/valkey-server]", Some("configuration file")),
+            ("cgr.dev/chainguard/redis", &format!("args: {shell}"), Some("configuration file")),
+            ("cgr.dev/chainguard/redis", "command: [redis-server]", None),
+            ("cgr.dev/chainguard/redis", "args: [--hz, '20']", None),
+        ] {
+            let container = format!("{{image: '{image}', {start}}}");
+            match words {
+                Some(words) => finds::<ConfigNotAccepted>(&container, words),
+                None => passes::<ConfigNotAccepted>(&container),
+            }
+        }
+    }
+
+    #[test]
+    fn a_finding_points_at_its_option_although_the_entrypoint_adds_a_file() {
+        let rule = crate::rules::entry("config-not-accepted").unwrap().build_configured_rule(None).unwrap();
+        let [compat, official] = ["dhi.io/redis:8.8-compat", "redis:8.8"].map(|image| {
+            let container = format!("{{image: '{image}', args: [--hz, '20', --maxmemory, 1Gi]}}");
+            Fixture::new(&container).findings(&*rule).remove(0).at
+        });
+        assert_eq!(compat, official);
     }
 
     fn cluster_node_yaml(image: &str, extra_args: &str) -> String {

@@ -23,6 +23,7 @@ rule! {
     ///
     /// - A server or Sentinel binds only loopback addresses, or has `protected-mode yes` without a password. It passes
     ///   if its clients may all be in its own Pod: the Pod has other containers, and no Service leads to the port.
+    ///   Docker's hardened images have protected mode unless you turn it off.
     /// - `bind` does not cover the IP family of a single-stack Service. `0.0.0.0` and `*` are IPv4 only, and `::` is
     ///   IPv6 only.
     /// - A Service for Redis leads to a port on which the server does not listen, whatever `containerPort` says. This
@@ -147,13 +148,14 @@ fn report_bind_missing_service_ip_family(scene: &Scene, redis: &Container) -> Op
             &redis.name,
             format!("binds no {family} address, but Service {name} is {family} only: its clients are refused"),
         );
+        let since = if scene.rests_on_hardened_image(redis, &place) { Ruleset::V0_11 } else { Ruleset::V0_3 };
         let finding = UnreachableByClients::finding(
             scene.workload(),
             &format!("{}{IP_FAMILY_SUFFIX}", redis.name),
             place,
             message,
         );
-        return Some(finding.since_ruleset(Ruleset::V0_3).with_fix(AdviceStep::set_directive("bind", "* -::*")));
+        return Some(finding.since_ruleset(since).with_fix(AdviceStep::set_directive("bind", "* -::*")));
     }
     None
 }
@@ -163,6 +165,9 @@ fn report_server_that_refuses_remote_clients(scene: &Scene, redis: &Container) -
     let (cause, fix) = match reason {
         LocalOnlyReason::Loopback => ("binds only loopback addresses", "write `bind * -::*`, and set a password"),
         LocalOnlyReason::ProtectedMode => ("has `protected-mode yes` and no password", "set a password"),
+        LocalOnlyReason::ProtectedByDefault => {
+            ("has no password, and its image keeps protected mode on", "set a password, or `protected-mode no`")
+        }
         LocalOnlyReason::NoPort => return None,
     };
     // Ports that a sidecar declares are skipped, because a proxy may listen on the same port at the Pod's address.
@@ -177,7 +182,10 @@ fn report_server_that_refuses_remote_clients(scene: &Scene, redis: &Container) -
         &redis.name,
         format!("{cause}: it refuses every client outside its Pod"),
     );
-    Some(UnreachableByClients::finding(scene.workload(), &redis.name, place, message).with_fix(Fix::display(fix)))
+    let is_of_hardened_image = scene.rests_on_hardened_image(redis, &place);
+    let finding =
+        UnreachableByClients::finding(scene.workload(), &redis.name, place, message).with_fix(Fix::display(fix));
+    Some(if is_of_hardened_image { finding.since_ruleset(Ruleset::V0_11) } else { finding })
 }
 
 /// Returns true if clients may reach Redis over loopback: from another container of the Pod or, under `hostNetwork`,
@@ -302,6 +310,32 @@ mod tests {
         passes::<UnreachableByClients>(&server("redis:6.2", "--bind, 0.0.0.0"));
         passes::<UnreachableByClients>(&server("redis:7.0", "--requirepass, x"));
         passes::<UnreachableByClients>("{}");
+    }
+
+    #[test]
+    fn dockers_hardened_images_keep_protected_mode_on() {
+        for container in [
+            "image: dhi.io/redis:8.8",
+            "image: dhi.io/redis@sha256:0a",
+            "{image: 'dhi.io/redis:7.4-compat', args: [--hz, '20']}",
+            "{image: 'dhi.io/redis:8.8-dev', command: [redis-server, /etc/redis/redis.conf]}",
+            "{image: 'dhi.io/valkey:9.1', args: [--bind, 0.0.0.0]}",
+            // Unlike Bitnami's image, this one ignores the variable.
+            "{image: 'dhi.io/valkey:9.1', env: [{name: VALKEY_PASSWORD, value: x}]}",
+        ] {
+            finds::<UnreachableByClients>(container, "keeps protected mode on");
+        }
+        for container in [
+            "image: cgr.dev/chainguard/valkey",
+            "{image: 'dhi.io/valkey:9.1', args: [--protected-mode, 'no']}",
+            "{image: 'dhi.io/redis:8.8', args: [redis-server, --requirepass, x]}",
+            "{image: 'dhi.io/redis:8.8', args: [redis-server, /secret/redis.conf]}",
+            "{image: 'dhi.io/redis:8.8', set: {template: {metadata: {labels: {sidecar.istio.io/inject: 'true'}}}}}",
+        ] {
+            passes::<UnreachableByClients>(container);
+        }
+        let sentinel = "image: dhi.io/valkey:9.1\ncommand: [valkey-sentinel, /conf/s.conf]";
+        passes::<UnreachableByClients>(&with_file(sentinel, "s.conf", "sentinel monitor m 10.0.0.1 6379 2"));
     }
 
     #[test]

@@ -31,6 +31,16 @@ impl<'a> Scene<'a> {
 
     /// Returns the ports, password and TLS settings for one execution path of the container's start script.
     pub(crate) fn read_ports_and_auth_of_variant(&self, redis: &Container, variant: StartVariant) -> Auth {
+        let written = self.read_ports_and_auth_from_directives(redis, variant);
+        if variant.is_started_by_image_script(self.container_json(redis)) {
+            ImageEnvironment::for_container(self, redis, variant).apply_variables_to_auth(written)
+        } else {
+            written
+        }
+    }
+
+    /// Returns the same settings without those that an image's start script may take from variables.
+    pub(super) fn read_ports_and_auth_from_directives(&self, redis: &Container, variant: StartVariant) -> Auth {
         let container = self.container_json(redis);
         let is_sentinel = redis.role == Role::Sentinel;
         let tls_port = parse_port_or_default(variant.directive_value("tls-port"), Port::Closed);
@@ -39,7 +49,7 @@ impl<'a> Scene<'a> {
             Port::Closed => Tristate::No,
             Port::Unknown => Tristate::Unknown,
         };
-        let written = Auth {
+        Auth {
             password: self.requires_client_password(container, variant),
             master_auth: if is_sentinel {
                 self.has_sentinel_auth_pass(variant)
@@ -53,11 +63,6 @@ impl<'a> Scene<'a> {
                 Port::Open(if is_sentinel { 26379 } else { 6379 }),
             ),
             tls_port,
-        };
-        if variant.is_started_by_image_script(container) {
-            ImageEnvironment::for_container(self, redis, variant).apply_variables_to_auth(written)
-        } else {
-            written
         }
     }
 

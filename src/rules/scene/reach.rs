@@ -8,8 +8,8 @@ use super::answers::{Port, Tristate};
 use super::lists::Scene;
 use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::{Place, array_at, text_at};
-use crate::redis::{Product, parse_image_version_if_publisher_is_known};
-use crate::workload::Container;
+use crate::redis::{HardenedImage, Product, parse_image_version_if_publisher_is_known};
+use crate::workload::{Container, Role, parse_tag_version_numbers};
 
 /// The reason why a server accepts only connections from its own Pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,6 +18,8 @@ pub(crate) enum LocalOnlyReason {
     Loopback,
     /// The server has `protected-mode yes` and no password.
     ProtectedMode,
+    /// The server's image keeps protected mode on, and the server has no password.
+    ProtectedByDefault,
     /// The server has no TCP port, and listens only on a Unix socket.
     NoPort,
 }
@@ -77,21 +79,35 @@ impl Scene<'_> {
         redis: &Container,
         variant: StartVariant,
     ) -> Option<(LocalOnlyReason, &'static str)> {
+        let auth = || self.read_ports_and_auth_from_directives(redis, variant);
         let reason = if binds_only_loopback(variant) {
             (LocalOnlyReason::Loopback, "bind")
-        } else if variant.directive_value("port").equals_ignoring_case("0")
-            && self.read_ports_and_auth_of_variant(redis, variant).tls_port == Port::Closed
-        {
+        } else if variant.directive_value("port").equals_ignoring_case("0") && auth().tls_port == Port::Closed {
             (LocalOnlyReason::NoPort, "port")
-        } else if is_protected_mode_active(redis, variant)
-            && self.read_ports_and_auth_of_variant(redis, variant).password == Tristate::No
-        {
+        } else if is_protected_mode_active(redis, variant) && auth().password == Tristate::No {
             (LocalOnlyReason::ProtectedMode, "protected-mode")
+        } else if is_protected_by_default(redis, variant)
+            && auth().password == Tristate::No
+            // A mesh's proxy may connect from a loopback address, which protected mode lets in.
+            && self.find_service_mesh().is_none()
+        {
+            (LocalOnlyReason::ProtectedByDefault, "protected-mode")
         } else {
             return None;
         };
-        // The entrypoint scripts of Bitnami and Redis Stack override `bind`, `port` and `protected-mode`.
-        (!variant.is_started_by_image_script(self.container_json(redis))).then_some(reason)
+        // The entrypoint scripts of Bitnami and Redis Stack override `bind`, `port` and `protected-mode`. Those of
+        // hardened images add no directive.
+        (variant.hardened_image().is_some() || !variant.is_started_by_image_script(self.container_json(redis)))
+            .then_some(reason)
+    }
+
+    /// Returns true if a finding on the directive at `place` depends on the files, defaults or entrypoint of a hardened
+    /// image.
+    pub(crate) fn rests_on_hardened_image(&self, redis: &Container, place: &Place) -> bool {
+        StartVariant::list_for_container(redis).any(|variant| {
+            variant.hardened_image().is_some()
+                && (place.at == redis.at || variant.is_started_by_image_script(self.container_json(redis)))
+        })
     }
 }
 
@@ -115,13 +131,29 @@ fn binds_only_loopback(variant: StartVariant) -> bool {
         && addresses.all(|address| address.starts_with("127.") || matches!(address, "::1" | "localhost"))
 }
 
-/// Returns true if protected mode applies. Docker's images are built with the mode off, so only an explicit `yes`
-/// counts. Before Redis 7.0, any `bind` line disables the mode.
+/// Returns true if the server has protected mode without asking for it. The official images are built with the mode off,
+/// but Docker's hardened ones are not. A Sentinel turns it off itself.
+fn is_protected_by_default(redis: &Container, variant: StartVariant) -> bool {
+    matches!(variant.hardened_image(), Some(HardenedImage::DockerRedis | HardenedImage::DockerValkey))
+        && redis.role == Role::Server
+        && variant.directive_value("protected-mode") == ConfiguredValue::Unset
+        && protected_mode_survives_bind(redis, variant)
+}
+
+/// Returns true if `protected-mode yes` is set and applies.
 fn is_protected_mode_active(redis: &Container, variant: StartVariant) -> bool {
-    if !variant.directive_value("protected-mode").equals_ignoring_case("yes") {
-        return false;
-    }
-    let ignores_bind = parse_image_version_if_publisher_is_known(&redis.image)
-        .is_some_and(|(product, numbers)| product != Product::KeyDb && numbers.major >= 7);
+    variant.directive_value("protected-mode").equals_ignoring_case("yes")
+        && protected_mode_survives_bind(redis, variant)
+}
+
+/// Before Redis 7.0, any `bind` line disables protected mode.
+fn protected_mode_survives_bind(redis: &Container, variant: StartVariant) -> bool {
+    let ignores_bind = if variant.hardened_image().is_some() {
+        // A copy's name tells no version, and a tag without one stands for a recent release.
+        !matches!(parse_tag_version_numbers(&redis.image).next(), Some(5 | 6))
+    } else {
+        parse_image_version_if_publisher_is_known(&redis.image)
+            .is_some_and(|(product, numbers)| product != Product::KeyDb && numbers.major >= 7)
+    };
     ignores_bind || variant.directive_value("bind") == ConfiguredValue::Unset
 }

@@ -5,9 +5,10 @@ use serde_json::Value;
 
 use crate::kubernetes::{Place, array_at, iter_strings_at, text_at};
 use crate::redis::{
-    Applied, DirectiveConflict, Stage, directive_name, find_directive_conflict, has_placeholder, is_official_image,
+    Applied, DirectiveConflict, HardenedImage, Stage, directive_name, find_directive_conflict, has_placeholder,
+    is_official_image,
 };
-use crate::workload::{Config, Container, ExecutionPathConfig};
+use crate::workload::{Config, Container, ExecutionPathConfig, WrongStart};
 
 /// One execution path by which a container starts its server or Sentinel, with the resulting configuration.
 #[derive(Clone, Copy)]
@@ -98,6 +99,22 @@ impl<'a> StartVariant<'a> {
     /// Returns the paths of the configuration files in the order of reading; `None` if the command line is unknown.
     pub(crate) fn config_file_paths(self) -> Option<&'a [String]> {
         (!self.is_command_line_unknown()).then_some(&self.loaded_path.loaded.files)
+    }
+
+    /// Returns true if a configuration file is missing or could not be read.
+    pub(crate) fn has_unread_config_file(self) -> bool {
+        let loaded = &*self.loaded_path.loaded;
+        !loaded.unseen.is_empty() || loaded.problems.iter().any(|problem| problem.stage == Stage::Open)
+    }
+
+    /// Returns the hardened image that the container runs, or that its image is declared to be like.
+    pub(crate) fn hardened_image(self) -> Option<HardenedImage> {
+        self.loaded_path.hardened_image
+    }
+
+    /// Returns the reason why a hardened image can't run the container's `command` or `args`.
+    pub(crate) fn wrong_start(self) -> Option<WrongStart> {
+        self.loaded_path.wrong_start
     }
 
     /// Returns true if the server is the container's main process.

@@ -51,6 +51,9 @@ impl ServerArguments {
             command.words = flavours::list_image_default_arguments(start, files, is_sentinel);
             command.is_config_generated = command.words.first().is_none_or(|first| first.starts_with("--"));
         }
+        if let Some(file) = flavours::find_config_file_put_before_options(start) {
+            command.words.insert(0, file.to_owned());
+        }
         // Redis Stack's wrapper script passes a configuration file first, and its own options after the file.
         if command.is_config_generated && script_arguments.first().is_some_and(|first| !first.starts_with("--")) {
             command.words.insert(0, script_arguments.remove(0));

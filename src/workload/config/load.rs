@@ -7,8 +7,9 @@ use super::command::ServerArguments;
 use super::places::ConfigPlaces;
 use crate::kubernetes::{Place, text_at};
 use crate::needs::Needs;
-use crate::redis::{self, Loaded, Origin, RefusalKind, Server};
+use crate::redis::{self, HardenedImage, Loaded, Origin, RefusalKind, Server};
 use crate::shell::{AfterServerStart, SEVERAL_SERVERS};
+use crate::workload::flavours::{WrongStart, find_wrong_start};
 use crate::workload::start::Startup;
 use crate::workload::start::way::{FilesAtStart, StartCommand};
 
@@ -41,6 +42,10 @@ pub(crate) struct ExecutionPathConfig {
     /// The path and origin of the first `dir` directive that the server rejects because the directory is missing;
     /// `None` if there is no such directive.
     pub(crate) missing_directory: Option<(String, Origin)>,
+    /// The hardened image that the container runs, or that its image is declared to be like.
+    pub(crate) hardened_image: Option<HardenedImage>,
+    /// The reason why that image can't run the container's `command` or `args`.
+    pub(crate) wrong_start: Option<WrongStart>,
 }
 
 impl ExecutionPathConfig {
@@ -93,6 +98,8 @@ impl ExecutionPathConfig {
             refusals,
             is_from_known_publisher: !server.may_bake_configuration(),
             missing_directory,
+            hardened_image: HardenedImage::identify(text_at(start.container, "/image")),
+            wrong_start: find_wrong_start(start),
         }
     }
 

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, array_at, text_at};
 use crate::redis::{Loaded, Origin};
-use crate::workload::flavours::find_extra_flags_env_variable;
+use crate::workload::flavours::{find_config_file_put_before_options, find_extra_flags_env_variable};
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::ArgvPosition;
 use crate::workload::start::way::StartCommand;
@@ -20,6 +20,8 @@ pub(crate) struct ConfigPlaces {
     files: BTreeMap<String, Box<SourceFilePlace>>,
     /// The position of the server's command line in the manifest's `command` and `args`, if it is written there.
     manifest_position: Option<ArgvPosition>,
+    /// The number of arguments that the entrypoint puts before those of the manifest.
+    image_words: usize,
     command_words: usize,
     args_words: usize,
     /// The place to report for a server argument that is in neither `command` nor `args`: the variable with extra
@@ -63,6 +65,7 @@ impl ConfigPlaces {
             container_place: container,
             files,
             manifest_position: server_arguments_position,
+            image_words: usize::from(find_config_file_put_before_options(start).is_some()),
             command_words: array_at(start.container, "/command").len(),
             args_words: array_at(start.container, "/args").len(),
         }
@@ -100,9 +103,8 @@ impl ConfigPlaces {
     }
 
     fn place_of_argument(&self, argument_index: usize) -> Place {
-        let Some((list, index)) =
-            self.manifest_position.map(|written| written.manifest_field_and_index(argument_index))
-        else {
+        let position = self.manifest_position.zip(argument_index.checked_sub(self.image_words));
+        let Some((list, index)) = position.map(|(written, index)| written.manifest_field_and_index(index)) else {
             return self.fallback_place.clone();
         };
         let words = if list == "command" { self.command_words } else { self.args_words };

@@ -43,6 +43,7 @@ use std::fmt;
 use serde_json::Value;
 
 use self::facts::FlavourFacts;
+pub(crate) use self::hardened::{WrongStart, find_config_file_put_before_options, find_wrong_start};
 pub(crate) use self::official::{
     entrypoint_drops_root_without_capability_check, image_starts_as_root, keeps_default_capability,
 };
@@ -145,7 +146,11 @@ pub(crate) fn is_known_server_or_sentinel_image(image: &str) -> bool {
 /// option, `args` must first repeat that command.
 pub(crate) fn find_image_command_unless_overridden(start: &Startup) -> Option<&'static [&'static str]> {
     let is_bare = ["/command", "/args"].iter().all(|field| array_at(start.container, field).is_empty());
-    if is_bare { find_default_command_that_args_must_repeat(text_at(start.container, "/image")) } else { None }
+    if !is_bare {
+        return None;
+    }
+    hardened::find_command_for_mounted_config(start)
+        .or_else(|| find_default_command_that_args_must_repeat(text_at(start.container, "/image")))
 }
 
 fn find_default_command_that_args_must_repeat(image: &str) -> Option<&'static [&'static str]> {

@@ -58,7 +58,7 @@ impl FlavourFacts for Plain {
         if stack::is_redis_stack_image(image) {
             Some("the image's start script, which `args` replace (it takes options from REDIS_ARGS)")
         } else if HardenedImage::identify(image).is_some() {
-            None // Most variants have an entrypoint that takes options.
+            None // The entrypoint takes options, or `find_wrong_start` says that it does not.
         } else {
             self.find_default_command_that_args_must_repeat(image)
                 .map(|_| "a program at the start of `args`, which replace the image's command")
@@ -84,7 +84,9 @@ impl FlavourFacts for Plain {
             })
         } else if sclorg::is_sclorg_image(image) {
             Some(vec![sclorg::find_config_file_path(start, image)])
-        } else if let Some([_, arguments @ ..]) = hardened::find_image_default_command(image) {
+        } else if let Some([_, arguments @ ..]) =
+            hardened::find_command_for_mounted_config(start).or_else(|| hardened::find_image_default_command(image))
+        {
             Some(arguments.iter().map(ToString::to_string).collect())
         } else if harbor::is_harbor_image(image) {
             Some(vec![harbor::CONFIG_FILE.to_owned()])

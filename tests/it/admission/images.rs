@@ -28,7 +28,8 @@ fn known_image_gets_its_options_behind_its_own_command() {
         ("harbor.example.com/dockerhub-proxy/redis:7.4", "--maxmemory 238mb"),
     ] {
         // An entry that an earlier release needed stays valid.
-        let alias = json!({"images": [{"match": image, "like": "redis"}]});
+        // Docker's hardened images would be refused for their protected mode.
+        let alias = json!({"images": [{"match": image, "like": "redis"}], "rules": {"unreachable-by-clients": "warn"}});
         let api = ApiInMemory::new(TestSettings::recommended().policies_with(alias));
         let admitted = api.admit(&unlimited(image).build(), Call::default());
         assert!(admitted.denial.is_none() && !admitted.warnings[0].contains("unknown"), "{image}: {admitted:?}");

@@ -15,6 +15,7 @@ mod dry_runs;
 mod exceptions;
 mod exposure;
 mod fairness;
+mod hardened;
 mod hostile;
 mod images;
 mod kinds;
