@@ -65,6 +65,7 @@ spec:
     data-on-memory-volume: deny
     snapshot-not-kept: off
     queue-not-durable: {action: warn, severities: {high: deny}}
+    file-missing: deny
     image-cannot-read-data: {action: warn, severities: {high: deny}}
     auth-missing: deny
     password-in-plain-text: warn

@@ -110,6 +110,13 @@ impl RuleSetting {
         self.info.adds_directive.and_then(OutputBufferClass::from_directive_name).is_some()
     }
 
+    fn cap_actions(&mut self, cap: Action) {
+        for response in std::iter::once(&mut self.response).chain(self.severities.values_mut()) {
+            response.action = response.action.min(cap);
+            response.otherwise = response.otherwise.min(cap);
+        }
+    }
+
     fn is_off_for_all_severities(&self) -> bool {
         self.response.action == Action::Off && self.severities.values().all(|response| response.action == Action::Off)
     }
@@ -210,7 +217,12 @@ impl Policy {
             .filter(|setting| !(is_resilient && setting.has_fix_that_limits_client_output_buffer()))
         {
             let is_named = rule_ids_set_explicitly_by_policy.iter().any(|id| id == setting.info.id);
+            let awaits_denial = setting.traits.denies_proved_part_since > ruleset;
+            if awaits_denial && !is_named {
+                setting.cap_actions(Action::Warn);
+            }
             let cap = match ruleset {
+                Some(Ruleset(version)) if setting.info.since > version && awaits_denial => Action::Warn,
                 Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
                 None if setting.info.since > Ruleset::FIRST.0 && !is_named => Action::Warn,
                 _ => continue,
@@ -219,10 +231,7 @@ impl Policy {
             // and `plimsoll fix` would write the directive under any other action.
             let cap = if setting.info.adds_directive.is_some() && !is_named { Action::Off } else { cap };
             self.uncapped.insert(setting.info.id, setting.clone());
-            for response in std::iter::once(&mut setting.response).chain(setting.severities.values_mut()) {
-                response.action = response.action.min(cap);
-                response.otherwise = response.otherwise.min(cap);
-            }
+            setting.cap_actions(cap);
         }
     }
 

@@ -7,8 +7,10 @@ use super::chart_fix::{ChartTopic, TranslateToHelmValues};
 use super::fault::OutageCause;
 use super::finding::Severity;
 use super::harm::Harm;
+use super::info::{Door, RuleInfo};
 use super::input::RequiredRuleInput;
 use super::rule::ConfiguredRule;
+use super::ruleset::Ruleset;
 use super::same_cause::SameCause;
 use crate::operators::OperatorFeature;
 
@@ -68,6 +70,9 @@ pub(crate) struct RuleTraits {
     /// True if the rule's findings mean that a server can't work or that its memory is unbounded. The profile `bounded`
     /// denies only the findings of such rules.
     pub(crate) is_essential: bool,
+    /// The ruleset from which admission denies the findings that one request proves, for a rule that finds more in files.
+    /// Under every older ruleset the profiles warn, and that warning counts for no `--fail-on`.
+    pub(crate) denies_proved_part_since: Option<Ruleset>,
     /// True if the rule needs admission to list the namespace's Services whenever a server has no password.
     pub(crate) lists_services: bool,
     /// True if the rule's advice is about the container's requests and limits, or is derived from them.
@@ -104,6 +109,7 @@ impl RuleTraits {
         feature: None,
         with_first_limit: None,
         is_essential: false,
+        denies_proved_part_since: None,
         lists_services: false,
         follows_resources: false,
         follows_data_size: false,
@@ -113,6 +119,11 @@ impl RuleTraits {
         finds_no_password: false,
         loses_data: None,
     };
+
+    /// Returns true if admission reports only some of the findings of the rule `info`, or none.
+    pub(crate) fn finds_more_in_files(&self, info: &RuleInfo) -> bool {
+        !info.doors.include(Door::Admission) || self.denies_proved_part_since.is_some()
+    }
 }
 
 /// Gives access to the `RuleTraits` of a built-in rule. The macro `rule!` implements it.

@@ -32,8 +32,8 @@ pub(crate) enum Scope<'a> {
     Outcome(&'a [&'a str]),
     /// The rules whose findings can cause a denial.
     Denying,
-    /// The rules that predict a failed start and that admission skips, because another webhook may still complete the
-    /// Pod.
+    /// The rules that predict a failed start and that admission skips, wholly or in part, because another webhook may
+    /// still complete the Pod.
     FailedStart,
     /// The rules that compare the manifests before and after a change.
     Changes,
@@ -51,7 +51,9 @@ impl Scope<'_> {
             Self::All | Self::Builtin | Self::Changes => true,
             Self::Staged => rule.stage.is_some(),
             Self::Denying => setting.denies_findings_of_some_severity(),
-            Self::FailedStart => setting.traits.harm == Some(Harm::FailedStart) && !rule.doors.include(Door::Admission),
+            Self::FailedStart => {
+                setting.traits.harm == Some(Harm::FailedStart) && setting.traits.finds_more_in_files(rule)
+            }
             Self::Patching => {
                 rule.reported_with.is_some()
                     || setting.actions_match_for_any_severity(|response| response.action == Action::Mutate)

@@ -94,14 +94,18 @@ impl FailAdjustments {
         let is_proven = violation.needs.is_none() && assessment.assumed_fact.is_none();
         let is_denied = policy.action_and_fallback_for(violation).0 == Action::Deny
             && policies.effective_mode_of_policy(policy).cap() == Action::Deny;
+        let is_warning_of_later_denial = action == Action::Warn
+            && crate::rules::entry(&violation.rule)
+                .is_some_and(|entry| entry.traits.denies_proved_part_since > policy.ruleset);
         if ruleset::should_fail_on_denials_found_only_in_files(policy.ruleset)
             && is_denied
             && is_proven
             && action != Action::Mutate
         {
             weight.counted_action = Some(Action::Deny);
-        } else if !ruleset::should_fail_on_non_governing_service_findings(policy.ruleset)
-            && is_in_non_governing_service(violation, workload)
+        } else if is_warning_of_later_denial
+            || (!ruleset::should_fail_on_non_governing_service_findings(policy.ruleset)
+                && is_in_non_governing_service(violation, workload))
         {
             weight.counted_action = Some(Action::Audit);
         }

@@ -9,9 +9,7 @@ use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::request::sender::Client;
 use crate::kubernetes::{ObjectRef, json, to_printable_line};
-use crate::rules::{
-    self, ConfigLoadEffect, Door, Finding, Harm, SettingGroup, Severity, ruleset, setting_group_of_rule,
-};
+use crate::rules::{self, ConfigLoadEffect, Finding, Harm, SettingGroup, Severity, ruleset, setting_group_of_rule};
 
 /// Words in the names of the annotations by which charts restart Pods when a ConfigMap changes.
 const CHECKSUM_WORDS: [&str; 4] = ["checksum", "hash", "sha", "digest"];
@@ -43,13 +41,11 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
             && (is_maxmemory_finding(&assessment.violation) || prevents_server_start(&assessment.violation)))
 }
 
-/// Returns true if an edit of the ConfigMap is proved to keep a server from starting. For a workload, profiles only
+/// Returns true if an edit of the ConfigMap is proved to keep a server from starting. For a workload, a profile may only
 /// warn of a missing file, because another webhook may still add the file. No webhook adds files to a workload that is
 /// already stored.
 pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment: &Assessment) -> bool {
-    let is_checked_at_admission =
-        rules::entry(&assessment.violation.rule).is_none_or(|entry| entry.info.doors.include(Door::Admission));
-    !is_checked_at_admission
+    rules::entry(&assessment.violation.rule).is_some_and(|entry| entry.traits.finds_more_in_files(entry.info))
         && assessment.assumed_fact.is_none()
         && prevents_server_start(&assessment.violation)
         && can_deny_config_map(review, assessment)

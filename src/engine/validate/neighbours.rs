@@ -83,7 +83,11 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
         if review.kind == RequestKind::ConfigMap && workload.operator.is_none() {
             // An edit of the ConfigMap may remove a file or a key that the Pods need to start.
             let assessor = Assessor { door: Door::Files, scope: Scope::FailedStart, ..assessor };
-            findings.current.extend(assessor.assess(resource));
+            let failed_starts = assessor.assess(resource);
+            findings
+                .current
+                .retain(|found| !failed_starts.iter().any(|start| start.violation.is_same(&found.violation)));
+            findings.current.extend(failed_starts);
             let prior_assessments = Assessor { surroundings: before, ..assessor }
                 .assess(Resource { object, components: &prior_components });
             findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));

@@ -1,13 +1,19 @@
 //! A program, file or folder that a container needs and does not have.
 
+use serde_json::Value;
+
+use crate::kubernetes::{Snapshot, array_at, text_at};
+use crate::redis::HardenedImage;
+use crate::rules::context::Lifecycle;
 use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
+use crate::rules::info::{Door, FixSafety};
+use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::Scene;
+use crate::rules::ruleset::Ruleset;
+use crate::rules::scene::{Scene, StartVariant};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container};
 
@@ -25,8 +31,15 @@ rule! {
     /// - The files under `/opt/bitnami/scripts` that a start script of Bitnami's charts uses.
     ///
     /// Plimsoll knows the contents only of a ConfigMap or Secret that it can read, of an emptyDir that no other container mounts, and
-    /// of the images `redis` and `valkey/valkey`. It reports nothing about claims and other images, about files that a script or hook
-    /// may create, or about Pods that an operator or an injecting webhook completes.
+    /// of the images `redis` and `valkey/valkey`, and of some folders of the hardened images. It reports nothing about claims and other
+    /// images, about files that a script or hook may create, or about Pods that an operator or an injecting webhook completes.
+    ///
+    /// Of a workload, the webhook checks only the configuration file and its includes. It denies from ruleset 0.11 on, and warns under
+    /// every older one. It also only warns in these cases:
+    ///
+    /// - An update depends on what a ConfigMap holds, which the same apply may still change.
+    /// - An optional or projected ConfigMap lacks the key.
+    /// - A label or an annotation of the Pods suggests that another webhook adds files.
     ///
     /// ## Why it matters
     /// The container exits at once, or never gets ready. Such paths usually come along from a host or from another image.
@@ -56,33 +69,89 @@ rule! {
         group: "configuration",
         severity: Severity::High,
         fix: FixSafety::Display,
-        profiles: Profiles::all(WARN),
-        doors: Doors::FILES_AND_CLUSTER,
+        profiles: Profiles::all(WARN).production(DENY),
         since: (0, 4),
     }
     RuleTraits {
         explains: &[OutageCause::ConfigMissing],
         harm: Some(Harm::FailedStart),
+        is_essential: true,
+        denies_proved_part_since: Some(Ruleset::V0_11),
     }
 }
 
 impl SceneRule for FileMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        if !scene.is_pod_template_complete() {
+        let workload = scene.workload();
+        let is_admission = scene.context().door == Door::Admission;
+        // The search simulates the Pod again, which the webhook spares a server whose files were all read.
+        let mut variants = workload.redis_containers().flat_map(StartVariant::list_for_container);
+        if !scene.is_pod_template_complete() || (is_admission && !variants.any(StartVariant::has_unread_config_file)) {
             return;
         }
-        let workload = scene.workload();
         for file in find_first_missing_file_per_container(workload, scene.object(), scene.inventory()) {
+            if is_admission && !is_config_file_that_stops_server(&file) {
+                continue;
+            }
+            let is_never_denied = is_admission && !is_proved_by_request(scene, &file);
+            let since = (is_admission || rests_on_hardened_image(scene, &file)).then_some(Ruleset::V0_11);
             let message = ViolationMessage::with_container_label(&file.container, format_missing_file_message(&file));
             let fix = Fix::display(advice_for_missing_file(&file));
             let quoted = Some(file.path).filter(|path| path.starts_with('/'));
-            findings.push(
-                Self::finding(workload, &file.container, file.at, message)
-                    .with_quoted_text_to_redact(quoted)
-                    .with_fix(fix),
-            );
+            let mut finding = Self::finding(workload, &file.container, file.at, message)
+                .with_quoted_text_to_redact(quoted)
+                .with_fix(fix);
+            (finding.since, finding.is_never_denied) = (since, is_never_denied);
+            findings.push(finding);
         }
     }
+}
+
+/// A wrong `subPath` gives a folder, which the server reads as an empty file.
+fn is_config_file_that_stops_server(file: &MissingFile) -> bool {
+    file.needed_by == NeededBy::Configuration && !matches!(file.absence, AbsenceReason::WrongSubPath(_))
+}
+
+/// Returns true if neither another webhook nor a later object of the same apply is likely to bring the file.
+fn is_proved_by_request(scene: &Scene, file: &MissingFile) -> bool {
+    let (workload, object) = (scene.workload(), scene.object());
+    if workload.template.find(object).is_some_and(may_ask_webhook_for_files) {
+        return false;
+    }
+    // A new workload may wait for its ConfigMap, since its Pods can't start before. If it were admitted, it would then
+    // start without a maxmemory.
+    let may_wait = scene.context().lifecycle == Lifecycle::Creating
+        && match &file.absence {
+            AbsenceReason::NotInVolume(name) => array_at(scene.pod_spec(), "/volumes").iter().any(|volume| {
+                let source = &volume["configMap"];
+                text_at(volume, "/name") == name && source.is_object() && source["optional"] != true
+            }),
+            _ => true,
+        };
+    may_wait
+        || find_first_missing_file_per_container(workload, object, &Snapshot::new())
+            .iter()
+            .any(|alone| alone.container == file.container && alone.path == file.path)
+}
+
+/// Returns true for the signs of an injector that are too weak to drop a finding. A mesh's proxy adds no files.
+fn may_ask_webhook_for_files(template: &Value) -> bool {
+    let maps = ["labels", "annotations"].into_iter().filter_map(|field| template["metadata"][field].as_object());
+    maps.flat_map(|map| map.keys()).any(|key| {
+        ["inject", "vault"].iter().any(|word| key.contains(word))
+            && !["istio.io/", "linkerd.io/", "kuma.io/"].iter().any(|mesh| key.contains(mesh))
+    })
+}
+
+/// Returns true if only the contents or the entrypoint of a hardened image show that the file is missing.
+fn rests_on_hardened_image(scene: &Scene, file: &MissingFile) -> bool {
+    let is_for_server = matches!(file.needed_by, NeededBy::Configuration | NeededBy::Directive(_));
+    scene.list_containers_with_pointers().iter().any(|(_, container)| {
+        text_at(container, "/name") == file.container
+            && HardenedImage::identify(text_at(container, "/image")).is_some()
+            && (file.absence == AbsenceReason::NotInImage
+                || (is_for_server && array_at(container, "/command").is_empty()))
+    })
 }
 
 fn format_missing_file_message(file: &MissingFile) -> String {

@@ -1,9 +1,10 @@
-//! The files and programs that Docker Hub's own images are known to lack.
+//! The files and programs that Docker Hub's own images and the hardened ones are known to lack.
 //!
 //! Source: the Dockerfiles of redis/docker-library-redis and valkey-io/valkey-container. They install into `/usr/local`
-//! of a slim Debian or of Alpine, and create none of the folders that a distribution's package would.
+//! of a slim Debian or of Alpine, and create none of the folders that a distribution's package would. The hardened
+//! images have the sources of `flavours/hardened.rs`.
 
-use crate::redis::is_official_image;
+use crate::redis::{HardenedImage, is_official_image};
 use crate::shell::base_name;
 use crate::workload::flavours::AllFlavours;
 use crate::workload::image::{image_name, parse_tag_version_numbers, split_repository_and_tag};
@@ -52,6 +53,13 @@ pub(crate) fn is_busybox_or_alpine_image(image: &str) -> bool {
 }
 
 pub(super) fn image_lacks_path(image: &str, path: &str) -> bool {
+    if let Some(hardened) = HardenedImage::identify(image) {
+        let absent: &[&str] = match hardened {
+            HardenedImage::DockerValkey => &["/usr/local/etc/", "/etc/valkey/", "/etc/redis/"],
+            HardenedImage::DockerRedis | HardenedImage::Chainguard => &["/usr/local/etc/"],
+        };
+        return absent.iter().any(|prefix| path.starts_with(prefix));
+    }
     if !is_official_server_image_with_official_tag(image) {
         return false;
     }

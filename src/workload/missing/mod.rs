@@ -24,7 +24,7 @@ use super::start::pod::PodContext;
 use super::start::prepared::PodAfterInit;
 use super::start::way::StartCommand;
 use crate::kubernetes::{Inventory, LookupRecorder, ObjectRef, Place, array_at, strings_at, text_at};
-use crate::redis::{Applied, Loaded, Stage};
+use crate::redis::{Applied, HardenedImage, Loaded, Stage};
 
 const TLS_FILES: [&str; 4] = ["tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-dh-params-file"];
 
@@ -126,12 +126,12 @@ fn find_missing_file_for_start_command(
     start_command: &StartCommand,
     role: Role,
 ) -> Option<MissingFile> {
-    // No file can be proved missing if an image's own script, or the entrypoint of an unofficial image, may change the
-    // server's command line.
-    if start_command.uses_image_script
-        || !(startup.process.has_command
-            || is_official_server_image_with_official_tag(text_at(startup.container, "/image")))
-    {
+    // No file can be proved missing if an image's own script, or an unknown entrypoint, may change the server's command
+    // line.
+    let image = text_at(startup.container, "/image");
+    let has_known_entrypoint =
+        is_official_server_image_with_official_tag(image) || HardenedImage::identify(image).is_some();
+    if start_command.uses_image_script || !(startup.process.has_command || has_known_entrypoint) {
         return None;
     }
     let commands = std::slice::from_ref(start_command);

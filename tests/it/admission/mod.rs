@@ -24,6 +24,7 @@ mod lives;
 mod looked_up;
 mod mark_example;
 mod measured;
+mod missing_files;
 mod old_data;
 mod operators;
 mod other_tools;

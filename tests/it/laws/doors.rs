@@ -17,6 +17,8 @@ fn is_compared(finding: &Finding) -> bool {
         "unknown-fact" => finding.subject != "disruption_budgets",
         // Files count the nodes of other workloads too, and are silent without their list. Admission judges one workload.
         "cluster-too-small" => false,
+        // Admission looks only for the configuration file, since another webhook may still complete the Pod.
+        "file-missing" => finding.message.contains("can't open its configuration"),
         rule => is_checked_at_admission(rule),
     }
 }

@@ -103,7 +103,9 @@ fn rules_newer_than_the_ruleset_only_audit() {
 
 #[test]
 fn a_new_rule_denies_only_if_the_policy_names_it_or_its_ruleset() {
-    let new_rules: Vec<_> = crate::rules::all().into_iter().filter(|info| info.since > (0, 1)).collect();
+    // `file-missing` warns under every ruleset.
+    let new_rules: Vec<_> =
+        crate::rules::all().into_iter().filter(|info| info.since > (0, 1) && info.id != "file-missing").collect();
     let strongest = |policy: &Policy| {
         let actions = new_rules.iter().map(|info| policy.action(info.id, info.severity));
         actions.map(|(action, otherwise)| action.max(otherwise)).max().unwrap()
