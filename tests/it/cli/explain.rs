@@ -116,7 +116,7 @@ fn profile_pages_match_the_actions_of_check() {
 fn a_ruleset_lists_the_rules_that_it_adds() {
     let overview = plimsoll(&["explain", "rulesets"]).out;
     let newest: u16 = NEWEST_RULESET.strip_prefix("0.").unwrap().parse().unwrap();
-    for minor in (1..=newest).filter(|minor| *minor != 5) {
+    for minor in (1..=newest).filter(|minor| ![5, 10].contains(minor)) {
         assert!(overview.contains(&format!("## 0.{minor}\n")), "{overview}");
         let page = plimsoll(&["explain", &format!("0.{minor}")]).out;
         let listed: Vec<&str> = page.lines().last().unwrap().split(", ").collect();
@@ -125,7 +125,7 @@ fn a_ruleset_lists_the_rules_that_it_adds() {
         }
     }
     assert!(plimsoll(&["explain", "latest"]).out.starts_with(&format!("## Ruleset 0.{newest}\n")));
-    for number in ["0.5", "9.9"] {
+    for number in ["0.5", "0.10", "9.9"] {
         let unknown = plimsoll(&["explain", number]);
         assert!(unknown.code == 2 && unknown.err.contains(&format!("there is no ruleset {number}")), "{}", unknown.err);
     }

@@ -28,4 +28,4 @@ pub(crate) fn list_files(folder: &Path, extensions: &[&str]) -> Vec<PathBuf> {
     files
 }
 
-pub(crate) const NEWEST_OUTPUT: &str = "bounded--0.8.yaml";
+pub(crate) const NEWEST_OUTPUT: &str = "bounded--0.9.yaml";
