@@ -54,6 +54,8 @@ pub struct Named {
     reason: Option<&'static str>,
     /// The depth to which other `Needs` values are nested in `names`.
     depth: usize,
+    /// True if the input is a file on a volume that may hold the owner's configuration.
+    is_unread_config: bool,
 }
 
 /// A value that fills a `{}` in the message of a [`Needs`].
@@ -136,6 +138,27 @@ impl Needs {
         let mut named = words.into_template_with_names();
         Arc::make_mut(&mut named).reason = Some(reason);
         Self::Thing(Words::Named(named))
+    }
+
+    /// Records that a [`Needs::thing`] is a file on a volume that may hold the owner's configuration.
+    pub(crate) fn of_unread_config(self) -> Self {
+        let Self::Thing(words) = self else { return self };
+        let mut named = words.into_template_with_names();
+        Arc::make_mut(&mut named).is_unread_config = true;
+        Self::Thing(Words::Named(named))
+    }
+
+    pub(crate) fn is_unread_config(&self) -> bool {
+        matches!(self, Self::Thing(Words::Named(named)) if named.is_unread_config)
+    }
+
+    /// Returns true for an object that a later request may find.
+    pub(crate) fn is_object(&self) -> bool {
+        match self {
+            Self::Lookup(_) | Self::Absent(_) => true,
+            Self::All(all) => all.iter().any(Self::is_object),
+            _ => false,
+        }
     }
 
     /// Formats the reason why the fact is unknown as a clause, such as `ConfigMap shop/cart was not read`.
@@ -235,7 +258,9 @@ impl fmt::Display for NeedsPhrase<'_> {
 impl Words {
     fn into_template_with_names(self) -> Arc<Named> {
         match self {
-            Self::Plain(words) => Arc::new(Named { template: words, names: Vec::new(), reason: None, depth: 1 }),
+            Self::Plain(template) => {
+                Arc::new(Named { template, names: Vec::new(), reason: None, depth: 1, is_unread_config: false })
+            }
             Self::Named(named) => named,
         }
     }

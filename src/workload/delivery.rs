@@ -7,11 +7,15 @@ use serde_json::Value;
 use super::assumption::ModelAssumption;
 use super::config::OptionAppendTarget;
 use super::config::read::ServerConfigWithExecutionPaths;
-use super::flags::{find_flags_variable_for_delivery, is_started_by_script_without_flags_variable};
+use super::delivery_kinds::Delivery;
+use super::flags::{
+    find_flags_variable_for_delivery, find_later_flags_from_elsewhere, is_started_by_script_without_flags_variable,
+    is_variable_from_elsewhere,
+};
 use super::flavours;
 use super::flavours::variable::FlagsVariable;
 use super::inline_script::InlineScript;
-use super::model::{Container, Delivery};
+use super::model::Container;
 use super::overlay::plan_overlay;
 use super::start::Startup;
 use super::start::entrypoint::ContainerProcess;
@@ -19,8 +23,8 @@ use crate::kubernetes::{array_at, strings_at, text_at};
 use crate::shell::{AfterServerStart, SEVERAL_SERVERS, base_name};
 
 impl Container {
-    /// Returns the delivery for one directive. This is `self.delivery`, unless that is a file and the start script
-    /// passes the directive on the command line, which overrides every file.
+    /// Returns the delivery for one directive. This is `self.delivery`, unless a later source sets the directive: the
+    /// start script's command line overrides every file, and a flags variable may override `args`.
     #[must_use]
     pub fn delivery_of(&self, directive: &str) -> Cow<'_, Delivery> {
         let is_file = matches!(self.delivery, Delivery::Overlay(_) | Delivery::Display(_));
@@ -28,6 +32,11 @@ impl Container {
             return Cow::Owned(Delivery::Display(format!(
                 "the start script gives {directive} itself: change it there"
             )));
+        }
+        if let Some(config) = &self.config
+            && let Some(name) = config.later_flags.filter(|_| config.directive(directive).value().is_some())
+        {
+            return Cow::Owned(display_advice_for_variable_from_elsewhere(name));
         }
         Cow::Borrowed(&self.delivery)
     }
@@ -92,8 +101,29 @@ pub(crate) fn choose_delivery(
     servers_in_pod: usize,
 ) -> Delivery {
     match &server_config.config.unseen {
-        Some(needs) => Delivery::Unknown(needs.clone()),
-        None => choose_delivery_even_if_config_unreadable(start, server_config, servers_in_pod),
+        Some(needs) if server_config.config.later_flags.is_none() => Delivery::Unknown(needs.clone()),
+        _ => choose_delivery_even_if_config_unreadable(start, server_config, servers_in_pod),
+    }
+}
+
+/// Finds a delivery that reaches a server whose configuration is partly unread; `None` if there is none, or if all was
+/// read.
+pub(crate) fn find_delivery_if_unread(
+    start: &Startup,
+    server_config: &ServerConfigWithExecutionPaths,
+    servers_in_pod: usize,
+) -> Option<Delivery> {
+    let config = &server_config.config;
+    if config.unseen.is_none() || server_config.has_rejected_or_missing_config() {
+        return None;
+    }
+    let is_start_known = start.process.unseen.is_none() && !start.process.start_commands.is_empty();
+    match choose_delivery_even_if_config_unreadable(start, server_config, servers_in_pod) {
+        delivery @ (Delivery::Args | Delivery::Env(_) | Delivery::Overlay(_)) if is_start_known => Some(delivery),
+        _ if config.option_append_target == Some(OptionAppendTarget::Script) => {
+            Some(Delivery::display_advice_to_edit_inline_script())
+        }
+        _ => None,
     }
 }
 
@@ -110,7 +140,9 @@ fn choose_delivery_even_if_config_unreadable(
                 .to_owned(),
         );
     }
-    if let Some(variable) = find_flags_variable_for_delivery(start) {
+    if let Some(variable) = find_flags_variable_for_delivery(start)
+        && find_later_flags_from_elsewhere(start).is_none()
+    {
         return choose_env_delivery_or_manual_advice(start, variable);
     }
     if let Some(name) = flavours::find_flags_variable_the_image_may_ignore(start) {
@@ -170,20 +202,19 @@ fn choose_env_delivery_or_manual_advice(start: &Startup, variable: FlagsVariable
             "the file that env {file} names comes in place of {name}: add the option there"
         ));
     }
-    let entry = array_at(start.container, "/env").iter().rfind(|entry| text_at(entry, "/name") == name);
-    let is_from_elsewhere = match entry {
-        Some(entry) => entry.get("valueFrom").is_some_and(|from| !from.is_null()),
-        // Adding an `env` entry would override a value that `envFrom` provides.
-        None => start.environment.may_declare_variable(name),
-    };
-    if is_from_elsewhere {
-        return Delivery::Display(format!("env {name} comes from elsewhere: add the option there"));
+    if is_variable_from_elsewhere(start, name) {
+        return display_advice_for_variable_from_elsewhere(name);
     }
+    let entry = array_at(start.container, "/env").iter().rfind(|entry| text_at(entry, "/name") == name);
     let value = entry.map_or("", |entry| text_at(entry, "/value"));
     if is_one_line && value.trim_end().contains('\n') {
         return Delivery::Display(format!("the image reads only the first line of env {name}: add the option there"));
     }
     Delivery::Env(name.to_owned())
+}
+
+fn display_advice_for_variable_from_elsewhere(name: &str) -> Delivery {
+    Delivery::Display(format!("env {name} comes from elsewhere: add the option there"))
 }
 
 #[cfg(test)]

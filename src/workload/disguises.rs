@@ -2,7 +2,8 @@
 //! Dragonfly, and that a directive is delivered in an inline script. No other file depends on this encoding.
 
 use super::config::OptionAppendTarget;
-use super::model::{Container, Delivery, Workload};
+use super::delivery_kinds::Delivery;
+use super::model::{Container, Workload};
 use super::role::Role;
 
 const NO_SERVER: &str = "it runs no Redis server";

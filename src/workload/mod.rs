@@ -11,6 +11,7 @@ mod charts;
 mod component;
 mod config;
 mod delivery;
+mod delivery_kinds;
 mod detect;
 mod disguises;
 mod disruption;
@@ -54,6 +55,7 @@ mod surroundings;
 mod topology;
 mod unknown;
 mod unknown_fact;
+mod unread_config;
 mod view;
 
 pub(crate) use self::assumption::format_assuming_that_phrase;
@@ -65,6 +67,7 @@ pub(crate) use self::charts::{
 pub(crate) use self::config::OptionAppendTarget;
 pub(crate) use self::config::load::ExecutionPathConfig;
 pub use self::config::{Config, ConfigProblem, Persistence};
+pub use self::delivery_kinds::{Delivery, Overlay};
 pub(crate) use self::dragonfly_flags::DragonflyFlags;
 pub use self::external_settings::ExternalSetting;
 pub use self::fact::{Fact, Setting};

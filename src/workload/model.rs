@@ -1,9 +1,8 @@
 //! The normalised model of one Redis workload, which the rules read. Every value records its origin. A value that could
 //! not be read is marked as unknown, never omitted.
 
-use serde_json::Value;
-
 use super::config::Config;
+use super::delivery_kinds::Delivery;
 use super::fact::Fact;
 use super::flavours::{Flavour, dragonfly};
 use super::live::LiveServer;
@@ -15,7 +14,6 @@ use super::storage::Storage;
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown_fact::UnknownFact;
 use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer};
-use crate::needs::Needs;
 
 /// One workload that runs Redis servers or Sentinels.
 #[derive(Debug, Clone)]
@@ -132,39 +130,4 @@ pub struct Container {
     /// The default place, such as `args` or an environment variable, to which Plimsoll writes a directive for this
     /// server. [`Container::delivery_of`] gives the place for a specific directive.
     pub delivery: Delivery,
-}
-
-/// The place to write a directive so that it takes effect and overrides the server's other settings.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Delivery {
-    /// The directive's name and value are appended to `args`.
-    Args,
-    /// The directive goes into this environment variable, such as `REDIS_EXTRA_FLAGS`, which the image's entrypoint
-    /// appends to the command line.
-    Env(String),
-    /// The mounted configuration folder is replaced with an overlay, in which the file that is read last ends with
-    /// Plimsoll's directive.
-    Overlay(Overlay),
-    /// Plimsoll has no place to write the directive. The text tells the user why, and where to add it by hand.
-    Display(String),
-    /// The place to write a directive is unknown, because the container's startup can't be analysed without this
-    /// missing input.
-    Unknown(Needs),
-}
-
-/// The inputs from which the `patch` module builds an overlay.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Overlay {
-    /// The name of the user's volume that the overlay replaces.
-    pub volume: String,
-    /// The `volumes` entry that the overlay replaces, as the user wrote it.
-    pub source: Value,
-    /// The JSON pointer to the server container's `volumeMounts` entry for the configuration folder.
-    pub mount: Pointer,
-    /// The `mountPath` at which the server's container mounts the configuration folder.
-    pub mount_path: String,
-    /// The name of the ConfigMap that the user's volume mounts.
-    pub config_map: String,
-    /// The ConfigMap key of the configuration file that the server reads last.
-    pub key: String,
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::config::read::ServerConfigWithExecutionPaths;
-use super::model::Overlay;
+use super::delivery_kinds::Overlay;
 use super::start::Startup;
 use super::start::concurrent_writers::find_probe_or_hook_that_may_read_file;
 use super::start::filesystem::ContainerMounts;

@@ -6,8 +6,12 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::assumption::AssumptionTracker;
+use super::config::Config;
 use super::config::read::{ServerConfigWithExecutionPaths, read_server_config};
-use super::delivery::{choose_delivery, find_where_to_append_server_option, has_args_or_would_pass_them_to_server};
+use super::delivery::{
+    choose_delivery, find_delivery_if_unread, find_where_to_append_server_option, has_args_or_would_pass_them_to_server,
+};
+use super::delivery_kinds::Delivery;
 use super::detect::{detect_role, missing_input_for_unknown_role};
 use super::disruption::find_covering_pdbs_if_several_replicas;
 use super::dragonfly_flags::DragonflyFlags;
@@ -17,7 +21,7 @@ use super::flavours::dragonfly::runs_dragonfly;
 use super::flavours::{AllFlavours, Flavour};
 use super::long_names::has_name_or_path_over_byte_limit;
 use super::mesh::add_mesh_timeouts_to_probes;
-use super::model::{Container, Delivery, Workload};
+use super::model::{Container, Workload};
 use super::network::read_governing_service;
 use super::operators::CustomResourceOwner;
 use super::placeholder::is_template_placeholder;
@@ -319,6 +323,7 @@ impl<'a> AnalysedContainer<'a> {
             None if server_count == 0 && self.is_dragonfly() => Delivery::display_only_for_dragonfly_container(),
             None => Delivery::display_only_for_non_server_container(),
         };
+        let delivery_if_unread = server.and_then(|read| find_delivery_if_unread(&self.startup, read, server_count));
         let storage = server.map(|read| read_data_storage(&self.startup, read));
         let Startup { container, at, process, mounts, .. } = self.startup;
         let mut probes = read_probes(container, &at, Probes::default());
@@ -331,7 +336,9 @@ impl<'a> AnalysedContainer<'a> {
             image: text_at(container, "/image").to_owned(),
             memory: read_declared_memory(container, &at),
             probes,
-            config: self.read.map(|read| read.config),
+            config: self
+                .read
+                .map(|read| Config { delivery_if_unread: delivery_if_unread.map(Box::new), ..read.config }),
             storage,
             hands_on_args: !process.is_scripted && has_args_or_would_pass_them_to_server(container, &process),
             delivery,

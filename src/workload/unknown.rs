@@ -1,6 +1,7 @@
 //! Collects the facts that are unknown in the model of a workload.
 
-use super::model::{Container, Delivery, Workload};
+use super::delivery_kinds::Delivery;
+use super::model::{Container, Workload};
 use super::placeholder::is_template_placeholder;
 use super::probes::{NUMERIC_FIELDS, Probe};
 use super::resources::Wrong;

@@ -15,6 +15,7 @@ pub(super) enum OverwriteMode {
 }
 
 /// A parsed `cp`, `mv` or `install` command.
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(super) struct CopyCommand {
     pub(super) sources: Vec<PartialText>,
     pub(super) target: PartialText,
@@ -24,6 +25,7 @@ pub(super) struct CopyCommand {
     pub(super) overwrite_mode: OverwriteMode,
     /// True if a symbolic link is copied as a link and not followed.
     pub(super) keeps_links: bool,
+    pub(super) is_recursive: bool,
 }
 
 impl CopyCommand {
@@ -36,6 +38,7 @@ impl CopyCommand {
             is_move: program == "mv",
             overwrite_mode: if program == "cp" { OverwriteMode::WriteInPlace } else { OverwriteMode::Replace },
             keeps_links: false,
+            is_recursive: false,
         };
         let mut follows_links = false;
         let mut paths: Vec<PartialText> = Vec::new();
@@ -60,6 +63,7 @@ impl CopyCommand {
                     if word.contains('f') {
                         copy.overwrite_mode = OverwriteMode::Replace;
                     }
+                    copy.is_recursive |= word.contains(['a', 'R', 'r']);
                     copy.keeps_links |= word.contains(['a', 'R', 'r', 'P', 'd']);
                     follows_links |= word.contains(['L', 'H']);
                 }

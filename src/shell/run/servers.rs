@@ -22,13 +22,18 @@ impl Interpreter<'_> {
             return Some(self.finish_with_unknown_output_and_status("redis-server", state));
         }
         let detaches = self.server_daemonizes(call, &state);
+        let input = self.read_stdin(&state);
+        // The argument `-` makes the server read its configuration from standard input.
+        let unread_input = input.first_unknown_piece().filter(|piece| {
+            piece.needs.is_unread_config() && call.words.iter().any(|word| word.as_known_str() == Some("-"))
+        });
         let start = ServerStart {
             words: call.words.clone(),
             optional: call.optional.clone(),
-            unknown_tail: call.unknown_tail.clone().map(|rest| rest.needs),
+            unknown_tail: call.unknown_tail.as_ref().or(unread_input).map(|rest| rest.needs.clone()),
             files: state.files.clone(),
             directory: state.directory.clone(),
-            input: Some(self.read_stdin(&state)).filter(|input| input.as_known_str().is_some()),
+            input: Some(input).filter(|input| input.as_known_str().is_some()),
             after: self.classify_script_behaviour_after_server_start(call),
             is_built_by_image: false,
         };

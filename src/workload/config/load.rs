@@ -23,7 +23,7 @@ pub(crate) struct ExecutionPathConfig {
     /// unreadable.
     pub(crate) missing_input: Option<Needs>,
     /// The missing input for the first configuration file that could not be read; `None` if all were read.
-    first_unreadable_file: Option<Needs>,
+    pub(super) first_unreadable_file: Option<Needs>,
     /// The next action of the start script after it has started the server, such as exiting with it or continuing with
     /// other commands.
     pub(crate) after: AfterServerStart,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use self::directives::EffectiveDirectives;
 use super::assumption::{AssumedFact, ModelAssumption};
+use super::delivery_kinds::Delivery;
 use super::fact::{Fact, Setting};
 use super::unknown_fact::UnknownFact;
 use crate::kubernetes::Place;
@@ -21,6 +22,7 @@ pub(crate) mod read;
 
 /// The configuration that a server or Sentinel loads at startup, including its arguments and included files.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Config {
     /// The effective maxmemory in bytes; unset if no line or argument sets it. `maxmemory 0` counts as set, to 0 bytes.
     pub maxmemory: Fact<Setting<u64>>,
@@ -54,6 +56,13 @@ pub struct Config {
     /// The part of the manifest in which an option can be appended to the server's command line, and so override every
     /// file; `None` if there is none.
     pub(crate) option_append_target: Option<OptionAppendTarget>,
+    /// The delivery that reaches the server although `unseen` is set. It is only for a value that the server had before.
+    pub(crate) delivery_if_unread: Option<Box<Delivery>>,
+    /// The variable from another object whose options follow `args` and so override them, if all before it was read.
+    pub(crate) later_flags: Option<&'static str>,
+    /// True if the startup has met an unread file that 0.9 took for empty, such as one that is mounted by itself. Rulesets
+    /// before 0.11 must go on admitting such a server.
+    pub(crate) has_unread_mount: bool,
     /// The assumptions under which a directive that Plimsoll adds takes effect without side effects; empty if that is
     /// proved.
     pub(crate) delivery_assumptions: Vec<ModelAssumption>,
@@ -163,6 +172,22 @@ impl Config {
     /// Returns true if some version of a server has a directive of this name.
     pub(crate) fn is_known_directive_name(name: &str) -> bool {
         crate::redis::is_directive(name)
+    }
+
+    /// Returns true if an unread file on a volume may hold a part of the configuration.
+    pub(super) fn lacks_file_on_volume(&self) -> bool {
+        let mut files = self.directives.path_configs.iter().filter_map(|path| path.first_unreadable_file.as_ref());
+        self.unseen.as_ref().is_some_and(Needs::is_unread_config) || files.any(Needs::is_unread_config)
+    }
+
+    /// Returns true if the part of the configuration that was read sets a maxmemory other than 0.
+    pub(crate) fn has_readable_maxmemory(&self) -> bool {
+        let paths = &self.directives.path_configs;
+        !paths.is_empty()
+            && paths.iter().all(|path| {
+                let word = path.loaded.last("maxmemory").and_then(|line| line.words.first());
+                word.is_some_and(|word| Bytes::parse(word.unredacted_bytes()) != Ok(Bytes(0)))
+            })
     }
 
     /// Returns true if the start script passes the directive on the command line, which overrides every file.

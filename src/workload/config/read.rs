@@ -10,7 +10,7 @@ use crate::redis::{self, Loaded};
 use crate::shell::AfterServerStart;
 use crate::workload::assumption::ModelAssumption;
 use crate::workload::fact::{Fact, Setting};
-use crate::workload::flags::is_started_by_script_without_flags_variable;
+use crate::workload::flags::{find_later_flags_from_elsewhere, is_started_by_script_without_flags_variable};
 use crate::workload::flavours;
 use crate::workload::resources::read_cpu_limit_millicores;
 use crate::workload::start::Startup;
@@ -66,6 +66,9 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
     };
     let hidden = is_spent.or(hidden);
     let unseen = hidden.clone().or_else(|| path_configs.iter().find_map(ExecutionPathConfig::find_missing_input));
+    let is_rest_read = hidden.is_none()
+        && commands.iter().all(|command| command.unknown_arguments.is_none())
+        && path_configs.iter().all(|path_config| path_config.first_unreadable_file.is_none());
     let problems = collect_fatal_config_problems(&path_configs);
     let directives = EffectiveDirectives {
         missing_input: hidden
@@ -100,6 +103,9 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
         directives,
         assumed: Vec::new(),
         option_append_target: None,
+        delivery_if_unread: None,
+        later_flags: find_later_flags_from_elsewhere(start).filter(|_| is_rest_read),
+        has_unread_mount: start.pod.has_unread_mount.get(),
         cpu_limit: read_cpu_limit_millicores(start.container),
         has_replicas_elsewhere: false,
         fits_budget_only_with_shortcuts: false,

@@ -13,12 +13,13 @@ mod texts;
 use serde_json::Value;
 
 use self::mentions::{DirectiveMention, find_directive_mentions};
-use self::sight::has_no_config_source_outside_pod_texts;
+use self::sight::{has_no_config_source_outside_pod_texts, may_copy_from_unread_volume};
 use self::texts::collect_pod_and_config_map_texts;
 use super::assumption::ModelAssumption;
 use super::config::OptionAppendTarget;
+use super::delivery_kinds::Delivery;
 use super::inline_script::InlineScript;
-use super::model::{Container, Delivery, Workload};
+use super::model::{Container, Workload};
 use super::role::Role;
 use super::start::pod::PodContext;
 use super::unknown::{list_unknown_container_facts, list_unknown_facts};
@@ -48,10 +49,17 @@ pub(super) fn infer_maxmemory_settings_by_text_search(pod: &PodContext, workload
         let options = read_server_command_line_texts(container, &option_place);
         let has_placeholder_option = option_place != OptionAppendTarget::Script
             && options.iter().any(|words| has_placeholder_in_option_position(words));
-        if !has_placeholder_option && has_no_config_source_outside_pod_texts(pod, container, &options, texts, &meter) {
-            let origin = Place::new(ObjectRef::of(pod.object), server.at.clone());
-            assume_maxmemory_settings_from_texts(server, option_place, &options, texts, &origin);
+        if has_placeholder_option || !has_no_config_source_outside_pod_texts(pod, container, &options, texts, &meter) {
+            continue;
         }
+        if let Some(config) = &mut server.config
+            && (config.lacks_file_on_volume() || may_copy_from_unread_volume(pod, container, &meter))
+        {
+            config.has_unread_mount = true;
+            continue;
+        }
+        let origin = Place::new(ObjectRef::of(pod.object), server.at.clone());
+        assume_maxmemory_settings_from_texts(server, option_place, &options, texts, &origin);
     }
     workload.is_cut_short |= meter.is_cut_short();
     if texts.is_some() {

@@ -71,6 +71,22 @@ pub(super) fn has_no_config_source_outside_pod_texts(
         && !meter.is_spent()
 }
 
+/// Returns true if an init container that writes to the server's volumes also mounts a claim or the like which the server
+/// lacks. That is not the server's data, so it may hold a configuration.
+pub(super) fn may_copy_from_unread_volume(pod: &PodContext, server: &Value, meter: &Meter) -> bool {
+    let check = UnreadableConfigSourceCheck { pod, meter, texts: &[], other_files: &[] };
+    let is_unread = |mount: &Value| {
+        let name = text_at(mount, "/name");
+        let kinds = ["configMap", "emptyDir", "downwardAPI", "projected", "secret", "csi"];
+        !kinds.iter().any(|kind| check.volume_has_source_type(name, kind))
+            && !is_read_only(mount)
+            && array_at(server, "/volumeMounts").iter().all(|own| text_at(own, "/name") != name)
+    };
+    array_at(pod.template, "/spec/initContainers").iter().any(|init| {
+        check.may_write_to_server_volume(init, server) && array_at(init, "/volumeMounts").iter().any(is_unread)
+    })
+}
+
 /// Splits a text into words and paths, and skips comment lines.
 fn split_into_words_and_paths(text: &str) -> impl Iterator<Item = &str> {
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));

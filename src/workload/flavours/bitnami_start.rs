@@ -114,9 +114,7 @@ pub(super) fn list_server_arguments_equivalent_to_start_script(
     if !is_bitnami_container(start.container) || is_official_image(text_at(start.container, "/image")) {
         return None;
     }
-    let find = |paths: &[&str]| {
-        paths.iter().find(|path| files.is_known_file_or_unknown_on_read_only_mount(path)).map(|path| (*path).to_owned())
-    };
+    let find = |paths: &[&str]| paths.iter().find(|path| files.may_have_file(path)).map(|path| (*path).to_owned());
     if is_sentinel {
         return Some(find(&SENTINEL_FILES).into_iter().collect());
     }
@@ -194,7 +192,7 @@ impl<'v> BitnamiEnvVariables<'v> {
         let is_there = match &named {
             // If a variable names the file and the path can't be inspected, the file may exist.
             Some(path) => !matches!(self.files.look_up_path(path), PathEntry::Missing | PathEntry::Folder),
-            None => self.files.is_known_file_or_unknown_on_read_only_mount(&self.default_overrides_file_path()),
+            None => self.files.may_have_file(&self.default_overrides_file_path()),
         };
         let path = named.unwrap_or_else(|| self.default_overrides_file_path());
         if is_there { vec!["--include".to_owned(), path] } else { Vec::new() }

@@ -91,13 +91,8 @@ impl FlavourFacts for Plain {
         } else if harbor::is_harbor_image(image) {
             Some(vec![harbor::CONFIG_FILE.to_owned()])
         } else {
-            is_official_keydb_image(image).then(|| {
-                files
-                    .is_known_file_or_unknown_on_read_only_mount(KEYDB_FILE)
-                    .then(|| KEYDB_FILE.to_owned())
-                    .into_iter()
-                    .collect()
-            })
+            is_official_keydb_image(image)
+                .then(|| files.may_have_file(KEYDB_FILE).then(|| KEYDB_FILE.to_owned()).into_iter().collect())
         }
     }
 

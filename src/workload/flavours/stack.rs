@@ -23,11 +23,7 @@ pub(super) fn is_redis_stack_image(image: &str) -> bool {
 
 /// Returns the arguments that Redis Stack's start script passes to the server.
 pub(super) fn list_server_arguments_added_by_start_script(start: &Startup, files: &FilesAtStart) -> Vec<String> {
-    let mut words: Vec<String> = files
-        .is_known_file_or_unknown_on_read_only_mount(CONFIG_FILE)
-        .then(|| CONFIG_FILE.to_owned())
-        .into_iter()
-        .collect();
+    let mut words: Vec<String> = files.may_have_file(CONFIG_FILE).then(|| CONFIG_FILE.to_owned()).into_iter().collect();
     let directory =
         read_file_or_env_value_within_budget(start, files, "REDIS_DATA_DIR", None).filter(|value| !value.is_empty());
     words.push("--dir".to_owned());

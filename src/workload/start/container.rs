@@ -88,7 +88,9 @@ impl ContainerContext<'_, '_> {
     }
 
     fn is_standard_working_or_mounted_folder(&self, path: &str) -> bool {
-        STANDARD_FOLDERS.contains(&path) || self.directory == Some(path) || self.mounts.has_mount_at_or_below(path)
+        STANDARD_FOLDERS.contains(&path)
+            || self.directory == Some(path)
+            || (self.mounts.has_mount_at_or_below(path) && !self.mounts.may_be_mount_of_one_file(path))
     }
 
     /// Returns true if the image is known to lack `path`, and no mutating webhook may inject a file there.
@@ -113,6 +115,13 @@ impl ContainerContext<'_, '_> {
             && base_name(path).contains("passw")
             && name_suggests_credential(path)
             && self.record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord)
+    }
+
+    fn record_unknown_path(&self, path: &str, needs: Needs) -> PathEntry {
+        if self.mounts.may_be_mount_of_one_file(path) {
+            self.mounts.pod.has_unread_mount.set(true);
+        }
+        PathEntry::Unknown(if self.mounts.may_be_unread_config(path) { needs.of_unread_config() } else { needs })
     }
 
     pub(super) fn record_assumption_if_allowed(&self, assumption: ModelAssumption) -> bool {
@@ -156,7 +165,11 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
             {
                 PathEntry::Missing
             }
-            MountedPathContent::Unknown(_) if self.is_init && self.mounts.is_in_empty_dir_volume(&path) => {
+            MountedPathContent::Unknown(_)
+                if self.is_init
+                    && self.mounts.is_in_empty_dir_volume(&path)
+                    && !self.mounts.may_have_unread_file(&path) =>
+            {
                 PathEntry::Missing
             }
             MountedPathContent::Unknown(_)
@@ -170,7 +183,7 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
             {
                 PathEntry::Missing
             }
-            MountedPathContent::Unknown(needs) => PathEntry::Unknown(needs),
+            MountedPathContent::Unknown(needs) => self.record_unknown_path(&path, needs),
         }
     }
 

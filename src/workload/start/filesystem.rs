@@ -50,6 +50,8 @@ pub(crate) struct ContainerMounts<'a> {
     pub(crate) container: &'a Value,
     /// The user that runs the container's commands.
     pub(super) user: UserAndReadOnlyRoot,
+    /// The names of the volumes into which an earlier init container may have written anything.
+    pub(super) volumes_of_unread_scripts: Vec<String>,
     /// The container's volume mounts, in the order of `volumeMounts`.
     entries: Vec<MountEntry<'a>>,
 }
@@ -93,7 +95,8 @@ impl<'a> ContainerMounts<'a> {
                 sub_path,
             });
         }
-        Self { pod, container, user: UserAndReadOnlyRoot::from_security_context(pod.template, container), entries }
+        let user = UserAndReadOnlyRoot::from_security_context(pod.template, container);
+        Self { pod, container, user, volumes_of_unread_scripts: Vec::new(), entries }
     }
 
     /// Returns true if a volume is mounted at or below `folder`.

@@ -85,6 +85,7 @@ fn may_be_absent_on_first_start(context: &ContainerContext, volumes: &VolumesAft
     // If a server's script looks for a file in an emptyDir that no other container mounts, the file must come from
     // outside the manifest, such as from a container that a webhook injects. So that file can't be assumed absent.
     !context.is_in_read_only_mount(path)
+        && !context.mounts.may_be_mount_of_one_file(path)
         && !context.mounts.is_in_unshared_empty_dir(path)
         && !volumes.with_unknown_content.iter().any(|volume| volume == text_at(mount, "/name"))
         && volumes.files.is_path_unchanged_by_scripts(path, context)

@@ -31,6 +31,7 @@ mod reinitializer;
 pub(crate) mod script_cache;
 mod sidecar;
 mod transcript;
+mod unread_volumes;
 mod user;
 pub(crate) mod way;
 
@@ -68,7 +69,8 @@ impl<'a> Startup<'a> {
     ) -> Self {
         let images = after_init.images;
         let environment = ContainerEnvironment::from_container(pod, container);
-        let mounts = ContainerMounts::from_manifest(pod, container, &environment);
+        let mut mounts = ContainerMounts::from_manifest(pod, container, &environment);
+        mounts.volumes_of_unread_scripts.clone_from(&after_init.volumes.with_unknown_content);
         if reinitializer::is_sidecar_that_only_reruns_init_container_script(pod, container) {
             let process = ContainerProcess { is_scripted: true, has_command: true, ..ContainerProcess::default() };
             return Self { pod, container, at, environment, process, mounts, images };

@@ -55,7 +55,8 @@ fn simulate_volumes_after_init(pod: &PodContext, images: &dyn ImageKnowledge) ->
             continue;
         }
         let environment = ContainerEnvironment::from_container(pod, container);
-        let mounts = ContainerMounts::from_manifest(pod, container, &environment);
+        let mut mounts = ContainerMounts::from_manifest(pod, container, &environment);
+        mounts.volumes_of_unread_scripts.clone_from(&volumes.with_unknown_content);
         let directory = resolve_working_directory(container, images);
         let world = ContainerContext {
             mounts: &mounts,

@@ -272,12 +272,17 @@ impl FilesAtStart<'_, '_, '_> {
         }
     }
 
-    /// Returns true if a file exists at `path`. An unreadable path on a read-only mount, such as a Secret, counts as
-    /// existing.
-    pub(crate) fn is_known_file_or_unknown_on_read_only_mount(&self, path: &str) -> bool {
+    /// Returns true if a volume or a script may have put a file at `path`, where an image's start script looks for one.
+    pub(crate) fn may_have_file(&self, path: &str) -> bool {
+        let mounts = self.world.mounts;
         match self.look_up_path(path) {
             PathEntry::File(_) => true,
-            PathEntry::Unknown(_) => self.world.is_in_read_only_mount(path),
+            PathEntry::Unknown(_) if self.world.is_in_read_only_mount(path) => true,
+            unknown @ PathEntry::Unknown(_) => {
+                let may_exist = mounts.may_have_unread_file(path) || unknown != self.world.look_up_path(path);
+                mounts.pod.has_unread_mount.set(mounts.pod.has_unread_mount.get() || may_exist);
+                may_exist
+            }
             PathEntry::Missing | PathEntry::Folder => false,
         }
     }

@@ -95,9 +95,14 @@ fn patch_includes_nothing_over_the_users_files() {
             "{admitted:?}"
         );
     }
-    let secret = server("dhi.io/redis:8.8").volume("conf", "/etc/redis", json!({"secret": {"secretName": "conf"}}));
-    let admitted = api.admit(&secret.build(), Call::default());
-    assert_eq!((read_args(&admitted.object), admitted.denial), (String::new(), None));
+    let secret = json!({"secret": {"secretName": "conf"}});
+    for set in [
+        server("dhi.io/redis:8.8").volume("conf", "/etc/redis", secret.clone()),
+        with_own_file("dhi.io/redis:8.8", secret),
+    ] {
+        let admitted = api.admit(&set.build(), Call::default());
+        assert_eq!((read_args(&admitted.object), admitted.denial), (String::new(), None));
+    }
 }
 
 #[test]
