@@ -9,7 +9,7 @@ use super::masters::{KnownMasters, enforces_maxmemory_as_replica};
 use super::rollout::RolloutPrediction;
 use super::server::QueriedServer;
 use crate::change::predict_restart;
-use crate::engine::{OPT_OUT, is_opted_out};
+use crate::engine::{OPT_OUT, is_opted_out, takes_adopted_maxmemory};
 use crate::kubernetes::Quantity;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
@@ -18,7 +18,7 @@ use crate::purpose::KnownPurpose;
 use crate::report::TemplateOwner;
 use crate::report::{RedisChange, ResizeCommand};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, Measurement, Ruleset, SetMaxmemory, has_no_maxmemory};
+use crate::rules::{self, ADOPT, Derivation, Measurement, Ruleset, SetMaxmemory};
 use crate::workload::{Container, Workload};
 
 /// A workload with Redis servers that `adopt` considers.
@@ -202,8 +202,7 @@ impl AdoptionCandidate {
     /// record. The record also matches after a restart, if a rewritten configuration file may have restored the value.
     pub(super) fn find_record_that_adopt_set_current_maxmemory(&self, server: &QueriedServer) -> Option<&SetMaxmemory> {
         let sample = server.info.as_ref().ok()?;
-        let may_be_from_file =
-            sample.has_config_file && self.find_server_container(&server.container).is_some_and(has_no_maxmemory);
+        let may_be_from_file = sample.has_config_file && self.takes_adopted_maxmemory(server);
         self.list_records_of_maxmemory_set_by_adopt(server)
             .find(|set| set.bytes == sample.maxmemory && (set.run == sample.run_id || may_be_from_file))
     }
@@ -211,8 +210,8 @@ impl AdoptionCandidate {
     /// Returns a record of the adopted maxmemory if a server has it from the webhook, as a replacement Pod does. A server
     /// that did not answer may have it.
     pub(super) fn find_maxmemory_of_replacement_pod(&self, server: &QueriedServer) -> Option<SetMaxmemory> {
-        let measurement = self.measurement.as_ref().filter(|_| self.bounds_every_server())?;
-        self.find_server_container(&server.container).filter(|container| has_no_maxmemory(container))?;
+        let measurement =
+            self.measurement.as_ref().filter(|_| self.bounds_every_server() && self.takes_adopted_maxmemory(server))?;
         let (pod, container) = (server.pod.clone(), server.container.clone());
         let given = measurement.maxmemory_for_next_pod(&container, server.limit, self.derivation.ratio);
         let bytes = given.or(measurement.highest_maxmemory_set(&container))?;
@@ -229,6 +228,11 @@ impl AdoptionCandidate {
             bytes: sample.maxmemory,
             rewrites: None,
         })
+    }
+
+    fn takes_adopted_maxmemory(&self, server: &QueriedServer) -> bool {
+        let container = self.find_server_container(&server.container);
+        container.is_some_and(|container| takes_adopted_maxmemory(container, &self.stored))
     }
 
     /// Returns true if a server runs with a maxmemory that `adopt` chose.

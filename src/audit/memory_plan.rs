@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::pods::{PodState, read_memory_limit_bytes};
 use crate::change::predict_restart;
+use crate::engine::takes_adopted_maxmemory;
 use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
 use crate::kubernetes::string_in_map;
 use crate::manifests::ManifestWorkload;
@@ -100,7 +101,7 @@ pub(super) fn plan_memory(
         ResizeCommand::new(workload.name(), policy).map(|command| command.with_release_of(workload.written_object()));
     let measurement = Measurement::read_if_adopted(workload.written_object());
     if let Some(measurement) = &measurement {
-        plan.adopted_maxmemory = list_adopted_maxmemory(&workload.workload, measurement, policy.derivation.ratio);
+        plan.adopted_maxmemory = list_adopted_maxmemory(workload, measurement, policy.derivation.ratio);
         let limits = workload
             .workload
             .servers()
@@ -122,9 +123,13 @@ fn may_need_secrets(workload: &ManifestWorkload) -> bool {
     logins.any(|auth| auth.password != Tristate::No || auth.tls != Tristate::No)
 }
 
-fn list_adopted_maxmemory(workload: &Workload, measurement: &Measurement, ratio: Ratio) -> BTreeMap<String, u64> {
+fn list_adopted_maxmemory(
+    workload: &ManifestWorkload,
+    measurement: &Measurement,
+    ratio: Ratio,
+) -> BTreeMap<String, u64> {
     let mut by_container = BTreeMap::new();
-    for server in workload.servers().filter(|server| has_no_maxmemory(server)) {
+    for server in workload.workload.servers().filter(|server| takes_adopted_maxmemory(server, workload.object())) {
         if let Some(bytes) = measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), ratio) {
             by_container.insert(server.name.clone(), bytes);
         }

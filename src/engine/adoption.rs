@@ -9,13 +9,13 @@ use super::request::intent::is_opted_out;
 use super::request::sender::Sender;
 use super::verdict::Request;
 use crate::kubernetes::{Quantity, is_being_deleted, string_in_map};
-use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH};
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, ParsedMark};
 use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{DeliveryMode, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Ratio, has_no_maxmemory};
-use crate::workload::Workload;
+use crate::workload::{Container, Workload};
 
 /// Puts the annotations of the stored adoption back into an update that merely lacks them, and returns that patch.
 pub(super) fn restore_adoption(
@@ -53,6 +53,26 @@ pub(super) fn read_enforced_adoption(policies: &Policies, policy: &Policy, workl
     (may_write && !is_opted_out(workload)).then_some(measurement)
 }
 
+/// Returns true if a server of the adopted `workload` gets the adoption's maxmemory. That also holds if its
+/// configuration is unread, because `adopt` measured that it had none, unless the owner has had a maxmemory since.
+pub(crate) fn takes_adopted_maxmemory(server: &Container, workload: &Value) -> bool {
+    has_no_maxmemory(server)
+        || (server.has_place_beside_unread_maxmemory()
+            && !ParsedMark::read(workload).waiting.entries.contains_key(&Key::directive(&server.name, MAXMEMORY)))
+}
+
+/// Returns the maxmemory that the next Pod of `workload` gets from its adoption, if `server` takes it.
+pub(super) fn find_adopted_maxmemory(
+    policies: &Policies,
+    policy: &Policy,
+    workload: &Value,
+    server: &Container,
+) -> Option<u64> {
+    let measurement = read_enforced_adoption(policies, policy, workload)?;
+    let bytes = measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), policy.derivation.ratio);
+    bytes.filter(|_| takes_adopted_maxmemory(server, workload))
+}
+
 /// A workload with the values of its adoption that no rollout has written yet.
 pub(crate) struct PendingAdoption {
     /// The workload with these values in its Pod template and in its mark.
@@ -75,7 +95,7 @@ impl PendingAdoption {
             let written_limit = server.and_then(|server| server.memory.most_bytes());
             let first_limit = measurement.limits.get(name).copied().filter(|_| written_limit.is_none());
             let configured = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
-            if server.is_some_and(has_no_maxmemory)
+            if server.is_some_and(|server| takes_adopted_maxmemory(server, object))
                 && let Some(bytes) = measurement.maxmemory_for_next_pod(name, written_limit.or(first_limit), ratio)
                 && adoption.add_maxmemory(&mut mark, workload, &key, bytes)
             {
@@ -96,8 +116,9 @@ impl PendingAdoption {
     fn add_maxmemory(&mut self, mark: &mut Mark, workload: &Workload, key: &Key, bytes: u64) -> bool {
         let value = size::format_redis_size(bytes);
         mark.entries.remove(key);
+        let workload = workload.with_deliveries_if_unread();
         let is_added =
-            patch::add_and_record_directive((&mut self.object, mark), workload, key, &value, None) == Ok(true);
+            patch::add_and_record_directive((&mut self.object, mark), &workload, key, &value, None) == Ok(true);
         self.values.extend(is_added.then(|| key.clone()));
         is_added
     }

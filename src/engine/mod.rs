@@ -42,10 +42,11 @@ mod resource;
 mod simulate;
 #[cfg(test)]
 pub(crate) mod testing;
+mod unread_config;
 mod validate;
 mod verdict;
 
-pub(crate) use self::adoption::PendingAdoption;
+pub(crate) use self::adoption::{PendingAdoption, takes_adopted_maxmemory};
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};

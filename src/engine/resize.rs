@@ -4,6 +4,7 @@
 
 use serde_json::Value;
 
+use super::adoption::takes_adopted_maxmemory;
 use super::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use super::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use super::request::intent::is_opted_out;
@@ -16,7 +17,7 @@ use crate::kubernetes::{Kind, Lookup, Quantity, Seen, find_controller_owner, tex
 use crate::patch;
 use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size;
-use crate::rules::{Measurement, MemoryAutoscaler, has_no_maxmemory};
+use crate::rules::{Measurement, MemoryAutoscaler};
 use crate::workload::{Container, Workload};
 
 const LIMIT: &str = "resources/limits/memory";
@@ -85,7 +86,8 @@ pub(super) fn warn_of_resize_below_adopted_maxmemory(policies: &Policies, review
     if review.kind != RequestKind::Resize || policies.effective_mode_of_policy(policy) == Mode::Observe {
         return warnings;
     }
-    for server in pod.model.servers().filter(|server| has_no_maxmemory(server)) {
+    let Some(workload) = find_workload(review) else { return warnings };
+    for server in pod.model.servers().filter(|server| takes_adopted_maxmemory(server, workload)) {
         if let Some(maxmemory) = find_running_maxmemory(review, &pod.model, server)
             && let Some(limit) = server.memory.limit_bytes()
             && maxmemory > policy.derivation.ratio.of(limit)

@@ -362,6 +362,21 @@ pub(crate) fn should_judge_startup_probe_first(ruleset: Option<Ruleset>) -> bool
     ruleset >= Some(Ruleset::V0_9)
 }
 
+/// Returns true if a server with an unread file is denied for its missing limit, however that file is mounted.
+pub(crate) fn should_demand_limit_beside_unread_mount(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
+/// Returns true if a Valkey whose flags variable comes from another object gets new directives in `args`.
+pub(crate) fn should_write_args_before_later_flags(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
+/// Returns true if an update is denied after which Plimsoll's maxmemory has no place.
+pub(crate) fn should_deny_update_without_place_for_maxmemory(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

@@ -22,8 +22,9 @@ use self::purpose::{
     adapt_costs_to_purpose, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings,
     withhold_lossy_fix_if_purpose_misspelt,
 };
-use super::findings::evaluate::{Scope, evaluate_rules};
+use super::findings::evaluate::{Scope, evaluate_rules, new_unknown_fact_violation};
 use super::resource::{ComponentModel, Resource};
+use super::unread_config::list_overriding_maxmemory;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::policy::Policy;
 use crate::purpose::KnownPurpose;
@@ -99,6 +100,24 @@ impl<'p> Assessor<'p, '_> {
         self.withhold_unschedulable_or_autoscaled_fixes(&mut assessments, resource, component);
         if self.scope == Scope::All {
             self.add_precautions_and_follow_up_remarks(&mut assessments, &assessed);
+            // At admission this is a first warning instead.
+            if self.door != Door::Admission && component.expanded.is_none() {
+                assessments.extend(self.report_overriding_maxmemory(&assessed));
+            }
+        }
+        assessments
+    }
+
+    fn report_overriding_maxmemory(&self, assessed: &AssessedComponent<'p, '_>) -> Vec<Assessment<'p>> {
+        let (policy, model) = (assessed.policy, &*assessed.component.model);
+        let mut assessments = Vec::new();
+        for found in list_overriding_maxmemory(self.policies, policy, assessed.resource, model, self.surroundings) {
+            let subject = format!("{}/own-maxmemory", found.server.name);
+            let message = found.to_clauses(&model.object).join("; ");
+            let mut violation =
+                new_unknown_fact_violation(model, &subject, model.place(found.server.at.clone()), message.into());
+            violation.needs = Some(found.unread.clone());
+            assessments.push(Assessment::new(policy, violation));
         }
         assessments
     }

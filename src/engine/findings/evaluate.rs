@@ -11,8 +11,8 @@ use crate::kubernetes::{Place, text_at};
 use crate::policy::{Action, CustomRuleInput, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
-    Door, Edit, Harm, Identity, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation, ViolationMessage,
-    ViolationRemark, ruleset,
+    Door, Edit, Harm, Identity, OwnedValues, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation,
+    ViolationMessage, ViolationRemark, ruleset,
 };
 use crate::workload::{Container, FactName, Needs, Workload};
 
@@ -101,6 +101,9 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
     for assessment in &mut assessments {
         assessment.has_replicas_in_other_workload = model_with_followers.is_some();
         withhold_fix_if_downward_api_reads_request(assessment, workload);
+        if !ruleset::should_write_args_before_later_flags(policy.ruleset) {
+            withhold_new_directive_before_later_flags(assessment, workload, owned);
+        }
         // Only the cluster audit uses data from running servers. Admission has no such data, so a simulation of
         // admission must not use it.
         if door == Door::Cluster {
@@ -169,6 +172,18 @@ fn withhold_fix_if_downward_api_reads_request(assessment: &mut Assessment, workl
         assessment.add_withhold_reason(WithholdReason::ContainerReadsRequest);
         let caveat = "a resourceFieldRef passes the request to the container, so check its use first";
         assessment.violation.remarks.push(ViolationRemark::Caveat(caveat.to_owned()));
+    }
+}
+
+fn withhold_new_directive_before_later_flags(assessment: &mut Assessment, workload: &Workload, owned: &OwnedValues) {
+    let is_new = |edit: &Edit| {
+        let Edit::Directive { container, name, .. } = edit else { return false };
+        let config =
+            workload.servers().find(|server| server.name == *container).and_then(|server| server.config.as_ref());
+        config.is_some_and(|config| config.later_flags.is_some()) && !owned.contains(container, name)
+    };
+    if assessment.fix_edits().iter().any(is_new) {
+        assessment.violation.make_fix_manual();
     }
 }
 
@@ -266,7 +281,12 @@ fn list_rules_with_unknown_input(
     unchecked_rules
 }
 
-fn new_unknown_fact_violation(workload: &Workload, subject: &str, at: Place, message: ViolationMessage) -> Violation {
+pub(crate) fn new_unknown_fact_violation(
+    workload: &Workload,
+    subject: &str,
+    at: Place,
+    message: ViolationMessage,
+) -> Violation {
     let identity =
         Identity { rule: UNKNOWN_FACT.into(), workload: workload.object.clone(), subject: subject.to_owned() };
     Violation::new(identity, Severity::Info, at, message)

@@ -3,13 +3,14 @@
 
 use serde_json::Value;
 
-use crate::engine::adoption::{PendingAdoption, read_enforced_adoption};
+use crate::engine::adoption::{PendingAdoption, read_enforced_adoption, takes_adopted_maxmemory};
 use crate::engine::request::review::Review;
+use crate::patch::plan::read_short_image_name;
 use crate::patch::{self, Entry, Key, Mark, ownership};
 use crate::policy::{Policies, Target};
+use crate::rules::Ratio;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Ratio, has_no_maxmemory};
-use crate::workload::Workload;
+use crate::workload::{Workload, is_known_server_or_sentinel_image};
 
 /// Returns true if a server in `object`, whose model is `pod`, got a maxmemory.
 pub(super) fn add_adopted_maxmemory(
@@ -25,7 +26,8 @@ pub(super) fn add_adopted_maxmemory(
     let written = ownership::still_owned(owner);
     let mut mark = Mark::of(object);
     let mut is_changed = false;
-    for server in pod.servers() {
+    let as_in_template = with_images_of_template(review, object).and_then(|pod| review.surroundings.read_draft(&pod));
+    for server in as_in_template.as_deref().unwrap_or(pod).servers() {
         let Some(bytes) = measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), ratio) else {
             continue;
         };
@@ -35,8 +37,10 @@ pub(super) fn add_adopted_maxmemory(
             continue;
         }
         let value = size::format_redis_size(bytes);
-        if has_no_maxmemory(server) {
-            let Some(model) = review.surroundings.read_draft(object) else { continue };
+        if takes_adopted_maxmemory(server, owner) {
+            let renamed = with_images_of_template(review, object);
+            let Some(model) = review.surroundings.read_draft(renamed.as_ref().unwrap_or(object)) else { continue };
+            let model = model.with_deliveries_if_unread();
             is_changed |= patch::add_and_record_directive((object, &mut mark), &model, &key, &value, None) == Ok(true);
         } else if Some(bytes) < measurement.highest_maxmemory_set(&server.name)
             && let Some(first_call) = read_mark_of_first_call(review, owner, &key, ratio)
@@ -45,6 +49,27 @@ pub(super) fn add_adopted_maxmemory(
         }
     }
     is_changed
+}
+
+/// Returns the Pod with its template's images, if an earlier webhook has renamed one to that of an unknown mirror.
+fn with_images_of_template(review: &Review, pod: &Value) -> Option<Value> {
+    let controller = review.surroundings.inventory.object(review.owners.first()?).found()?;
+    let mut renamed = None;
+    for container in &review.new.first()?.model.containers {
+        let name = &container.name;
+        let Some(original) = patch::container_at(controller, name).and_then(|at| at.key("image").find(controller))
+        else {
+            continue;
+        };
+        if original != container.image.as_str()
+            && !is_known_server_or_sentinel_image(&container.image)
+            && read_short_image_name(controller, name) == read_short_image_name(pod, name)
+        {
+            let pod = renamed.get_or_insert_with(|| pod.clone());
+            pod.pointer_mut(container.at.key("image").as_str())?.clone_from(original);
+        }
+    }
+    renamed
 }
 
 /// Returns what the first call for this Pod has written, before a later webhook lowered its limit.

@@ -4,8 +4,9 @@
 
 use std::sync::Arc;
 
-use super::owned::{is_owned_directive_no_longer_needed, restore_directives_if_config_unreadable};
+use super::owned::is_owned_directive_no_longer_needed;
 use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_limit};
+use super::unread_config::restore_directives_if_config_unreadable;
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, ObjectStates, Rollout};
 use crate::patch::{self, Key};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -34,7 +35,7 @@ pub(super) fn restore_owned_values_and_read_model(
     rollout.restore_owned_fields(prior_maxmemory.rollback_revision, &|container| {
         Some(find_maxmemory_and_limit(model_without_owned.as_deref(), container)?.0)
     });
-    restore_directives_if_config_unreadable(prior_maxmemory.policy, rollout, states, surroundings);
+    restore_directives_if_config_unreadable(prior_maxmemory, rollout, states, surroundings);
     let mut workload = surroundings.read_draft(&rollout.object)?;
     let (saves, others): (Vec<_>, Vec<_>) =
         list_directives_to_restore_except_maxmemory(rollout, prior_maxmemory, &workload)

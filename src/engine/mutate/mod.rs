@@ -15,6 +15,7 @@ mod record;
 mod resubmitted;
 mod service;
 mod template;
+mod unread_config;
 mod workload;
 
 use super::request::copy_origin::is_pod_restored_from_backup;

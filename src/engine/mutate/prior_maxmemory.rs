@@ -13,7 +13,7 @@ use crate::rules::{
 use crate::workload::{Container, Workload};
 
 /// The derivation name that the mark records for a maxmemory that was kept instead of derived.
-const KEPT_DERIVATION_NAME: &str = "kept";
+pub(super) const KEPT_DERIVATION_NAME: &str = "kept";
 
 /// The maxmemory values that the servers of a workload had before a rollout.
 pub(crate) struct PriorMaxmemory<'a> {

@@ -10,10 +10,13 @@ use super::default_limit::keep_limit_range_default_limits;
 use super::denied_maxmemory::keep_owned_maxmemory_over_denied_value;
 use super::kept::restore_owned_values_and_read_model;
 use super::order::{sort_pubsub_buffer_fix_first_after_maxmemory, warn_of_reordered_options};
-use super::owned::{only_restores_owned_values, restore_directives_if_config_unreadable};
+use super::owned::only_restores_owned_values;
 use super::patched::Mutation;
 use super::prior_maxmemory::PriorMaxmemory;
 use super::record::build_rollout_record;
+use super::unread_config::{
+    restore_directives_if_config_unreadable, restore_limits_if_maxmemory_unknown, write_adoption_if_config_unreadable,
+};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::capacity::default_limit::denies_low_memory_request;
@@ -129,7 +132,7 @@ fn patch_rollout<'p>(
     // The next steps change the object and its owned values, so the model is read again after them.
     add_waiting_directives(&mut rollout, review, &prior_maxmemory, &workload);
     review.assessor(policies).restore_users_requests_if_over_capacity(&mut rollout, &workload);
-    restore_owned_values_before_fixes(policy, review, &mut rollout);
+    restore_owned_values_before_fixes(policies, &prior_maxmemory, review, &mut rollout);
     let model = reread_model_if_changed(workload, received, &rollout, review.surroundings);
 
     let owned = rollout.owned_values();
@@ -147,9 +150,15 @@ fn patch_rollout<'p>(
     Some(mutation)
 }
 
-/// Writes the owned values again that no rule would write: limits from a LimitRange, and directives whose configuration is
-/// unreadable. An opt-out keeps only a limit that the policy requires.
-fn restore_owned_values_before_fixes(policy: &Policy, review: &Review, rollout: &mut Rollout) {
+/// Writes the owned values again that no rule would write: limits from a LimitRange, and the bound of a server whose
+/// configuration is unreadable. An opt-out keeps only a limit that the policy requires.
+fn restore_owned_values_before_fixes(
+    policies: &Policies,
+    prior: &PriorMaxmemory,
+    review: &Review,
+    rollout: &mut Rollout,
+) {
+    let policy = prior.policy;
     let objects = received_and_stored_objects(review);
     let is_opted_out = is_opted_out(objects.received);
     if !is_opted_out || denies_low_memory_request(policy) {
@@ -157,7 +166,11 @@ fn restore_owned_values_before_fixes(policy: &Policy, review: &Review, rollout: 
         keep_limit_range_default_limits(rollout, objects.stored, &in_object, review.surroundings.inventory);
     }
     if !is_opted_out {
-        restore_directives_if_config_unreadable(policy, rollout, &objects, review.surroundings);
+        restore_directives_if_config_unreadable(prior, rollout, &objects, review.surroundings);
+        if !review.must_stay_as_sent(policy) {
+            write_adoption_if_config_unreadable(policies, prior, rollout, review.surroundings);
+        }
+        restore_limits_if_maxmemory_unknown(prior, rollout, review.surroundings);
     }
 }
 

@@ -23,6 +23,7 @@ mod stored_config;
 mod terraform;
 pub(super) mod unbounded;
 mod unknown_images;
+mod unplaced_maxmemory;
 
 use std::sync::Arc;
 
@@ -45,6 +46,7 @@ use self::recorded_findings::ConfigMapChange;
 use self::requests::replace_memory_request_advice;
 use self::small_replicas::warn_of_small_replicas;
 use self::unbounded::warn_of_unbounded_servers;
+use self::unplaced_maxmemory::list_findings_for_unplaced_maxmemory;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
 use super::capacity::shortage::list_quota_shortage_warnings;
@@ -253,6 +255,12 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
         assessments.splice(..0, missing_config_maps);
     }
     add_withhold_reasons_for_existing_data(policies, review, &mut assessments);
+    let unplaced = list_findings_for_unplaced_maxmemory(policies, policy, review);
+    if !unplaced.is_empty() {
+        // An owned limit comes back with the maxmemory.
+        assessments.retain(|assessment| assessment.violation.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
+        assessments.splice(..0, unplaced);
+    }
     let prior_findings = collect_prior_findings(policies, review, &assessments);
     add_withhold_reasons_for_missed_mutation(policies, review, &mut assessments);
     replace_memory_request_advice(review, &prior_findings, &mut assessments);

@@ -1,25 +1,25 @@
-//! The first warnings of an answer, which name each server that is admitted without a maxmemory.
-
-use serde_json::Value;
+//! The first warnings of an answer, which name each server that is admitted without a maxmemory, or with one that
+//! may override its owner's.
 
 use super::answer::select_findings_with_action;
 use super::neighbours::inventory_before_request;
 use super::ratchet::component_at_last_rollout;
 use super::unknown_images::describe_unknown_images;
-use crate::engine::adoption::read_enforced_adoption;
+use super::unplaced_maxmemory::describe_unplaced_maxmemory;
+use crate::engine::adoption::find_adopted_maxmemory;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::find_component;
+use crate::engine::unread_config::{format_arguments, list_overriding_maxmemory};
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{ObjectRef, quote_for_shell, string_in_map};
+use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::patch::ownership::have_same_pod_template;
 use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, has_no_maxmemory, ruleset};
-use crate::workload::Container;
+use crate::rules::{self, ADOPT, SettingGroup, has_no_maxmemory, ruleset, setting_group_of_rule};
 
 pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     let policy = review.policy_of_workload_or_namespace(policies);
@@ -27,7 +27,10 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
         return Vec::new();
     }
     let mut messages = describe_lost_bounds(policies, policy, review);
+    messages.extend(describe_unplaced_maxmemory(policies, policy, review));
+    messages.extend(describe_overriding_maxmemory(policies, policy, review));
     messages.extend(describe_bounds_lost_with_config_map(review));
+    messages.extend(describe_new_server_without_limit(review, judged));
     if messages.is_empty() && !review.new.is_empty() && warns_of_missing_maxmemory(review, judged) {
         messages.extend(describe_unbounded_data(policy, review));
         messages.extend(describe_adoption_before_rollout(policies, policy, review));
@@ -40,6 +43,36 @@ fn warns_of_missing_maxmemory(review: &Review, judged: &[Judged]) -> bool {
     select_findings_with_action(judged, Action::Warn, review)
         .iter()
         .any(|finding| rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY)))
+}
+
+fn describe_overriding_maxmemory(policies: &Policies, policy: &Policy, review: &Review) -> Vec<Vec<String>> {
+    let request = review.request;
+    let new = review.new.first().filter(|new| new.expanded.is_none() && review.kind == RequestKind::Workload);
+    let Some(new) = new else { return Vec::new() };
+    let overriding = list_overriding_maxmemory(policies, policy, &request.object, &new.model, review.surroundings);
+    overriding.iter().map(|found| found.to_clauses(&request.target)).collect()
+}
+
+/// Describes a new server that gets no default limit, because a file on a volume may set its maxmemory.
+fn describe_new_server_without_limit(review: &Review, judged: &[Judged]) -> Option<Vec<String>> {
+    let new = review.new.first().filter(|_| review.kind == RequestKind::Workload && review.request.old.is_none())?;
+    let server = new.model.servers().find(|server| {
+        server.config.as_ref().is_some_and(|config| config.has_unread_mount && config.maxmemory.is_unknown())
+    })?;
+    let mut warned = select_findings_with_action(judged, Action::Warn, review).into_iter();
+    let lacks_limit = warned.any(|finding| {
+        finding.subject == server.name && setting_group_of_rule(&finding.rule) == Some(SettingGroup::Limit)
+    });
+    lacks_limit.then(|| {
+        vec![
+            format!(
+                "{} gets no memory limit and no maxmemory, because its configuration can't be read",
+                object_name_or_kind(&review.request.target)
+            ),
+            "write a limit above the maxmemory of that configuration, or it can use up the memory of its node"
+                .to_owned(),
+        ]
+    })
 }
 
 /// Describes a server that runs, or is created over existing data, and stays without a maxmemory.
@@ -79,11 +112,6 @@ fn describe_adoption_before_rollout(policies: &Policies, policy: &Policy, review
         format!("{} is adopted, so its new Pods get maxmemory {maxmemory}", object_name_or_kind(&request.target)),
         "the next warnings are about its template, which Plimsoll changes only at a rollout".to_owned(),
     ])
-}
-
-fn find_adopted_maxmemory(policies: &Policies, policy: &Policy, workload: &Value, server: &Container) -> Option<u64> {
-    let measurement = read_enforced_adoption(policies, policy, workload)?;
-    measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), policy.derivation.ratio)
 }
 
 /// Describes each server whose maxmemory an update takes out of its template, or away altogether.
@@ -166,9 +194,4 @@ fn describe_return_to_adoption(target: &ObjectRef, before: u64, after: u64) -> V
     clauses.push(format!("`plimsoll adopt {arguments} --live-secrets --undo` ends that at once"));
     clauses.push(format!("`kubectl annotate {arguments} {ADOPT}-` ends it for new Pods"));
     clauses
-}
-
-fn format_arguments(workload: &ObjectRef) -> String {
-    let name = quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name));
-    format!("{name} -n {}", quote_for_shell(&workload.namespace))
 }

@@ -127,11 +127,7 @@ impl DeliveredDirectives<'_> {
                 args::append_directive(object, at, directive)
             }
             DirectiveLocation::Script(script) => script.append_directive(object, directive),
-            DirectiveLocation::Env(variable)
-                if variable.may_be_set_by_changed_env_from(object, (stored, &stored_container)) =>
-            {
-                Ok(())
-            }
+            DirectiveLocation::Env(_) if self.may_hide_new_env_from(object, stored) => Ok(()),
             DirectiveLocation::Env(variable) => {
                 let index = EnvVariable { container: &stored_container, ..variable }.find_index_in_env(stored);
                 variable.append_directive_unless_value_from(object, index, directive)
@@ -142,6 +138,15 @@ impl DeliveredDirectives<'_> {
                 directive,
             ),
         }
+    }
+
+    /// Returns true if the directives are in a variable that an `envFrom` which `stored` lacks may set.
+    pub(crate) fn may_hide_new_env_from(&self, object: &Value, stored: &Value) -> bool {
+        let Some((container, before)) = self.find_container(object).zip(self.find_container(stored)) else {
+            return false;
+        };
+        matches!(self.location_in_container(&container), DirectiveLocation::Env(variable)
+            if variable.may_be_set_by_changed_env_from(object, (stored, &before)))
     }
 
     /// Adds a directive by this delivery path, without needing a model of the workload.

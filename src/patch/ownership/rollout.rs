@@ -140,6 +140,7 @@ impl Rollout {
         let is_received = delivered.contains_directive(states.received, directive);
         let source = if is_received { states.received } else { states.stored };
         if delivered.has_directive_named(&self.object, directive.name)
+            || delivered.may_hide_new_env_from(&self.object, states.stored)
             || delivered.restore_directive_from_stored(&mut self.object, source, directive).is_err()
             || !delivered.contains_directive(&self.object, directive)
         {

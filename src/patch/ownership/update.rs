@@ -260,8 +260,12 @@ mod tests {
         let owned_env = json!([{"name": "REDIS_ARGS", "value": "--maxmemory 768mb"}]);
         let stored = with(json!({"name": "redis", "image": "a", "env": owned_env}));
         let key = Key { container: "redis".to_owned(), path: "maxmemory".to_owned() };
-        for (sources, is_restored) in [(json!([]), true), (json!([{"secretRef": {"name": "flags"}}]), false)] {
-            let new = with(json!({"name": "redis", "image": "b", "envFrom": sources}));
+        let secret = json!([{"secretRef": {"name": "flags"}}]);
+        for (sources, received_env, is_restored) in
+            [(json!([]), json!([]), true), (secret.clone(), json!([]), false), (secret, owned_env.clone(), false)]
+        {
+            // A three-way merge leaves the owned variable beside the new source.
+            let new = with(json!({"name": "redis", "image": "b", "envFrom": sources, "env": received_env}));
             let Update::Rollout(mut rollout) = update(&stored, &new) else { panic!("leaves it alone") };
             rollout.restore(&ObjectStates { received: &new, stored: &stored }, &key, None);
             let env = &rollout.object["spec"]["template"]["spec"]["containers"][0]["env"];

@@ -19,7 +19,7 @@ use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, startup_pr
 const LIMIT_RANGER: &str = "kubernetes.io/limit-ranger";
 
 /// Returns a container's image without registry, path and version.
-pub(super) fn read_short_image_name<'a>(object: &'a Value, container: &str) -> Option<&'a str> {
+pub(crate) fn read_short_image_name<'a>(object: &'a Value, container: &str) -> Option<&'a str> {
     let image = text_at(container_path::find_container_pointer(object, container)?.find(object)?, "/image");
     image.rsplit('/').next()?.split([':', '@']).next()
 }

@@ -19,6 +19,7 @@ pub(crate) use self::convert::{
     without_expanded_plan_values, without_plan,
 };
 pub(crate) use self::format::PLAN;
+pub(crate) use self::guards::read_short_image_name;
 pub(crate) use self::missed::{UnappliedPlan, detect_unapplied_plan};
 pub(crate) use self::pod::{
     expand_plan_into_pod, memory_limit_differs_from_plan, read_planned_values, with_mark_from_applied_plan,

@@ -7,7 +7,7 @@ use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{Door, FixSafety, Stage};
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::reserved::ReservedMemory;
@@ -18,7 +18,7 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
 use crate::rules::rule::{Described, ModelRule};
-use crate::rules::ruleset::should_demand_room_beside_reserved_memory;
+use crate::rules::ruleset::{should_demand_room_beside_reserved_memory, should_write_args_before_later_flags};
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
@@ -63,6 +63,9 @@ rule! {
     /// The fix writes that value, in whole MiB, where it takes effect. This is safe for a new workload. It is unsafe for a running
     /// server, which may then evict keys or refuse writes. A running server gets it only if Plimsoll set its maxmemory before, or
     /// if the policy's `spec.maxmemory.existing` allows it. A rollback gets the maxmemory that its revision ran with.
+    ///
+    /// A server whose configuration can't be read gets no finding and no fix. The exception is a new Valkey of the official image
+    /// whose only unread source is `VALKEY_EXTRA_FLAGS`. The webhook writes its maxmemory into `args`, so one in that variable wins.
     ///
     /// There is no fix for a limit below 32 MiB, or if the server shares a limit of the whole Pod (`spec.resources`) with
     /// containers that have none of their own.
@@ -115,7 +118,11 @@ impl MaxmemoryMissing {
                 Fact::Set(setting) if setting.value > 0 => continue,
                 Fact::Set(setting) => setting.origin.clone(),
                 Fact::Unset => workload.place(server.at.clone()),
-                Fact::Unknown(_) => continue, // The engine reports the missing input separately.
+                // The engine reports the missing input separately.
+                Fact::Unknown(_) => {
+                    findings.extend(scene.and_then(|scene| Self::bound_before_unread_flags(scene, server)));
+                    continue;
+                }
             };
             let is_zero = !config.maxmemory.is_unset();
             let zero = if is_zero { " (0 is unlimited)" } else { "" };
@@ -134,6 +141,31 @@ impl MaxmemoryMissing {
             finding.when_loaded = is_zero.then_some(ConfigLoadEffect::OutgrowsLimit);
             findings.push(finding);
         }
+    }
+
+    /// Gives a new server a maxmemory that its unread flags override if they have one.
+    fn bound_before_unread_flags(scene: &Scene, server: &Container) -> Option<Violation> {
+        let (context, workload) = (scene.context(), scene.workload());
+        let variable = server.config.as_ref()?.later_flags?;
+        server.memory.limit_bytes()?;
+        if context.door != Door::Admission
+            || context.lifecycle != Lifecycle::Creating
+            || !should_write_args_before_later_flags(scene.ruleset())
+            || !server.has_place_beside_unread_maxmemory()
+        {
+            return None;
+        }
+        let message = ViolationMessage::with_container_as_subject(
+            &server.name,
+            format!("has no maxmemory unless {variable} sets one"),
+        );
+        let fix = suggest_derived_maxmemory(context, workload, server, Some(scene)).with_remark(
+            ViolationRemark::FixAssumption(format!("assuming that {variable} sets none; one in there wins")),
+        );
+        let mut finding =
+            Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix);
+        finding.is_never_denied = true;
+        Some(finding)
     }
 }
 

@@ -27,6 +27,7 @@ use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
 use crate::rules::resize::list_resize_edits;
 use crate::rules::rule::{ConfiguredRule, ModelRule};
+use crate::rules::ruleset::should_demand_limit_beside_unread_mount;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::traits::{GivenMemory, SettingGroup};
@@ -176,6 +177,12 @@ impl MemoryLimitMissing {
                     "a server whose used_memory is above its first limit is killed at every start",
                 );
             }
+            finding.is_never_denied = server.config.as_ref().is_some_and(|config| {
+                config.has_unread_mount
+                    && config.maxmemory.is_unknown()
+                    && scene.is_some_and(|scene| !should_demand_limit_beside_unread_mount(scene.ruleset()))
+                    && rule.choose_limit_from_request_or_default(server, default_limit).is_some()
+            });
             findings.push(finding);
         }
     }

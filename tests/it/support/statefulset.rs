@@ -128,6 +128,14 @@ impl StatefulSet {
         self.mount(name, path)
     }
 
+    /// One file of a volume, mounted with `subPath` by the first container.
+    pub(crate) fn file(self, name: &str, path: &str, source: Value) -> Self {
+        let mut set = self.volume(name, path, source);
+        let mount = set.first_container()["volumeMounts"].as_array_mut().unwrap().last_mut().unwrap();
+        mount["subPath"] = json!(path.rsplit('/').next());
+        set
+    }
+
     /// A claim for each Pod, mounted by the first container.
     pub(crate) fn claim(mut self, name: &str, path: &str, storage: &str) -> Self {
         let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": storage}}});
@@ -156,8 +164,9 @@ fn push(list: &mut Value, item: Value) {
 /// Returns the limit, the request and the maxmemory of a Pod or a Pod template; `-` for each that is missing.
 pub(crate) fn read_memory(pod: &Value) -> [&str; 3] {
     let server = &pod["spec"]["containers"][0];
-    let mut args = server["args"].as_array().into_iter().flatten().skip_while(|word| *word != "--maxmemory");
-    let values =
-        [server.pointer("/resources/limits/memory"), server.pointer("/resources/requests/memory"), args.nth(1)];
-    values.map(|value| value.and_then(Value::as_str).unwrap_or("-"))
+    let args = server["args"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let variables = server["env"].as_array().into_iter().flatten().filter_map(|variable| variable["value"].as_str());
+    let mut words = args.chain(variables.flat_map(str::split_whitespace)).skip_while(|word| *word != "--maxmemory");
+    let [limit, request] = ["limits", "requests"].map(|field| server["resources"][field]["memory"].as_str());
+    [limit, request, words.nth(1)].map(|value| value.unwrap_or("-"))
 }

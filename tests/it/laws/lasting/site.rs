@@ -18,6 +18,32 @@ pub(super) struct Manifest {
     pub(super) request: Option<u64>,
     pub(super) maxmemory: Option<u64>,
     pub(super) patch_release: u32,
+    pub(super) image: Image,
+    pub(super) unread: Unread,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Image {
+    /// The official image, with its program in `args`.
+    #[default]
+    Redis,
+    /// These images run their default command.
+    BareRedis,
+    Valkey,
+    Bitnami,
+    /// Copies that no entry of `images` names.
+    Copy,
+    HardenedCopy,
+}
+
+/// A source of settings that Plimsoll can't read. None of them has a maxmemory.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Unread {
+    #[default]
+    Nothing,
+    File,
+    Variable,
+    EnvFrom,
 }
 
 impl Manifest {
@@ -26,7 +52,23 @@ impl Manifest {
     }
 
     pub(super) fn build(self) -> Value {
-        let mut args = vec!["redis-server".to_owned()];
+        let (repository, program, file, variable) = match self.image {
+            Image::Redis | Image::BareRedis => ("redis:7.4", "redis-server", "/etc/shop/redis.conf", "FLAGS"),
+            Image::Valkey => ("valkey/valkey:8.1", "valkey-server", "/etc/shop/valkey.conf", "VALKEY_EXTRA_FLAGS"),
+            Image::Bitnami => {
+                ("bitnami/redis:7.4", "", "/opt/bitnami/redis/mounted-etc/redis.conf", "REDIS_EXTRA_FLAGS")
+            }
+            Image::Copy => ("registry.example.com/redis:7.4", "", "/etc/shop/redis.conf", "FLAGS"),
+            Image::HardenedCopy => ("example/dhi-redis:7.4", "", "/etc/shop/redis.conf", "FLAGS"),
+        };
+        let mut args = match self.unread {
+            Unread::File if !program.is_empty() => vec![program.to_owned(), file.to_owned()],
+            Unread::Variable if program == "redis-server" => {
+                vec![program.to_owned(), "--hz".into(), "20".into(), "$(FLAGS)".into()]
+            }
+            _ if self.image == Image::Redis => vec![program.to_owned()],
+            _ => Vec::new(),
+        };
         args.extend(self.maxmemory.iter().flat_map(|mib| ["--maxmemory".to_owned(), format!("{mib}mb")]));
         let mut resources = json!({});
         for (field, amount) in [("limits", self.limit), ("requests", self.request)] {
@@ -34,8 +76,20 @@ impl Manifest {
                 resources[field] = json!({"memory": format!("{mib}Mi")});
             }
         }
-        let mut set = statefulset("cart").namespace("shop").image(&format!("redis:7.4.{}", 11 + self.patch_release));
-        set = set.container("args", json!(args)).container("resources", resources);
+        let mut set = statefulset("cart").namespace("shop").image(&format!("{repository}.{}", 11 + self.patch_release));
+        set = set.container("resources", resources);
+        if !args.is_empty() {
+            set = set.container("args", json!(args));
+        }
+        set = match self.unread {
+            Unread::Nothing => set,
+            Unread::File => set.file("settings", file, json!({"secret": {"secretName": "cart"}})),
+            Unread::Variable => {
+                let source = json!({"secretKeyRef": {"name": "cart", "key": "flags"}});
+                set.container("env", json!([{"name": variable, "valueFrom": source}]))
+            }
+            Unread::EnvFrom => set.container("envFrom", json!([{"secretRef": {"name": "cart"}}])),
+        };
         if self.has_volume {
             set = set.volume("data", "/data", json!({"persistentVolumeClaim": {"claimName": "data"}}));
         }
@@ -141,7 +195,17 @@ impl Site {
                 json_patch::merge(container, &json!({"resources": {field: null}}));
             }
         }
-        json_patch::merge(container, manifest.build().pointer(CONTAINER).unwrap());
+        let (last, next) = (self.manifest().build(), manifest.build());
+        for field in ["args", "env", "envFrom", "volumeMounts"] {
+            if last.pointer(CONTAINER).unwrap().get(field).is_some() {
+                json_patch::merge(container, &json!({field: null}));
+            }
+        }
+        json_patch::merge(container, next.pointer(CONTAINER).unwrap());
+        json_patch::merge(
+            &mut object["spec"]["template"]["spec"],
+            &json!({"volumes": next["spec"]["template"]["spec"]["volumes"]}),
+        );
         if manager == "kubectl-client-side-apply" {
             object["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"] =
                 manifest.build().to_string().into();

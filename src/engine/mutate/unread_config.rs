@@ -1,0 +1,164 @@
+//! Keeps a server's bound through a rollout after which its configuration is unknown, so that no rule would write it.
+
+use super::owned::is_owned_directive_no_longer_needed;
+use super::prior_maxmemory::{KEPT_DERIVATION_NAME, PriorMaxmemory, find_maxmemory_and_limit};
+use crate::engine::adoption::read_enforced_adoption;
+use crate::patch::ownership::{self, ObjectStates, Rollout};
+use crate::patch::{self, DeliveryPath, Entry, Key};
+use crate::policy::{DeliveryMode, Policies, Policy};
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::{Derived, OutputBufferClass, has_no_maxmemory};
+use crate::workload::{Container, OptionAppendTarget, Role, Surroundings, Workload};
+
+/// Restores each owned directive whose effective value is unknown. A maxmemory is lowered to fit a new memory limit if
+/// necessary. A directive whose place no longer reaches the server moves to another place, if there is one.
+pub(super) fn restore_directives_if_config_unreadable(
+    prior: &PriorMaxmemory,
+    rollout: &mut Rollout,
+    states: &ObjectStates,
+    surroundings: Surroundings,
+) {
+    let previous_mark = rollout.carried.clone();
+    if previous_mark.entries.values().all(|entry| entry.via.is_none()) {
+        return;
+    }
+    let Some(workload) = surroundings.read_draft(&rollout.object) else { return };
+    let stored = ownership::roll_out(states.stored, previous_mark.clone()).object;
+    let unpatched = rollout.object.clone();
+    for (key, entry) in previous_mark.entries.iter().filter(|(_, entry)| entry.via.is_some()) {
+        let Some(server) = workload.containers.iter().find(|server| server.name == key.container) else { continue };
+        let config = server.config.as_ref();
+        if config.is_some_and(|config| config.directive(&key.path).is_known())
+            || (key.path == MAXMEMORY && config.is_some_and(|config| config.has_readable_maxmemory()))
+            || is_owned_directive_no_longer_needed(key, server)
+            || rollout.mark.entries.contains_key(key)
+        {
+            continue;
+        }
+        if prior.rollback_revision.is_some_and(|revision| revision.ran_without_setting(key)) {
+            rollout.release_ownership(|released| released == key);
+            continue;
+        }
+        let adjusted_value = match OutputBufferClass::from_directive_name(&key.path) {
+            Some(buffer) => buffer.derive_directive_value(server).map(|(value, _)| value),
+            None => fit_maxmemory_to_limit(prior.policy, &workload, server, entry).filter(|_| key.path == MAXMEMORY),
+        };
+        if is_place_still_read(entry, server) || patch::starts_alike(&stored, &unpatched, &key.container) {
+            rollout.restore(states, key, adjusted_value.as_deref());
+        }
+        if !rollout.mark.entries.contains_key(key)
+            && prior.policy.delivery == DeliveryMode::Auto
+            && server.has_place_beside_unread_maxmemory()
+            && let Some(value) = entry.set.as_str()
+        {
+            let derived = entry.limit.clone().zip(entry.derive.clone()).map(|(limit, by)| Derived { limit, by });
+            add_directive(rollout, &workload, key, adjusted_value.as_deref().unwrap_or(value), derived.as_ref());
+        }
+        // A later rollout compares its limit with the one that the value was derived from.
+        if let Some(entry) = rollout.mark.entries.get_mut(key).filter(|_| adjusted_value.is_some()) {
+            entry.limit = server.memory.limit_text();
+        }
+    }
+}
+
+/// Returns true if the server reads the place of an owned directive, however else its start has changed.
+fn is_place_still_read(entry: &Entry, server: &Container) -> bool {
+    match entry.via.as_deref() {
+        Some("script") => {
+            server.config.as_ref().is_some_and(|config| config.option_append_target == Some(OptionAppendTarget::Script))
+        }
+        // If `entry.was` is set, Plimsoll wrote out the image's default command, which may not start a different image.
+        via => {
+            via.and_then(DeliveryPath::parse) == Some(DeliveryPath::Args) && server.hands_on_args && entry.was.is_none()
+        }
+    }
+}
+
+/// Returns another maxmemory if the owned one does not suit the memory limit. It falls with the limit, and for a changed
+/// derivation only if the policy sets `override`. It rises only where it overrides nothing of the owner's.
+fn fit_maxmemory_to_limit(policy: &Policy, workload: &Workload, server: &Container, entry: &Entry) -> Option<String> {
+    let limit = server.memory.limit_bytes()?;
+    let (owned, derived) = (entry.maxmemory_bytes()?, policy.derivation.maxmemory_for(workload, server, limit)?);
+    let has_later_flags = server.config.as_ref().is_some_and(|config| config.later_flags.is_some());
+    if has_later_flags && entry.limit_bytes() < Some(limit) && owned < derived {
+        return Some(size::format_redis_size(derived));
+    }
+    if !policy.derivation.override_ && entry.limit_bytes().is_some_and(|previous_limit| previous_limit <= limit) {
+        return None;
+    }
+    if entry.limit_bytes() == Some(limit) && entry.derive == Some(policy.derivation.name()) {
+        return None; // An older Plimsoll release may have derived the value with a different formula.
+    }
+    (derived < owned).then(|| size::format_redis_size(derived))
+}
+
+/// Writes an adoption's maxmemory for each server whose configuration is unread.
+pub(super) fn write_adoption_if_config_unreadable(
+    policies: &Policies,
+    prior: &PriorMaxmemory,
+    rollout: &mut Rollout,
+    surroundings: Surroundings,
+) {
+    let Some(measurement) = read_enforced_adoption(policies, prior.policy, &rollout.object) else { return };
+    let (Some(old), Some(workload)) = (prior.stored_workload, surroundings.read_draft(&rollout.object)) else { return };
+    for server in workload.servers().filter(|server| server.find_unread_source_of_maxmemory().is_some()) {
+        let key = Key::directive(&server.name, MAXMEMORY);
+        let limit = server.memory.most_bytes().or(measurement.limits.get(&server.name).copied());
+        let adopted = measurement.maxmemory_for_next_pod(&server.name, limit, prior.policy.derivation.ratio);
+        let Some(bytes) = adopted.filter(|_| !rollout.carried.entries.contains_key(&key)) else { continue };
+        if prior.rollback_revision.is_some_and(|revision| revision.ran_without_setting(&key)) {
+            continue;
+        }
+        if find_maxmemory_and_limit(Some(old), &server.name).is_some() {
+            // The owner has had a maxmemory since the adoption, so the next Pods must not get the adopted one either.
+            rollout.waiting.entries.entry(key).or_insert_with(Entry::awaited);
+            continue;
+        }
+        let had_none = old.servers().any(|old| old.name == server.name && has_no_maxmemory(old));
+        if server.has_place_beside_unread_maxmemory() && (had_none || !rollout.waiting.entries.contains_key(&key)) {
+            let by = KEPT_DERIVATION_NAME.to_owned();
+            let derived = limit.map(|limit| Derived { limit: size::format_quantity(limit), by });
+            add_directive(rollout, &workload, &key, &size::format_redis_size(bytes), derived.as_ref());
+        }
+    }
+}
+
+/// Restores the owned limit and request of each container that keeps its bound, or may be no server, while its maxmemory
+/// is unknown.
+pub(super) fn restore_limits_if_maxmemory_unknown(
+    prior: &PriorMaxmemory,
+    rollout: &mut Rollout,
+    surroundings: Surroundings,
+) {
+    if !rollout.carried.entries.keys().any(|key| key.path == ownership::MEMORY_LIMIT_PATH) {
+        return;
+    }
+    let Some(workload) = surroundings.read_draft(&rollout.object) else { return };
+    let mut unknown = Vec::new();
+    for container in &workload.containers {
+        let is_bounded = rollout.mark.entries.contains_key(&Key::directive(&container.name, MAXMEMORY));
+        let is_unknown = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unknown());
+        if container.role == Role::Unknown || (is_bounded && is_unknown) {
+            unknown.push(&container.name);
+        }
+    }
+    let is_kept = |key: &Key, entry: &Entry| {
+        key.is_request_or_limit()
+            && unknown.contains(&&key.container)
+            && !entry.is_limit_from_limit_range()
+            && !prior.rollback_revision.is_some_and(|revision| revision.ran_without_setting(key))
+    };
+    let mut amounts = rollout.carried.clone();
+    amounts.entries.retain(|key, entry| is_kept(key, entry));
+    if !amounts.entries.is_empty() {
+        let carried = std::mem::replace(&mut rollout.carried, amounts);
+        rollout.restore_owned_fields(None, &|_| None);
+        rollout.carried = carried;
+    }
+}
+
+fn add_directive(rollout: &mut Rollout, workload: &Workload, key: &Key, value: &str, derived: Option<&Derived>) {
+    let workload = workload.with_deliveries_if_unread();
+    // The validating webhook reports a maxmemory that could not be written.
+    let _ = patch::add_and_record_directive((&mut rollout.object, &mut rollout.mark), &workload, key, value, derived);
+}
