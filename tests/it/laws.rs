@@ -28,6 +28,7 @@ mod known;
 mod lasting;
 mod quotes;
 mod sequences;
+mod shapes;
 
 const RECOMMENDED: TestSettings = TestSettings::recommended();
 /// For the laws of denials, which would prove little under a profile that denies little.

@@ -43,7 +43,30 @@ case "${1:-}" in
 esac
 exec "$@"
 SH
-chmod 755 "$root/usr/local/bin/docker-entrypoint.sh"
+# Stand-ins for the start scripts of other images, as far as they choose files and options.
+ln -s redis-server "$root/usr/bin/valkey-server"
+cat >"$root/usr/local/bin/start-like-valkey" <<'SH'
+#!/bin/sh
+exec docker-entrypoint.sh "$@" ${VALKEY_EXTRA_FLAGS:-}
+SH
+cat >"$root/usr/local/bin/start-like-bitnami" <<'SH'
+#!/bin/sh
+cd /opt/bitnami/redis 2>/dev/null
+if [ -f mounted-etc/redis.conf ]; then
+    cp mounted-etc/redis.conf /tmp/redis.conf
+else
+    cat etc/redis.conf >/tmp/redis.conf 2>/dev/null
+    [ ! -f mounted-etc/overrides.conf ] || echo "include $PWD/mounted-etc/overrides.conf" >>/tmp/redis.conf
+fi
+[ ! -f "${REDIS_EXTRA_FLAGS_FILE:-}" ] || REDIS_EXTRA_FLAGS=$(cat "$REDIS_EXTRA_FLAGS_FILE")
+cd /data && exec redis-server /tmp/redis.conf ${REDIS_EXTRA_FLAGS:-}
+SH
+cat >"$root/usr/local/bin/start-like-stack" <<'SH'
+#!/bin/sh
+[ ! -f /redis-stack.conf ] || file=/redis-stack.conf
+exec redis-server ${file:-} --dir /data ${REDIS_ARGS:-}
+SH
+chmod 755 "$root"/usr/local/bin/*
 
 layer() { # ROOT NAME: prints the hash of a layer with all of a folder.
     tar -C "$1" --sort=name --owner=0 --group=0 -cf "$folder/$2" .
@@ -78,6 +101,14 @@ if [ -e "$exporter" ]; then
     image web example.com/web:1.0.0 '"Entrypoint": ["/usr/bin/python3", "/application.py"]' \
         web.tar "$(layer "$folder/web" web.tar)"
     exit
+fi
+# Each import takes time, so only the node of the generated shapes has these images.
+if [[ ${NODE_NAME:-} == plimsoll-shapes-* ]]; then
+    image valkey docker.io/valkey/valkey:8.1.4 \
+        '"WorkingDir": "/data", "Entrypoint": ["start-like-valkey"], "Cmd": ["valkey-server"]' layer.tar "$hash"
+    image bitnami docker.io/bitnami/redis:7.0.15 '"Cmd": ["start-like-bitnami"]' layer.tar "$hash"
+    image stack docker.io/redis/redis-stack-server:7.2.0-v20 '"Cmd": ["start-like-stack"]' layer.tar "$hash"
+    image copier example.com/copier:1 '"Entrypoint": ["cp", "-rL", "/source/.", "/target"]' layer.tar "$hash"
 fi
 # `make test-all` names the image of `make image`; else the same script wraps the program under test.
 if [ -n "${PLIMSOLL_TEST_IMAGE:-}" ]; then

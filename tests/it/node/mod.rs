@@ -22,6 +22,7 @@ mod proof;
 mod quotas;
 mod rehearsals;
 mod running;
+mod shapes;
 mod sized;
 
 use std::fs;

@@ -25,6 +25,7 @@ pub(crate) mod repository;
 pub(crate) mod said;
 pub(crate) mod serving;
 pub(crate) mod settings;
+pub(crate) mod shapes;
 pub(crate) mod stalls;
 pub(crate) mod statefulset;
 pub(crate) mod terminal;
