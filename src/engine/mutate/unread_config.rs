@@ -8,7 +8,7 @@ use crate::patch::{self, DeliveryPath, Entry, Key};
 use crate::policy::{DeliveryMode, Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Derived, OutputBufferClass, has_no_maxmemory};
-use crate::workload::{Container, OptionAppendTarget, Role, Surroundings, Workload};
+use crate::workload::{Config, Container, OptionAppendTarget, Role, Surroundings, Workload};
 
 /// Restores each owned directive whose effective value is unknown. A maxmemory is lowered to fit a new memory limit if
 /// necessary. A directive whose place no longer reaches the server moves to another place, if there is one.
@@ -29,7 +29,7 @@ pub(super) fn restore_directives_if_config_unreadable(
         let Some(server) = workload.containers.iter().find(|server| server.name == key.container) else { continue };
         let config = server.config.as_ref();
         if config.is_some_and(|config| config.directive(&key.path).is_known())
-            || (key.path == MAXMEMORY && config.is_some_and(|config| config.has_readable_maxmemory()))
+            || (key.path == MAXMEMORY && config.is_some_and(Config::has_readable_maxmemory))
             || is_owned_directive_no_longer_needed(key, server)
             || rollout.mark.entries.contains_key(key)
         {

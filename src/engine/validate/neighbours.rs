@@ -83,11 +83,7 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
         if review.kind == RequestKind::ConfigMap && workload.operator.is_none() {
             // An edit of the ConfigMap may remove a file or a key that the Pods need to start.
             let assessor = Assessor { door: Door::Files, scope: Scope::FailedStart, ..assessor };
-            let failed_starts = assessor.assess(resource);
-            findings
-                .current
-                .retain(|found| !failed_starts.iter().any(|start| start.violation.is_same(&found.violation)));
-            findings.current.extend(failed_starts);
+            add_or_replace(&mut findings.current, assessor.assess(resource));
             let prior_assessments = Assessor { surroundings: before, ..assessor }
                 .assess(Resource { object, components: &prior_components });
             findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
@@ -95,6 +91,11 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
     }
     add_findings_of_resources_behind_service(policies, review, before, review.surroundings.with(&after), &mut findings);
     findings
+}
+
+fn add_or_replace<'a>(assessments: &mut Vec<Assessment<'a>>, new: Vec<Assessment<'a>>) {
+    assessments.retain(|old| !new.iter().any(|new| new.violation.is_same(&old.violation)));
+    assessments.extend(new);
 }
 
 /// Adds the findings on the operators' resources whose Pods the Service under review exposes.

@@ -140,6 +140,20 @@ impl Interpreter<'_> {
         Some(super::paths::normalise_path(&format!("{target}/{name}")).into_owned())
     }
 
+    fn look_up_source_of_copy(&mut self, from: &str, copy: &CopyCommand, state: &mut ShellState) -> PathEntry {
+        match self.look_up_path_and_record_read(from, state) {
+            // An unread path may be a folder, whose copy can put any file below the target.
+            PathEntry::Unknown(needs)
+                if copy.is_recursive
+                    && needs.is_unread_config()
+                    && rule_out_folder_by_file_extension(from).is_none() =>
+            {
+                PathEntry::Folder
+            }
+            entry => entry,
+        }
+    }
+
     fn copy_or_move_one_source(
         &mut self,
         source: &PartialText,
@@ -163,17 +177,7 @@ impl Interpreter<'_> {
         if is_itself || is_writable == Some(false) {
             return ExitStatus::Failure;
         }
-        let source_entry = match self.look_up_path_and_record_read(&from, state) {
-            // An unread path may be a folder, whose copy can put any file below the target.
-            PathEntry::Unknown(needs)
-                if copy.is_recursive
-                    && needs.is_unread_config()
-                    && rule_out_folder_by_file_extension(&from).is_none() =>
-            {
-                PathEntry::Folder
-            }
-            entry => entry,
-        };
+        let source_entry = self.look_up_source_of_copy(&from, copy, state);
         if matches!(copy.overwrite_mode, OverwriteMode::Keep | OverwriteMode::KeepUnlessOlder)
             && self.should_skip_copy_and_mark_uncertain_target(target, copy, state)
         {

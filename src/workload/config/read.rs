@@ -55,16 +55,7 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
         .iter()
         .map(|command| ExecutionPathConfig::load_for_start_command(start, command, is_sentinel))
         .collect();
-    let is_unfollowed = process.start_commands.is_empty()
-        && process.is_scripted
-        && !flavours::image_script_builds_command_line(process);
-    let is_spent = start.pod.meter.is_spent().then_some(Needs::Budget);
-    let hidden = match &process.unseen {
-        Some(needs) => Some(needs.clone()),
-        None if is_unfollowed => Some(Needs::thing("the start script's command line")),
-        None => process.runtime_config_changes.clone(),
-    };
-    let hidden = is_spent.or(hidden);
+    let hidden = find_input_hiding_all_directives(start);
     let unseen = hidden.clone().or_else(|| path_configs.iter().find_map(ExecutionPathConfig::find_missing_input));
     let is_rest_read = hidden.is_none()
         && commands.iter().all(|command| command.unknown_arguments.is_none())
@@ -113,6 +104,21 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(ModelAssumption::NewestVersion)),
     };
     ServerConfigWithExecutionPaths { config, path_configs }
+}
+
+fn find_input_hiding_all_directives(start: &Startup) -> Option<Needs> {
+    let process = &start.process;
+    if start.pod.meter.is_spent() {
+        return Some(Needs::Budget);
+    }
+    let is_unfollowed = process.start_commands.is_empty()
+        && process.is_scripted
+        && !flavours::image_script_builds_command_line(process);
+    match &process.unseen {
+        Some(needs) => Some(needs.clone()),
+        None if is_unfollowed => Some(Needs::thing("the start script's command line")),
+        None => process.runtime_config_changes.clone(),
+    }
 }
 
 fn enables_aof_or_has_save_directive(path_config: &ExecutionPathConfig) -> bool {
