@@ -132,11 +132,11 @@ impl DeliveredDirectives<'_> {
                 let index = EnvVariable { container: &stored_container, ..variable }.find_index_in_env(stored);
                 variable.append_directive_unless_value_from(object, index, directive)
             }
-            DirectiveLocation::Overlay(mounted) => mounted.restore_directive_from_stored(
-                object,
-                &StoredContainer { object: stored, container: stored_container },
-                directive,
-            ),
+            DirectiveLocation::Overlay(mounted) => {
+                let Via::Path(DeliveryPath::Overlay { key, .. }) = &self.path else { return Ok(()) };
+                let stored = StoredContainer { object: stored, container: stored_container };
+                mounted.restore_directive_from_stored(object, &stored, key, directive)
+            }
         }
     }
 

@@ -117,7 +117,10 @@ impl EnvVariable<'_> {
         tail.remove_directive(directive.name);
         let text = tail.format_whole_text();
         let original_text = original_value.and_then(Value::as_str).filter(|was| was.trim_end() == text);
-        if text.is_empty() && original_value.is_none_or(|was| was != "") {
+        if text.is_empty() && self.uses_value_from(object, index) {
+            // A merge puts the user's new `valueFrom` beside the owned `value`.
+            edit::remove(object, &self.container.key("env").key(index).key("value"));
+        } else if text.is_empty() && original_value.is_none_or(|was| was != "") {
             edit::remove(object, &self.container.key("env").key(index));
         } else {
             // This can't fail, because the `env` entry was just found.

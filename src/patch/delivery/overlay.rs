@@ -172,31 +172,38 @@ impl OverlayMount<'_> {
         let _ = edit::set(object, &overlay_annotation_pointer(object), Value::from(text));
     }
 
-    /// Restores a directive as it is in `stored`, and also the overlay's volume and mount if `object` lacks them.
+    /// Restores a directive as it is in `stored`, and also the overlay's volume and mount if `object` lacks them. The
+    /// volume follows the user's ConfigMap. Nothing is restored over another kind of volume, which the overlay would hide.
     pub(crate) fn restore_directive_from_stored(
         &self,
         object: &mut Value,
         stored: &StoredContainer,
+        config_map_key: &str,
         directive: Directive,
     ) -> Result<(), TreeError> {
         let stored_overlay = OverlayMount { container: &stored.container, ..*self };
         let stored = stored.object;
-        let (Some(mount), Some(stored_mount)) =
-            (self.find_volume_mount(object), stored_overlay.find_volume_mount(stored))
-        else {
+        let template = container_path::pod_template_pointer(stored);
+        let overlay = self.describe_overlay_for_config_map_key(object, &template, config_map_key);
+        let (Some(overlay), Some(stored_mount)) = (overlay, stored_overlay.find_volume_mount(stored)) else {
             return Ok(());
         };
         let Some(text) = self.format_file_with_restored_directive(object, stored, directive) else { return Ok(()) };
-        let name = stored_mount.key("name").find(stored).cloned().unwrap_or_default();
-        let volumes = container_path::pod_template_pointer(stored).join("spec/volumes");
-        let Some(index) = find_volume_index_in_object(stored, &volumes, &name) else { return Ok(()) };
-        let volume = volumes.key(index).find(stored).cloned().unwrap_or_default();
+        let stored_name = stored_mount.key("name").find(stored).cloned().unwrap_or_default();
+        let volumes = template.join("spec/volumes");
+        let Some(index) = find_volume_index_in_object(stored, &volumes, &stored_name) else { return Ok(()) };
+        let mut volume = volumes.key(index).find(stored).cloned().unwrap_or_default();
+        let name = overlay_volume_name(&overlay.volume);
+        if stored_name != name || text_at(&volume, "/projected/sources/0/configMap/name") != overlay.config_map {
+            volume = build_projected_volume(&name, &overlay);
+        }
+        let name = Value::from(name);
         match find_volume_index_in_object(object, &volumes, &name) {
             Some(current_index) => edit::set(object, &volumes.key(current_index), volume).map(drop)?,
             None => insert_into_list(object, &volumes, index, volume)?,
         }
         edit::set(object, &overlay_annotation_pointer(object), Value::from(text))?;
-        edit::set(object, &mount.key("name"), name).map(drop)
+        edit::set(object, &overlay.mount.key("name"), name).map(drop)
     }
 
     /// Changes the value of an existing directive in the overlay file.

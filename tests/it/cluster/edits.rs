@@ -229,6 +229,47 @@ fn overlay_follows_a_renamed_config_map_and_volume() {
     }
 }
 
+#[test]
+fn overlay_never_hides_a_volume_that_can_not_be_read() {
+    let Some(webhook) = baseline("overlay_never_hides_a_volume_that_can_not_be_read") else { return };
+    let namespace = webhook.namespace("overlay-unread");
+    apply(webhook, CLIENT_SIDE, &namespace, &without_namespace(OVERLAID));
+    let mount = |source: Value| {
+        let mut set = webhook.cluster.get("statefulset", &namespace, "ledger-master");
+        // The controller updates the status meanwhile.
+        set["metadata"]["resourceVersion"].take();
+        let volumes = set["spec"]["template"]["spec"]["volumes"].as_array_mut().unwrap();
+        *volumes.iter_mut().find(|volume| volume["name"] == "config").unwrap() = source;
+        let warnings = apply(webhook, &["replace"], &namespace, &[set]);
+        (warnings, webhook.cluster.get("statefulset", &namespace, "ledger-master")["spec"]["template"].to_string())
+    };
+    let (_, template) = mount(json!({"name": "config", "configMap": {"name": "not-yet-there"}}));
+    assert!(template.contains("config-plimsoll") && !template.contains("ledger-configuration"), "{template}");
+    let (warnings, template) = mount(json!({"name": "config", "secret": {"secretName": "ledger"}}));
+    assert!(!template.contains("plimsoll") && !template.contains("not-yet-there"), "{template}");
+    assert!(warnings.lines().next().unwrap().contains("loses its maxmemory"), "{warnings}");
+}
+
+#[test]
+fn flags_variable_that_a_merge_gives_a_source_loses_only_the_owned_value() {
+    let Some(webhook) = baseline("flags_variable_that_a_merge_gives_a_source_loses_only_the_owned_value") else {
+        return;
+    };
+    for (way, how) in [("server", SERVER_SIDE), ("client", CLIENT_SIDE)] {
+        let namespace = webhook.namespace(&format!("value-from-{way}"));
+        let mut objects = without_namespace(EXTRA_FLAGS);
+        let env = objects[0]["spec"]["template"]["spec"]["containers"][0]["env"].as_array_mut().unwrap();
+        let name = env.pop().unwrap()["name"].clone();
+        apply(webhook, how, &namespace, &objects);
+        assert_eq!(container(webhook, "statefulset", &namespace, "flags")["env"][1]["value"], "--maxmemory 1536mb");
+        let variable = json!({"name": name, "valueFrom": {"secretKeyRef": {"name": "flags", "key": "flags"}}});
+        objects[0]["spec"]["template"]["spec"]["containers"][0]["env"].as_array_mut().unwrap().push(variable.clone());
+        let warnings = apply(webhook, how, &namespace, &objects);
+        assert_eq!(container(webhook, "statefulset", &namespace, "flags")["env"][1], variable, "{way}");
+        assert!(warnings.contains("loses its maxmemory 1536mb"), "{way}: {warnings}");
+    }
+}
+
 /// A chart rolls out with a checksum of its configuration: the user's new maxmemory takes effect with it.
 #[test]
 fn user_maxmemory_replaces_the_overlay_when_the_config_checksum_changes() {
