@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::adoption::find_adopted_maxmemory;
 use super::request::intent::OPT_OUT;
-use crate::kubernetes::{ObjectRef, quote_for_shell};
+use crate::kubernetes::{Inventory, ObjectRef, quote_for_shell};
 use crate::patch::{Entry, Key, ownership};
 use crate::policy::{Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -15,6 +15,19 @@ pub(super) struct OverridingMaxmemory<'w> {
     pub(super) server: &'w Container,
     pub(super) unread: &'w Needs,
     bytes: u64,
+    /// False while only an adoption sets the value.
+    is_in_template: bool,
+}
+
+pub(crate) fn has_overriding_maxmemory(
+    policies: &Policies,
+    policy: &Policy,
+    object: &Value,
+    workload: &Workload,
+    inventory: &dyn Inventory,
+) -> bool {
+    let surroundings = Surroundings::from(inventory).with_image_aliases(policies.image_aliases());
+    !list_overriding_maxmemory(policies, policy, object, workload, surroundings).is_empty()
 }
 
 pub(super) fn list_overriding_maxmemory<'w>(
@@ -38,7 +51,7 @@ pub(super) fn list_overriding_maxmemory<'w>(
         // A search of the Pod's texts may have shown that they set none.
         let Some(unpatched) = surroundings.read_draft(&ownership::roll_out(object, owned).object) else { continue };
         if unpatched.servers().any(|own| own.name == server.name && own.find_unread_source_of_maxmemory().is_some()) {
-            overriding.push(OverridingMaxmemory { server, unread, bytes });
+            overriding.push(OverridingMaxmemory { server, unread, bytes, is_in_template: written.is_some() });
         }
     }
     overriding
@@ -46,14 +59,15 @@ pub(super) fn list_overriding_maxmemory<'w>(
 
 impl OverridingMaxmemory<'_> {
     pub(super) fn to_clauses(&self, workload: &ObjectRef) -> Vec<String> {
+        let restart = if self.is_in_template { "which restarts its Pods" } else { "then delete its Pods" };
         vec![
             format!(
-                "Plimsoll's maxmemory {} overrides any in the configuration of container {}, which it can't read",
+                "the added maxmemory {} overrides any in the configuration of container {}, which Plimsoll can't read",
                 size::format_redis_size(self.bytes),
                 self.server.name
             ),
             format!(
-                "to hand it over, deploy a memory limit that fits yours, and run `kubectl annotate {} {OPT_OUT}=true`, which may restart its Pods",
+                "to hand it over, deploy a memory limit that fits yours, and run `kubectl annotate {} {OPT_OUT}=true`, {restart}",
                 format_arguments(workload)
             ),
         ]

@@ -73,7 +73,9 @@ impl DenialFormatter<'_> {
             ));
         }
         if setting_group_of_rule(&violation.rule) == Some(SettingGroup::Limit) {
-            lines.extend(self.list_notes_on_missing_limit().iter().map(|note| format!("  Note: {note}")));
+            lines.extend(
+                self.list_notes_on_missing_limit(&violation.subject).iter().map(|note| format!("  Note: {note}")),
+            );
         }
         lines.extend(violation.risk_not_yet_in_remarks().map(|risk| format!("  Note: {risk}")));
     }
@@ -159,10 +161,16 @@ impl DenialFormatter<'_> {
                 .may_bound_old_data(review.policy_of_workload_or_namespace(policies), &review.request.object)
     }
 
-    /// Lists the other places where a missing limit can be set.
-    fn list_notes_on_missing_limit(&self) -> Vec<String> {
+    /// Lists the other places where a missing limit can be set, and why the container gets no default.
+    fn list_notes_on_missing_limit(&self, container: &str) -> Vec<String> {
         let Self { policies, review, .. } = self;
         let mut notes = Vec::new();
+        let server = review.new.first().and_then(|new| new.model.servers().find(|server| server.name == container));
+        if server.and_then(Container::find_unread_source_of_maxmemory).is_some_and(|unread| !unread.is_object()) {
+            notes.push(
+                "Plimsoll can't read its configuration, so set a maxmemory there, and a limit of twice that".to_owned(),
+            );
+        }
         if is_from_helm_chart(&review.request.object) {
             notes.push("set this in the release's Helm values, where the key may stand below a subchart's name, such as `redis`".to_owned());
         }

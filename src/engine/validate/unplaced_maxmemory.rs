@@ -17,6 +17,8 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, Fix, Identity, Violation, ViolationMessage, ruleset};
 use crate::workload::{Container, Needs};
 
+const OWN_VALUES: &str = "set a maxmemory and a memory limit of your own";
+
 /// A container that had Plimsoll's maxmemory, and may have none after the update.
 struct UnplacedMaxmemory<'r> {
     name: &'r str,
@@ -51,7 +53,8 @@ pub(super) fn list_findings_for_unplaced_maxmemory<'p>(
         let workload = review.request.target.clone();
         // With the container as its subject, an adopted template's own finding would excuse this one.
         let identity = Identity { rule: rule.info.id.into(), workload, subject: format!("{}/update", container.name) };
-        let (cause, advice) = unplaced.explain(policies, review);
+        let own = format!("{OWN_VALUES}, and add the annotation `{OPT_OUT}: \"true\"`");
+        let (cause, advice) = unplaced.explain(policies, review, own);
         let message = format!("would lose its maxmemory {}, because {cause}", unplaced.maxmemory);
         let message = ViolationMessage::with_container_as_subject(&container.name, message);
         let violation = Violation::new(identity, rule.info.severity, new.model.place(container.at.clone()), message)
@@ -73,7 +76,7 @@ pub(super) fn describe_unplaced_maxmemory(policies: &Policies, policy: &Policy, 
             messages.push(vec![format!("{loss}, and can be OOMKilled unless its own configuration sets one")]);
             continue;
         }
-        let (cause, advice) = unplaced.explain(policies, review);
+        let (cause, advice) = unplaced.explain(policies, review, OWN_VALUES.to_owned());
         messages.push([vec![format!("{loss}, and can be OOMKilled, because {cause}")], advice].concat());
     }
     messages
@@ -123,10 +126,8 @@ fn has_maxmemory_option(container: &Value) -> bool {
 }
 
 impl UnplacedMaxmemory<'_> {
-    /// Returns the cause, and the ways out.
-    fn explain(&self, policies: &Policies, review: &Review) -> (String, Vec<String>) {
-        let own =
-            format!("set a maxmemory and a memory limit of your own, and add the annotation `{OPT_OUT}: \"true\"`");
+    /// Returns the cause, and the ways out. `own` is the advice to do without Plimsoll's values.
+    fn explain(&self, policies: &Policies, review: &Review, own: String) -> (String, Vec<String>) {
         match self.container {
             None => (
                 format!("container {} no longer looks like Redis", self.name),

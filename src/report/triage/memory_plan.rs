@@ -25,6 +25,8 @@ pub(crate) struct MemoryPlan {
     pub(crate) template_owner: Option<TemplateOwner>,
     /// True if Terraform's `kubernetes_manifest` deploys the workload.
     pub(crate) is_terraform_manifest: bool,
+    /// True if Plimsoll's maxmemory overrides a configuration that it can't read.
+    pub(crate) overrides_unread_config: bool,
     pub(crate) more_memory: Option<MoreMemory>,
 }
 

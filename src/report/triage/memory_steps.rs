@@ -96,6 +96,23 @@ fn build_step_without_rollout(workload: &TriagedWorkload) -> AuditNextStep {
     workload.new_step(WorkloadRisk::UntilRestart, &format!("{advice}{}", plan.describe_restart()), command)
 }
 
+/// Returns one step for all workloads whose own maxmemory may be overridden.
+pub(super) fn find_step_for_overridden_configs(
+    workloads: &[TriagedWorkload],
+    commands: &SuggestedCommandBuilder,
+) -> Option<AuditNextStep> {
+    let overridden: Vec<_> =
+        workloads.iter().filter(|workload| workload.assessment.memory_plan.overrides_unread_config).collect();
+    let command = commands.format_audit_command(overridden.first()?.object_ref());
+    let names: Vec<String> = overridden.iter().map(|workload| workload.checked.display_name()).collect();
+    let objects: Vec<&ObjectRef> = overridden.iter().map(|workload| workload.object_ref()).collect();
+    let message = format!(
+        "The added maxmemory of {} overrides a configuration that Plimsoll can't read. The audit of one workload says how to hand it over",
+        names.join(", ")
+    );
+    Some(new_step_for_workloads(WorkloadRisk::Unknown, message, command, &objects))
+}
+
 /// Returns the step for a Pod that was given less memory than its template has. A higher limit there would not reach it.
 pub(super) fn find_step_to_restore_limit(workload: &TriagedWorkload, risk: WorkloadRisk) -> Option<AuditNextStep> {
     let lowered = workload.assessment.lowered_limit.as_ref()?;

@@ -7,8 +7,8 @@ use super::commands::SuggestedCommandBuilder;
 use super::incident::{Incident, IncidentKind, ReadinessBlocker};
 use super::memory_plan::MoreMemory;
 use super::memory_steps::{
-    find_step_after_refused_writes, find_step_to_add_memory, find_step_to_restore_limit, find_step_to_size_replicas,
-    list_steps_to_keep_maxmemory,
+    find_step_after_refused_writes, find_step_for_overridden_configs, find_step_to_add_memory,
+    find_step_to_restore_limit, find_step_to_size_replicas, list_steps_to_keep_maxmemory,
 };
 use super::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
@@ -69,6 +69,7 @@ pub(super) fn choose_next_steps(
         steps.extend(tier);
     }
     steps.extend(workloads.iter().filter_map(|workload| find_step_after_refused_writes(workload, commands)).take(2));
+    steps.extend(find_step_for_overridden_configs(workloads, commands));
     steps.extend(list_steps_to_keep_maxmemory(workloads, commands));
     steps.extend(workloads.iter().find_map(|workload| workload.find_step_for_sentinels_on_one_node(commands)));
     steps.extend(list_steps_for_remaining_high_findings(workloads, commands));

@@ -90,6 +90,10 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
             if limit.0 == limit_before.0 || maxmemory.0 != maxmemory_before.0 {
                 continue;
             }
+            let is_partly_unread = server.config.as_ref().is_some_and(|config| config.unseen.is_some());
+            if is_partly_unread && limit.0 > limit_before.0 && context.owned.contains(&server.name, size::MAXMEMORY) {
+                continue; // The higher limit may be meant for a maxmemory in the unread part.
+            }
             let Some(derived) = context.derivation.maxmemory_for(workload, server, limit.0) else { continue };
             if derived == maxmemory.0 {
                 continue; // This maxmemory already matches the new limit, as an owned value does.

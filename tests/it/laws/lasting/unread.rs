@@ -8,7 +8,7 @@ use crate::support::command::piped;
 use crate::support::settings::TestSettings;
 
 const DEFAULTS: Memory = Memory { limit: Some(512), request: Some(512), maxmemory: Some(238) };
-const OVERRIDES: &str = "Plimsoll's maxmemory 238mb overrides any in the configuration of container redis";
+const OVERRIDES: &str = "the added maxmemory 238mb overrides any in the configuration of container redis";
 
 fn under(ruleset: &'static str) -> TestSettings {
     TestSettings { ruleset: Some(ruleset), ..TestSettings::recommended() }
@@ -43,7 +43,8 @@ fn audit(workload: &Value) -> String {
 #[test]
 fn new_server_with_an_unread_file_is_refused_for_its_limit_from_ruleset_0_11() {
     let create = |ruleset| ApiInMemory::new(under(ruleset).policies()).admit(&with_file().build(), Call::default());
-    assert!(create("0.11").denial.unwrap().contains("memory-limit-missing"));
+    let denial = create("0.11").denial.unwrap();
+    assert!(denial.contains("memory-limit-missing") && denial.contains("can't read its configuration"), "{denial}");
     let admitted = create("0.9");
     assert_eq!((admitted.denial, &admitted.object["spec"]), (None, &with_file().build()["spec"]));
     assert!(admitted.warnings[0].contains("cart gets no memory limit and no maxmemory"), "{:?}", admitted.warnings);
@@ -71,6 +72,25 @@ fn values_that_were_written_or_adopted_despite_a_file_stay() {
             assert!(warnings[0].contains(OVERRIDES), "{warnings:?}");
         }
     }
+}
+
+#[test]
+fn audit_of_many_workloads_names_those_that_are_overridden() {
+    let mut other = Manifest::store(1024).build();
+    other["metadata"]["name"] = "other".into();
+    for write_to in ["workload", "pods"] {
+        for site in [patched_despite_file("0.11"), Site::adopted(write_to, with_file())] {
+            let printed = audit(&json!({"apiVersion": "v1", "kind": "List", "items": [site.stored, other]}));
+            assert!(printed.contains("The added maxmemory of StatefulSet shop/cart overrides"), "{printed}");
+        }
+    }
+}
+
+#[test]
+fn higher_limit_brings_no_advice_to_raise_the_overriding_value() {
+    let mut site = patched_despite_file("0.11");
+    let warnings = site.apply(Manifest { limit: Some(3072), ..with_file() }, "helm").warnings.join("\n");
+    assert!(warnings.contains("which restarts its Pods") && !warnings.contains("fixed-while"), "{warnings}");
 }
 
 #[test]
@@ -102,8 +122,8 @@ fn update_that_leaves_no_place_is_refused_or_names_the_loss_first() {
     for (before, image, unread, way_out) in [
         (Image::BareRedis, Image::Copy, Unread::Nothing, copy),
         (Image::BareRedis, Image::HardenedCopy, Unread::Nothing, "{match: example/dhi-redis, like: "),
-        (Image::Bitnami, Image::Bitnami, Unread::EnvFrom, "plimsoll.dev/opt-out"),
-        (Image::Bitnami, Image::Bitnami, Unread::Variable, "plimsoll.dev/opt-out"),
+        (Image::Bitnami, Image::Bitnami, Unread::EnvFrom, "limit of your own"),
+        (Image::Bitnami, Image::Bitnami, Unread::Variable, "limit of your own"),
     ] {
         let manifest = Manifest { image: before, ..Manifest::store(1024) };
         for ruleset in ["0.9", "0.11"] {
@@ -114,6 +134,7 @@ fn update_that_leaves_no_place_is_refused_or_names_the_loss_first() {
                 assert_eq!(answer.denial.is_some(), ruleset == "0.11", "{image:?} {unread:?}: {answer:?}");
                 let first = answer.denial.as_ref().unwrap_or_else(|| &answer.warnings[0]);
                 assert!(first.contains("its maxmemory 481mb"), "{answer:?}");
+                assert_eq!(first.contains("plimsoll.dev/opt-out"), ruleset == "0.11", "{answer:?}");
                 assert!(format!("{first} {:?}", answer.warnings).contains(way_out), "{answer:?}");
             }
         }
