@@ -12,7 +12,12 @@ use crate::workload::{Persistence, Topology};
 
 /// Sets `change.data` to the worst outcome for the data among the workload's servers.
 pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
+    // An operator's Sentinels watch only the servers of their own resource.
+    let is_alone = scene.custom_resource_kind().is_some()
+        && scene.workload().topology == Topology::Sentinel
+        && scene.count_own_servers() == Some(1);
     let may_fail_over = change.kind == ChangeKind::Restarted
+        && !is_alone
         && matches!(scene.workload().topology, Topology::Sentinel | Topology::Cluster)
         && !(scene.can_fail_over_within_workload() && scene.find_cause_of_all_pods_stopping().is_some());
     for succession in scene.list_server_changes() {

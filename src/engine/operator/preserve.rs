@@ -161,8 +161,13 @@ fn expand_components_without_lookups(resource: &Value) -> Vec<Component> {
 
 /// Returns true if updating a resource from `old` to `new` is certain to restart the Pods of `component`.
 pub(crate) fn restarts_component(old: &Value, new: &Value, component: &Component) -> bool {
-    find_operator_of_resource(&component.resource)
-        .is_some_and(|operator| find_restarted_components(operator, old, new).contains(&component.name))
+    let Some(operator) = find_operator_of_resource(&component.resource) else { return false };
+    let restarted = find_restarted_components(operator, old, new);
+    if !component.is_twin {
+        return restarted.contains(&component.name);
+    }
+    let mut originals = expand_components_without_lookups(new).into_iter();
+    originals.any(|original| original.twins.contains(&component.name) && restarted.contains(&original.name))
 }
 
 /// Returns the names of the components of `new` that `stored` lacks, or whose Pod template is certain to differ.
@@ -204,4 +209,24 @@ fn pod_template_fingerprint(operator: &dyn ResourceOperator, resource: &Value, t
         probes,
         operator.collect_fields_that_go_into_pod_template(resource, &template.name)
     ])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::operators::expand_including_identical_workloads;
+
+    #[test]
+    fn every_node_of_a_valkey_cluster_restarts_with_the_first() {
+        let cluster = |limit: &str| {
+            json!({"apiVersion": "valkey.io/v1alpha1", "kind": "ValkeyCluster", "metadata": {"name": "nodes"},
+                "spec": {"shards": 2, "replicas": 1, "resources": {"limits": {"memory": limit}}}})
+        };
+        let (old, new) = (cluster("1Gi"), cluster("2Gi"));
+        let nodes = expand_including_identical_workloads(&new, &Snapshot::new()).unwrap().components;
+        assert_eq!(nodes.len(), 4);
+        for node in &nodes {
+            assert!(restarts_component(&old, &new, node) && !restarts_component(&new, &new, node), "{}", node.name);
+        }
+    }
 }

@@ -123,7 +123,7 @@ fn build_server_draft<'a>(resource: &'a OperatorResource<'a>, notes: &mut Vec<Fi
     add_settings_common_to_servers_and_sentinels(&mut draft, (REDIS, "redis"), &["/redis/redis.conf"], notes);
     draft.directives = Some("/spec/redis/customConfig");
     draft.set_value_at("/spec/podManagementPolicy", "Parallel");
-    draft.set_value_at("/spec/updateStrategy/type", "OnDelete");
+    // The real strategy is `OnDelete`, but the operator deletes the outdated Pods itself, one at a time.
     draft.copy_field_from_resource(
         &format!("{POD}/terminationGracePeriodSeconds"),
         "/spec/redis/terminationGracePeriod",

@@ -91,3 +91,13 @@ fn change_summary_reports_scale_to_zero_new_ordinals_and_unknown_formats() {
         assert!(answer.out.contains(words), "{}", answer.out);
     }
 }
+
+#[test]
+fn operator_that_deletes_pods_itself_restarts_them() {
+    let failover = "{apiVersion: databases.spotahome.com/v1, kind: RedisFailover, metadata: {name: jobs},
+        spec: {sentinel: {replicas: 3}, redis: {replicas: 1, image: 'redis:7.4.11'}}}";
+    for (replicas, data) in [("replicas: 1", "lost"), ("replicas: 2", "only-in-replicas")] {
+        let compared = change(&edited(failover, &[("replicas: 1", replicas)]), &UPGRADE);
+        assert_eq!((&compared.changes[0]["restarts"], &compared.changes[0]["data"]), (&json!(true), &json!(data)));
+    }
+}
