@@ -377,6 +377,11 @@ pub(crate) fn should_deny_update_without_place_for_maxmemory(ruleset: Option<Rul
     ruleset >= Some(Ruleset::V0_11)
 }
 
+/// Returns true if the Pods of an operator's resource decide whether a limit below the data is denied.
+pub(crate) fn should_deny_resource_below_data_while_ready(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

@@ -8,11 +8,10 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, derive_maxmemory, find_maxmemory_and_limit};
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
-use crate::kubernetes::capacity::{count_pods_on_current_template, parse_quantity_as_bytes};
-use crate::kubernetes::{Lookup, ObjectRef, json, quote_for_shell};
+use crate::kubernetes::{Lookup, ObjectRef, quote_for_shell};
 use crate::operators::ResourceField;
+use crate::patch::earlier_maxmemory;
 use crate::patch::resource::FieldMark;
-use crate::patch::{self, earlier_maxmemory};
 use crate::policy::Action;
 use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -262,35 +261,6 @@ impl Assessor<'_, '_> {
             ));
         }
         Some(write.clone())
-    }
-
-    fn has_unfinished_rollout(&self, component: &ComponentModel) -> bool {
-        let inventory = self.surroundings.inventory;
-        component
-            .list_child_workloads()
-            .iter()
-            .any(|name| inventory.object(name).found().is_some() && !self.all_pods_have_stored_limit(component, name))
-    }
-
-    fn are_all_pods_ready_with_stored_limit(&self, component: &ComponentModel) -> bool {
-        for name in &component.list_child_workloads() {
-            let Some(child) = self.surroundings.inventory.object(name).found() else { return false };
-            let is_ready = json::at(child, "/status/readyReplicas") == json::at(child, "/status/replicas");
-            if !is_ready || !self.all_pods_have_stored_limit(component, name) {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Returns true if all Pods of the workload `child` are known to have the memory limit of the stored `component`.
-    fn all_pods_have_stored_limit(&self, component: &ComponentModel, child: &ObjectRef) -> bool {
-        let Some(child) = self.surroundings.inventory.object(child).found() else { return false };
-        let Some(server) = component.operator_generated_redis_server() else { return false };
-        let limit = patch::container_at(child, &server.name).map(|at| at.join("resources/limits/memory"));
-        limit.and_then(|at| parse_quantity_as_bytes(at.find(child)?)) == server.memory.limit_bytes()
-            && json::at(child, "/status/replicas").and_then(Value::as_u64)
-                == Some(count_pods_on_current_template(child))
     }
 }
 

@@ -11,6 +11,7 @@
 //! | `preserve`, `rollout`, `keep` | build the patch: preserve owned values, and fix components that restart anyway |
 
 mod annotations;
+mod children;
 pub(super) mod fields;
 mod keep;
 mod live;

@@ -25,7 +25,7 @@ use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, has_
 use crate::patch::ownership::Update;
 use crate::patch::resource::{FieldMark, remove_values_not_owned_in_stored};
 use crate::policy::{Mode, Policies, Policy, Target};
-use crate::rules::ruleset::should_consider_other_workloads;
+use crate::rules::ruleset::{should_consider_other_workloads, should_deny_resource_below_data_while_ready};
 use crate::rules::{Context, Derivation, Door, Existing, Lifecycle, Scene};
 
 impl Review<'_> {
@@ -178,6 +178,8 @@ impl Review<'_> {
         }
         if self.hook == Hook::Mutate {
             wanted.extend(self.assessor(policies).list_lookups_for_live_maxmemory(&marked));
+        } else if should_deny_resource_below_data_while_ready(self.policy_of_workload_or_namespace(policies).ruleset) {
+            wanted.extend(self.assessor(policies).list_lookups_for_lowered_limit(&self.new));
         }
     }
 

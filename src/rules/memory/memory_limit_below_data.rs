@@ -32,11 +32,10 @@ rule! {
     ///
     /// - The server had no maxmemory, neither in its configuration nor from `plimsoll adopt --now`.
     /// - A rollout is unfinished or a Pod is not ready, so that a rollback can always free a stuck workload.
-    /// - An operator's resource is changed for the second time or later, since that may be such a rollback.
     /// - The workload is created again, and a Pod or revision still shows what it ran with.
     ///
-    /// OpsTree makes the first change to its resources itself, by adding a finalizer. So the webhook denies such a resource only if
-    /// it recorded the limits at the resource's creation, and they have not changed since.
+    /// For an operator's resource, the workloads of its servers show whether a Pod is unready or missing. If the webhook finds none
+    /// of them, or the ruleset is older than 0.11, it denies only the first change of the resource's limits.
     ///
     /// `check --before` also reports the first limit of a server that had no maxmemory, if that limit is below 256Mi or below the
     /// old request. This is medium, because files don't show the size of the data.
@@ -138,7 +137,7 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
     let mut maxmemory =
         old_server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let mut may_go_back = scene.may_restore_earlier_state();
-    // Only the status of a plain workload shows whether a rollback is needed.
+    // A plain workload's own status shows whether a rollback is needed.
     if let Some(before) = scene.scene_before_change()
         && scene.custom_resource_kind().is_none()
         && should_deny_rollback_below_data(scene.ruleset())

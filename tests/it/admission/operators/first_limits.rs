@@ -118,3 +118,61 @@ fn limit_decrease_is_allowed_after_changes_that_bypassed_the_webhook() {
     }
     assert!(!life.refuses_lowering());
 }
+
+/// A resource that was raised from 256Mi to 2Gi, with its old manifest and the workloads of its servers.
+fn raised(name: &str, ruleset: &str) -> (Life, Value, Vec<Value>) {
+    let (workloads, pods): (&[(&str, &str)], u64) = match name {
+        "single" => (&[("single", "single")], 1),
+        "sharded" => (&[("sharded-leader", "sharded-leader"), ("sharded-follower", "sharded-follower")], 3),
+        "failover" => (&[("rfr-failover", "redis")], 3),
+        _ => (&[("valkey-nodes-0-0", "server"), ("valkey-nodes-0-1", "server")], 1),
+    };
+    let sized = |amount: &str, maxmemory: &str| {
+        let resources = json!({"requests": {"memory": amount}, "limits": {"memory": amount}});
+        let line = format!("maxmemory {maxmemory}");
+        let spec = match name {
+            "failover" => json!({"redis": {"resources": resources, "customConfig": [line]}}),
+            "nodes" => {
+                json!({"shards": 1, "persistence": {"size": "8Gi"}, "resources": resources, "config": {"maxmemory": maxmemory}})
+            }
+            _ => {
+                return edited(&manifest(name, amount), &format!("spec: {{redisConfig: {{dynamicConfig: [{line}]}}}}"));
+            }
+        };
+        edited(&resource(name), &json!({"spec": spec}).to_string())
+    };
+    let old = sized("256Mi", "100mb");
+    let mut life = Life::begin(shop(ruleset), &old);
+    life.update(&json!({"spec": sized("2Gi", "900mb")["spec"]}).to_string());
+    let children = workloads.iter().map(|(workload, container)| {
+        json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": workload, "namespace": "shop"},
+            "spec": {"template": {"spec": {"containers": [{"name": container, "resources": {"limits": {"memory": "2Gi"}}}]}}},
+            "status": {"replicas": pods, "updatedReplicas": pods, "readyReplicas": pods}})
+    });
+    let old = edited(&life.stored, &json!({"spec": old["spec"]}).to_string());
+    (life, old, children.collect())
+}
+
+#[test]
+fn old_manifest_is_denied_unless_a_server_is_unready_or_missing() {
+    for name in ["single", "sharded", "failover", "nodes"] {
+        let is_denied = |ruleset: &str, change: &dyn Fn(&mut Vec<Value>)| {
+            let (life, old, mut children) = raised(name, ruleset);
+            change(&mut children);
+            let answer = life.shop.with(&children).admit(&old, Some(&life.stored));
+            assert!(answer.denial.as_ref().unwrap_or(&answer.warnings).contains(LOWERED), "{name}: {answer:?}");
+            answer.denial.is_some()
+        };
+        assert!(is_denied("0.11", &|_| ()), "{name}");
+        assert!(!is_denied("0.9", &|_| ()), "{name}");
+        assert!(!is_denied("0.11", &|children| drop(children.pop())), "{name}");
+        for trouble in [
+            "status: {readyReplicas: null}",
+            "status: {updatedReplicas: 0}",
+            "status: {replicas: 0, updatedReplicas: 0, readyReplicas: 0}",
+            "metadata: {generation: 2}",
+        ] {
+            assert!(!is_denied("0.11", &|children| children[0] = edited(&children[0], trouble)), "{name}: {trouble}");
+        }
+    }
+}
