@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::pods::{PodState, read_memory_limit_bytes};
 use crate::change::predict_restart;
-use crate::engine::{has_overriding_maxmemory, takes_adopted_maxmemory};
+use crate::engine::{find_overriding_maxmemory, takes_adopted_maxmemory};
 use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
 use crate::kubernetes::string_in_map;
 use crate::manifests::ManifestWorkload;
@@ -91,10 +91,12 @@ pub(super) fn plan_memory(
         template_owner: TemplateOwner::find(&workload.workload, workload.written_object()),
         is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
         bounds_every_server: should_bound_adopted_servers(policy.ruleset),
-        overrides_unread_config: workload.component().is_none()
-            && has_overriding_maxmemory(policies, policy, workload.object(), &workload.workload, workload.inventory()),
         ..MemoryPlan::default()
     };
+    if workload.component().is_none() {
+        plan.overriding_maxmemory =
+            find_overriding_maxmemory(policies, policy, workload.object(), &workload.workload, workload.inventory());
+    }
     if history.adoption == AdoptionState::None && history.incidents.is_empty() && workload.workload.live.is_empty() {
         return plan;
     }

@@ -80,7 +80,7 @@ pub use self::resolve::{Resolution, Step, WorkloadCache};
 pub(crate) use self::simulate::{
     Outcome, Simulation, simulate_admission, with_adopt_annotation, without_recorded_limits,
 };
-pub(crate) use self::unread_config::has_overriding_maxmemory;
+pub(crate) use self::unread_config::find_overriding_maxmemory;
 pub(crate) use self::validate::next_rollout::with_pod_restart_change;
 pub(crate) use self::verdict::{Answer, FIXED_RULES_ANNOTATION};
 pub use self::verdict::{Hook, Judged, ObjectPatch, Operation, Request, Verdict};

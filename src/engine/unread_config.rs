@@ -19,15 +19,15 @@ pub(super) struct OverridingMaxmemory<'w> {
     is_in_template: bool,
 }
 
-pub(crate) fn has_overriding_maxmemory(
+pub(crate) fn find_overriding_maxmemory(
     policies: &Policies,
     policy: &Policy,
     object: &Value,
     workload: &Workload,
     inventory: &dyn Inventory,
-) -> bool {
+) -> Option<u64> {
     let surroundings = Surroundings::from(inventory).with_image_aliases(policies.image_aliases());
-    !list_overriding_maxmemory(policies, policy, object, workload, surroundings).is_empty()
+    list_overriding_maxmemory(policies, policy, object, workload, surroundings).first().map(|found| found.bytes)
 }
 
 pub(super) fn list_overriding_maxmemory<'w>(

@@ -25,8 +25,8 @@ pub(crate) struct MemoryPlan {
     pub(crate) template_owner: Option<TemplateOwner>,
     /// True if Terraform's `kubernetes_manifest` deploys the workload.
     pub(crate) is_terraform_manifest: bool,
-    /// True if Plimsoll's maxmemory overrides a configuration that it can't read.
-    pub(crate) overrides_unread_config: bool,
+    /// Plimsoll's maxmemory, if it overrides a configuration that can't be read.
+    pub(crate) overriding_maxmemory: Option<u64>,
     pub(crate) more_memory: Option<MoreMemory>,
 }
 

@@ -9,6 +9,7 @@ use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::report::resize::describe_amounts;
 use crate::report::template_owner::TemplateOwner;
+use crate::rules::maxmemory::size::format_redis_size;
 use crate::rules::{OutageCause, describe_refused_writes};
 
 /// The most workloads that one command restarts. The next audit names the others.
@@ -101,11 +102,14 @@ pub(super) fn find_step_for_overridden_configs(
     workloads: &[TriagedWorkload],
     commands: &SuggestedCommandBuilder,
 ) -> Option<AuditNextStep> {
-    let overridden: Vec<_> =
-        workloads.iter().filter(|workload| workload.assessment.memory_plan.overrides_unread_config).collect();
-    let command = commands.format_audit_command(overridden.first()?.object_ref());
-    let names: Vec<String> = overridden.iter().map(|workload| workload.checked.display_name()).collect();
-    let objects: Vec<&ObjectRef> = overridden.iter().map(|workload| workload.object_ref()).collect();
+    let (mut names, mut objects) = (Vec::new(), Vec::new());
+    for workload in workloads {
+        if let Some(bytes) = workload.assessment.memory_plan.overriding_maxmemory {
+            names.push(format!("{} ({})", workload.checked.display_name(), format_redis_size(bytes)));
+            objects.push(workload.object_ref());
+        }
+    }
+    let command = commands.format_audit_command(objects.first()?);
     let message = format!(
         "The added maxmemory of {} overrides a configuration that Plimsoll can't read. The audit of one workload says how to hand it over",
         names.join(", ")

@@ -81,7 +81,7 @@ fn audit_of_many_workloads_names_those_that_are_overridden() {
     for write_to in ["workload", "pods"] {
         for site in [patched_despite_file("0.11"), Site::adopted(write_to, with_file())] {
             let printed = audit(&json!({"apiVersion": "v1", "kind": "List", "items": [site.stored, other]}));
-            assert!(printed.contains("The added maxmemory of StatefulSet shop/cart overrides"), "{printed}");
+            assert!(printed.contains("The added maxmemory of StatefulSet shop/cart (238mb) overrides"), "{printed}");
         }
     }
 }
@@ -203,7 +203,7 @@ fn valkey_with_flags_in_a_config_map_gets_args_from_ruleset_0_11() {
 #[test]
 fn adopted_pod_keeps_its_maxmemory_if_a_webhook_has_renamed_its_image() {
     for (image, is_deployment) in [(Image::BareRedis, false), (Image::BareRedis, true), (Image::Bitnami, false)] {
-        let site = Site::adopted("workload", Manifest { image, is_deployment, ..Manifest::store(1024) });
+        let site = Site::adopted("workload", Manifest { is_deployment, image, ..Manifest::store(1024) });
         for (renamed, is_same) in [("registry.example.com/redis:7.4.11", true), ("example.com/other-redis:7", false)] {
             let rename = |mut pod: Value| {
                 pod["spec"]["containers"][0]["image"] = renamed.into();
