@@ -258,3 +258,26 @@ fn describe_changed_fields(workload: &ManifestWorkload, changed: &[ChangedObject
     }
     causes
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::kubernetes::Snapshot;
+    use crate::operators::expand_including_identical_workloads;
+
+    #[test]
+    fn every_node_of_a_valkey_cluster_restarts_with_the_first() {
+        let cluster = |limit: &str| {
+            json!({"apiVersion": "valkey.io/v1alpha1", "kind": "ValkeyCluster", "metadata": {"name": "nodes"},
+                "spec": {"shards": 2, "replicas": 1, "resources": {"limits": {"memory": limit}}}})
+        };
+        let (old, new) = (cluster("1Gi"), cluster("2Gi"));
+        let nodes = expand_including_identical_workloads(&new, &Snapshot::new()).unwrap().components;
+        assert_eq!(nodes.len(), 4);
+        for node in &nodes {
+            assert!(restarts_component(&old, &new, node) && !restarts_component(&new, &new, node), "{}", node.name);
+        }
+    }
+}
