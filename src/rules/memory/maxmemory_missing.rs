@@ -16,7 +16,7 @@ use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
-use crate::rules::remedy::Decision;
+use crate::rules::remedy::{Decision, Suggestion};
 use crate::rules::rule::{Described, ModelRule};
 use crate::rules::ruleset::{should_demand_room_beside_reserved_memory, should_write_args_before_later_flags};
 use crate::rules::same_cause::SameCause;
@@ -239,8 +239,13 @@ fn suggest_derived_maxmemory(
     if is_refused {
         let reason =
             format!("the present limit gives maxmemory {}, and {reserved} of that", size::format_redis_size(bytes));
-        let advice = AdviceStep::Memory(size::format_quantity(needed_limit))
-            .suggest_with_note("that leaves half of maxmemory for data".to_owned());
+        let mut steps = vec![AdviceStep::Memory(size::format_quantity(needed_limit))];
+        // The webhook adds the maxmemory itself once the limit is enough.
+        if context.door != Door::Admission {
+            let bytes = context.derivation.maxmemory_for(workload, server, needed_limit);
+            steps.extend(bytes.map(|bytes| AdviceStep::set_directive(size::MAXMEMORY, size::format_redis_size(bytes))));
+        }
+        let advice = Suggestion::new(steps).with_note("that leaves half of maxmemory for data");
         return ProposedFix::from(advice).with_remark(ViolationRemark::Detail(reason));
     }
     fix.with_remark(ViolationRemark::Cost(FixSideEffect::LeavesLittleForData { reserved, needed_limit }))
