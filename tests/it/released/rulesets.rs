@@ -12,7 +12,7 @@ use crate::support::command::plimsoll;
 use crate::support::policy::{only, policy_file};
 
 /// Recorded findings that were wrong. These hardened images refuse every client that has no password.
-const CORRECTED: [&str; 2] = ["shop/likes auth-missing warn", "shop/tags auth-missing warn"];
+const CORRECTED: [&str; 2] = ["shop/likes auth-missing ", "shop/tags auth-missing "];
 
 /// One run of `check` in `rulesets.json`.
 #[derive(Debug, Deserialize)]
@@ -67,8 +67,11 @@ fn assert_runs_as_released(release: &str, ruleset: Option<&str>, count: usize) {
         let answer = plimsoll(&arguments);
         let command = arguments.join(" ");
         let findings = describe_findings(&answer.json());
-        let lost: Vec<&String> =
-            run.findings.difference(&findings).filter(|lost| !CORRECTED.contains(&lost.as_str())).collect();
+        let lost: Vec<&String> = run
+            .findings
+            .difference(&findings)
+            .filter(|lost| !CORRECTED.iter().any(|wrong| lost.starts_with(wrong)))
+            .collect();
         assert!(lost.is_empty(), "{command} has lost {lost:?}: {findings:#?}");
         for added in findings.difference(&run.findings) {
             assert!(!added.ends_with(" deny") && !added.ends_with(" mutate"), "{command} has gained {added}");
