@@ -15,8 +15,6 @@ pub(super) struct OverridingMaxmemory<'w> {
     pub(super) server: &'w Container,
     pub(super) unread: &'w Needs,
     bytes: u64,
-    /// False while only an adoption sets the value.
-    is_in_template: bool,
 }
 
 pub(crate) fn find_overriding_maxmemory(
@@ -51,7 +49,7 @@ pub(super) fn list_overriding_maxmemory<'w>(
         // A search of the Pod's texts may have shown that they set none.
         let Some(unpatched) = surroundings.read_draft(&ownership::roll_out(object, owned).object) else { continue };
         if unpatched.servers().any(|own| own.name == server.name && own.find_unread_source_of_maxmemory().is_some()) {
-            overriding.push(OverridingMaxmemory { server, unread, bytes, is_in_template: written.is_some() });
+            overriding.push(OverridingMaxmemory { server, unread, bytes });
         }
     }
     overriding
@@ -59,7 +57,6 @@ pub(super) fn list_overriding_maxmemory<'w>(
 
 impl OverridingMaxmemory<'_> {
     pub(super) fn to_clauses(&self, workload: &ObjectRef) -> Vec<String> {
-        let restart = if self.is_in_template { "which restarts its Pods" } else { "then delete its Pods" };
         vec![
             format!(
                 "the added maxmemory {} overrides any in the configuration of container {}, which Plimsoll can't read",
@@ -67,9 +64,11 @@ impl OverridingMaxmemory<'_> {
                 self.server.name
             ),
             format!(
-                "to hand it over, deploy a memory limit that fits yours, and run `kubectl annotate {} {OPT_OUT}=true`, {restart}",
+                "to hand it over, deploy your own maxmemory with a memory limit that fits it, then run `kubectl annotate {} {OPT_OUT}=true`",
                 format_arguments(workload)
             ),
+            "both steps can restart its Pods, and a server that keeps no files on a volume then loses its keys"
+                .to_owned(),
         ]
     }
 }

@@ -168,7 +168,8 @@ impl DenialFormatter<'_> {
         let server = review.new.first().and_then(|new| new.model.servers().find(|server| server.name == container));
         if server.and_then(Container::find_unread_source_of_maxmemory).is_some_and(|unread| !unread.is_object()) {
             notes.push(
-                "Plimsoll can't read its configuration, so set a maxmemory there, and a limit of twice that".to_owned(),
+                "Plimsoll can't read its configuration, so set a maxmemory there, and a limit of more than twice that"
+                    .to_owned(),
             );
         }
         if is_from_helm_chart(&review.request.object) {

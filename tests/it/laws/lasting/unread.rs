@@ -90,7 +90,7 @@ fn audit_of_many_workloads_names_those_that_are_overridden() {
 fn higher_limit_brings_no_advice_to_raise_the_overriding_value() {
     let mut site = patched_despite_file("0.11");
     let warnings = site.apply(Manifest { limit: Some(3072), ..with_file() }, "helm").warnings.join("\n");
-    assert!(warnings.contains("which restarts its Pods") && !warnings.contains("fixed-while"), "{warnings}");
+    assert!(warnings.contains("then loses its keys") && !warnings.contains("fixed-while"), "{warnings}");
 }
 
 #[test]
