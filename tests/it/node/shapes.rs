@@ -209,12 +209,15 @@ fn adoption_beside_an_unread_file_lasts_until_it_is_handed_over() {
             .args(TestSettings::recommended().flags());
         run(command.env("KUBECONFIG", cluster.kubeconfig()).env("REDISCLI_AUTH", OWN_PASSWORD), "").stdout
     };
+    // The server answers before the kubelet has reported its Pod as running.
+    kubectl("rollout status statefulset/cart --timeout=3m").done();
     let printed = adopt();
     assert!(printed.contains("rollout restart"), "{printed}");
     deploy(set.clone());
     assert_eq!(await_maxmemory(node, &namespace, 481).1, first, "{printed}");
     kubectl("delete pod cart-0").done();
     await_maxmemory(node, &namespace, 481);
+    kubectl("wait pod/cart-0 --for=condition=Ready --timeout=3m").done();
     assert!(adopt().contains("rollout restart"));
 
     apply_secret("maxmemory 2gb\n");
