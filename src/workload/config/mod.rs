@@ -60,8 +60,8 @@ pub struct Config {
     pub(crate) delivery_if_unread: Option<Box<Delivery>>,
     /// The variable from another object whose options follow `args` and so override them, if all before it was read.
     pub(crate) later_flags: Option<&'static str>,
-    /// True if the startup has met an unread file that 0.9 took for empty, such as one that is mounted by itself. Rulesets
-    /// before 0.11 must go on admitting such a server.
+    /// True if the startup has met an unread file that is mounted by itself, or that an image may find in a writable
+    /// folder. Rulesets before 0.11 admit such a server without a limit.
     pub(crate) has_unread_mount: bool,
     /// The assumptions under which a directive that Plimsoll adds takes effect without side effects; empty if that is
     /// proved.
