@@ -46,11 +46,16 @@ pub(super) fn restore_adoption(
 /// Returns the measurement of a workload whose new Pods get their maxmemory from it.
 pub(super) fn read_enforced_adoption(policies: &Policies, policy: &Policy, workload: &Value) -> Option<Measurement> {
     let measurement = Measurement::read_if_adopted(workload)?;
-    let may_write = should_bound_adopted_servers(policy.ruleset)
-        && policies.effective_mode_of_policy(policy) == Mode::Enforce
+    (should_bound_adopted_servers(policy.ruleset) && may_give_pods_maxmemory(policies, policy, workload))
+        .then_some(measurement)
+}
+
+/// Returns true if the policy lets the webhook add a maxmemory to the Pods of `workload`.
+pub(super) fn may_give_pods_maxmemory(policies: &Policies, policy: &Policy, workload: &Value) -> bool {
+    policies.effective_mode_of_policy(policy) == Mode::Enforce
         && policy.delivery == DeliveryMode::Auto
-        && policy.list_rules_that_mutate_workloads().any(|rule| rule.info.adds_directive == Some(MAXMEMORY));
-    (may_write && !is_opted_out(workload)).then_some(measurement)
+        && policy.list_rules_that_mutate_workloads().any(|rule| rule.info.adds_directive == Some(MAXMEMORY))
+        && !is_opted_out(workload)
 }
 
 /// Returns true if a server of the adopted `workload` gets the adoption's maxmemory. That also holds if its

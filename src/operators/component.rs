@@ -62,6 +62,8 @@ pub(super) struct ComponentFacts {
     /// The input that is missing to know the real values of directives that have only a placeholder in the component's
     /// `args`; `None` if there are no placeholders.
     pub(super) placeholder_needs: Option<Needs>,
+    /// True if the servers have no maxmemory unless the operator runs with a feature gate, whose state is unknown.
+    pub(super) has_maxmemory_only_by_gate: bool,
     /// The JSON pointer to the first line in the resource's list of directives that `CONFIG SET` refuses; `None` if
     /// none is refused. The operator sends no later line.
     pub(super) refused_line: Option<Pointer>,
@@ -172,6 +174,10 @@ impl Component {
     /// refused. The operator sends no later line.
     pub(crate) fn first_line_that_config_set_refuses(&self) -> Option<&Pointer> {
         self.facts.refused_line.as_ref()
+    }
+
+    pub(crate) fn has_maxmemory_only_by_gate(&self) -> bool {
+        self.facts.has_maxmemory_only_by_gate
     }
 
     /// Returns the name of the server or Sentinel container.

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::expansion::Expansion;
 use super::field::ResourceField;
+use super::late_delivery::LateDelivery;
 use super::resource::OperatorResource;
 use crate::kubernetes::{ObjectRef, find_controller_owner};
 
@@ -84,6 +85,21 @@ pub(crate) trait ResourceOperator: Sync {
         None
     }
 
+    /// Returns `None` if a server reads the live fields at its start too.
+    fn late_delivery(&self) -> Option<&'static LateDelivery> {
+        None
+    }
+
+    /// Returns false if a changed live field reaches the running servers only after they have restarted.
+    fn resends_live_fields(&self, _resource: &Value) -> bool {
+        true
+    }
+
+    /// Returns the percentage of the memory limit that the resource asks for as its maxmemory.
+    fn read_maxmemory_percent(&self, _resource: &Value) -> Option<u64> {
+        None
+    }
+
     /// Names the place in the resource for a directive that should apply to only one component; `None` unless several
     /// components share the field that Plimsoll writes.
     fn describe_where_to_set_directive_for_one_component(&self) -> Option<&'static str> {
@@ -109,6 +125,12 @@ pub(crate) trait ResourceOperator: Sync {
 }
 
 impl dyn ResourceOperator {
+    /// Returns the field whose `directive` the operator sends to a component's running servers.
+    pub(crate) fn find_live_field(&self, resource: &Value, component: &str, directive: &str) -> Option<ResourceField> {
+        let fields = self.list_fields_for_directive(resource, component, directive);
+        fields.into_iter().find(ResourceField::is_applied_without_restart)
+    }
+
     /// Returns true if `field` sets a value or a directive of the named component.
     pub(crate) fn is_field_used_by_component(
         &self,

@@ -16,6 +16,7 @@ pub(crate) mod plan;
 pub(crate) mod resource;
 pub(crate) mod resource_lines;
 pub(crate) mod stages;
+pub(crate) mod start_file;
 pub(crate) mod suggested;
 
 pub(crate) use self::container_path::find_container_pointer as container_at;

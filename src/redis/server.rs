@@ -176,6 +176,11 @@ impl Server {
         ReleaseSet::matching(|release| release.product == product && release.first > last)
     }
 
+    /// Returns true if every release that the image can contain expands a glob in an `include`.
+    pub(crate) fn certainly_supports_include_globs(&self) -> bool {
+        !self.public_build.as_deref().unwrap_or(self).releases.any(|release| !release.supports_include_globs)
+    }
+
     /// Returns true if the image tag can only refer to a release of Redis older than `version`.
     pub(super) fn is_certainly_redis_older_than(&self, version: Version) -> bool {
         self.tagged_version.is_some_and(|(product, tag_version)| {

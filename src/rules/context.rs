@@ -103,6 +103,7 @@ impl<'a> Context<'a> {
         derived_bytes: u64,
     ) -> u64 {
         match self.owned.maxmemory(container) {
+            _ if self.derivation.asked_share().is_some() => derived_bytes,
             // Even with a higher limit, the current formula may give less than the maxmemory that Plimsoll owns.
             Some(owned) if owned.limit_bytes <= limit_bytes && self.derivation.is_resilient() => {
                 let max_bytes =

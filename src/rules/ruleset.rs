@@ -382,6 +382,16 @@ pub(crate) fn should_deny_resource_below_data_while_ready(ruleset: Option<Rulese
     ruleset >= Some(Ruleset::V0_11)
 }
 
+/// Returns true if `adopt` bounds an operator's servers, and the webhook gives their Pods a start value.
+pub(crate) fn should_bound_operators_servers(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
+/// Returns true if the share of the limit that an operator's resource asks for becomes its maxmemory.
+pub(crate) fn should_write_share_of_resource(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

@@ -5,10 +5,10 @@ use serde_json::Value;
 use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, find_maxmemory_and_limit};
-use crate::engine::resource::ComponentModel;
+use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::quote_for_shell;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::should_bound_adopted_servers;
+use crate::rules::ruleset::{should_bound_adopted_servers, should_bound_operators_servers};
 use crate::rules::{self, Measurement, has_no_maxmemory, may_load_data_at_startup};
 use crate::workload::Container;
 
@@ -28,10 +28,16 @@ impl Assessor<'_, '_> {
     ) -> Vec<AdoptedServer<'c>> {
         let Some(measurement) = Measurement::read_if_adopted(resource) else { return Vec::new() };
         let policy = self.policy_for_component(resource, component);
-        if !should_bound_adopted_servers(policy.ruleset) || component.expanded.is_some() {
+        let gate = match component.expanded {
+            Some(_) => should_bound_operators_servers,
+            None => should_bound_adopted_servers,
+        };
+        if !gate(policy.ruleset) {
             return Vec::new();
         }
-        let Some(old) = self.old_components.first().map(|old| &*old.model) else { return Vec::new() };
+        let Some(old) = find_component(self.old_components, component.name()).map(|old| &*old.model) else {
+            return Vec::new();
+        };
         let workload = &*component.model;
         let mut adopted = Vec::new();
         for server in workload.servers().filter(|server| server.memory.most_bytes().is_none()) {

@@ -6,11 +6,13 @@ use serde_json::Value;
 use crate::engine::adoption::{PendingAdoption, read_enforced_adoption, takes_adopted_maxmemory};
 use crate::engine::request::review::Review;
 use crate::patch::plan::read_short_image_name;
+use crate::patch::start_file::record_start_lines;
 use crate::patch::{self, Entry, Key, Mark, ownership};
 use crate::policy::{Policies, Target};
-use crate::rules::Ratio;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::workload::{Workload, is_known_server_or_sentinel_image};
+use crate::rules::ruleset::should_bound_operators_servers;
+use crate::rules::{Ratio, may_load_data_at_startup};
+use crate::workload::{CustomResourceOwner, Workload, is_known_server_or_sentinel_image};
 
 /// Returns true if a server in `object`, whose model is `pod`, got a maxmemory.
 pub(super) fn add_adopted_maxmemory(
@@ -23,14 +25,20 @@ pub(super) fn add_adopted_maxmemory(
     let policy = policies.of(&Target::workload(pod, owner));
     let Some(measurement) = read_enforced_adoption(policies, policy, owner) else { return false };
     let ratio = policy.derivation.ratio;
+    let is_operators = should_bound_operators_servers(policy.ruleset)
+        && CustomResourceOwner::find_in_owner_references(owner).is_some();
     let written = ownership::still_owned(owner);
     let mut mark = Mark::of(object);
     let mut is_changed = false;
     let as_in_template = with_images_of_template(review, object).and_then(|pod| review.surroundings.read_draft(&pod));
     for server in as_in_template.as_deref().unwrap_or(pod).servers() {
-        let Some(bytes) = measurement.maxmemory_for_next_pod(&server.name, server.memory.most_bytes(), ratio) else {
-            continue;
-        };
+        let limit = server.memory.most_bytes();
+        let mut bytes = measurement.maxmemory_for_next_pod(&server.name, limit, ratio);
+        // The limit is often the only field of an operator's resource that can give the server room.
+        if is_operators && !may_load_data_at_startup(pod, server) {
+            bytes = limit.and_then(|limit| policy.derivation.maxmemory_for(pod, server, limit)).or(bytes);
+        }
+        let Some(bytes) = bytes else { continue };
         let key = Key::directive(&server.name, MAXMEMORY);
         // A later rollout may have given the server more room than the adoption did.
         if written.entries.get(&key).and_then(Entry::maxmemory_bytes) > Some(bytes) {
@@ -41,7 +49,12 @@ pub(super) fn add_adopted_maxmemory(
             let renamed = with_images_of_template(review, object);
             let Some(model) = review.surroundings.read_draft(renamed.as_ref().unwrap_or(object)) else { continue };
             let model = model.with_deliveries_if_unread();
-            is_changed |= patch::add_and_record_directive((object, &mut mark), &model, &key, &value, None) == Ok(true);
+            let is_added = patch::add_and_record_directive((object, &mut mark), &model, &key, &value, None) == Ok(true);
+            if is_added && is_operators {
+                // This fails only for malformed metadata, which the API server refuses anyway.
+                let _ = record_start_lines(object, &[format!("{MAXMEMORY} {value}")]);
+            }
+            is_changed |= is_added;
         } else if Some(bytes) < measurement.highest_maxmemory_set(&server.name)
             && let Some(first_call) = read_mark_of_first_call(review, owner, &key, ratio)
         {

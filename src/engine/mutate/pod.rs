@@ -1,7 +1,7 @@
 //! Patches a Pod that a controller creates. If a VerticalPodAutoscaler or a LimitRange changed the Pod's memory limit,
 //! an owned maxmemory or output buffer size is adjusted to that limit, in every mode. A Pod of an adopted workload gets
-//! [its maxmemory](super::adopted_pod), and an autoscaled Pod [its limit](super::autoscaled_pod). Nothing else is
-//! changed, because that would conflict with the controller.
+//! [its maxmemory](super::adopted_pod), an operator's Pod [its start value](super::operator_pod), and an autoscaled Pod
+//! [its limit](super::autoscaled_pod). Nothing else is changed, because that would conflict with the controller.
 //!
 //! If a server may load data at startup, its maxmemory is lowered no further than the allowed ratio demands. The server
 //! would refuse writes under a maxmemory below the size of that data, and users do not see the warnings for a Pod that a
@@ -11,14 +11,16 @@ use serde_json::Value;
 
 use super::adopted_pod::add_adopted_maxmemory;
 use super::autoscaled_pod::NewPod;
+use super::operator_pod::{start_value_lookup, with_start_value};
 use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Verdict};
 use crate::kubernetes::{Kind, Lookup};
+use crate::operators::find_owning_operator_resource;
 use crate::patch::{self, Entry, Key, Mark, ownership, plan};
-use crate::policy::{Policies, Target};
+use crate::policy::{Mode, Policies, Target};
 use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
-use crate::rules::ruleset::should_protect_autoscaled_pods;
+use crate::rules::ruleset::{should_bound_operators_servers, should_protect_autoscaled_pods};
 use crate::rules::{self, OutputBufferClass, maxmemory::size, may_load_data_at_startup};
 use crate::workload::{Container, Workload};
 
@@ -48,7 +50,13 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
         };
         choose_maxmemory_for_changed_limit(&new_pod, pod, server, mark.entries.get(key)?).map(size::format_redis_size)
     });
-    let is_bounded = add_adopted_maxmemory(policies, review, pod, owner, &mut object);
+    let is_bounded = match find_owning_operator_resource(owner) {
+        Some(resource) if should_bound_operators_servers(policies.newest_ruleset_named_by_any_policy()) => {
+            let started = with_start_value(policies, review, owner, &resource, &object);
+            started.is_some_and(|started| std::mem::replace(&mut object, started) != object)
+        }
+        _ => add_adopted_maxmemory(policies, review, pod, owner, &mut object),
+    };
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
     if is_adjusted || is_bounded {
         let fixed = rules::entries().filter(|entry| {
@@ -61,10 +69,21 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
     verdict
 }
 
-/// Lists the look-ups for a Pod whose memory limit is not that of its template.
-pub(crate) fn resized_pod_lookups(policies: &Policies, review: &Review) -> Vec<Lookup> {
+/// Lists the look-ups that a new Pod needs beside its owners.
+pub(crate) fn new_pod_lookups(policies: &Policies, review: &Review) -> Vec<Lookup> {
     let Some(new_pod) = read_new_pod(policies, review) else { return Vec::new() };
-    let NewPod { policy, model: pod, ref mark, .. } = new_pod;
+    let mut lookups = resized_pod_lookups(&new_pod);
+    if should_bound_operators_servers(policies.newest_ruleset_named_by_any_policy())
+        && policies.effective_mode_of_policy(new_pod.policy) == Mode::Enforce
+    {
+        lookups.extend(start_value_lookup(new_pod.model, new_pod.owner));
+    }
+    lookups
+}
+
+/// Lists the look-ups for a Pod whose memory limit is not that of its template.
+fn resized_pod_lookups(new_pod: &NewPod) -> Vec<Lookup> {
+    let NewPod { policy, review, model: pod, ref mark, .. } = *new_pod;
     let namespace = &review.request.target.namespace;
     let may_get_higher_limit = |redis: &Container| {
         redis.memory.limit_bytes() < new_pod.find_template_limit(redis) || !new_pod.list_higher_limits(redis).is_empty()

@@ -8,6 +8,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::capacity::default_limit::{OwnedMemory, denies_low_memory_request};
+use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{ComponentModel, Resource, expand_components, find_components_reading_field};
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
@@ -164,8 +165,9 @@ fn restore_directive_if_needed(
         }
         return;
     }
-    let derivation =
-        readers.first().map(|(_, component)| assessor.policy_for_component(&draft.object, component).derivation);
+    let derivation = readers.first().map(|(_, component)| {
+        effective_maxmemory_derivation(assessor.policy_for_component(&draft.object, component), &draft.object)
+    });
     if let Some(derivation) = derivation
         && let Some(running) = entry.maxmemory_bytes()
         && let Some(higher) = derive_maxmemory_for_smallest_component(&readers, derivation, field)

@@ -6,16 +6,18 @@ use serde_json::Value;
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
+use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, derive_maxmemory, find_maxmemory_and_limit};
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
 use crate::kubernetes::{Lookup, ObjectRef, quote_for_shell};
-use crate::operators::ResourceField;
+use crate::operators::{ResourceField, find_operator_of_resource};
 use crate::patch::earlier_maxmemory;
 use crate::patch::resource::FieldMark;
-use crate::policy::Action;
+use crate::policy::{Action, Policy};
 use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Derivation, Derived, Edit, OutputBufferClass};
+use crate::rules::ruleset::should_bound_operators_servers;
+use crate::rules::{self, Derivation, Derived, Edit, Measurement, OutputBufferClass};
 
 impl Assessor<'_, '_> {
     /// Restricts a fix to a live field to a value that is safe for the running servers, or withholds the fix.
@@ -46,7 +48,7 @@ impl Assessor<'_, '_> {
             return;
         }
         let safe_write = match write.maxmemory_bytes() {
-            Some(_) => self.choose_safe_live_maxmemory(&write, resource, assessment.policy.derivation, marked),
+            Some(_) => self.choose_safe_live_maxmemory(&write, resource, assessment.policy, marked),
             None => self
                 .prior_object()
                 .filter(|old| write.field.read_effective_value(old).as_ref() == Some(&write.value))
@@ -61,16 +63,8 @@ impl Assessor<'_, '_> {
         if let Some((kept, wanted)) =
             safe_write.maxmemory_bytes().zip(write.maxmemory_bytes()).filter(|(kept, wanted)| kept < wanted)
         {
-            let [kept, wanted] = [kept, wanted].map(size::format_redis_size);
-            let target = ObjectRef::of(resource.object);
-            assessment.add_withhold_reason(WithholdReason::MaxmemoryKeptLower(format!(
-                "{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. After the rollout, \
-                 run: kubectl patch {} {name} -n {} --type=merge -p '{{}}'",
-                write.field.display_path(),
-                target.kind.to_lowercase(),
-                quote_for_shell(&target.namespace),
-                name = quote_for_shell(&target.name),
-            )));
+            let warning = warn_of_maxmemory_kept_lower(resource.object, &write.field, kept, wanted);
+            assessment.add_withhold_reason(WithholdReason::MaxmemoryKeptLower(warning));
         }
         if let Some(fix) = &mut assessment.violation.fix
             && let [Edit::Directive { value, .. }] = fix.edits.as_mut_slice()
@@ -164,30 +158,38 @@ impl Assessor<'_, '_> {
     }
 
     /// Returns the maxmemory nearest to `write` that is safe for the running servers; `None` if one of them has no
-    /// known maxmemory.
+    /// known maxmemory, and `adopt` has not measured it.
     fn choose_safe_live_maxmemory(
         &self,
         write: &FieldWrite,
         new: Resource,
-        derivation: Derivation,
+        policy: &Policy,
         marked: &FieldMark,
     ) -> Option<FieldWrite> {
         let (field, wanted) = (&write.field, write.maxmemory_bytes()?);
         let old = find_components_reading_field(self.prior_object()?, self.old_components, field);
-        let running_values: Option<Vec<u64>> = old
-            .iter()
-            .map(|(_, component)| {
-                Some(
-                    find_maxmemory_and_limit(
-                        Some(&component.model),
-                        &component.operator_generated_redis_server()?.name,
-                    )?
-                    .0,
-                )
-            })
-            .collect();
-        let running = running_values?.into_iter().max()?;
-        if wanted == running || (wanted < running && self.lowers_memory_limit(new, field)) {
+        let adoption = Measurement::read_if_adopted(new.object);
+        let mut running = None;
+        for (_, component) in &old {
+            let server = &component.operator_generated_redis_server()?.name;
+            let bytes = match (find_maxmemory_and_limit(Some(&component.model), server), &adoption) {
+                (Some((bytes, _)), _) => bytes,
+                (None, Some(adoption))
+                    if should_bound_operators_servers(policy.ruleset) && adoption.data.contains_key(server) =>
+                {
+                    adoption.highest_maxmemory_set(server).unwrap_or(wanted)
+                }
+                // A component without Pods has no data to measure.
+                (None, Some(_)) if component.pod_count() == Some(0) => continue,
+                (None, _) => return None,
+            };
+            running = running.max(Some(bytes));
+        }
+        let running = running?;
+        let derivation = effective_maxmemory_derivation(policy, new.object);
+        let share_before = effective_maxmemory_derivation(policy, self.prior_object()?).asked_share();
+        let has_new_share = derivation.asked_share().is_some_and(|share| Some(share) != share_before);
+        if wanted == running || (wanted < running && (has_new_share || self.lowers_memory_limit(new, field))) {
             return Some(write.clone());
         }
         if (wanted > running || !marked.owned.contains_key(field))
@@ -262,6 +264,19 @@ impl Assessor<'_, '_> {
         }
         Some(write.clone())
     }
+}
+
+fn warn_of_maxmemory_kept_lower(resource: &Value, field: &ResourceField, kept: u64, wanted: u64) -> String {
+    let [kept, wanted] = [kept, wanted].map(size::format_redis_size);
+    let target = ObjectRef::of(resource);
+    let (name, namespace) = (quote_for_shell(&target.name), quote_for_shell(&target.namespace));
+    let step = if find_operator_of_resource(&target).is_some_and(|operator| operator.resends_live_fields(resource)) {
+        let kind = target.kind.to_lowercase();
+        format!("at once. After the rollout, run: kubectl patch {kind} {name} -n {namespace} --type=merge -p '{{}}'")
+    } else {
+        "during the rollout. It rises at the next one".to_owned()
+    };
+    format!("{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods {step}", field.display_path())
 }
 
 /// Returns a write that sets maxmemory to `maxmemory_bytes` but keeps the previous memory limit in the mark's entry. A later

@@ -6,9 +6,13 @@ use serde_json::Value;
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::FieldBlocker;
+use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
-use crate::kubernetes::{Place, Pointer, scalar_to_string};
-use crate::operators::{Component, FeatureSwitch, format_field_path};
+use crate::kubernetes::{Place, Pointer, json, scalar_to_string};
+use crate::operators::{Component, FeatureSwitch, ResourceField, format_field_path};
+use crate::patch::start_file::StartFilePlan;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::ruleset::should_bound_operators_servers;
 use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, FixSideEffect, ResourceFix, Violation, ViolationRemark};
 
 impl Assessor<'_, '_> {
@@ -66,7 +70,8 @@ impl Assessor<'_, '_> {
             (Value::String(value), Some(name)) => {
                 // The value for the field may differ from the value proposed for the component, so the explanation is
                 // rebuilt.
-                let reasons = explain_maxmemory_derivation(assessment, write, component_model).unwrap_or_default();
+                let reasons = explain_maxmemory_derivation(assessment, write, resource.object, component_model)
+                    .unwrap_or_default();
                 assessment.violation.drop_remarks_explaining_fix();
                 assessment.violation.remarks.splice(..0, reasons);
                 let option = if field.is_applied_without_restart() { "" } else { "--" };
@@ -75,19 +80,44 @@ impl Assessor<'_, '_> {
             _ if field.key_of_enclosing_directive_list_or_map().is_some() => format!("in {path}, {}", fix.description),
             _ => self.describe_fix_from_rule(assessment, &format!(" in {path}"), resource, component_model)?,
         };
-        if let Some(gap) = operator.explain_if_restarted_server_may_lack_maxmemory(resource.object, field) {
+        if operator.explain_if_restarted_server_may_lack_maxmemory(resource.object, field).is_some() {
             let origin = &assessment.violation.at.object;
             if origin.kind == "ConfigMap" && !component.has_generated_object(origin) {
                 let caveat =
                     format!("change it in ConfigMap {} too, which a restarted server reads first", origin.name);
                 assessment.violation.remarks.push(ViolationRemark::Caveat(caveat));
             }
+        }
+        if let Some(gap) = self.explain_gap_at_start(assessment, field, resource, component_model) {
             assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::AppliedAfterStart(gap)));
         }
         if let Some(condition) = operator.describe_unverifiable_precondition_of_field(resource.object, field) {
             assessment.violation.remarks.push(ViolationRemark::Condition { field: path, condition });
         }
         Some(description)
+    }
+
+    /// Explains when a server would start without the maxmemory in `field`; `None` if the webhook sees to that.
+    fn explain_gap_at_start(
+        &self,
+        assessment: &Assessment,
+        field: &ResourceField,
+        resource: Resource,
+        component_model: &ComponentModel,
+    ) -> Option<&'static str> {
+        let OperatorComponent { operator, component, .. } = component_model.expanded.as_deref()?;
+        if !should_bound_operators_servers(assessment.policy.ruleset) {
+            return operator.explain_if_restarted_server_may_lack_maxmemory(resource.object, field);
+        }
+        let file = operator.late_delivery()?.file.as_ref()?;
+        let template = json::at(&component.object, "/spec/template")?;
+        if field.directive_name_or_path_in_block() != MAXMEMORY {
+            None
+        } else if StartFilePlan::new(template, component.redis_container_name(), file).is_none() {
+            Some(file.cost_without)
+        } else {
+            (self.door != Door::Admission).then_some("only the webhook gives it to a server at its start")
+        }
     }
 
     /// Returns the description of a fix that the user must apply manually, and removes the remarks that do not apply to
@@ -173,10 +203,11 @@ fn reads_users_config_map_last(component_model: &ComponentModel, component: &Com
 fn explain_maxmemory_derivation(
     assessment: &Assessment,
     write: &FieldWrite,
+    resource: &Value,
     component_model: &ComponentModel,
 ) -> Option<Vec<ViolationRemark>> {
     let limit = &write.derived.as_ref()?.limit;
-    Some(assessment.policy.derivation.explain_derived_maxmemory(
+    Some(effective_maxmemory_derivation(assessment.policy, resource).explain_derived_maxmemory(
         &component_model.model,
         component_model.operator_generated_redis_server()?,
         write.maxmemory_bytes()?,

@@ -15,7 +15,7 @@ use crate::engine::capacity::lookups::{
     namespace_capacity_lookups, quota_lookup_for_growing_update, scheduling_lookups,
 };
 use crate::engine::capacity::namespace::quota_check_lookups;
-use crate::engine::mutate::pod::resized_pod_lookups;
+use crate::engine::mutate::pod::new_pod_lookups;
 use crate::engine::operator::preserve::PreservedResource;
 use crate::engine::resize::resize_lookups;
 use crate::engine::resource::{ComponentModel, expand_components, find_component};
@@ -90,8 +90,9 @@ impl Review<'_> {
         let mut needs = LookupNeeds::for_hook(self.hook, policies, policy, self.request, self.received());
         match self.hook {
             _ if self.kind == RequestKind::Resize => wanted.extend(resize_lookups(self)),
-            Hook::Mutate => wanted
-                .extend(self.owners.iter().cloned().map(Lookup::Object).chain(resized_pod_lookups(policies, self))),
+            Hook::Mutate => {
+                wanted.extend(self.owners.iter().cloned().map(Lookup::Object).chain(new_pod_lookups(policies, self)))
+            }
             Hook::Validate => wanted.extend(quota_lookup_for_growing_update(self.kind, self.request)),
         }
         if self.hook == Hook::Mutate

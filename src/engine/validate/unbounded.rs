@@ -83,9 +83,8 @@ fn describe_unbounded_data(policy: &Policy, review: &Review) -> Option<Vec<Strin
         && request.old.is_some()
         && !is_opted_out(&request.object)
         && string_in_map(&request.object, "/metadata/annotations", ADOPT).is_none();
-    // `adopt` can't change the servers of an operator.
     if !(is_recreated || can_be_adopted)
-        || review.operator.is_some()
+        || (review.operator.is_some() && !ruleset::should_bound_operators_servers(policy.ruleset))
         || !ruleset::should_bound_servers_over_old_volumes(policy.ruleset)
     {
         return None;

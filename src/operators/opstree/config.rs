@@ -7,6 +7,7 @@ use super::set::{CLAIM, PORT, StatefulSetLayout};
 use crate::kubernetes::{Pointer, Quantity, Seen, array_at, scalar_to_string, string_in_map, text_at};
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{ComponentDraft, ConfigFileLine, POD};
+use crate::operators::late_delivery::StartFile;
 use crate::operators::live_config::{self, ConfigSetLine, MAX_LINES};
 use crate::operators::note::FieldNote;
 use crate::operators::resource::OperatorResource;
@@ -14,12 +15,18 @@ use crate::operators::switch::OperatorFeature;
 
 pub(super) const MAXMEMORY_PERCENT_POINTER: &str = "/spec/redisConfig/maxMemoryPercentOfLimit";
 pub(super) const GATE: &str = "GenerateConfigInInitContainer";
-const DYNAMIC: &str = "/spec/redisConfig/dynamicConfig";
+pub(super) const DYNAMIC: &str = "/spec/redisConfig/dynamicConfig";
 const PERSISTENCE: &str = "/spec/persistenceEnabled";
 const MOUNTS: &str = "/spec/storage/volumeMount/mountPath";
 const VOLUMES: &str = "/spec/storage/volumeMount/volume";
 const FOLDER: &str = "/etc/redis/external.conf.d";
-const FILE: &str = "redis-additional.conf";
+pub(super) const START_FILE: StartFile = StartFile {
+    variable: "EXTERNAL_CONFIG_FILE",
+    default_path: "/etc/redis/external.conf.d/redis-additional.conf",
+    init_container: "init-config",
+    image: "opstree/redis",
+    cost_without: "a server starts without maxmemory, unless you set it in additionalRedisConfig too",
+};
 
 /// The state of the operator's feature gate `GenerateConfigInInitContainer`, which the resource does not show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,13 +44,24 @@ impl InitContainerConfigGate {
     ) -> Option<Self> {
         let child = sets.iter().find_map(|set| resource.find_child_statefulset(&set.name))?;
         let mut init = array_at(child, "/spec/template/spec/initContainers").iter();
-        Some(if init.any(|container| text_at(container, "/name") == "init-config") { Self::On } else { Self::Off })
+        Some(if init.any(|container| text_at(container, "/name") == START_FILE.init_container) {
+            Self::On
+        } else {
+            Self::Off
+        })
     }
 
     /// Returns true if the feature gate may change the configuration of this resource's servers.
     pub(super) fn can_affect_server_config(resource: &OperatorResource) -> bool {
         resource.has_non_empty_value_at(MAXMEMORY_PERCENT_POINTER)
             || find_index_of_user_mount_with_additional_config(resource).is_some()
+    }
+
+    /// Returns true if the gate counts as off while it is unknown. That is its default, and the only state in which a
+    /// start file that the user has mounted and named can work.
+    pub(super) fn is_presumed_off(resource: &OperatorResource) -> bool {
+        additional_config_file_path(resource) != START_FILE.default_path
+            && find_index_of_user_mount_with_additional_config(resource).is_some()
     }
 }
 
@@ -98,10 +116,8 @@ pub(super) fn add_server_command_config_and_storage(
     if let Some(index) = find_index_of_user_mount_with_additional_config(resource)
         && gate == InitContainerConfigGate::Off
     {
-        lines.push(ConfigFileLine::from_resource_field(
-            format!("include {FOLDER}/{FILE}"),
-            &format!("{MOUNTS}/{index}"),
-        ));
+        let line = format!("include {}", additional_config_file_path(resource));
+        lines.push(ConfigFileLine::from_resource_field(line, &format!("{MOUNTS}/{index}")));
     }
     if resource.has_non_empty_value_at("/spec/acl/secret")
         || resource.has_non_empty_value_at("/spec/acl/persistentVolumeClaim")
@@ -205,6 +221,11 @@ fn mount_and_include_additional_config(
     draft.push_item_derived_from_field(&format!("{POD}/volumes"), volume, &field);
     draft.add_server_volume_mount("external-config", FOLDER, &field);
     let file = additional_config_file_path(resource);
+    if !file.starts_with(FOLDER) && find_index_of_user_mount_with_additional_config(resource).is_some() {
+        let explanation = format!("has no effect: {} names another file", START_FILE.variable);
+        notes.push(FieldNote::for_ignored_field(&field, &explanation, "include the ConfigMap's file from that one"));
+        return None;
+    }
     let key = file.strip_prefix(FOLDER).and_then(|key| key.strip_prefix('/'));
     if let (Some(key), Seen::Found(config_map)) = (key, resource.inventory.config_map(&resource.name.namespace, name))
         && !config_map_has_key(config_map, key)
@@ -222,45 +243,48 @@ fn mount_and_include_additional_config(
 
 /// Returns the path of the additional configuration file, which the variable `EXTERNAL_CONFIG_FILE` can override.
 fn additional_config_file_path(resource: &OperatorResource) -> String {
-    let variable =
-        resource.list_at("/spec/env").iter().rfind(|entry| text_at(entry, "/name") == "EXTERNAL_CONFIG_FILE");
+    let variable = resource.list_at("/spec/env").iter().rfind(|entry| text_at(entry, "/name") == START_FILE.variable);
     let path = variable.map(|entry| text_at(entry, "/value"));
     let path = path.filter(|path| path.starts_with('/') && !path.contains(char::is_whitespace));
-    path.map_or_else(|| format!("{FOLDER}/{FILE}"), str::to_owned)
+    path.unwrap_or(START_FILE.default_path).to_owned()
 }
 
 fn config_map_has_key(config_map: &Value, key: &str) -> bool {
     string_in_map(config_map, "/data", key).or_else(|| string_in_map(config_map, "/binaryData", key)).is_some()
 }
 
-/// Returns the index of the user's own volume mount that may provide `redis-additional.conf`; `None` if no mount does.
+/// Returns the index of the user's own volume mount that may provide the additional file; `None` if no mount does.
 fn find_index_of_user_mount_with_additional_config(resource: &OperatorResource) -> Option<usize> {
+    let file = additional_config_file_path(resource);
     resource.list_at(MOUNTS).iter().position(|mount| {
-        let path = text_at(mount, "/mountPath").trim_end_matches('/');
         let volume =
             resource.list_at(VOLUMES).iter().find(|volume| text_at(volume, "/name") == text_at(mount, "/name"));
-        match path.strip_prefix(FOLDER) {
-            Some("") => volume.is_some_and(|volume| volume_may_contain_additional_config_file(resource, volume)),
-            Some(file) => file.strip_prefix('/') == Some(FILE),
+        match file.strip_prefix(text_at(mount, "/mountPath").trim_end_matches('/')) {
+            Some("") => true,
+            Some(rest) => rest
+                .strip_prefix('/')
+                .zip(volume)
+                .is_some_and(|(key, volume)| volume_may_contain(resource, volume, key)),
             None => false,
         }
     })
 }
 
-fn volume_may_contain_additional_config_file(resource: &OperatorResource, volume: &Value) -> bool {
+fn volume_may_contain(resource: &OperatorResource, volume: &Value, file: &str) -> bool {
     for source in ["downwardAPI", "configMap", "secret"] {
         let items = array_at(volume, &format!("/{source}/items"));
         if !items.is_empty() {
-            return items.iter().any(|item| text_at(item, "/path") == FILE);
+            return items.iter().any(|item| text_at(item, "/path") == file);
         }
     }
     match text_at(volume, "/configMap/name") {
+        _ if file.contains('/') => false,
         "" => volume.get("secret").or_else(|| volume.get("projected")).is_some(),
         name => resource
             .inventory
             .config_map(&resource.name.namespace, name)
             .found()
-            .is_none_or(|config_map| config_map_has_key(config_map, FILE)),
+            .is_none_or(|config_map| config_map_has_key(config_map, file)),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Finds the fields that OpsTree's CRDs accept but its operator ignores.
 
-use super::config::{GATE, InitContainerConfigGate, MAXMEMORY_PERCENT_POINTER};
+use super::config::{DYNAMIC, GATE, InitContainerConfigGate, MAXMEMORY_PERCENT_POINTER};
 use super::set::CLAIM;
 use crate::kubernetes::scalar_to_string;
 use crate::operators::note::FieldNote;
@@ -51,7 +51,9 @@ pub(super) fn note_if_maxmemory_percent_may_be_ignored(
             "set a memory limit, and run the operator with its feature gate",
         ));
     }
+    let is_sent = resource.list_at(DYNAMIC).iter().any(|line| scalar_to_string(line).starts_with("maxmemory "));
     match gate {
+        _ if is_sent => None,
         Some(InitContainerConfigGate::On) => None,
         Some(InitContainerConfigGate::Off) => Some(FieldNote::for_ignored_field(
             MAXMEMORY_PERCENT_POINTER,

@@ -2,12 +2,14 @@
 
 use serde_json::{Value, json};
 
+use super::config::{MAXMEMORY_PERCENT_POINTER, START_FILE};
 use super::read;
 use crate::kubernetes::{array_at, json, text_at};
 use crate::operators::expansion::Expansion;
 use crate::operators::field::{
     FieldForm, ResourceField, is_memory_request_or_limit, is_probe_timeout_or_delay, split_probe_name_from_path,
 };
+use crate::operators::late_delivery::LateDelivery;
 use crate::operators::operator::{ResourceOperator, copy_named_members};
 use crate::operators::resource::OperatorResource;
 
@@ -137,6 +139,23 @@ impl ResourceOperator for OpsTree {
             return None;
         }
         Some("while any Pod is down, a restarted server has no maxmemory, unless you set it in additionalRedisConfig")
+    }
+
+    fn late_delivery(&self) -> Option<&'static LateDelivery> {
+        Some(&LateDelivery {
+            file: Some(START_FILE),
+            pod_annotations: "/metadata/annotations",
+            place_read_at_start: "the file of additionalRedisConfig",
+        })
+    }
+
+    /// A `RedisCluster` gets `dynamicConfig` only when it becomes Ready.
+    fn resends_live_fields(&self, resource: &Value) -> bool {
+        text_at(resource, "/kind") != "RedisCluster"
+    }
+
+    fn read_maxmemory_percent(&self, resource: &Value) -> Option<u64> {
+        json::at(resource, MAXMEMORY_PERCENT_POINTER)?.as_u64().filter(|percent| *percent > 0)
     }
 
     fn describe_where_to_set_directive_for_one_component(&self) -> Option<&'static str> {

@@ -28,7 +28,8 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
     };
     // The child StatefulSets are looked up only if the feature gate can affect the configuration.
     let gate = if InitContainerConfigGate::can_affect_server_config(resource) {
-        InitContainerConfigGate::detect_from_child_statefulsets(resource, &sets)
+        let presumed = InitContainerConfigGate::is_presumed_off(resource).then_some(InitContainerConfigGate::Off);
+        InitContainerConfigGate::detect_from_child_statefulsets(resource, &sets).or(presumed)
     } else {
         Some(InitContainerConfigGate::Off)
     };
@@ -118,6 +119,7 @@ fn make_gate_dependent_directives_unknown(draft: &mut ComponentDraft, layout: &S
             let field = if on.is_unset() { "/spec/storage/volumeMount" } else { MAXMEMORY_PERCENT_POINTER };
             draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), format!("--{name}"), field);
             draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), "${DEPENDS_ON_GATE}", field);
+            draft.facts.has_maxmemory_only_by_gate |= name == "maxmemory" && off.is_unset();
             draft.facts.placeholder_needs = Some(
                 Needs::answer("whether the operator runs with its gate {}")
                     .fill_next_placeholder_with_unredacted_name(&GATE),

@@ -10,6 +10,7 @@ use crate::operators::field::{
     FieldForm, PROBE_HANDLERS, PROBES, ResourceField, is_memory_request_or_limit, is_probe_timeout_or_delay,
     split_probe_name_from_path,
 };
+use crate::operators::late_delivery::LateDelivery;
 use crate::operators::operator::{MaxmemoryCeiling, ResourceOperator, copy_named_members};
 use crate::operators::resource::OperatorResource;
 
@@ -44,6 +45,14 @@ impl ResourceOperator for Spotahome {
 
     fn build_pod_restart_patch(&self, _: &Value, stamp: &Value) -> Value {
         json!({"spec": {"redis": {"podAnnotations": stamp}, "sentinel": {"podAnnotations": stamp}}})
+    }
+
+    fn late_delivery(&self) -> Option<&'static LateDelivery> {
+        Some(&LateDelivery {
+            file: None,
+            pod_annotations: "/spec/redis/podAnnotations",
+            place_read_at_start: "the options of spec.redis.command",
+        })
     }
 
     fn list_fields_for_container_path(&self, resource: &Value, component: &str, path: &str) -> Vec<ResourceField> {

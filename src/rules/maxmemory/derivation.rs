@@ -49,11 +49,24 @@ impl Derivation {
         self
     }
 
+    /// Derives this percentage of the limit, but at most the allowed ratio.
+    pub(crate) fn with_asked_percent(mut self, percent: u64) -> Self {
+        self.ratio.asked_percent = u8::try_from(percent.min(100)).ok();
+        Self { headroom: None, ..self }
+    }
+
+    /// Returns the share of the limit that an operator's resource asks for, as far as the policy allows it.
+    pub(crate) fn asked_share(&self) -> Option<Ratio> {
+        let asked = Ratio::try_from(f64::from(self.ratio.asked_percent?) / 100.0).ok()?;
+        Some(asked.min(self.ratio))
+    }
+
     /// Returns the maxmemory for a memory limit, like [`Derivation::maxmemory`], but for the given fork behaviour.
     pub(crate) fn derive_maxmemory_from_limit(&self, forks: ForkBehavior, limit_bytes: u64) -> Option<u64> {
-        let share = self.ratio.of(limit_bytes) / MIB * MIB;
-        let derived =
-            if self.is_resilient() { share.min(forks.largest_maxmemory_for_limit(limit_bytes)) } else { share };
+        let mut derived = self.asked_share().unwrap_or(self.ratio).of(limit_bytes) / MIB * MIB;
+        if self.is_resilient() && self.asked_share().is_none() {
+            derived = derived.min(forks.largest_maxmemory_for_limit(limit_bytes));
+        }
         (limit_bytes >= SMALLEST_LIMIT && derived > 0).then_some(derived)
     }
 
@@ -125,6 +138,9 @@ impl Derivation {
     /// writes per second and the seconds of a snapshot.
     #[must_use]
     pub fn name(&self) -> String {
+        if let Some(share) = self.asked_share() {
+            return format!("ratio:{share}");
+        }
         match self.headroom {
             None if self.is_resilient() => format!("{RESILIENT}:{}", self.ratio),
             None => format!("ratio:{}", self.ratio),
@@ -152,6 +168,9 @@ impl Derivation {
         let demand = Demand::of(workload, server, self.headroom.unwrap_or(Writes::ASSUMED));
         let (peak, limit_bytes) = (demand.peak(maxmemory), server.memory.limit_bytes().unwrap_or(u64::MAX));
         let origin = match self.headroom {
+            _ if let Some(share) = self.asked_share() => {
+                format!("{share} of the limit {limit_text}, after the resource's percentage")
+            }
             None if self.is_resilient() => {
                 match [ForkBehavior::Maybe, ForkBehavior::Never]
                     .map(|forks| maxmemory <= forks.largest_maxmemory_for_limit(limit_bytes))

@@ -67,6 +67,8 @@ rule! {
     /// A server whose configuration can't be read gets no finding and no fix. The exception is a new Valkey of the official image
     /// whose only unread source is `VALKEY_EXTRA_FLAGS`. The webhook writes its maxmemory into `args`, so one in that variable wins.
     ///
+    /// An OpsTree resource with `maxMemoryPercentOfLimit` gets that share of its limit, but at most `spec.maxmemory.ratio`.
+    ///
     /// There is no fix for a limit below 32 MiB, or if the server shares a limit of the whole Pod (`spec.resources`) with
     /// containers that have none of their own.
     ///
@@ -120,7 +122,10 @@ impl MaxmemoryMissing {
                 Fact::Unset => workload.place(server.at.clone()),
                 // The engine reports the missing input separately.
                 Fact::Unknown(_) => {
-                    findings.extend(scene.and_then(|scene| Self::bound_before_unread_flags(scene, server)));
+                    if let Some(scene) = scene {
+                        findings.extend(Self::bound_before_unread_flags(scene, server));
+                        findings.extend(Self::bound_by_asked_share(scene, server));
+                    }
                     continue;
                 }
             };
@@ -162,6 +167,26 @@ impl MaxmemoryMissing {
         let fix = suggest_derived_maxmemory(context, workload, server, Some(scene)).with_remark(
             ViolationRemark::FixAssumption(format!("assuming that {variable} sets none; one in there wins")),
         );
+        let mut finding =
+            Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix);
+        finding.is_never_denied = true;
+        Some(finding)
+    }
+
+    /// Gives a server the share of its limit that its resource asks for, which the operator ignores by default.
+    fn bound_by_asked_share(scene: &Scene, server: &Container) -> Option<Violation> {
+        let (context, workload) = (scene.context(), scene.workload());
+        context.derivation.asked_share()?;
+        let may_write =
+            context.lifecycle == Lifecycle::Creating || context.owned.contains(&server.name, size::MAXMEMORY);
+        if context.door != Door::Admission || !may_write || !scene.has_maxmemory_only_by_operator_gate() {
+            return None;
+        }
+        let message = ViolationMessage::with_container_as_subject(
+            &server.name,
+            "has no maxmemory unless the operator's feature gate is on".to_owned(),
+        );
+        let fix = suggest_derived_maxmemory(context, workload, server, Some(scene));
         let mut finding =
             Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix);
         finding.is_never_denied = true;

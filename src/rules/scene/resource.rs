@@ -28,6 +28,11 @@ impl Scene<'_> {
         self.component.is_some_and(|component| component.switches.iter().any(|switch| switch.feature == feature))
     }
 
+    /// Returns true if the servers have no maxmemory unless the operator runs with a feature gate.
+    pub(crate) fn has_maxmemory_only_by_operator_gate(&self) -> bool {
+        self.component.is_some_and(crate::operators::Component::has_maxmemory_only_by_gate)
+    }
+
     /// Returns true if the operator may copy an annotation of its resource into the Pod template.
     pub(crate) fn operator_may_copy_annotations_to_pods(&self) -> bool {
         let operator = self.component.and_then(|component| find_operator_of_resource(&component.resource));

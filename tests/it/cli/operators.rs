@@ -349,3 +349,12 @@ fn wrongly_typed_custom_resource_fields_do_not_crash() {
     assert_eq!(report["summary"]["objects"], 48);
     assert!(report["summary"]["workloads"].as_u64().unwrap() >= 48, "{}", report["summary"]);
 }
+
+#[test]
+fn a_start_file_that_the_owner_names_is_read() {
+    let file = "tests/fixtures/operators/start-file.yaml";
+    let inspected = plimsoll(&["inspect", file]).out;
+    assert!(inspected.contains("55mb"), "{inspected}");
+    let checked = plimsoll(&["check", file]).out;
+    assert!(!checked.contains("maxmemory-missing") && !checked.contains("unknown-fact"), "{checked}");
+}

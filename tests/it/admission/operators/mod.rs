@@ -5,6 +5,7 @@ mod creates;
 mod first_limits;
 mod laws;
 mod parity;
+mod start_values;
 mod updates;
 
 use std::sync::Arc;

@@ -1,0 +1,95 @@
+//! Gives the Pod of a known operator a start value: a maxmemory from its first second, although the operator sends the
+//! resource's only later. The value comes from the resource, because a child may keep an annotation that is gone there.
+
+use serde_json::Value;
+
+use crate::engine::adoption::may_give_pods_maxmemory;
+use crate::engine::request::review::Review;
+use crate::engine::resource::{ComponentModel, expand_components, find_component};
+use crate::kubernetes::{Lookup, ObjectRef, text_at};
+use crate::operators::{find_operator_of_resource, find_owning_operator_resource};
+use crate::patch::start_file::{StartFilePlan, record_start_lines};
+use crate::patch::{self, Key, Mark};
+use crate::policy::{Policies, Policy};
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::ruleset::should_bound_operators_servers;
+use crate::rules::{Measurement, OutputBufferClass, has_no_maxmemory};
+use crate::workload::{Role, Workload};
+
+struct StartDirective {
+    name: &'static str,
+    value: String,
+}
+
+/// Returns the look-up of the resource that `child`, the Pod's workload, was made from, if the Pod may need a start value.
+pub(super) fn start_value_lookup(pod: &Workload, child: &Value) -> Option<Lookup> {
+    let resource = find_owning_operator_resource(child)?;
+    let may_lack = match find_operator_of_resource(&resource)?.late_delivery()?.file {
+        Some(_) => pod.containers.iter().all(|container| container.role != Role::Sentinel),
+        None => pod.servers().any(has_no_maxmemory),
+    };
+    may_lack.then_some(Lookup::Object(resource))
+}
+
+/// Returns the Pod with its start value; `None` if it needs none, or can't get one.
+pub(super) fn with_start_value(
+    policies: &Policies,
+    review: &Review,
+    child: &Value,
+    resource: &ObjectRef,
+    pod: &Value,
+) -> Option<Value> {
+    let delivery = find_operator_of_resource(resource)?.late_delivery()?;
+    let resource = review.surroundings.inventory.object(resource).found()?;
+    let components = expand_components(resource, review.surroundings);
+    let component = find_component(&components, text_at(child, "/metadata/name"))?;
+    let policy = component.policy(policies, resource);
+    if !should_bound_operators_servers(policy.ruleset) || !may_give_pods_maxmemory(policies, policy, resource) {
+        return None;
+    }
+    let server = &component.operator_generated_redis_server()?.name;
+    let model = review.surroundings.read_draft(pod)?;
+    let limit = model.containers.iter().find(|container| container.name == *server)?.memory.most_bytes();
+    let maxmemory = size::format_redis_size(choose_maxmemory(policy, resource, component, limit)?);
+    let mut directives = vec![StartDirective { name: MAXMEMORY, value: maxmemory }];
+    // Without its eviction policy, a full cache would refuse writes until the operator reconciles.
+    let buffers = [OutputBufferClass::Replica, OutputBufferClass::Subscriber].map(OutputBufferClass::directive_name);
+    for name in std::iter::once("maxmemory-policy").chain(buffers) {
+        directives.extend(read_live_directive(resource, component, name).map(|value| StartDirective { name, value }));
+    }
+    let lines: Vec<String> = directives.iter().map(|each| format!("{} {}", each.name, each.value)).collect();
+    let mut pod = pod.clone();
+    match &delivery.file {
+        Some(file) => StartFilePlan::new(&pod, server, file)?.write(&mut pod, &lines).ok()?,
+        None if model.servers().any(has_no_maxmemory) => {
+            let mut mark = Mark::default();
+            for StartDirective { name, value } in &directives {
+                let (model, key) = (review.surroundings.read_draft(&pod)?, Key::directive(server, name));
+                patch::add_and_record_directive((&mut pod, &mut mark), &model, &key, value, None).ok()?;
+            }
+            record_start_lines(&mut pod, &lines).ok()?;
+        }
+        None => return None,
+    }
+    Some(pod)
+}
+
+/// The resource's maxmemory may rise while the Pod lives, and a restart under the old one would evict keys. So the Pod
+/// starts with the highest that is allowed, and the operator lowers it. Nobody lowers an adopted one.
+fn choose_maxmemory(policy: &Policy, resource: &Value, component: &ComponentModel, limit: Option<u64>) -> Option<u64> {
+    let ratio = policy.derivation.ratio;
+    let Some(value) = read_live_directive(resource, component, MAXMEMORY) else {
+        let server = component.operator_generated_redis_server()?;
+        return Measurement::read_if_adopted(resource)?.maxmemory_for_next_pod(&server.name, limit, ratio);
+    };
+    let sent = size::parse_redis_size(&value).filter(|bytes| *bytes > 0)?;
+    Some(sent.max(limit.map_or(0, |limit| ratio.of(limit) >> 20 << 20)))
+}
+
+/// Returns the value that the operator sends for a directive, if the server accepts it.
+fn read_live_directive(resource: &Value, component: &ComponentModel, name: &str) -> Option<String> {
+    let field = component.expanded.as_ref()?.operator.find_live_field(resource, component.name(), name)?;
+    field.read_effective_value(resource)?;
+    let config = component.operator_generated_redis_server()?.config.as_ref()?;
+    Some(config.directive(name).value()?.value.clone())
+}

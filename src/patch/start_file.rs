@@ -1,0 +1,184 @@
+//! Gives an operator's Pod a configuration file for its start. The file is an annotation in a downward API volume. It
+//! takes the place of the owner's file and includes that last, so that the owner's directives win.
+
+use serde_json::{Value, json};
+
+use super::edit::{self, TreeError};
+use crate::kubernetes::{Pointer, array_at, string_in_map, text_at};
+use crate::operators::StartFile;
+use crate::redis::Server;
+use crate::workload::START_ANNOTATION;
+
+const VOLUME: &str = "plimsoll-start";
+const FOLDER: &str = "/plimsoll-start";
+const PATH: &str = "/plimsoll-start/start.conf";
+
+/// A start file that fits one Pod.
+pub(crate) struct StartFilePlan {
+    variable: &'static str,
+    /// The server, and the init container that writes its configuration.
+    containers: Vec<Pointer>,
+    /// The line that includes the owner's file; `None` if the Pod has no such file.
+    include: Option<String>,
+}
+
+impl StartFilePlan {
+    /// Plans the file for a Pod or a Pod template. Returns `None` if the server would not read it, or could not read the
+    /// owner's file beside it.
+    pub(crate) fn new(pod: &Value, server_name: &str, file: &StartFile) -> Option<Self> {
+        let server_at = find_container(pod, "/spec/containers", server_name)?;
+        let init_at = find_container(pod, "/spec/initContainers", file.init_container);
+        let image = text_at(server_at.find(pod)?, "/image");
+        if init_at.is_none() && !image.contains(file.image) {
+            return None;
+        }
+        let writer = init_at.as_ref().unwrap_or(&server_at).find(pod)?;
+        let path = read_path(writer, file)?;
+        let include = if path == PATH {
+            // The webhook is called a second time.
+            let text = string_in_map(pod, "/metadata/annotations", START_ANNOTATION)?;
+            text.lines().find(|line| line.starts_with("include ")).map(str::to_owned)
+        } else {
+            match (may_mount(pod, writer, path, init_at.is_some()), init_at.is_some()) {
+                (false, true) => None,
+                // A plain `include` would stop the server if the file is missing.
+                _ if Server::of_image(image).certainly_supports_include_globs() => Some(format_glob_include(path)?),
+                (false, false) => None,
+                (true, _) => return None,
+            }
+        };
+        Some(Self { variable: file.variable, containers: init_at.into_iter().chain([server_at]).collect(), include })
+    }
+
+    /// Writes the file, with these lines before the owner's.
+    pub(crate) fn write(&self, pod: &mut Value, lines: &[String]) -> Result<(), TreeError> {
+        record_start_lines(pod, &[lines, self.include.as_slice()].concat())?;
+        let source = json!({"fieldPath": format!("metadata.annotations['{START_ANNOTATION}']")});
+        let volume = json!({"name": VOLUME, "downwardAPI": {"items": [{"path": "start.conf", "fieldRef": source}]}});
+        add_unless_named(pod, &Pointer::new("/spec/volumes"), volume)?;
+        for container in &self.containers {
+            let mount = json!({"name": VOLUME, "mountPath": FOLDER, "readOnly": true});
+            add_unless_named(pod, &container.key("volumeMounts"), mount)?;
+            let (env, variable) = (container.key("env"), json!({"name": self.variable, "value": PATH}));
+            match array_at(pod, env.as_str()).iter().rposition(|entry| entry["name"] == self.variable) {
+                Some(index) => edit::set(pod, &env.key(index), variable).map(drop)?,
+                None => add_unless_named(pod, &env, variable)?,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Writes the annotation that shows which directives a Pod has got for its start.
+pub(crate) fn record_start_lines(pod: &mut Value, lines: &[String]) -> Result<(), TreeError> {
+    let at = Pointer::new("/metadata/annotations").key(START_ANNOTATION);
+    edit::set(pod, &at, Value::from(lines.join("\n") + "\n")).map(drop)
+}
+
+fn find_container(pod: &Value, list: &str, name: &str) -> Option<Pointer> {
+    Some(Pointer::new(list).key(array_at(pod, list).iter().position(|container| container["name"] == name)?))
+}
+
+/// Returns the path of the file that a container includes; `None` if it is unknown, or can't stand in a glob.
+fn read_path<'a>(container: &'a Value, file: &StartFile) -> Option<&'a str> {
+    let Some(variable) = array_at(container, "/env").iter().rfind(|entry| entry["name"] == file.variable) else {
+        return array_at(container, "/envFrom").is_empty().then_some(file.default_path);
+    };
+    let path = text_at(variable, "/value");
+    let is_plain = path.chars().all(|letter| letter.is_ascii_alphanumeric() || "/._-".contains(letter));
+    (path.starts_with('/') && is_plain).then_some(path)
+}
+
+/// Returns true if a volume of `container` may have the file. An `emptyDir` is still empty when the operator's init
+/// container looks.
+fn may_mount(pod: &Value, container: &Value, path: &str, is_init_container: bool) -> bool {
+    array_at(container, "/volumeMounts").iter().any(|mount| {
+        let volume = array_at(pod, "/spec/volumes").iter().find(|volume| volume["name"] == mount["name"]);
+        let is_empty = is_init_container && volume.is_some_and(|volume| volume.get("emptyDir").is_some());
+        !is_empty && path.starts_with(text_at(mount, "/mountPath").trim_end_matches('/'))
+    })
+}
+
+fn format_glob_include(path: &str) -> Option<String> {
+    let (start, last) = path.split_at_checked(path.len().checked_sub(1)?)?;
+    Some(format!("include {start}[{last}]"))
+}
+
+fn add_unless_named(pod: &mut Value, list: &Pointer, item: Value) -> Result<(), TreeError> {
+    let mut items = array_at(pod, list.as_str()).to_vec();
+    if items.iter().all(|other| other["name"] != item["name"]) {
+        items.push(item);
+        edit::set(pod, list, Value::Array(items))?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILE: StartFile = StartFile {
+        variable: "FILE",
+        default_path: "/conf/own.conf",
+        init_container: "init",
+        image: "opstree/redis",
+        cost_without: "",
+    };
+
+    /// Returns the text of the start file of a Pod with this server; `None` if it gets none.
+    fn write(tag: &str, server: &Value, init: &[Value]) -> Option<String> {
+        let mut container = json!({"name": "cart", "image": format!("quay.io/opstree/redis:{tag}")});
+        json_patch::merge(&mut container, server);
+        let volumes = json!([{"name": "own", "configMap": {"name": "own"}}, {"name": "empty", "emptyDir": {}}]);
+        let mut pod = json!({"spec": {"containers": [container], "initContainers": init, "volumes": volumes}});
+        let lines = ["maxmemory 96mb".to_owned()];
+        StartFilePlan::new(&pod, "cart", &FILE)?.write(&mut pod, &lines).unwrap();
+        let once = pod.clone();
+        StartFilePlan::new(&pod, "cart", &FILE).unwrap().write(&mut pod, &lines).unwrap();
+        assert_eq!(pod, once);
+        for container in array_at(&pod, "/spec/containers").iter().chain(array_at(&pod, "/spec/initContainers")) {
+            assert_eq!(container["env"], json!([{"name": "FILE", "value": PATH}]));
+            assert_eq!(array_at(container, "/volumeMounts").last().unwrap()["name"], VOLUME);
+        }
+        Some(pod["metadata"]["annotations"][START_ANNOTATION].as_str().unwrap().to_owned())
+    }
+
+    fn mounting(volume: &str) -> Value {
+        json!({"volumeMounts": [{"name": volume, "mountPath": "/conf"}]})
+    }
+
+    #[test]
+    fn the_owners_file_is_included_last_by_a_glob() {
+        assert_eq!(write("v7.0.15", &mounting("own"), &[]).unwrap(), "maxmemory 96mb\ninclude /conf/own.con[f]\n");
+        let named = json!({"env": [{"name": "FILE", "value": "/x/y.cfg"}]});
+        assert_eq!(write("v8.0.1", &named, &[]).unwrap(), "maxmemory 96mb\ninclude /x/y.cf[g]\n");
+    }
+
+    #[test]
+    fn a_server_that_may_lack_globs_gets_a_file_only_if_its_owner_has_none() {
+        for tag in ["v6.2.5", "latest"] {
+            assert_eq!(write(tag, &mounting("own"), &[]), None);
+            assert_eq!(write(tag, &mounting("empty"), &[]), None);
+            assert_eq!(write(tag, &json!({}), &[]).unwrap(), "maxmemory 96mb\n");
+        }
+    }
+
+    #[test]
+    fn an_unknown_path_or_entrypoint_gets_no_file() {
+        for server in [
+            json!({"env": [{"name": "FILE", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]}),
+            json!({"env": [{"name": "FILE", "value": "/a b/$(C)"}]}),
+            json!({"envFrom": [{"secretRef": {"name": "a"}}]}),
+            json!({"image": "redis:7.4"}),
+        ] {
+            assert_eq!(write("v7.0.15", &server, &[]), None, "{server}");
+        }
+    }
+
+    #[test]
+    fn a_file_that_the_init_container_does_not_see_stays_unread() {
+        let init = |volume| [json!({"name": "init", "volumeMounts": mounting(volume)["volumeMounts"]})];
+        assert_eq!(write("v7.0.15", &mounting("own"), &init("empty")).unwrap(), "maxmemory 96mb\n");
+        assert!(write("v7.0.15", &mounting("own"), &init("own")).unwrap().ends_with("own.con[f]\n"));
+    }
+}

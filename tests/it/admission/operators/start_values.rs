@@ -1,0 +1,257 @@
+//! The maxmemory with which an operator's Pods start, and the values that an adoption or a percentage brings.
+
+use std::sync::Arc;
+
+use plimsoll::engine::Hook;
+use plimsoll::kubernetes::{Inventory as _, Lookup, Snapshot};
+use serde_json::{Value, json};
+
+use super::Shop;
+use crate::support::namespace::{Namespace, resolve};
+use crate::support::operators::edited;
+use crate::support::plans::child_of;
+use crate::support::settings::TestSettings;
+
+const OPSTREE: &str = "redis.redis.opstreelabs.in/v1beta2";
+const IMAGE: &str = "quay.io/opstree/redis:v7.0.15";
+
+fn shop() -> Shop {
+    Shop::under(TestSettings::recommended().policies())
+}
+
+fn released_shop() -> Shop {
+    Shop::under(TestSettings { ruleset: Some("0.9"), ..TestSettings::recommended() }.policies())
+}
+
+fn opstree(kind: &str, change: &str) -> Value {
+    let config = json!({"image": IMAGE, "resources": {"limits": {"memory": "256Mi"}, "requests": {"memory": "256Mi"}}});
+    let metadata = json!({"name": "cart", "namespace": "shop"});
+    edited(
+        &json!({"apiVersion": OPSTREE, "kind": kind, "metadata": metadata, "spec": {"kubernetesConfig": config}}),
+        change,
+    )
+}
+
+fn sending(lines: &str) -> Value {
+    opstree("Redis", &format!("spec: {{redisConfig: {{dynamicConfig: [{lines}]}}}}"))
+}
+
+fn failover(change: &str) -> Value {
+    let redis = json!({"image": "redis:7.2.4", "resources": {"limits": {"memory": "256Mi"}}});
+    let metadata = json!({"name": "cart", "namespace": "shop"});
+    let resource = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover", "metadata": metadata,
+        "spec": {"redis": redis}});
+    edited(&resource, change)
+}
+
+/// Returns an object whose server in `container` was given 116mb, with a first limit of 256Mi.
+fn adopted(object: &Value, container: &str) -> Value {
+    let measured = json!({"v": 1, "time": "2030-01-01T00:00:00Z", "data": {container: 1 << 20}, "limits": {container: 256 << 20},
+        "set": [{"pod": "cart-0", "container": container, "run": "1", "bytes": 116 << 20}]});
+    let mut object = object.clone();
+    object["metadata"]["annotations"]["plimsoll.dev/adopt"] = "true".into();
+    object["metadata"]["annotations"]["plimsoll.dev/measured"] = measured.to_string().into();
+    object
+}
+
+fn made_by(owner: &Value, name: &str, container: &Value) -> Value {
+    let mut server = json!({"resources": {"limits": {"memory": "256Mi"}}});
+    json_patch::merge(&mut server, container);
+    let reference =
+        json!({"apiVersion": owner["apiVersion"], "kind": owner["kind"], "name": "cart", "controller": true});
+    json!({"apiVersion": "apps/v1", "kind": "StatefulSet",
+        "metadata": {"name": name, "namespace": "shop", "ownerReferences": [reference]},
+        "spec": {"replicas": 1, "template": {"metadata": {}, "spec": {"containers": [server]}}},
+        "status": {"replicas": 1, "readyReplicas": 1, "updatedReplicas": 1}})
+}
+
+fn opstree_child(resource: &Value) -> Value {
+    made_by(resource, "cart", &json!({"name": "cart", "image": IMAGE}))
+}
+
+fn failover_child(resource: &Value) -> Value {
+    made_by(resource, "rfr-cart", &json!({"name": "redis", "image": "redis:7.2.4", "command": ["redis-server"]}))
+}
+
+struct NewPod {
+    object: Value,
+    is_patched: bool,
+    lookups: Vec<Lookup>,
+}
+
+impl NewPod {
+    /// Admits a Pod of `child`. A second call has to leave it alone.
+    #[track_caller]
+    fn admit(shop: &Shop, child: &Value, others: &[&Value]) -> Self {
+        let objects: Vec<Arc<Value>> =
+            others.iter().chain([&child]).map(|object| Arc::new((*object).clone())).collect();
+        let snapshot = Snapshot::complete(&objects);
+        let mut object = child_of(child);
+        object["metadata"]["ownerReferences"][0]["name"] = child["metadata"]["name"].clone();
+        let mut lookups = Vec::new();
+        let request = Namespace::request(&Arc::new(object.clone()), None);
+        let first = resolve(&shop.0.policies, Hook::Mutate, request, &mut |lookup| {
+            lookups.push(lookup.clone());
+            snapshot.answer(lookup)
+        });
+        json_patch::patch(&mut object, &first.patch).unwrap();
+        let request = Namespace::request(&Arc::new(object.clone()), None);
+        assert_eq!(resolve(&shop.0.policies, Hook::Mutate, request, &mut |lookup| snapshot.answer(lookup)).patch, []);
+        Self { object, is_patched: !first.patch.is_empty(), lookups }
+    }
+
+    fn start_lines(&self) -> Vec<&str> {
+        self.object["metadata"]["annotations"]["plimsoll.dev/start-conf"].as_str().unwrap_or_default().lines().collect()
+    }
+
+    fn args(&self) -> String {
+        let server = &self.object["spec"]["containers"][0];
+        let words = ["command", "args"].into_iter().filter_map(|key| server[key].as_array()).flatten();
+        words.map(|word| word.as_str().unwrap()).collect::<Vec<_>>().join(" ")
+    }
+}
+
+#[test]
+fn an_opstree_pod_starts_with_the_highest_allowed_maxmemory_and_the_resources_policy() {
+    let resource = shop().create(&sending("maxmemory-policy allkeys-lru")).stored;
+    let pod = NewPod::admit(&shop(), &opstree_child(&resource), &[&resource]);
+    let lines = pod.start_lines();
+    assert_eq!(lines[..2], ["maxmemory 192mb", "maxmemory-policy allkeys-lru"]);
+    assert!(lines.iter().any(|line| line.starts_with("client-output-buffer-limit pubsub 25mb")), "{lines:?}");
+    assert_eq!(pod.object["spec"]["containers"][0]["env"][0]["name"], "EXTERNAL_CONFIG_FILE");
+    assert_eq!(pod.args(), "");
+
+    let higher = sending("maxmemory 200mb");
+    assert_eq!(NewPod::admit(&shop(), &opstree_child(&higher), &[&higher]).start_lines()[0], "maxmemory 200mb");
+}
+
+#[test]
+fn a_line_that_redis_refuses_never_reaches_the_start_file() {
+    let resource = sending("maxmemory 100mb, \"maxmemory-policy allkeys-lru\\nport 1\"");
+    let pod = NewPod::admit(&shop(), &opstree_child(&resource), &[&resource]);
+    assert_eq!(pod.start_lines()[0], "maxmemory 192mb");
+    assert!(pod.start_lines()[1..].iter().all(|line| line.starts_with("include ")), "{:?}", pod.start_lines());
+}
+
+#[test]
+fn a_pod_stays_as_sent_unless_its_resource_is_read_and_has_a_maxmemory() {
+    let bounded = sending("maxmemory 100mb");
+    let opted_out = edited(&bounded, "metadata: {annotations: {plimsoll.dev/opt-out: 'true'}}");
+    for resource in [opstree("Redis", "{}"), sending("maxmemory 0"), opted_out] {
+        assert!(!NewPod::admit(&shop(), &opstree_child(&resource), &[&resource]).is_patched, "{resource}");
+    }
+    assert!(!NewPod::admit(&shop(), &opstree_child(&bounded), &[]).is_patched);
+    assert!(!NewPod::admit(&released_shop(), &opstree_child(&bounded), &[&bounded]).is_patched);
+}
+
+#[test]
+fn only_an_operators_pod_needs_one_more_lookup() {
+    let resource = sending("maxmemory 100mb");
+    let child = opstree_child(&resource);
+    let count =
+        |child: &Value| [released_shop(), shop()].map(|shop| NewPod::admit(&shop, child, &[&resource]).lookups.len());
+    let [before, now] = count(&child);
+    assert_eq!(now, before + 1);
+    assert_eq!(count(&edited(&child, "metadata: {ownerReferences: null}")), [before, before]);
+}
+
+#[test]
+fn a_replacement_pod_gets_the_adoption_of_the_resource_and_never_that_of_a_child() {
+    let resource = adopted(&opstree("Redis", "{}"), "cart");
+    assert_eq!(NewPod::admit(&shop(), &opstree_child(&resource), &[&resource]).start_lines()[0], "maxmemory 116mb");
+
+    let resource = failover("{}");
+    let child = failover_child(&resource);
+    assert_eq!(
+        NewPod::admit(&shop(), &child, &[&adopted(&resource, "redis")]).args(),
+        "redis-server --maxmemory 116mb"
+    );
+    assert!(!NewPod::admit(&shop(), &adopted(&child, "redis"), &[&resource]).is_patched);
+}
+
+#[test]
+fn a_failover_pod_starts_with_the_maxmemory_that_its_operator_sends_later() {
+    let resource = failover("spec: {redis: {customConfig: [maxmemory 100mb, maxmemory-policy allkeys-lfu]}}");
+    let pod = NewPod::admit(&shop(), &failover_child(&resource), &[&resource]);
+    assert_eq!(pod.args(), "redis-server --maxmemory 192mb --maxmemory-policy allkeys-lfu");
+}
+
+#[test]
+fn a_pod_of_another_operator_follows_its_own_limit_only_if_it_starts_empty() {
+    let owner = json!({"apiVersion": "hyperspike.io/v1", "kind": "Valkey"});
+    let server = json!({"name": "redis", "image": "redis:7.4", "resources": {"limits": {"memory": "512Mi"}}});
+    let empty = made_by(&owner, "cart", &server);
+    assert!(!NewPod::admit(&shop(), &empty, &[]).is_patched);
+    let pod = NewPod::admit(&shop(), &adopted(&empty, "redis"), &[]);
+    assert_eq!((pod.args().as_str(), pod.start_lines()), ("--maxmemory 238mb", vec!["maxmemory 238mb"]));
+
+    let mut with_data = empty;
+    with_data["spec"]["template"]["spec"]["volumes"] =
+        json!([{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]);
+    with_data["spec"]["template"]["spec"]["containers"][0]["volumeMounts"] =
+        json!([{"name": "data", "mountPath": "/data"}]);
+    assert_eq!(NewPod::admit(&shop(), &adopted(&with_data, "redis"), &[]).args(), "--maxmemory 116mb");
+}
+
+#[test]
+fn the_next_rollout_of_an_adopted_resource_writes_the_value_with_the_first_limit() {
+    let ignoring =
+        "spec: {kubernetesConfig: {resources: null, ignoreAnnotations: [plimsoll.dev/adopt, plimsoll.dev/measured]}}";
+    let stored = adopted(&opstree("Redis", ignoring), "cart");
+    assert!(!shop().admit(&stored, Some(&stored)).is_patched);
+    let new = edited(&stored, "spec: {kubernetesConfig: {image: 'quay.io/opstree/redis:v7.4.0'}}");
+    let rolled = shop().admit(&new, Some(&stored));
+    assert_eq!(rolled.at("/spec/redisConfig/dynamicConfig/0"), "maxmemory 116mb");
+    assert_eq!(rolled.at("/spec/kubernetesConfig/resources/limits/memory"), "256Mi");
+    assert!(!released_shop().admit(&new, Some(&stored)).stored.to_string().contains("maxmemory 116mb"));
+}
+
+#[test]
+fn a_percentage_becomes_an_owned_maxmemory_that_follows_it_and_the_limit() {
+    let asking =
+        |percent: u8| opstree("Redis", &format!("spec: {{redisConfig: {{maxMemoryPercentOfLimit: {percent}}}}}"));
+    let first_line = "/spec/redisConfig/dynamicConfig/0";
+    assert_eq!(shop().create(&asking(90)).at(first_line), "maxmemory 192mb");
+    assert!(!released_shop().create(&asking(50)).at("/spec/redisConfig").to_string().contains("maxmemory "));
+    let created = shop().create(&asking(50));
+    assert_eq!(created.at(first_line), "maxmemory 128mb");
+    assert!(!created.warnings.contains("operator-field-ignored"), "{}", created.warnings);
+
+    let stored = created.stored;
+    let smaller = edited(
+        &asking(50),
+        "spec: {kubernetesConfig: {resources: {limits: {memory: 240Mi}, requests: {memory: 240Mi}}}}",
+    );
+    let child = [opstree_child(&stored)];
+    for (manifest, children, expected) in [
+        (asking(50), &child[..], "maxmemory 128mb"),
+        (asking(25), &child, "maxmemory 64mb"),
+        (asking(25), &[], "maxmemory 64mb"),
+        (asking(60), &child, "maxmemory 153mb"),
+        (smaller, &child, "maxmemory 120mb"),
+    ] {
+        assert_eq!(shop().with(children).admit(&manifest, Some(&stored)).at(first_line), expected);
+    }
+}
+
+#[test]
+fn a_resource_whose_pods_can_get_no_start_value_is_told_so() {
+    let own_file = "spec: {redisConfig: {additionalRedisConfig: own}}";
+    let config = [json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own", "namespace": "shop"},
+        "data": {"redis-additional.conf": "timeout 1"}})];
+    let resource = opstree("Redis", own_file);
+    assert!(!shop().with(&config).create(&resource).warnings.contains("starts without maxmemory"));
+    let old = edited(&resource, "spec: {kubernetesConfig: {image: 'quay.io/opstree/redis:v6.2.5'}}");
+    shop().with(&config).create(&old).warns("a server starts without maxmemory");
+}
+
+#[test]
+fn an_empty_patch_is_advised_only_where_it_reaches_the_servers() {
+    let raise = "spec: {kubernetesConfig: {resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}}}";
+    for (kind, step) in [("Redis", "kubectl patch redis cart"), ("RedisCluster", "It rises at the next one")] {
+        let stored = shop().create(&opstree(kind, "{}")).stored;
+        let raised = shop().admit(&opstree(kind, raise), Some(&stored));
+        raised.warns(step);
+        assert_eq!(raised.warnings.contains("kubectl patch"), kind == "Redis");
+    }
+}
