@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::decide::AdoptionStep;
 use super::eviction::list_eviction_policies_activated_by_adoption;
-use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, query_servers_and_update_decisions};
+use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, group_by_stored_object, query_servers_and_update_decisions};
+use super::resource::build_annotation_patch;
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::QueriedServer;
 use super::write::{ConfigWriteError, MaxmemoryWriter, RequiredHeadroom};
@@ -71,17 +72,21 @@ impl AdoptionPlan {
                 entry.failures.push("it has changed since the plan was made".to_owned());
             }
         }
-        to_annotate.retain(|entry| entry.failures.is_empty() && entry.should_write_adoption_annotations());
+        let mut groups = group_by_stored_object(&mut self.entries);
+        groups.retain(|group| group.iter().all(|entry| entry.failures.is_empty()));
+        for group in &mut groups {
+            group.retain(|entry| entry.should_write_adoption_annotations());
+        }
         // Helm charts put a master and its replicas into separate workloads. The replicas' workloads are changed first.
         let (masters, replicas): (Vec<_>, Vec<_>) =
-            to_annotate.into_iter().partition(|entry| entry.has_master_or_unmeasured_server());
+            groups.into_iter().partition(|group| group.iter().any(|entry| entry.has_master_or_unmeasured_server()));
         let annotator = &Annotator(reader.clone());
         for wave in [replicas, masters] {
             let mut changes = Vec::new();
-            for entry in wave {
+            for mut group in wave.into_iter().filter(|group| !group.is_empty()) {
                 let pending = ProgressItem::queue();
                 changes.push(async move {
-                    entry.annotate_and_set_maxmemory(survey, annotator, timing).await;
+                    annotate_and_set_maxmemory(&mut group, survey, annotator, timing).await;
                     drop(pending);
                 });
             }
@@ -91,13 +96,117 @@ impl AdoptionPlan {
     }
 }
 
+/// Adopts the workloads that share one stored object.
+async fn annotate_and_set_maxmemory(
+    group: &mut [&mut WorkloadAdoptionPlan],
+    survey: &ServerSurvey,
+    annotator: &Annotator,
+    timing: ApplyTiming,
+) {
+    group.sort_by_key(|entry| entry.has_master_or_unmeasured_server());
+    let to_set: Vec<_> = group.iter().map(|entry| entry.list_server_index_and_maxmemory_to_set_now(timing)).collect();
+    let now = Timestamp::now();
+    let mut measurement = Measurement::new(now);
+    for entry in &*group {
+        measurement.absorb(entry.build_measurement_annotation(timing, now));
+    }
+    let was_adopted = group.iter().any(|entry| entry.subject.is_adopted);
+    if !try_write_adoption_annotations(group, annotator, &measurement).await {
+        return;
+    }
+    let mut unchanged = Vec::new();
+    for (entry, to_set) in group.iter_mut().zip(to_set) {
+        entry.changes.push(if was_adopted { "recorded its data" } else { "marked as adopted" }.to_owned());
+        let refusing = entry.servers.iter().filter(|server| {
+            !server.accepts_config_command && entry.find_maxmemory_to_set_now(server, timing).is_some()
+        });
+        entry.skipped = refusing.map(|server| format!("{} refuses CONFIG", server.pod)).collect();
+        unchanged.extend(entry.set_maxmemory_and_list_records_not_applied(survey, &to_set).await);
+    }
+    // The audit assumes that each recorded server has a maxmemory, so unchanged servers are removed from the record.
+    if !unchanged.is_empty() {
+        measurement.set.retain(|set| !unchanged.contains(set));
+        try_write_adoption_annotations(group, annotator, &measurement).await;
+    }
+    if timing == ApplyTiming::Now {
+        write_lasting_field(group, annotator).await;
+    }
+    for entry in group {
+        if timing == ApplyTiming::Now && entry.failures.is_empty() {
+            entry.add_failures_for_unrestored_maxmemory();
+        }
+        entry.update_decision();
+    }
+}
+
+/// Writes the annotations that mark the workloads as adopted and store their measurement. Returns false, and records a
+/// failure, if the API server did not store them.
+async fn try_write_adoption_annotations(
+    group: &mut [&mut WorkloadAdoptionPlan],
+    annotator: &Annotator,
+    measurement: &Measurement,
+) -> bool {
+    let Some(first) = group.first() else { return false };
+    let mut annotations = Map::new();
+    annotations.insert(ADOPT.to_owned(), Value::from("true"));
+    annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
+    let patch = build_annotation_patch(&first.subject.stored, annotations);
+    let is_written = try_patch(group, annotator, patch, "it was not annotated").await;
+    if is_written {
+        for entry in group {
+            entry.subject.is_adopted = true;
+            entry.subject.measurement = Some(measurement.clone());
+        }
+    }
+    is_written
+}
+
+/// Writes the maxmemory that all servers now have into the field that they read at their start, if their resource has one.
+async fn write_lasting_field(group: &mut [&mut WorkloadAdoptionPlan], annotator: &Annotator) {
+    let Some(first) = group.first() else { return };
+    let Some(field) = first.subject.lasting_field.clone() else { return };
+    let is_ready = group.iter().all(|entry| entry.failures.is_empty() && entry.decision.step.is_adoptable_or_adopted());
+    let is_whole = first.subject.blocking_component.is_none();
+    let lowest = group.iter().flat_map(|entry| entry.decision.maxmemory_by_container.values()).min();
+    let Some(value) = lowest.map(|bytes| size::format_redis_size(*bytes)) else { return };
+    if !is_ready || !is_whole || field.read_effective_value(&first.subject.stored).is_some() {
+        return;
+    }
+    let mut patch = json!({});
+    field.try_set_value(&mut patch, &Value::from(value.as_str()));
+    if try_patch(group, annotator, patch, &format!("{} was not changed", field.display_path())).await {
+        for entry in group {
+            entry.subject.rollout.outlook = MaxmemoryAfterRollout::AlreadyConfigured;
+            entry.changes.push(format!("wrote maxmemory {value} into {}", field.display_path()));
+        }
+    }
+}
+
+/// Patches the object that the workloads share. Returns false, and records `failure`, if that was not stored.
+pub(super) async fn try_patch(
+    group: &mut [&mut WorkloadAdoptionPlan],
+    annotator: &Annotator,
+    patch: Value,
+    failure: &str,
+) -> bool {
+    let Some(first) = group.first() else { return false };
+    let result = annotator.patch_unless_changed_since_read(&first.subject.stored, patch).await.map(Arc::new);
+    for entry in group {
+        match &result {
+            Ok(stored) => entry.subject.stored = Arc::clone(stored),
+            Err(error) => entry.failures.push(format!("{failure}: {error}")),
+        }
+    }
+    result.is_ok()
+}
+
 impl WorkloadAdoptionPlan {
     /// Returns true if `--apply` should annotate this workload. An adopted workload that has outgrown its memory limit
     /// gets only the new measurement, which makes the webhook withhold the maxmemory.
     pub(super) fn should_write_adoption_annotations(&self) -> bool {
         let is_outgrown = matches!(self.decision.step, AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit)
             && self.subject.is_adopted
-            && self.subject.resource.is_none()
+            && self.subject.obstacle.is_none()
             && self.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured
             && self.servers.iter().all(|server| server.info.is_ok());
         self.decision.step.is_adoptable_or_adopted() || is_outgrown || !self.decision.restored_run_ids.is_empty()
@@ -146,6 +255,10 @@ impl WorkloadAdoptionPlan {
                     .earlier
                     .extend(old.highest_maxmemory_set(&container.name).map(|bytes| (container.name.clone(), bytes)));
             }
+            // Another component may be down now, and its new Pods still need their value.
+            if subject.blocking_component.is_some() {
+                measurement.absorb(old.clone());
+            }
         }
         measurement
     }
@@ -153,33 +266,6 @@ impl WorkloadAdoptionPlan {
     pub(super) fn print_done_or_failed(&self, print_progress: &dyn Fn(&str)) {
         let outcome = if self.failures.is_empty() { "done" } else { "failed" };
         print_progress(&format!("{}: {outcome}", self.subject.workload_ref()));
-    }
-
-    async fn annotate_and_set_maxmemory(&mut self, survey: &ServerSurvey, annotator: &Annotator, timing: ApplyTiming) {
-        let (to_set, mut measurement) = (
-            self.list_server_index_and_maxmemory_to_set_now(timing),
-            self.build_measurement_annotation(timing, Timestamp::now()),
-        );
-        let change = if self.subject.is_adopted { "recorded its data" } else { "marked as adopted" };
-        if !self.try_write_adoption_annotations(annotator, &measurement).await {
-            return;
-        }
-        self.changes.push(change.to_owned());
-        let refusing = self.servers.iter().filter(|server| {
-            !server.accepts_config_command && self.find_maxmemory_to_set_now(server, timing).is_some()
-        });
-        self.skipped = refusing.map(|server| format!("{} refuses CONFIG", server.pod)).collect();
-        let unchanged = self.set_maxmemory_and_list_records_not_applied(survey, &to_set).await;
-        // The audit assumes that each recorded server has a maxmemory, so unchanged servers are removed from the
-        // record.
-        if !unchanged.is_empty() {
-            measurement.set.retain(|set| !unchanged.contains(set));
-            self.try_write_adoption_annotations(annotator, &measurement).await;
-        }
-        if timing == ApplyTiming::Now && self.failures.is_empty() {
-            self.add_failures_for_unrestored_maxmemory();
-        }
-        self.update_decision();
     }
 
     /// Records a failure for each server that has lost its maxmemory and can't get it back under this plan.
@@ -193,26 +279,6 @@ impl WorkloadAdoptionPlan {
                     server.pod,
                     size::format_redis_size(bytes)
                 ));
-            }
-        }
-    }
-
-    /// Writes the annotations that mark the workload as adopted and store its measurement. Returns false, and records a
-    /// failure, if the API server did not store them.
-    async fn try_write_adoption_annotations(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
-        let mut annotations = Map::new();
-        annotations.insert(ADOPT.to_owned(), Value::from("true"));
-        annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
-        match annotator.patch_annotations_unless_changed_since_read(&self.subject.stored, &annotations).await {
-            Ok(stored) => {
-                self.subject.stored = Arc::new(stored);
-                self.subject.is_adopted = true;
-                self.subject.measurement = Some(measurement.clone());
-                true
-            }
-            Err(error) => {
-                self.failures.push(format!("it was not annotated: {error}"));
-                false
             }
         }
     }

@@ -145,6 +145,13 @@ pub(super) fn decide_next_step(subject: &AdoptionCandidate, servers: &[QueriedSe
     if let Some(policy) = find_eviction_policy_needing_allow_eviction_flag(subject, servers) {
         withhold_maxmemory_for_missing_allow_eviction(&mut decision, &policy);
     }
+    if let Some(name) = &subject.blocking_component
+        && decision.step == AdoptionStep::AdoptNow
+    {
+        decision = AdoptionDecision::skipped_as_unmeasurable(&format!(
+            "it is adopted together with {name}, whose step comes first"
+        ));
+    }
     AdoptionDecision { maxmemory_by_container: targets, ..decision }
 }
 
@@ -343,9 +350,10 @@ fn decide_when_all_servers_have_user_set_maxmemory(
     // adopted: it lacks only the annotation.
     let is_markable =
         |answer: &AnsweringServer| is_unconfigured(answer) && answer.target_maxmemory == Some(answer.info.maxmemory);
-    if answering.iter().any(|answer| {
-        subject.is_maxmemory_unset_or_set_by_adopt(answer.server) || (is_markable(answer) && subject.resource.is_none())
-    }) {
+    if answering
+        .iter()
+        .any(|answer| subject.may_set_maxmemory(answer.server) || (is_markable(answer) && subject.resource.is_none()))
+    {
         return None;
     }
     for answer in answering {
@@ -444,8 +452,7 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
     let to_change: Vec<&AnsweringServer> = answering
         .iter()
         .filter(|answer| {
-            subject.is_maxmemory_unset_or_set_by_adopt(answer.server)
-                && answer.target_maxmemory != Some(answer.info.maxmemory)
+            subject.may_set_maxmemory(answer.server) && answer.target_maxmemory != Some(answer.info.maxmemory)
         })
         .collect();
     let is_marked = subject.is_adopted && subject.measurement.is_some();
@@ -462,10 +469,10 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
         };
     };
     let fix = subject.describe_how_to_set_maxmemory(&first.server.container, first.target_maxmemory.unwrap_or(0));
-    if let Some(resource) = &subject.resource {
+    if let Some(obstacle) = &subject.obstacle {
         return AdoptionDecision::new(
             AdoptionStep::NeedsManualConfiguration,
-            format!("{fix}: its data fits, and {resource} decides its settings"),
+            format!("{fix}: its data fits, and {obstacle}"),
         );
     }
     let refusing = format!("{} refuses CONFIG", first.server.pod);
@@ -475,7 +482,9 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
             AdoptionStep::AdoptedWithMaxmemoryPending,
             "adopted; set its maxmemory with --apply --now, or roll it out".to_owned(),
         ),
-        (false, _) if matches!(subject.rollout.outlook, MaxmemoryAfterRollout::Lost(_)) => {
+        (false, _)
+            if subject.resource.is_some() || matches!(subject.rollout.outlook, MaxmemoryAfterRollout::Lost(_)) =>
+        {
             (AdoptionStep::NeedsManualConfiguration, format!("{fix}: its data fits, but {refusing}"))
         }
         (false, false) => (AdoptionStep::AdoptAtRollout, format!("adopt, then roll it out: {refusing}")),

@@ -15,6 +15,7 @@ mod notes;
 mod plan;
 mod remaining;
 mod resize;
+mod resource;
 mod rollout;
 mod server;
 mod subject;

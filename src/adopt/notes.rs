@@ -26,6 +26,12 @@ pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
                     .to_owned(),
             );
         }
+        if let (Progress::ToAdopt, Some(field)) = (entry.progress(), &subject.lasting_field) {
+            notes.insert(format!(
+                "--now writes the maxmemory into {} of the resource; add it to your manifest too.",
+                field.display_path()
+            ));
+        }
         let is_patched = subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook;
         if is_patched && subject.rollout.lacks_limit {
             notes.insert(format!("the next rollout adds no memory limit, because {WITHHOLDS_LIMIT} rules it out."));
@@ -76,6 +82,9 @@ pub(super) fn format_note_if_undo_leaves_maxmemory(
 ) -> Option<String> {
     if entry.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
         return None;
+    }
+    if let Some(resource) = &entry.subject.resource {
+        return Some(format!("maxmemory is in {resource} by now, so it stays there and on the servers."));
     }
     let effect = entry
         .subject

@@ -1,6 +1,6 @@
 //! The adoption plan: queries the servers of all workloads concurrently, and chooses the next step for each workload.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
@@ -38,6 +38,8 @@ pub(crate) struct PlanOptions {
     pub(crate) allows_eviction: bool,
     /// The bytes of `--memory`.
     pub(crate) memory: Option<u64>,
+    /// The namespaces in which a webhook is known to enforce.
+    pub(crate) enforced: BTreeSet<String>,
     pub(crate) command: AdoptCommand,
 }
 
@@ -95,7 +97,9 @@ impl AdoptionPlan {
         options: PlanOptions,
     ) -> Result<Self, ReadError> {
         workloads.retain(may_run_redis_server_to_adopt);
-        let subjects = map_in_parallel(&workloads, |manifest| AdoptionCandidate::from_manifest(policies, manifest));
+        let subjects = map_in_parallel(&workloads, |manifest| {
+            AdoptionCandidate::from_manifest(policies, manifest, options.enforced.contains(&manifest.name().namespace))
+        });
         let mut entries = Vec::with_capacity(workloads.len());
         for (manifest, subject) in workloads.iter().zip(subjects) {
             let query = WorkloadQuery::new(&manifest.workload, manifest.object(), manifest.inventory());
@@ -114,8 +118,11 @@ impl AdoptionPlan {
             work.for_each_concurrent(MAX_CONCURRENT_QUERIES, |(entry, manifest)| async move {
                 let limits = choose_first_limits(&entry.subject, &entry.servers);
                 if is_first_round || limits != entry.subject.first_limits {
-                    entry.subject.rollout =
-                        RolloutPrediction::predict_with_dry_run(reader, policies, manifest, &limits).await;
+                    entry.subject.rollout = if entry.subject.resource.is_some() {
+                        RolloutPrediction::for_operator(&manifest.workload, entry.subject.keeps_adoption_in_new_pods())
+                    } else {
+                        RolloutPrediction::predict_with_dry_run(reader, policies, manifest, &limits).await
+                    };
                     entry.subject.first_limits = limits;
                     entry.update_decision();
                 }
@@ -123,6 +130,7 @@ impl AdoptionPlan {
             .await;
             link_replicas_to_masters_and_update_decisions(&mut entries);
         }
+        hold_back_incomplete_resources(&mut entries);
         Ok(Self { time: Timestamp::now(), entries, is_undo: false, was_shown: false, command: options.command })
     }
 
@@ -178,6 +186,30 @@ pub(super) fn link_replicas_to_masters_and_update_decisions(entries: &mut [Workl
     }
 }
 
+/// Groups the workloads by the object that stores their adoption. A plain workload is alone in its group.
+pub(super) fn group_by_stored_object(entries: &mut [WorkloadAdoptionPlan]) -> Vec<Vec<&mut WorkloadAdoptionPlan>> {
+    let mut groups: BTreeMap<ObjectRef, Vec<&mut WorkloadAdoptionPlan>> = BTreeMap::new();
+    for entry in entries {
+        groups.entry(ObjectRef::of(&entry.subject.stored)).or_default().push(entry);
+    }
+    groups.into_values().collect()
+}
+
+/// Holds back the components of each resource that also has one which can't be adopted yet.
+fn hold_back_incomplete_resources(entries: &mut [WorkloadAdoptionPlan]) {
+    for group in group_by_stored_object(entries).into_iter().filter(|group| group.len() > 1) {
+        let blocking = group.iter().find(|entry| {
+            let step = entry.decision.step;
+            !step.is_adoptable_or_adopted() && step != AdoptionStep::HasUserSetMaxmemory
+        });
+        let Some(name) = blocking.map(|entry| entry.subject.workload_ref().name.clone()) else { continue };
+        for entry in group {
+            entry.subject.blocking_component = Some(name.clone());
+            entry.update_decision();
+        }
+    }
+}
+
 fn flag_unseen_replicas(entries: &mut [WorkloadAdoptionPlan]) {
     let mut seen: BTreeMap<String, u64> = BTreeMap::new();
     for sample in entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.info) {
@@ -191,11 +223,12 @@ fn flag_unseen_replicas(entries: &mut [WorkloadAdoptionPlan]) {
 }
 
 /// Returns true if the workload may run a Redis server that `adopt` should consider. It is false for Sentinels, for a
-/// Pod whose owning workload is listed too, and for a custom resource that its operator refuses.
+/// Pod whose owning workload is listed too, for a custom resource that its operator refuses, and for a role without Pods.
 fn may_run_redis_server_to_adopt(manifest: &ManifestWorkload) -> bool {
     let mut containers = manifest.workload.containers.iter();
     manifest.owner_relation != OwnerRelation::ShrunkPod
         && manifest.is_accepted_by_operator()
+        && (manifest.is_plain_or_first_component() || manifest.workload.replicas.value() != Some(&0))
         && containers.any(|container| matches!(container.role, Role::Server | Role::Unknown))
 }
 
@@ -231,7 +264,7 @@ impl WorkloadAdoptionPlan {
 
     /// Returns the maxmemory that a server would get; `None` if the server keeps its own value, or none can be derived.
     pub(super) fn planned_maxmemory(&self, server: &QueriedServer) -> Option<u64> {
-        if !self.subject.is_maxmemory_unset_or_set_by_adopt(server) {
+        if !self.subject.may_set_maxmemory(server) {
             return None;
         }
         self.decision.maxmemory_by_container.get(&server.container).copied()

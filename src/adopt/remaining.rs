@@ -4,7 +4,7 @@ use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
 use super::rollout::MaxmemoryAfterRollout;
-use crate::kubernetes::Quantity;
+use crate::kubernetes::{ObjectRef, Quantity};
 use crate::report::{RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
 use crate::rules::{Precaution, find_volume_shared_during_rollout, has_no_maxmemory};
 
@@ -53,8 +53,14 @@ impl RemainingStep {
 
 impl WorkloadAdoptionPlan {
     pub(super) fn progress(&self) -> Progress {
-        let is_permanent = self.subject.rollout.outlook == MaxmemoryAfterRollout::AlreadyConfigured
-            && !self.servers.iter().any(|server| self.subject.has_adopted_maxmemory(server));
+        let subject = &self.subject;
+        let is_configured = subject.rollout.outlook == MaxmemoryAfterRollout::AlreadyConfigured;
+        let is_permanent = if subject.start_step.is_some() {
+            subject.list_pods_without_start_value(&self.servers).is_empty()
+        } else {
+            let has_old_pod = self.servers.iter().any(|server| subject.has_adopted_maxmemory(server));
+            is_configured && (subject.lasting_field.is_some() || !has_old_pod)
+        };
         let can_set_now = !self.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now).is_empty();
         match self.decision.step {
             _ if !self.failures.is_empty() => Progress::Failed,
@@ -67,6 +73,9 @@ impl WorkloadAdoptionPlan {
             AdoptionStep::NeedsManualConfiguration => Progress::ToConfigure,
             AdoptionStep::CannotMeasure => Progress::Skipped,
             AdoptionStep::Excluded => Progress::LeftAlone,
+            AdoptionStep::HasUserSetMaxmemory if subject.has_maxmemory_in_resource() && !is_permanent => {
+                Progress::AwaitsRollout
+            }
             AdoptionStep::HasUserSetMaxmemory => Progress::Bounded,
         }
     }
@@ -75,17 +84,25 @@ impl WorkloadAdoptionPlan {
     pub(super) fn find_remaining_step(&self, adopt: &AdoptCommand, all: &[Self]) -> Option<RemainingStep> {
         let message = self.decision.message.clone();
         let memory = self.subject.given_memory.map(|bytes| format!(" --memory {}", Quantity::of_bytes(bytes)));
-        let again =
-            format!("{}{} --apply --now", adopt.for_workload(self.subject.workload_ref()), memory.unwrap_or_default());
+        let again = format!(
+            "{}{} --apply --now",
+            adopt.for_workload(&ObjectRef::of(&self.subject.stored)),
+            memory.unwrap_or_default()
+        );
         // A run for this workload alone would advise itself.
         let retry = (!adopt.names_workload).then(|| again.clone());
         Some(match self.progress() {
             Progress::Bounded if self.decision.is_full => RemainingStep::new(message, None),
             Progress::Bounded | Progress::LeftAlone | Progress::ToAdopt => return None,
+            Progress::AwaitsRollout if self.subject.is_component() || self.subject.start_step.is_some() => {
+                self.build_lasting_step_for_operator(adopt)
+            }
             Progress::AwaitsRollout => self.build_lasting_step(adopt),
             Progress::AwaitsConsent => RemainingStep::new(message, Some(format!("{again} --allow-eviction"))),
             Progress::AwaitsLimit => self.build_step_to_raise_limit(adopt, all),
-            Progress::ToConfigure if self.subject.resource.is_some() => RemainingStep::new(message, None),
+            Progress::ToConfigure if self.subject.resource.is_some() && !self.subject.is_component() => {
+                RemainingStep::new(message, None)
+            }
             Progress::ToConfigure => RemainingStep::new(self.add_effect_of_rollout(&message), None),
             Progress::Skipped if retry.is_some() => {
                 RemainingStep::new(format!("{message}. Once that has changed, run:"), retry)
@@ -119,12 +136,37 @@ impl WorkloadAdoptionPlan {
         }
     }
 
+    fn find_lasting_limit(&self) -> Option<u64> {
+        self.servers.iter().filter_map(|server| self.subject.present_or_first_limit(server)).max()
+    }
+
+    fn describe_lasting_amounts(&self) -> String {
+        let maxmemory = self.decision.maxmemory_by_container.values().copied().max();
+        describe_amounts(self.find_lasting_limit(), maxmemory.unwrap_or(0))
+    }
+
+    fn format_lasting_fix_command(&self) -> Option<String> {
+        Some(self.find_fix_command()?.format(self.find_lasting_limit()?))
+    }
+
+    fn build_lasting_step_for_operator(&self, adopt: &AdoptCommand) -> RemainingStep {
+        let subject = &self.subject;
+        if subject.is_component() && !subject.has_maxmemory_in_resource() {
+            let advice =
+                format!("write {} into its manifest, deploy it, and adopt it again", self.describe_lasting_amounts());
+            return RemainingStep::new(self.add_effect_of_rollout(&advice), self.format_lasting_fix_command());
+        }
+        let Some(step) = &subject.start_step else {
+            return RemainingStep::new("its operator has yet to replace its Pods, so wait for that".to_owned(), None);
+        };
+        let pods = subject.list_pods_without_start_value(&self.servers);
+        let command = step.format_command(&pods, subject.restart.as_ref(), &adopt.cluster_options);
+        RemainingStep::new(self.add_effect_of_rollout(&step.describe()), command)
+    }
+
     fn build_lasting_step(&self, adopt: &AdoptCommand) -> RemainingStep {
         let subject = &self.subject;
-        let limit = self.servers.iter().filter_map(|server| subject.present_or_first_limit(server)).max();
-        let amounts =
-            describe_amounts(limit, self.decision.maxmemory_by_container.values().copied().max().unwrap_or(0));
-        let fix = self.find_fix_command().zip(limit).map(|(command, limit)| command.format(limit));
+        let (amounts, fix) = (self.describe_lasting_amounts(), self.format_lasting_fix_command());
         let is_plain = subject.workload_ref().group() == "apps"
             && subject.restart.as_ref().is_some_and(RedisChange::is_plain_restart);
         let target = format!("{}{}", format_workload_arguments(subject.workload_ref()), adopt.cluster_options);

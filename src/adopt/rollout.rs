@@ -62,6 +62,19 @@ pub(super) enum MaxmemoryAfterRollout {
 }
 
 impl RolloutPrediction {
+    /// An operator's servers need no dry run, because their lasting step does not rely on a patched rollout.
+    pub(super) fn for_operator(workload: &Workload, keeps_adoption: bool) -> Self {
+        let maxmemory = read_maxmemory_by_container(workload);
+        let outlook = if maxmemory.len() == workload.servers().count() {
+            MaxmemoryAfterRollout::AlreadyConfigured
+        } else if keeps_adoption {
+            MaxmemoryAfterRollout::AddedByWebhook
+        } else {
+            MaxmemoryAfterRollout::Lost("an operator makes its Pods")
+        };
+        Self { maxmemory, outlook, ..Self::default() }
+    }
+
     pub(super) async fn predict_with_dry_run(
         reader: &ClusterReader,
         policies: &Policies,
@@ -86,13 +99,6 @@ impl RolloutPrediction {
         let servers = workload.servers().count();
         if configured.len() == servers && first_limits.is_empty() {
             return Self { maxmemory: configured, ..Self::default() };
-        }
-        if manifest.component().is_some() || workload.operator.is_some() {
-            return Self {
-                maxmemory: configured,
-                outlook: MaxmemoryAfterRollout::Lost("an operator makes its Pods"),
-                ..Self::default()
-            };
         }
         let Some(mut rolled) = with_pod_restart_change(stored) else {
             return Self {

@@ -15,6 +15,8 @@ pub(super) struct QueriedServer {
     pub(super) limit: Option<u64>,
     /// Who has changed the Pod's resources.
     pub(super) resizer: Option<&'static str>,
+    /// The start value that the webhook has given the Pod.
+    pub(super) start_maxmemory: Option<u64>,
     pub(super) restarts: ContainerRestarts,
     /// The server's `INFO` values, or a description of the missing input (such as a password) needed to read them.
     pub(super) info: Result<ServerInfo, String>,
@@ -55,7 +57,8 @@ pub(super) struct ServerInfo {
 impl QueriedServer {
     /// Reads the result of querying a Pod's server; `None` if the process turns out to be a Sentinel.
     pub(super) fn from_query_unless_sentinel(pod_server: PodServer) -> Option<Self> {
-        let PodServer { live, errors: refusals, mut restarts, resizer, endpoint: contact } = pod_server;
+        let PodServer { live, errors: refusals, mut restarts, resizer, start_maxmemory, endpoint: contact } =
+            pod_server;
         // In a loop of OOM kills the Pod's status lags behind, so a refused connection also counts as down.
         restarts.is_down |=
             restarts.was_oom_killed && matches!(refusals.first(), Some(QueryError::ConnectionRefused(_)));
@@ -76,6 +79,7 @@ impl QueriedServer {
             container: live.container,
             limit: live.limit_bytes,
             resizer,
+            start_maxmemory,
             restarts,
             info: sample,
             contact,

@@ -6,17 +6,19 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::masters::{KnownMasters, enforces_maxmemory_as_replica};
-use super::rollout::RolloutPrediction;
+use super::resource::{find_lasting_live_field, find_obstacle};
+use super::rollout::{MaxmemoryAfterRollout, RolloutPrediction};
 use super::server::QueriedServer;
 use crate::change::predict_restart;
 use crate::engine::{OPT_OUT, is_opted_out, takes_adopted_maxmemory};
 use crate::kubernetes::Quantity;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
+use crate::operators::ResourceField;
 use crate::policy::{Action, MemorySize, Policies, Target};
 use crate::purpose::KnownPurpose;
 use crate::report::TemplateOwner;
-use crate::report::{RedisChange, ResizeCommand};
+use crate::report::{RedisChange, ResizeCommand, StartStep};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, ADOPT, Derivation, Measurement, Ruleset, SetMaxmemory};
 use crate::workload::{Container, Workload};
@@ -33,6 +35,14 @@ pub(super) struct AdoptionCandidate {
     /// The name, for messages, of the operator's custom resource that configures the workload; `None` without an
     /// operator.
     pub(super) resource: Option<String>,
+    /// The reason why the user has to configure an operator's servers by hand; `None` if `adopt` can bound them.
+    pub(super) obstacle: Option<String>,
+    /// The name of a component of the same resource that can't be adopted yet.
+    pub(super) blocking_component: Option<String>,
+    /// The field of the resource that `--now` writes, because the servers also read it at their start.
+    pub(super) lasting_field: Option<ResourceField>,
+    /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
+    pub(super) start_step: Option<StartStep>,
     pub(super) template_owner: Option<TemplateOwner>,
     pub(super) is_adopted: bool,
     pub(super) measurement: Option<Measurement>,
@@ -64,11 +74,17 @@ impl AdoptionCandidate {
         let exclusion = if is_opted_out(&stored) {
             Some(format!("it is annotated {OPT_OUT}"))
         } else {
-            adopt.filter(|value| *value != "true").map(|_| format!("its annotation {ADOPT} is not \"true\""))
+            adopt
+                .filter(|value| !["true", ""].contains(value))
+                .map(|_| format!("its annotation {ADOPT} is not \"true\""))
         };
         Self {
             exclusion,
             resource: workload.operator.as_ref().map(|kind| format!("its {kind}")),
+            obstacle: workload.operator.as_ref().map(|kind| format!("its {kind} decides its settings")),
+            blocking_component: None,
+            lasting_field: None,
+            start_step: None,
             template_owner: TemplateOwner::find(&workload, &stored),
             is_adopted: adopt == Some("true"),
             measurement: Measurement::read_from_annotation(&stored),
@@ -90,7 +106,7 @@ impl AdoptionCandidate {
         }
     }
 
-    pub(super) fn from_manifest(policies: &Policies, manifest: &ManifestWorkload) -> Self {
+    pub(super) fn from_manifest(policies: &Policies, manifest: &ManifestWorkload, is_enforced: bool) -> Self {
         let policy = policies.of(&Target::workload(&manifest.workload, manifest.object()));
         let mut subject =
             Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.written_object()), policy.derivation);
@@ -103,9 +119,7 @@ impl AdoptionCandidate {
         if rules::ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
             subject.purpose = manifest.find_purpose(policies);
         }
-        if manifest.component().is_some() {
-            subject.resource = Some(manifest.name().to_string());
-        }
+        subject.read_operator(policies, manifest, is_enforced);
         let Some(rule) = rules::entries().find(|entry| entry.info.adds_directive == Some(MAXMEMORY)) else {
             return subject;
         };
@@ -119,6 +133,59 @@ impl AdoptionCandidate {
             subject.fixes.extend(judged.finding.fix.map(|fix| (judged.finding.subject, fix.description)));
         }
         subject
+    }
+
+    fn read_operator(&mut self, policies: &Policies, manifest: &ManifestWorkload, is_enforced: bool) {
+        let late_start = manifest.read_late_start(policies);
+        self.start_step = late_start.map(|late_start| StartStep::new(manifest, late_start, is_enforced));
+        let may_adopt = rules::ruleset::should_bound_operators_servers(self.ruleset);
+        match manifest.component() {
+            Some(component) if may_adopt => {
+                self.obstacle = find_obstacle(&self.stored, component);
+                self.lasting_field = find_lasting_live_field(&self.stored, component);
+            }
+            Some(_) => self.obstacle = Some(format!("{} decides its settings", manifest.name())),
+            None if may_adopt && late_start.is_some() => self.obstacle = None,
+            None => {}
+        }
+        if manifest.component().is_some() {
+            self.resource = Some(manifest.name().to_string());
+        }
+    }
+
+    /// Returns true if the workload is a component of a known operator's resource.
+    pub(super) fn is_component(&self) -> bool {
+        ObjectRef::of(&self.stored) != *self.workload_ref()
+    }
+
+    /// Returns true if the new Pods of an operator get the maxmemory that `--now` sets.
+    pub(super) fn keeps_adoption_in_new_pods(&self) -> bool {
+        let has_start_value = self.start_step.as_ref().is_some_and(|step| step.late_start.reaches_new_pods);
+        self.obstacle.is_none() && (has_start_value || self.lasting_field.is_some())
+    }
+
+    pub(super) fn has_maxmemory_in_resource(&self) -> bool {
+        self.is_component() && self.rollout.outlook == MaxmemoryAfterRollout::AlreadyConfigured
+    }
+
+    /// Returns true if a server has less maxmemory than its resource sets, and its operator will not send that.
+    pub(super) fn is_behind_resource(&self, server: &QueriedServer) -> bool {
+        let is_never_sent = self.start_step.as_ref().is_some_and(|step| !step.late_start.is_sent_later);
+        let configured = self.find_server_container(&server.container).and_then(configured_nonzero_maxmemory);
+        let highest = server.limit.map_or(u64::MAX, |limit| self.derivation.ratio.of(limit) >> 20 << 20);
+        let running = server.info.as_ref().map_or(u64::MAX, |sample| sample.maxmemory);
+        is_never_sent && self.obstacle.is_none() && configured.is_some_and(|bytes| running < bytes.min(highest))
+    }
+
+    /// Lists the Pods of an operator's workload that would lose their maxmemory at a restart.
+    pub(super) fn list_pods_without_start_value(&self, servers: &[QueriedServer]) -> Vec<String> {
+        let mut pods = Vec::new();
+        for server in servers {
+            if server.start_maxmemory.is_none() && self.find_maxmemory_of_replacement_pod(server).is_none() {
+                pods.push(server.pod.clone());
+            }
+        }
+        pods
     }
 
     pub(super) fn bounds_every_server(&self) -> bool {
@@ -188,6 +255,10 @@ impl AdoptionCandidate {
         let derived = self.derivation.maxmemory_for(&self.workload, model, limit)?;
         let next_limit = model.memory.limit_bytes().or(self.first_limits.get(container_name).copied());
         Some(match self.rollout.maxmemory.get(container_name) {
+            // The operator would replace any other value by the resource's.
+            Some(next) if self.is_component() && configured_nonzero_maxmemory(model).is_some() => {
+                (*next).min(self.derivation.ratio.of(limit) >> 20 << 20)
+            }
             // The next rollout's value may not fit the running Pod: a user's maxmemory may exceed the limit, and a Pod
             // may have been resized.
             Some(next) if configured_nonzero_maxmemory(model).is_some() || next_limit != Some(limit) => {
@@ -214,7 +285,7 @@ impl AdoptionCandidate {
             self.measurement.as_ref().filter(|_| self.bounds_every_server() && self.takes_adopted_maxmemory(server))?;
         let (pod, container) = (server.pod.clone(), server.container.clone());
         let given = measurement.maxmemory_for_next_pod(&container, server.limit, self.derivation.ratio);
-        let bytes = given.or(measurement.highest_maxmemory_set(&container))?;
+        let bytes = server.start_maxmemory.or(given).or(measurement.highest_maxmemory_set(&container))?;
         let Ok(sample) = &server.info else {
             return Some(SetMaxmemory { pod, container, run: String::new(), bytes, rewrites: None });
         };
@@ -248,6 +319,11 @@ impl AdoptionCandidate {
     ) -> impl Iterator<Item = &'a SetMaxmemory> {
         let records = self.measurement.iter().flat_map(|measurement| &measurement.set);
         records.filter(|set| set.pod == server.pod && set.container == server.container)
+    }
+
+    /// Returns true if `adopt` may change a server's maxmemory.
+    pub(super) fn may_set_maxmemory(&self, server: &QueriedServer) -> bool {
+        self.is_maxmemory_unset_or_set_by_adopt(server) || self.is_behind_resource(server)
     }
 
     /// Returns true if a server runs without a maxmemory, or with a maxmemory that `adopt` has set.

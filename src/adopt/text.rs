@@ -11,8 +11,8 @@ use super::notes::{
     format_note_if_undo_leaves_maxmemory, is_undeclared_cache, list_cautions, list_policies_of_new_bounds,
 };
 use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, format_workload_arguments};
-use super::remaining::Progress;
-use crate::kubernetes::{Quantity, to_printable_line};
+use super::remaining::{Progress, RemainingStep};
+use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::purpose::PURPOSE;
 use crate::report::{Page, ToText, format_count_with_noun, kubectl_short_kind};
 use crate::rules::maxmemory::size;
@@ -62,7 +62,10 @@ impl AdoptionPlan {
                 list_cautions(entry)
             };
             for note in entry_notes {
-                notes.entry(note).or_default().push(entry.subject.workload_ref().to_string());
+                let (names, name) = (notes.entry(note).or_default(), ObjectRef::of(&entry.subject.stored).to_string());
+                if !names.contains(&name) {
+                    names.push(name);
+                }
             }
         }
         for (note, names) in notes {
@@ -125,15 +128,12 @@ impl AdoptionPlan {
             page.write_wrapped("Until its rollout, a container that restarts can lose its maxmemory.", 0)?;
         }
         let mut previous = None;
-        let mut remaining = entries
-            .iter()
-            .filter_map(|entry| Some((entry, entry.find_remaining_step(&self.command, &self.entries)?)))
-            .peekable();
+        let mut remaining = self.list_remaining_steps(&entries).into_iter().peekable();
         while let Some((entry, step)) = remaining.next() {
             if previous.replace(entry.progress()) != Some(entry.progress()) {
                 writeln!(page.out)?;
             }
-            page.write_wrapped(&format!("{}: {}", entry.subject.workload_ref(), step.advice), 0)?;
+            page.write_wrapped(&format!("{}: {}", ObjectRef::of(&entry.subject.stored), step.advice), 0)?;
             for line in &step.values {
                 writeln!(page.out, "    {}", to_printable_line(line))?;
             }
@@ -152,6 +152,22 @@ impl AdoptionPlan {
             write_command(page, &self.format_apply_command())?;
         }
         Ok(())
+    }
+
+    /// The components of a resource often share their step, which is then listed once.
+    fn list_remaining_steps<'e>(
+        &self,
+        entries: &[&'e WorkloadAdoptionPlan],
+    ) -> Vec<(&'e WorkloadAdoptionPlan, RemainingStep)> {
+        let (mut steps, mut listed) = (Vec::new(), BTreeSet::new());
+        for entry in entries {
+            if let Some(step) = entry.find_remaining_step(&self.command, &self.entries)
+                && listed.insert((ObjectRef::of(&entry.subject.stored), step.advice.clone()))
+            {
+                steps.push((*entry, step));
+            }
+        }
+        steps
     }
 
     fn format_apply_command(&self) -> String {

@@ -3,10 +3,14 @@
 //! At a failover, Sentinel makes each server save its runtime settings to its configuration file. `--undo` runs `CONFIG
 //! REWRITE` only on a server whose file may have been rewritten like that.
 
+use std::sync::Arc;
+
 use futures_util::{StreamExt as _, stream};
 use serde_json::{Map, Value};
 
-use super::plan::{AdoptionPlan, WorkloadAdoptionPlan};
+use super::apply::try_patch;
+use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, group_by_stored_object};
+use super::resource::build_annotation_patch;
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::QueriedServer;
 use super::subject::AdoptionCandidate;
@@ -60,53 +64,63 @@ impl AdoptionPlan {
         print_progress: &dyn Fn(&str),
     ) {
         let annotator = &Annotator(reader.clone());
-        let work = stream::iter(&mut self.entries).for_each_concurrent(MAX_CONCURRENT_QUERIES, |entry| async move {
-            entry.undo_adoption(survey, annotator).await;
-            entry.print_done_or_failed(print_progress);
+        let groups = stream::iter(group_by_stored_object(&mut self.entries));
+        let work = groups.for_each_concurrent(MAX_CONCURRENT_QUERIES, |mut group| async move {
+            undo_adoption(&mut group, survey, annotator).await;
+            for entry in group {
+                entry.update_decision();
+                entry.print_done_or_failed(print_progress);
+            }
         });
         work.await;
+    }
+}
+
+/// Undoes the adoption of the workloads that share one stored object.
+async fn undo_adoption(group: &mut [&mut WorkloadAdoptionPlan], survey: &ServerSurvey, annotator: &Annotator) {
+    let Some(stored) = group.first().map(|entry| Arc::clone(&entry.subject.stored)) else { return };
+    let Some(mut measurement) = Measurement::read_from_annotation(&stored) else { return };
+    measurement.set.clear();
+    measurement.earlier.clear();
+    measurement.evicts.clear();
+    measurement.limits.clear();
+    for entry in &mut *group {
+        for index in 0..entry.servers.len() {
+            if let Err(IncompleteUndo { reason, records }) =
+                entry.remove_maxmemory_from_server_and_config_file(survey, index).await
+            {
+                entry.failures.push(reason);
+                measurement.set.extend(records);
+            }
+        }
+    }
+    let mut annotations = Map::new();
+    let was_annotated = std::mem::take(&mut measurement.annotated);
+    if was_annotated {
+        annotations.insert(ADOPT.to_owned(), Value::Null);
+    }
+    // Servers whose undo failed stay in the annotation, so that the next run can retry them.
+    let remaining = Some(measurement).filter(|measurement| !measurement.set.is_empty());
+    annotations.insert(MEASURED_ANNOTATION.to_owned(), remaining.as_ref().map(Measurement::to_annotation).into());
+    let patch = build_annotation_patch(&stored, annotations.clone());
+    if try_patch(group, annotator, patch, "its annotations stay").await {
+        for entry in group {
+            let removed = annotations.iter().filter(|(_, value)| value.is_null());
+            entry.changes.extend(removed.map(|(name, _)| format!("removed {name}")));
+            entry.subject.is_adopted &= !was_annotated;
+            entry.subject.measurement.clone_from(&remaining);
+        }
     }
 }
 
 impl WorkloadAdoptionPlan {
     /// Lists the indices of the servers that still run with the maxmemory that `adopt` set.
     pub(super) fn list_server_indices_with_maxmemory_set_by_adopt(&self) -> Vec<usize> {
+        if self.subject.has_maxmemory_in_resource() {
+            return Vec::new();
+        }
         let servers = self.servers.iter().enumerate();
         servers.filter(|(_, server)| self.subject.has_adopted_maxmemory(server)).map(|(index, _)| index).collect()
-    }
-
-    async fn undo_adoption(&mut self, survey: &ServerSurvey, annotator: &Annotator) {
-        let Some(mut measurement) = self.subject.measurement.clone() else { return };
-        measurement.set.clear();
-        measurement.earlier.clear();
-        measurement.evicts.clear();
-        measurement.limits.clear();
-        for index in 0..self.servers.len() {
-            if let Err(IncompleteUndo { reason, records }) =
-                self.remove_maxmemory_from_server_and_config_file(survey, index).await
-            {
-                self.failures.push(reason);
-                measurement.set.extend(records);
-            }
-        }
-        let mut annotations = Map::new();
-        let was_annotated = std::mem::take(&mut measurement.annotated);
-        if was_annotated {
-            annotations.insert(ADOPT.to_owned(), Value::Null);
-        }
-        // Servers whose undo failed stay in the annotation, so that the next run can retry them.
-        let remaining = Some(measurement).filter(|measurement| !measurement.set.is_empty());
-        annotations.insert(MEASURED_ANNOTATION.to_owned(), remaining.as_ref().map(Measurement::to_annotation).into());
-        match annotator.patch_annotations_unless_changed_since_read(&self.subject.stored, &annotations).await {
-            Ok(_) => {
-                let removed = annotations.iter().filter(|(_, value)| value.is_null());
-                self.changes.extend(removed.map(|(name, _)| format!("removed {name}")));
-                self.subject.is_adopted &= !was_annotated;
-                self.subject.measurement = remaining;
-            }
-            Err(error) => self.failures.push(format!("its annotations stay: {error}")),
-        }
-        self.update_decision();
     }
 
     async fn remove_maxmemory_from_server_and_config_file(
@@ -146,6 +160,9 @@ pub(super) fn find_maxmemory_record_to_undo(
     subject: &AdoptionCandidate,
     server: &QueriedServer,
 ) -> Result<Option<SetMaxmemory>, IncompleteUndo> {
+    if subject.has_maxmemory_in_resource() {
+        return Ok(None);
+    }
     let mut records: Vec<SetMaxmemory> = subject.list_records_of_maxmemory_set_by_adopt(server).cloned().collect();
     let from_webhook = subject.find_maxmemory_of_replacement_pod(server);
     if records.is_empty() {

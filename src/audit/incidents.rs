@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, HashSet};
 use jiff::Timestamp;
 
 use super::kill_suspects::add_suspects_to_oom_kills;
-use super::late_maxmemory::add_missing_maxmemory_incident;
 use super::memory_plan::{find_lowered_limit, read_adoption_state};
 use super::oom_loop::{self, OomLoopingPod};
 use super::outages::{MonitoredWorkload, OutageEvidence, find_outages};
@@ -48,7 +47,6 @@ pub(crate) fn read_workload_histories(
         let mut incidents = find_container_failure_incidents(workload, unreported, evidence, now);
         add_not_ready_incidents(&mut incidents, workload, evidence);
         workload_pods.retain(|pod| pod.is_active);
-        add_missing_maxmemory_incident(&mut incidents, workload, &workload_pods, now);
         incidents.extend(find_incidents_of_pods_without_plan(workload, &workload_pods));
         incidents.extend(find_older_revision_incident(workload, pods, &workload_pods));
         // Pods of another revision, or without their plan, may lack the template's maxmemory.

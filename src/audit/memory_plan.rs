@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::pods::{PodState, read_memory_limit_bytes};
 use crate::change::predict_restart;
-use crate::engine::{find_overriding_maxmemory, takes_adopted_maxmemory};
+use crate::engine::{LateStart, find_overriding_maxmemory, takes_adopted_maxmemory};
 use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
 use crate::kubernetes::string_in_map;
 use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
-use crate::report::{LoweredLimit, TemplateOwner};
+use crate::report::{LoweredLimit, StartStep, TemplateOwner};
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -70,9 +70,12 @@ pub(super) fn find_lowered_limit(workload: &ManifestWorkload, pods: &[&PodState]
     lowered.into_iter().min_by_key(|lowered| lowered.limit)
 }
 
-fn starts_with_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> bool {
+pub(super) fn starts_with_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> bool {
+    if pod.has_start_value {
+        return true;
+    }
     let model = pod.object.as_ref().and_then(|pod| Workload::read(pod, workload.inventory_without_operator_objects()));
-    let Some(model) = model else { return false };
+    let Some(model) = model.filter(|model| model.servers().next().is_some()) else { return false };
     model.servers().all(|server| {
         server.config.as_ref().and_then(|config| config.maxmemory.value()).is_some_and(|setting| setting.value > 0)
     })
@@ -83,6 +86,7 @@ pub(super) fn plan_memory(
     history: &WorkloadHistory,
     policies: &Policies,
     is_enforced: Option<bool>,
+    late_start: Option<LateStart>,
 ) -> MemoryPlan {
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut plan = MemoryPlan {
@@ -91,6 +95,7 @@ pub(super) fn plan_memory(
         template_owner: TemplateOwner::find(&workload.workload, workload.written_object()),
         is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
         bounds_every_server: should_bound_adopted_servers(policy.ruleset),
+        start_step: late_start.map(|late_start| StartStep::new(workload, late_start, is_enforced != Some(false))),
         ..MemoryPlan::default()
     };
     if workload.component().is_none() {

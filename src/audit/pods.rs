@@ -51,6 +51,7 @@ pub(super) struct PodState {
     pub(super) unready_containers: Vec<String>,
     pub(super) failing_containers: Vec<FailingContainer>,
     pub(super) missed_plan: Option<MissedPlan>,
+    pub(super) has_start_value: bool,
     /// Who has changed the Pod's resources.
     pub(super) resizer: Option<&'static str>,
     /// The whole Pod object, which is kept if the Pod may differ from its workload's template.
@@ -196,6 +197,7 @@ impl PodState {
                 .filter_map(|status| FailingContainer::from_container_status(pod, status))
                 .collect(),
             missed_plan: MissedPlan::detect_in_pod(pod),
+            has_start_value: crate::workload::read_start_maxmemory(pod).is_some(),
             resizer: crate::kubernetes::managers::describe_resizer(pod),
             object: None,
         })

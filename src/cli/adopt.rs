@@ -1,5 +1,6 @@
 //! `plimsoll adopt`: plans a maxmemory for running servers and applies it. No other command writes to running servers.
 
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _, Write as _};
 use std::process::ExitCode;
 
@@ -16,9 +17,11 @@ use super::output::{print_report, print_to_stdout};
 use super::progress::{self, ProgressGuard};
 use crate::adopt::{AdoptCommand, AdoptionPlan, ApplyTiming, PlanOptions};
 use crate::cluster::{ClusterReader, ReadError};
+use crate::impact::NamespaceMode;
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::live::{ConnectionSettings, ServerCredentials, ServerQuerier, ServerSurvey};
-use crate::policy::MemorySize;
+use crate::manifests::ManifestWorkload;
+use crate::policy::{MemorySize, Mode};
 use crate::report::{Format, Page};
 use crate::rules::ruleset::should_bound_adopted_servers;
 
@@ -147,20 +150,24 @@ impl Adopt {
                 "--memory needs ruleset 0.8 or later; name it here and in the webhook".to_owned(),
             ));
         }
-        let options = PlanOptions {
-            memory: self.memory.map(MemorySize::bytes),
-            allows_eviction: self.allow_eviction,
-            command: self.format_read_only_command(namespace.as_deref()),
-        };
         progress::start_stage("Reading workloads");
         let mut workloads = set.redis_workloads_with_image_aliases(Some(&policies));
         if let (Some(name), Some(target)) = (name, &self.target) {
-            workloads.retain(|workload| name.matches(workload.name()) || name.matches(&workload.workload.object));
+            keep_named_workloads(&mut workloads, &name);
             if workloads.is_empty() {
                 let namespace = namespace.unwrap_or_default();
                 return Err(CliError::Usage(format!("namespace {namespace} has no Redis workload {target}")));
             }
         }
+        let mut enforced: BTreeSet<String> =
+            workloads.iter().map(|workload| workload.name().namespace.clone()).collect();
+        enforced.retain(|name| NamespaceMode::find_mode(&policies, installed.as_ref(), name) == Some(Mode::Enforce));
+        let options = PlanOptions {
+            allows_eviction: self.allow_eviction,
+            memory: self.memory.map(MemorySize::bytes),
+            enforced,
+            command: self.format_read_only_command(namespace.as_deref()),
+        };
         progress::start_stage("Querying servers");
         let plan = block_on(async {
             let (survey, reader) = self.connect_to_cluster(access, credentials).await?;
@@ -194,6 +201,17 @@ impl Adopt {
         let asker = ServerQuerier { settings: access.clone(), cluster: Some(reader.clone()) };
         Ok((ServerSurvey { querier: asker, credentials: credentials.clone(), uses_port_forwards: true }, reader))
     }
+}
+
+/// The name of a component stands for its whole resource, which is adopted as one.
+fn keep_named_workloads(workloads: &mut Vec<ManifestWorkload>, name: &WorkloadName) {
+    let mut named = BTreeSet::new();
+    for workload in &*workloads {
+        if name.matches(workload.name()) || name.matches(&workload.workload.object) {
+            named.insert(workload.name().clone());
+        }
+    }
+    workloads.retain(|workload| named.contains(workload.name()));
 }
 
 /// Prints the plan on the terminal, and returns true if the user confirms the change.

@@ -1,7 +1,7 @@
-//! Patches the annotations of a workload, and no other field.
+//! Sends the patches of `adopt`: the annotations of a workload, and the fields of an operator's resource that go with them.
 
 use kube::api::PatchParams;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::dry_run::DryRunError;
 use super::lists::{ClusterReader, ReadError};
@@ -28,15 +28,16 @@ pub(crate) enum AnnotateError {
 }
 
 impl Annotator {
-    /// Sets annotations, and removes those that are `null`. Returns the object as it is stored.
+    /// Sends a merge patch, and returns the object as it is stored.
     ///
     /// # Errors
-    /// Fails if the patch is refused, or if the object's spec or these annotations differ from `previously_read`.
-    pub(crate) async fn patch_annotations_unless_changed_since_read(
+    /// Fails if the patch is refused, or if the object's spec or the patched annotations differ from `previously_read`.
+    pub(crate) async fn patch_unless_changed_since_read(
         &self,
         previously_read: &Value,
-        annotations: &Map<String, Value>,
+        mut patch: Value,
     ) -> Result<Value, AnnotateError> {
+        let annotations = patch["metadata"]["annotations"].as_object().cloned().unwrap_or_default();
         let object = ObjectRef::of(previously_read);
         let kind = Kind::of(&object).ok_or(ReadError::NotFound)?;
         let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
@@ -49,7 +50,7 @@ impl Annotator {
             {
                 return Err(AnnotateError::Changed);
             }
-            let patch = json!({"metadata": {"resourceVersion": now["resourceVersion"], "annotations": annotations}});
+            json_patch::merge(&mut patch, &json!({"metadata": {"resourceVersion": now["resourceVersion"]}}));
             match self.0.send_merge_patch_and_return_patched_object(&object, &params, &patch).await {
                 Err(DryRunError::Refused(refusal))
                     if refusal.contains("has been modified") && attempt < MAX_ATTEMPTS =>

@@ -28,6 +28,7 @@ mod children;
 mod decide;
 mod findings;
 mod judge;
+mod late_start;
 mod message;
 mod missed_plan;
 mod mutate;
@@ -64,6 +65,7 @@ pub(crate) use self::judge::resource::{
     ResourceComponent, deduplicate_unused_ignore_findings, is_from_live_server_query, judge_component,
 };
 pub use self::judge::workload::judge;
+pub(crate) use self::late_start::LateStart;
 pub(crate) use self::message::redactor::Redactor;
 pub use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::missed_plan::MissedPlan;

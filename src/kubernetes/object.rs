@@ -125,6 +125,14 @@ impl Pointer {
         self.0.split('/').skip(1).map(|segment| json::unescape_pointer_key(segment).into_owned())
     }
 
+    /// Returns nested objects that have `value` at this pointer, as a merge patch does.
+    pub(crate) fn nest(&self, mut value: Value) -> Value {
+        for key in self.0.rsplit('/').filter(|key| !key.is_empty()) {
+            value = serde_json::json!({json::unescape_pointer_key(key): value});
+        }
+        value
+    }
+
     /// Returns true if this pointer equals `other` or points inside it.
     #[must_use]
     pub fn is_within(&self, other: &Self) -> bool {

@@ -17,6 +17,8 @@ pub(crate) struct PodServer {
     pub(crate) errors: Vec<QueryError>,
     pub(crate) restarts: ContainerRestarts,
     pub(crate) resizer: Option<&'static str>,
+    /// The start value that the webhook has given the Pod.
+    pub(crate) start_maxmemory: Option<u64>,
     pub(crate) endpoint: PodEndpoint,
 }
 
@@ -108,6 +110,13 @@ impl ServerSurvey {
         };
         let (name, limit_bytes) = (pod.name.name.clone(), pod.memory_limit_bytes(&container.name));
         let live = LiveServer { name, container: container.name.clone(), limit_bytes, answers };
-        PodServer { live, errors: refusals, restarts, resizer: pod.resizer, endpoint: contact }
+        PodServer {
+            live,
+            errors: refusals,
+            restarts,
+            resizer: pod.resizer,
+            start_maxmemory: pod.start_maxmemory,
+            endpoint: contact,
+        }
     }
 }

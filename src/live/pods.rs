@@ -27,6 +27,7 @@ pub(super) struct RunningPod {
     pub(super) member: InstancePod,
     /// Who has changed the Pod's resources.
     pub(super) resizer: Option<&'static str>,
+    pub(super) start_maxmemory: Option<u64>,
 }
 
 /// The restart count and the current state of a container, from its Pod's status.
@@ -154,6 +155,7 @@ impl RunningPod {
             own_logins: BTreeMap::new(),
             member,
             resizer: crate::kubernetes::managers::describe_resizer(pod),
+            start_maxmemory: crate::workload::read_start_maxmemory(pod),
         }
     }
 

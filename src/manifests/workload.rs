@@ -19,12 +19,12 @@ use super::resource::{ComponentContext, is_owning_resource_in_inventory, read_re
 use super::set::{DocumentId, ManifestSet};
 use super::subchart::RenderedChart;
 use crate::engine::{
-    self, DetailedFinding, FixTrust, FixableFinding, IGNORE, IGNORE_REASON, Judged, OwnerRelation, Provenance,
-    ResourceComponent, with_operator_settings_unknown,
+    self, DetailedFinding, FixTrust, FixableFinding, IGNORE, IGNORE_REASON, Judged, LateStart, OwnerRelation,
+    Provenance, ResourceComponent, with_operator_settings_unknown,
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
 use crate::operators::{Component, FieldNote};
-use crate::policy::{IgnoredRule, Policies, labels_of};
+use crate::policy::{IgnoredRule, Policies, Target, labels_of};
 use crate::purpose::KnownPurpose;
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
@@ -237,6 +237,17 @@ impl<'a> ManifestWorkload<'a> {
         match self.model_for_display() {
             Cow::Owned(workload) => Box::new(workload),
             Cow::Borrowed(_) => self.workload,
+        }
+    }
+
+    /// Returns `None` unless an operator makes the workload, and its Pods start without a maxmemory of their own.
+    pub(crate) fn read_late_start(&self, policies: &Policies) -> Option<LateStart> {
+        let (model, written) = (&*self.workload, self.written_object());
+        let policy = policies.of(&Target::workload(model, written));
+        let inventory = self.inventory_without_operator_objects();
+        match self.component() {
+            Some(component) => LateStart::for_component(policies, policy, written, component, model, inventory),
+            None => LateStart::for_workload(policies, policy, written, model),
         }
     }
 

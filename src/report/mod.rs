@@ -37,6 +37,7 @@ mod run;
 mod saved;
 mod settings;
 mod snapshot;
+mod start_step;
 mod summary;
 mod tally;
 mod template_owner;
@@ -84,6 +85,7 @@ pub use self::saved::{
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,
 };
 pub(crate) use self::settings::{RunSettings, SavedGate};
+pub(crate) use self::start_step::StartStep;
 pub(crate) use self::summary::ChangesSinceReport;
 pub(crate) use self::template_owner::TemplateOwner;
 pub(crate) use self::text::{MAX_WORKLOADS_IN_FULL, ReportText, ShortText};

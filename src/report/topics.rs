@@ -66,7 +66,7 @@ const RULESETS: [(Ruleset, &str); Ruleset::AFTER_FIRST.len() + 1] = [
     (
         Ruleset::V0_11,
         "An update that leaves no place for a server's maxmemory is refused. So is a server whose configuration file is \
-         proved missing.",
+         proved missing. `adopt` bounds the servers of operators, whose Pods get a maxmemory for their start.",
     ),
 ];
 

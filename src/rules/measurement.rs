@@ -91,6 +91,23 @@ impl Measurement {
         self.data.get(container_name).is_some_and(|data| *data > maxmemory)
     }
 
+    /// Adds the measurement of another component of the same resource.
+    pub(crate) fn absorb(&mut self, other: Self) {
+        self.annotated |= other.annotated;
+        self.evicts.extend(other.evicts);
+        let unrecorded: Vec<SetMaxmemory> =
+            other.set.into_iter().filter(|set| self.set.iter().all(|own| own.run != set.run)).collect();
+        self.set.extend(unrecorded);
+        for (own, other) in
+            [(&mut self.data, other.data), (&mut self.earlier, other.earlier), (&mut self.limits, other.limits)]
+        {
+            for (container, bytes) in other {
+                let highest = own.entry(container).or_default();
+                *highest = bytes.max(*highest);
+            }
+        }
+    }
+
     pub(crate) fn to_annotation(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()
     }

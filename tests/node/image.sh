@@ -66,6 +66,11 @@ cat >"$root/usr/local/bin/start-like-stack" <<'SH'
 [ ! -f /redis-stack.conf ] || file=/redis-stack.conf
 exec redis-server ${file:-} --dir /data ${REDIS_ARGS:-}
 SH
+cat >"$root/usr/local/bin/start-like-opstree" <<'SH'
+#!/bin/sh
+[ -f "${EXTERNAL_CONFIG_FILE:-}" ] || exec redis-server
+exec redis-server --include "$EXTERNAL_CONFIG_FILE"
+SH
 chmod 755 "$root"/usr/local/bin/*
 
 layer() { # ROOT NAME: prints the hash of a layer with all of a folder.
@@ -109,6 +114,9 @@ if [[ ${NODE_NAME:-} == plimsoll-shapes-* ]]; then
     image bitnami docker.io/bitnami/redis:7.0.15 '"Cmd": ["start-like-bitnami"]' layer.tar "$hash"
     image stack docker.io/redis/redis-stack-server:7.2.0-v20 '"Cmd": ["start-like-stack"]' layer.tar "$hash"
     image copier example.com/copier:1 '"Entrypoint": ["cp", "-rL", "/source/.", "/target"]' layer.tar "$hash"
+fi
+if [[ ${NODE_NAME:-} == plimsoll-fixed-* ]]; then
+    image opstree quay.io/opstree/redis:v7.0.15 '"WorkingDir": "/data", "Entrypoint": ["start-like-opstree"]' layer.tar "$hash"
 fi
 # `make test-all` names the image of `make image`; else the same script wraps the program under test.
 if [ -n "${PLIMSOLL_TEST_IMAGE:-}" ]; then

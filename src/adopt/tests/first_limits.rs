@@ -37,7 +37,7 @@ fn decide_again(mut entry: WorkloadAdoptionPlan) -> WorkloadAdoptionPlan {
 }
 
 fn plan_under(policies: &Policies, object: &Value, server: QueriedServer) -> WorkloadAdoptionPlan {
-    let subject = AdoptionCandidate::from_manifest(policies, &read_set(object).redis_workloads()[0]);
+    let subject = AdoptionCandidate::from_manifest(policies, &read_set(object).redis_workloads()[0], true);
     decide_again(WorkloadAdoptionPlan { subject, ..plan(object.clone(), vec![server]) })
 }
 

@@ -57,6 +57,7 @@ fn server(index: usize, data_mib: u64) -> QueriedServer {
     };
     QueriedServer {
         resizer: None,
+        start_maxmemory: None,
         pod: format!("a-{index}"),
         container: "redis".to_owned(),
         limit: Some(128 * MIB),
@@ -247,7 +248,7 @@ fn skips_opted_out_and_operator_managed_workloads() {
     for maxmemory in [0, 96 * MIB] {
         let mut entry =
             plan(stateful_set(2), vec![server(0, 1), with_sample(server(1, 1), |sample| sample.maxmemory = maxmemory)]);
-        entry.subject.resource = Some("Redis shop/a".to_owned());
+        entry.subject.obstacle = Some("Redis shop/a decides its settings".to_owned());
         entry.update_decision();
         assert_not_adopted(&entry, AdoptionStep::NeedsManualConfiguration, "Redis shop/a decides");
     }

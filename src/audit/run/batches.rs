@@ -8,6 +8,7 @@ use super::clues::{IncidentCauseSearch, list_incidents_to_investigate};
 use super::forecast::add_forecast_to_report;
 use super::session::{ClusterSession, gather_outage_evidence};
 use super::verdicts::{add_diagnosis_as_incident, diagnose_proxies_of_workload};
+use crate::audit::late_maxmemory::add_late_maxmemory_incident;
 use crate::audit::memory_plan::plan_memory;
 use crate::audit::restarts::list_pods_with_unexplained_restarts;
 use crate::audit::{RedisPodIndex, read_workload_histories};
@@ -100,7 +101,12 @@ impl AuditResults {
             }
             history.verdict = verdict;
             let is_enforced = inputs.is_enforced_in(&workload.name().namespace);
-            history.memory_plan = plan_memory(workload, history, inputs.policies, is_enforced);
+            let late_start = workload.read_late_start(inputs.policies);
+            if late_start.is_some() {
+                let pods = inputs.pods.list_pods_of_workload(&workload.workload.object);
+                add_late_maxmemory_incident(&mut history.incidents, workload, &pods);
+            }
+            history.memory_plan = plan_memory(workload, history, inputs.policies, is_enforced, late_start);
         }
         self.cause_search.add_causes_to_incidents(
             list_incidents_to_investigate(workloads, &mut histories, &inputs.pods),

@@ -160,7 +160,8 @@ impl Page<'_> {
         let without = report.rollouts.iter().filter(|rollout| rollout.stays_without_maxmemory);
         let mut needs_no_limit = BTreeSet::new();
         for (checked, assessment) in report.list_workloads_with_risk() {
-            if assessment.memory_plan.bounds_every_server && checked.workload.operator.is_none() {
+            let plan = &assessment.memory_plan;
+            if plan.bounds_every_server && (checked.workload.operator.is_none() || plan.start_step.is_some()) {
                 needs_no_limit.insert(&checked.workload.object);
             }
         }

@@ -20,11 +20,16 @@ impl DataGrowthOutlook {
             is_live && finding.severity == Severity::High && find_harm_of_rule(finding) == Some(Harm::OomKill)
         });
         let incidents = &history.incidents;
+        let late_start = history.memory_plan.start_step.as_ref().map(|step| step.late_start);
+        let starts_unbounded = incidents.iter().any(|incident| incident.kind == IncidentKind::WithoutMaxmemory);
+        // No rollout writes the value into an operator's template, so its Pods decide.
+        let has_start_values =
+            late_start.is_some() && !starts_unbounded && history.adoption == AdoptionState::MaxmemorySet;
         let declared = match checked.worst_memory_headroom() {
             _ if history.lowered_limit.as_ref().is_some_and(|lowered| lowered.is_below_adopted_maxmemory) => {
                 Self::MaxmemoryTooLarge
             }
-            _ if workload.servers().any(has_no_maxmemory) => Self::Unbounded,
+            _ if workload.servers().any(has_no_maxmemory) && !has_start_values => Self::Unbounded,
             _ if incidents
                 .iter()
                 .any(|incident| incident.is_kind_with_pods_lacking_maxmemory(IncidentKind::WithoutPlan)) =>
@@ -39,6 +44,11 @@ impl DataGrowthOutlook {
             }
             Some(Headroom::Overfull) => Self::MaxmemoryTooLarge,
             _ if is_measured => return Self::RunningServerAtRisk,
+            _ if starts_unbounded && late_start.is_some_and(|start| start.is_sent_later) => {
+                Self::BoundedUntilRestart(None)
+            }
+            _ if starts_unbounded => Self::PodsStartUnbounded,
+            _ if has_start_values => return Self::Bounded,
             Some(Headroom::Unbounded) => return Self::RunningServerAtRisk,
             _ => return Self::Bounded,
         };
@@ -78,6 +88,7 @@ impl DataGrowthOutlook {
             Self::Unbounded => "no maxmemory and no memory limit".to_owned(),
             Self::MaxmemoryTooLarge => "maxmemory does not fit the memory limit".to_owned(),
             Self::OldPodsUnbounded => "Pods of an older revision have no maxmemory".to_owned(),
+            Self::PodsStartUnbounded => "its Pods start without maxmemory, and may still have none".to_owned(),
             Self::PodsMissedPlan => "Pods started without the maxmemory of their plan".to_owned(),
             Self::RunningServerAtRisk
                 if list_servers_reporting_maxmemory(workload)

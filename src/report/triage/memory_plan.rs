@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::report::changes::RedisChange;
 use crate::report::resize::ResizeCommand;
+use crate::report::start_step::StartStep;
 use crate::report::template_owner::TemplateOwner;
 
 /// Amounts are in bytes.
@@ -27,6 +28,8 @@ pub(crate) struct MemoryPlan {
     pub(crate) is_terraform_manifest: bool,
     /// Plimsoll's maxmemory, if it overrides a configuration that can't be read.
     pub(crate) overriding_maxmemory: Option<u64>,
+    /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
+    pub(crate) start_step: Option<StartStep>,
     pub(crate) more_memory: Option<MoreMemory>,
 }
 

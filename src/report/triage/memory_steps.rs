@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::commands::SuggestedCommandBuilder;
+use super::incident::IncidentKind;
 use super::memory_plan::MoreMemory;
 use super::ranking::{AuditNextStep, DataGrowthOutlook, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::report::resize::describe_amounts;
+use crate::report::start_step::StartStep;
 use crate::report::template_owner::TemplateOwner;
 use crate::rules::maxmemory::size::format_redis_size;
 use crate::rules::{OutageCause, describe_refused_writes};
@@ -35,6 +37,9 @@ pub(super) fn list_steps_to_keep_maxmemory(
         match &assessment.memory_plan.restart {
             // Its own step comes first.
             _ if assessment.risk == WorkloadRisk::Dying => {}
+            _ if let Some(step) = &assessment.memory_plan.start_step => {
+                others.push(build_step_to_replace_pods(workload, step, commands));
+            }
             Some(restart) if can_roll_out && restart.is_plain_restart() => {
                 let loss = (!restart.keeps_data()).then(|| restart.describe_effect_of_applying());
                 rollouts.entry(loss).or_default().push(workload);
@@ -44,6 +49,8 @@ pub(super) fn list_steps_to_keep_maxmemory(
     }
     let mut steps: Vec<_> =
         rollouts.into_iter().map(|(loss, group)| build_rollout_step(group, loss, commands)).collect();
+    // The components of one resource share their step.
+    others.dedup_by(|step, earlier| step.workloads == earlier.workloads && step.command == earlier.command);
     steps.extend(others);
     steps.truncate(MAX_STEPS);
     steps
@@ -71,6 +78,19 @@ fn build_rollout_step(
         lines.push(to_printable_line(&both.join(" && ")));
     }
     new_step_for_workloads(WorkloadRisk::UntilRestart, message, lines.join("\n"), &objects)
+}
+
+fn build_step_to_replace_pods(
+    workload: &TriagedWorkload,
+    step: &StartStep,
+    commands: &SuggestedCommandBuilder,
+) -> AuditNextStep {
+    let (assessment, plan) = (workload.assessment, &workload.assessment.memory_plan);
+    let incident = assessment.incidents.iter().find(|incident| incident.kind == IncidentKind::WithoutMaxmemory);
+    let pods = incident.map_or(&[][..], |incident| &incident.pods);
+    let command = step.format_command(pods, plan.restart.as_deref(), &commands.cluster_options);
+    let advice = format!("{}{}", step.describe(), plan.describe_restart());
+    workload.new_step(WorkloadRisk::UntilRestart, &advice, command.unwrap_or_default())
 }
 
 fn build_step_without_rollout(workload: &TriagedWorkload) -> AuditNextStep {

@@ -93,6 +93,8 @@ pub(crate) enum DataGrowthOutlook {
     OldPodsUnbounded,
     /// The plan has a maxmemory that some Pods did not get.
     PodsMissedPlan,
+    /// An operator's Pods start without a maxmemory, and the operator may not have sent one since.
+    PodsStartUnbounded,
     /// A running server is near its memory limit, or has lost its configured maxmemory.
     RunningServerAtRisk,
 }

@@ -63,7 +63,8 @@ impl RiskAssessment {
         let WorkloadHistory { mut incidents, adoption, lowered_limit, memory_plan, mut verdict } = history;
         let is_bounded = matches!(growth, DataGrowthOutlook::BoundedUntilRestart(_));
         // The deploys of these tools may get no patch, but their Pods do.
-        let reaches_pods = memory_plan.template_owner.is_some()
+        let reaches_pods = (memory_plan.template_owner.is_some()
+            || memory_plan.start_step.as_ref().is_some_and(|step| step.late_start.reaches_new_pods))
             && memory_plan.bounds_every_server
             && memory_plan.is_enforced == Some(true);
         let is_adopted =
@@ -94,7 +95,10 @@ impl RiskAssessment {
         if let Some(lowered) = lowered_limit.as_ref().filter(|_| growth.leads_to_oom_kill()) {
             memory = format!("{memory}; {}", lowered.describe());
         }
-        if is_adopted && memory_plan.bounds_every_server {
+        if is_bounded && memory_plan.start_step.is_some() && memory_plan.adopted_maxmemory.is_empty() {
+            "only the running servers have a maxmemory; a server that restarts runs without, until its operator sends one"
+                .clone_into(&mut memory);
+        } else if is_adopted && memory_plan.bounds_every_server {
             memory.push_str("; a new Pod gets it too, but a container that restarts in an older Pod loses it");
         } else {
             memory.push_str(describe_effect_of_restart_on_maxmemory(growth, adoption, rollout_adds_maxmemory));

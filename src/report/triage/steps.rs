@@ -319,7 +319,7 @@ fn list_steps_to_prevent_oom_kills(
         let RiskAssessment { growth, memory_problem: memory, memory_usage_percent: fill, .. } = workload.assessment;
         let command = match growth {
             DataGrowthOutlook::Bounded | DataGrowthOutlook::BoundedUntilRestart(_) => continue,
-            DataGrowthOutlook::Unbounded => {
+            DataGrowthOutlook::Unbounded | DataGrowthOutlook::PodsStartUnbounded => {
                 unbounded.push(*workload);
                 continue;
             }

@@ -77,6 +77,7 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
         &[
             "change",
             "purpose",
+            "operators",
             "report",
             "engine",
             "policy",

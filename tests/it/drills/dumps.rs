@@ -89,7 +89,7 @@ fn a_pending_replica_explains_the_oom_kill_of_an_opstree_master() {
         before.replace("  nodeName: node-2\n", "")
     ));
     let kill = audit["incidents"].as_array().unwrap().iter().find(|it| it["kind"] == "oom-killed").unwrap();
-    assert_eq!(kill["explanation"], "its operator has sent no maxmemory since cart-2 went down");
+    assert!(kill["explanation"].as_str().unwrap().starts_with("it starts without maxmemory"), "{kill}");
 }
 
 #[test]
@@ -119,12 +119,20 @@ fn text_output_hides_findings_unrelated_to_the_outage_without_all() {
 }
 
 #[test]
-fn late_maxmemory_incident_includes_a_replaced_opstree_pod() {
-    // cart-1 has never restarted.
-    let audit = audit(read("engine/late-maxmemory"));
-    let late = audit["incidents"].as_array().unwrap().iter().find(|it| it["reason"] == "late-maxmemory").unwrap();
-    assert_eq!(late["pods"], json!(["cart-0", "cart-1"]));
-    assert_eq!(piped(&["audit", "--fail-on", "outage", "--from-dump", "-"], read("engine/late-maxmemory")).code, 0);
+fn the_audit_names_each_pod_that_starts_without_its_maxmemory() {
+    let find = |dump: String| {
+        let incidents = audit(dump)["incidents"].take();
+        incidents.as_array().unwrap().iter().find(|it| it["reason"] == "late-maxmemory").map(|it| it["pods"].clone())
+    };
+    let dump = read("engine/late-maxmemory");
+    assert_eq!(find(dump.clone()), Some(json!(["cart-0", "cart-1", "cart-2"])));
+    assert_eq!(piped(&["audit", "--fail-on", "outage", "--from-dump", "-"], dump.clone()).code, 0);
+
+    let mut objects = crate::support::releases::documents(&dump);
+    for pod in objects.iter_mut().filter(|object| object["kind"] == "Pod") {
+        pod["metadata"]["annotations"] = json!({"plimsoll.dev/start-conf": "maxmemory 192mb\n"});
+    }
+    assert_eq!(find(json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string()), None);
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod fixed;
 mod kills;
 mod lasting;
 mod mixed;
+mod operators;
 mod printed;
 mod readme;
 mod reinstall;

@@ -76,7 +76,7 @@ fn list_objects(name: &str) -> Vec<Value> {
 pub(super) type Info = BTreeMap<String, String>;
 
 pub(super) struct Shop<'a> {
-    node: &'a Node,
+    pub(super) node: &'a Node,
     pub(super) names: &'static [&'static str],
     repository: PathBuf,
     /// The cluster IP that leads to each master.

@@ -4,12 +4,10 @@ use serde_json::json;
 
 use super::{Drill, PATIENCE, Site, cart};
 use crate::drills::{KEYS, Stage as _};
-use crate::support::command::root;
 use crate::support::control_plane::{Server, wait_until};
 use crate::support::statefulset::statefulset;
 
 pub(super) const DRILLS: &[Drill] = &[
-    ("shop", late_maxmemory),
     ("shutdown", shutdown),
     ("risks", risks),
     ("pull", missing_image),
@@ -30,16 +28,6 @@ impl Site<'_> {
         let ran = self.shell(&command);
         assert!((ran.ok || (11..=14).contains(&ran.code)) && ran.stdout.contains(shown), "{command}: {ran:?}");
     }
-}
-
-/// The operator does not run here, so the Pods of its dump are made by a plain StatefulSet.
-fn late_maxmemory(site: &Site) {
-    site.start(&site.with_claim(cart(&[]).replicas(2).container("name", json!("cart"))));
-    site.seed("cart-0", "");
-    let dump = root().join("tests/fixtures/engine/late-maxmemory.yaml");
-    site.with_options(&format!("--from-dump {}", dump.display())).follow("CONFIG SET maxmemory", "OK\nOK");
-    assert!(site.kubectl("exec cart-1 -- redis-cli config get maxmemory").contains(&(116 << 20).to_string()));
-    site.restart_and_count(&["cart-0"], "", KEYS);
 }
 
 fn shutdown(site: &Site) {

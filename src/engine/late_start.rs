@@ -1,0 +1,74 @@
+//! Finds the workloads of operators whose Pods start without a maxmemory, unless the webhook gives them a start value.
+
+use serde_json::Value;
+
+use super::adoption::may_give_pods_maxmemory;
+use super::resource::{expand_components, find_component};
+use crate::kubernetes::{Inventory, json};
+use crate::operators::{Component, LateDelivery, find_operator_of_resource, find_owning_operator_resource};
+use crate::patch::start_file::StartFilePlan;
+use crate::policy::{Policies, Policy};
+use crate::rules::has_no_maxmemory;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::ruleset::should_bound_operators_servers;
+use crate::workload::{CustomResourceOwner, Workload};
+
+/// What can give the Pods of such a workload a maxmemory.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LateStart {
+    /// `None` for an operator that Plimsoll does not know.
+    pub(crate) delivery: Option<&'static LateDelivery>,
+    /// True if an enforcing webhook would give a new Pod its start value.
+    pub(crate) reaches_new_pods: bool,
+    /// True if the operator is known to send the resource's maxmemory to each server that lacks it.
+    pub(crate) is_sent_later: bool,
+}
+
+impl LateStart {
+    /// Reads a component of a known operator's `resource`, whose model is `model`.
+    pub(crate) fn for_component(
+        policies: &Policies,
+        policy: &Policy,
+        resource: &Value,
+        component: &Component,
+        model: &Workload,
+        inventory: &dyn Inventory,
+    ) -> Option<Self> {
+        let operator = find_operator_of_resource(&component.resource)?;
+        let delivery = operator.late_delivery()?;
+        let field = operator.find_live_field(resource, &component.name, MAXMEMORY)?;
+        let mut at_start = resource.clone();
+        for value in field.read_all_values(resource) {
+            field.remove_value_and_emptied_parent_blocks(&mut at_start, &value);
+        }
+        let components = expand_components(&at_start, inventory.into());
+        let server = find_component(&components, &component.name)?.operator_generated_redis_server()?;
+        if !has_no_maxmemory(server) {
+            return None;
+        }
+        let template = json::at(inventory.object(&model.object).found().unwrap_or(&component.object), "/spec/template");
+        let has_place = match delivery.file.as_ref().zip(template) {
+            Some((file, template)) => StartFilePlan::new(template, &server.name, file).is_some(),
+            None => true,
+        };
+        Some(Self {
+            delivery: Some(delivery),
+            reaches_new_pods: has_place && may_give_start_value(policies, policy, resource),
+            is_sent_later: operator.resends_live_fields(resource) && !model.servers().any(has_no_maxmemory),
+        })
+    }
+
+    /// Reads a workload that any other operator may have made.
+    pub(crate) fn for_workload(policies: &Policies, policy: &Policy, object: &Value, model: &Workload) -> Option<Self> {
+        CustomResourceOwner::find_in_owner_references(object)?;
+        if find_owning_operator_resource(object).is_some() || !model.servers().any(has_no_maxmemory) {
+            return None;
+        }
+        let reaches_new_pods = may_give_start_value(policies, policy, object);
+        Some(Self { delivery: None, reaches_new_pods, is_sent_later: false })
+    }
+}
+
+fn may_give_start_value(policies: &Policies, policy: &Policy, object: &Value) -> bool {
+    should_bound_operators_servers(policy.ruleset) && may_give_pods_maxmemory(policies, policy, object)
+}
