@@ -100,9 +100,7 @@ impl WorkloadAdoptionPlan {
             Progress::AwaitsRollout => self.build_lasting_step(adopt),
             Progress::AwaitsConsent => RemainingStep::new(message, Some(format!("{again} --allow-eviction"))),
             Progress::AwaitsLimit => self.build_step_to_raise_limit(adopt, all),
-            Progress::ToConfigure if self.subject.resource.is_some() && !self.subject.is_component() => {
-                RemainingStep::new(message, None)
-            }
+            Progress::ToConfigure if self.subject.resource.is_some() => RemainingStep::new(message, None),
             Progress::ToConfigure => RemainingStep::new(self.add_effect_of_rollout(&message), None),
             Progress::Skipped if retry.is_some() => {
                 RemainingStep::new(format!("{message}. Once that has changed, run:"), retry)

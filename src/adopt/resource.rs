@@ -19,7 +19,7 @@ pub(super) fn find_obstacle(resource: &Value, component: &Component) -> Option<S
     let field = operator.find_live_field(resource, &component.name, MAXMEMORY)?;
     let value = field.read_effective_value(resource)?;
     let is_bound = value.as_str().and_then(size::parse_redis_size) > Some(0);
-    (!is_bound).then(|| format!("the maxmemory in {} would undo an adoption", field.display_path()))
+    (!is_bound).then(|| format!("it has to replace the maxmemory in {}", field.display_path()))
 }
 
 /// Returns the field whose maxmemory a component's servers get at once and also read at their start.

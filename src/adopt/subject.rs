@@ -114,7 +114,7 @@ impl AdoptionCandidate {
         subject.ruleset = policy.ruleset;
         subject.default_memory = policy.default_memory.map(MemorySize::bytes);
         subject.resize_command = ResizeCommand::new(manifest.name(), policy)
-            .map(|command| command.with_release_of(manifest.written_object()));
+            .map(|command| command.with_release_of(manifest.written_object(), subject.template_owner.as_ref()));
         subject.restart = predict_restart(manifest, policies);
         if rules::ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
             subject.purpose = manifest.find_purpose(policies);
@@ -130,7 +130,9 @@ impl AdoptionCandidate {
             if let Some(suppressor) = judged.suppressed_by {
                 subject.exclusion = Some(format!("{} is suppressed ({suppressor})", rule.info.id));
             }
-            subject.fixes.extend(judged.finding.fix.map(|fix| (judged.finding.subject, fix.description)));
+            // The subject of a component's finding begins with the component's name.
+            let container = judged.finding.subject.rsplit('/').next().unwrap_or_default().to_owned();
+            subject.fixes.extend(judged.finding.fix.map(|fix| (container, fix.description)));
         }
         subject
     }

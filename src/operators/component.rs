@@ -62,7 +62,7 @@ pub(super) struct ComponentFacts {
     /// The input that is missing to know the real values of directives that have only a placeholder in the component's
     /// `args`; `None` if there are no placeholders.
     pub(super) placeholder_needs: Option<Needs>,
-    /// True if the servers have no maxmemory unless the operator runs with a feature gate, whose state is unknown.
+    /// True if the servers have no maxmemory unless the operator runs with a feature gate, which may be on.
     pub(super) has_maxmemory_only_by_gate: bool,
     /// The JSON pointer to the first line in the resource's list of directives that `CONFIG SET` refuses; `None` if
     /// none is refused. The operator sends no later line.

@@ -11,7 +11,7 @@ use crate::operators::draft::{ComponentDraft, ConfigFileLine, POD};
 use crate::operators::expansion::Expansion;
 use crate::operators::note::FieldNote;
 use crate::operators::resource::OperatorResource;
-use crate::workload::{Fact, Needs, Setting};
+use crate::workload::{Config, Fact, Needs, Setting};
 
 const SIZE: &str = "/spec/clusterSize";
 const EMBEDDED: &str = "/spec/sentinel";
@@ -41,6 +41,10 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
         has_limit |= draft.value_at(&format!("{CONTAINER}/resources/limits/memory")).is_some();
         if gate.is_none() {
             make_gate_dependent_directives_unknown(&mut draft, set);
+        }
+        if gate != Some(InitContainerConfigGate::Off) && resource.has_non_empty_value_at(MAXMEMORY_PERCENT_POINTER) {
+            let without_gate = read_server_config(resource, set, InitContainerConfigGate::Off);
+            draft.facts.has_maxmemory_only_by_gate = without_gate.is_some_and(|config| config.maxmemory.is_unset());
         }
         draft.facts.watched_by = sentinels.as_ref().map(|sentinels| ObjectRef::of(&sentinels.object));
         components.push(draft.into_component());
@@ -102,15 +106,20 @@ fn build_server_draft<'a>(
     draft
 }
 
+fn read_server_config(
+    resource: &OperatorResource,
+    layout: &StatefulSetLayout,
+    gate: InitContainerConfigGate,
+) -> Option<Config> {
+    let component = build_server_draft(resource, layout, gate, &mut Vec::new()).into_component();
+    component.read_workload_model(resource.inventory.into())?.containers.into_iter().next()?.config
+}
+
 /// Marks `maxmemory` and `maxmemory-policy` as unknown if their values depend on the operator's feature gate.
 fn make_gate_dependent_directives_unknown(draft: &mut ComponentDraft, layout: &StatefulSetLayout) {
     let resource = draft.resource;
-    let [off, on] = [InitContainerConfigGate::Off, InitContainerConfigGate::On].map(|gate| {
-        let workload = build_server_draft(resource, layout, gate, &mut Vec::new())
-            .into_component()
-            .read_workload_model(resource.inventory.into());
-        workload.and_then(|workload| workload.containers.into_iter().next()?.config)
-    });
+    let [off, on] = [InitContainerConfigGate::Off, InitContainerConfigGate::On]
+        .map(|gate| read_server_config(resource, layout, gate));
     let (Some(off), Some(on)) = (off, on) else { return };
     for name in ["maxmemory", "maxmemory-policy"] {
         let (off, on) = (off.directive(name), on.directive(name));
@@ -119,7 +128,6 @@ fn make_gate_dependent_directives_unknown(draft: &mut ComponentDraft, layout: &S
             let field = if on.is_unset() { "/spec/storage/volumeMount" } else { MAXMEMORY_PERCENT_POINTER };
             draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), format!("--{name}"), field);
             draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), "${DEPENDS_ON_GATE}", field);
-            draft.facts.has_maxmemory_only_by_gate |= name == "maxmemory" && off.is_unset();
             draft.facts.placeholder_needs = Some(
                 Needs::answer("whether the operator runs with its gate {}")
                     .fill_next_placeholder_with_unredacted_name(&GATE),

@@ -55,6 +55,11 @@ impl Derivation {
         Self { headroom: None, ..self }
     }
 
+    pub(crate) fn without_asked_percent(mut self) -> Self {
+        self.ratio.asked_percent = None;
+        self
+    }
+
     /// Returns the share of the limit that an operator's resource asks for, as far as the policy allows it.
     pub(crate) fn asked_share(&self) -> Option<Ratio> {
         let asked = Ratio::try_from(f64::from(self.ratio.asked_percent?) / 100.0).ok()?;

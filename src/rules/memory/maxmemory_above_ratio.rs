@@ -131,7 +131,11 @@ impl MaxmemoryAboveRatio {
             // Plimsoll never lowers an owned maxmemory while the memory limit stays the same.
             let is_owned = context.owned.contains(&server.name, size::MAXMEMORY);
             let is_stricter = threshold != MaxmemoryThreshold::Ratio && !is_owned;
-            let resilient = if is_stricter { context.derivation.maxmemory_for(workload, server, limit) } else { None };
+            let resilient = if is_stricter {
+                context.derivation.without_asked_percent().maxmemory_for(workload, server, limit)
+            } else {
+                None
+            };
             let allowed = resilient.unwrap_or(by_ratio);
             let maxmemory = setting.value;
             if maxmemory <= allowed || maxmemory == 0 {

@@ -117,7 +117,10 @@ impl MaxmemoryMissing {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             let place = match &config.maxmemory {
-                Fact::Set(setting) if setting.value > 0 => continue,
+                Fact::Set(setting) if setting.value > 0 => {
+                    findings.extend(scene.and_then(|scene| Self::bound_by_asked_share(scene, server)));
+                    continue;
+                }
                 Fact::Set(setting) => setting.origin.clone(),
                 Fact::Unset => workload.place(server.at.clone()),
                 // The engine reports the missing input separately.

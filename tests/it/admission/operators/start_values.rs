@@ -223,8 +223,11 @@ fn a_percentage_becomes_an_owned_maxmemory_that_follows_it_and_the_limit() {
         "spec: {kubernetesConfig: {resources: {limits: {memory: 240Mi}, requests: {memory: 240Mi}}}}",
     );
     let child = [opstree_child(&stored)];
+    let gate_on = [edited(&child[0], "spec: {template: {spec: {initContainers: [{name: init-config}]}}}")];
+    let new_image = edited(&asking(50), "spec: {kubernetesConfig: {image: 'quay.io/opstree/redis:v7.4.0'}}");
     for (manifest, children, expected) in [
-        (asking(50), &child[..], "maxmemory 128mb"),
+        (new_image, &gate_on[..], "maxmemory 128mb"),
+        (asking(50), &child, "maxmemory 128mb"),
         (asking(25), &child, "maxmemory 64mb"),
         (asking(25), &[], "maxmemory 64mb"),
         (asking(60), &child, "maxmemory 153mb"),
