@@ -3,8 +3,8 @@
 use super::decide::AdoptionStep;
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan};
 use super::subject::configured_nonzero_maxmemory;
-use crate::kubernetes::Quantity;
-use crate::workload::{ChartRelease, ChartSection};
+use crate::kubernetes::{Quantity, scalar_to_string};
+use crate::workload::{ChartRelease, ChartSection, SUBCHART_HINT, find_name_of_matching_bitnami_resources_preset};
 
 impl WorkloadAdoptionPlan {
     /// Returns true if the limit is only recorded so far, so that `adopt --memory` changes it without a restart.
@@ -38,7 +38,22 @@ impl WorkloadAdoptionPlan {
         let limit = Quantity::of_bytes(limit);
         let assign = |key: &str| format!("{key}.limits.memory={limit},{key}.requests.memory={limit}");
         if let Some((chart, section)) = self.find_chart_section() {
-            return vec![format!("values of chart {chart}: {}", assign(section.resources))];
+            let mut values = vec![assign(section.resources)];
+            // Any value under `resources` switches the whole preset off.
+            let server = self.subject.workload.servers().next();
+            let resources = server.and_then(|server| server.at.key("resources").find(&self.subject.stored));
+            if let Some(resources) =
+                resources.filter(|resources| find_name_of_matching_bitnami_resources_preset(resources, true).is_some())
+            {
+                for kind in ["requests", "limits"] {
+                    values.push(format!(
+                        "{}.{kind}.cpu={}",
+                        section.resources,
+                        scalar_to_string(&resources[kind]["cpu"])
+                    ));
+                }
+            }
+            return vec![format!("values of chart {chart}: {}", values.join(",")), SUBCHART_HINT.to_owned()];
         }
         if let Some(resource) = &self.subject.resource {
             return vec![format!("{resource}: a memory limit and request of {limit}")];

@@ -37,10 +37,11 @@ pub(crate) fn count_fixes_by_dry_run(
     selection.holds_harmful_restarts =
         should_fix_hold_back_harmful_restarts(policies.newest_ruleset_named_by_any_policy());
     let mut outcome = fix_project(project, editable_files, policies, &selection);
+    let unwritten = outcome.list_fingerprints_of_manual_fixes();
     let needs_suggested_flag = outcome.applied.is_empty();
     if needs_suggested_flag {
         selection.suggestions = Some(SuggestionOptions { gate, is_new: false });
         outcome = fix_project(project, editable_files, policies, &selection);
     }
-    FixDryRun { count: outcome.applied.len(), needs_suggested_flag, data_losses: outcome.list_data_losses() }
+    FixDryRun { count: outcome.applied.len(), needs_suggested_flag, data_losses: outcome.list_data_losses(), unwritten }
 }

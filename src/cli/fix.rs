@@ -1,7 +1,7 @@
 //! `plimsoll fix`: edits the manifests to apply the fixes that `plimsoll check` reports.
 
-use std::collections::BTreeSet;
 use std::io::{self, BufWriter, IsTerminal as _, Write as _};
+use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -15,12 +15,13 @@ use super::args::project::{FileAccess, LoadedProject, ProjectArgs, ProjectInput}
 use super::args::ruleset_notes::print_note_if_newer_ruleset_exists;
 use super::args::settings::Settings;
 use super::failure::CliError;
+use super::fix_names::{resolve_names_in_project, resolve_names_in_stream};
 use super::output::{print_bytes, print_to_stdout};
 use super::progress::{self, ProgressGuard};
 use super::purposes::warn_if_ruleset_ignores_purposes;
 use crate::fix::{
     Caution, FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit,
-    fix_manifests, fix_project, format_workload_argument, write_redacted_diff, write_short_summary, write_summary,
+    fix_manifests, fix_project, write_redacted_diff, write_short_summary, write_summary,
 };
 use crate::manifests::{
     ManifestSet, MessageLevel, STDIN, add_namespaces_purposes_and_clients_to_policies, read_stdin_unless_too_large,
@@ -125,6 +126,7 @@ impl FixCommand {
         }
         let mut input = self.input.resolve_input(&settings)?;
         input.set_ruleset(ruleset);
+        input.options.names_workloads = !self.workload.is_empty();
         input.exclude_file_from_manifests(settings.file.baseline.as_ref());
         let run_settings = settings.run_settings_with_their_sources(&policies);
         let stdin = read_stdin_if_requested(&input)?;
@@ -133,7 +135,7 @@ impl FixCommand {
             fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?
         } else {
             selection.holds_harmful_restarts = !self.new && should_fix_hold_back_harmful_restarts(ruleset);
-            compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
+            self.compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
         };
         if self.suggested {
             outcome.next_runs.add_withheld_findings(&outcome.unfixed);
@@ -158,6 +160,43 @@ impl FixCommand {
             ids.extend(maxmemory_rules.map(|entry| entry.info.id.to_owned()));
         }
         Ok(ids)
+    }
+
+    /// Computes the fixes for the input's files, without writing them.
+    fn compute_file_fixes(
+        &self,
+        input: &ProjectInput,
+        settings: &Settings,
+        policies: Policies,
+        selection: &FixSelection,
+    ) -> Result<ComputedFixes, CliError> {
+        let _progress = ProgressGuard::start();
+        let LoadedProject { mut project, policies, editable } = input.load(settings, policies, FileAccess::Edit)?;
+        if project.plain.has_missing_path {
+            return Err(CliError::Usage("nothing was fixed, since a path can't be read".to_owned()));
+        }
+        warn_if_ruleset_ignores_purposes(project.manifest_sets(), &policies);
+        let selection =
+            &resolve_names_in_project(&project, selection, &policies, &|path| self.format_command_for(path))?;
+        let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
+            || project.manifest_sets().any(|set| set.unread_redis_count > 0);
+        progress::start_stage("Finding fixes");
+        Ok(ComputedFixes { outcome: fix_project(&mut project, &editable, &policies, selection), has_unread })
+    }
+
+    /// Returns this command with another path, and without its workloads.
+    fn format_command_for(&self, path: &Path) -> String {
+        let mut words = vec![format!("plimsoll fix{}", self.arguments.format_for_shell(&[path.to_owned()]))];
+        let flags = [
+            ("--diff", self.diff),
+            ("--unsafe", self.allows_unsafe),
+            ("--suggested", self.suggested),
+            ("--new", self.new),
+        ];
+        words.extend(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
+        words.extend(self.rule.iter().map(|rule| format!("--rule {rule}")));
+        words.extend(self.memory.map(|size| format!("--memory {size}")));
+        words.join(" ")
     }
 
     /// Formats the `plimsoll fix … --suggested` prefix of the commands that the summary offers for withheld changes.
@@ -233,74 +272,11 @@ fn fix_stdin_manifests(
     );
     print_diagnostics(&mistakes);
     warn_if_ruleset_ignores_purposes([&set], &policies);
-    let selection = &resolve_selected_workloads(&[&set], selection, &policies)?;
+    let selection = &resolve_names_in_stream(&set, selection, &policies)?;
     let waiting = find_servers_awaiting_memory_limit([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
     Ok(ComputedFixes { outcome, has_unread: set.unread_redis_count > 0 })
-}
-
-/// Computes the fixes for the input's files, without writing them.
-fn compute_file_fixes(
-    input: &ProjectInput,
-    settings: &Settings,
-    policies: Policies,
-    selection: &FixSelection,
-) -> Result<ComputedFixes, CliError> {
-    let _progress = ProgressGuard::start();
-    let LoadedProject { mut project, policies, editable } = input.load(settings, policies, FileAccess::Edit)?;
-    if project.plain.has_missing_path {
-        return Err(CliError::Usage("nothing was fixed, since a path can't be read".to_owned()));
-    }
-    warn_if_ruleset_ignores_purposes(project.manifest_sets(), &policies);
-    let selection = &resolve_selected_workloads(&project.manifest_sets().collect::<Vec<_>>(), selection, &policies)?;
-    let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
-        || project.manifest_sets().any(|set| set.unread_redis_count > 0);
-    progress::start_stage("Finding fixes");
-    Ok(ComputedFixes { outcome: fix_project(&mut project, &editable, &policies, selection), has_unread })
-}
-
-/// Returns the selection with each `--workload` spelled as in the manifests. Fails if one names no object.
-fn resolve_selected_workloads(
-    sets: &[&ManifestSet],
-    selection: &FixSelection,
-    policies: &Policies,
-) -> Result<FixSelection, CliError> {
-    let takes_cluster_names = should_fix_resize_named_workloads(policies.newest_ruleset_named_by_any_policy());
-    let mut workloads = BTreeSet::new();
-    for wanted in &selection.workloads {
-        workloads.insert(resolve_workload(sets, wanted, takes_cluster_names)?);
-    }
-    Ok(FixSelection { workloads, ..selection.clone() })
-}
-
-fn resolve_workload(sets: &[&ManifestSet], wanted: &str, takes_cluster_names: bool) -> Result<String, CliError> {
-    // `adopt` and the audit print the cluster's namespace, which a manifest may leave to `kubectl apply -n`.
-    let without_namespace = wanted.rsplit('/').next().filter(|_| takes_cluster_names).unwrap_or(wanted);
-    for spelling in [wanted, without_namespace] {
-        if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| format_workload_argument(name) == spelling) {
-            return Ok(spelling.to_owned());
-        }
-    }
-    let mut names = BTreeSet::new();
-    let mut hint = "";
-    for workload in sets.iter().flat_map(|set| set.redis_workloads()) {
-        let name = workload.name();
-        // A chart that no release installs is rendered under its own name in `default`.
-        if takes_cluster_names && workload.is_rendered() && name.namespace == "default" {
-            if name.name == without_namespace {
-                return Ok(format_workload_argument(name));
-            }
-            hint = ". A chart's release may have another name in the cluster, so give its name from this list";
-        }
-        names.insert(format_workload_argument(name));
-    }
-    if names.is_empty() {
-        hint =
-            ". Run this in the folder of its manifests; if you have none, see docs/adopt.md#a-limit-that-is-too-small";
-    }
-    let known = if names.is_empty() { "no Redis".to_owned() } else { Vec::from_iter(names).join(", ") };
-    Err(CliError::Usage(format!("--workload: there is no `{wanted}`; the input has {known}{hint}")))
 }
 
 /// Resolves a rule id or alias to the current id. Fails for a rule without an automatic fix, except under

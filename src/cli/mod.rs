@@ -11,6 +11,7 @@ mod exception;
 mod explain;
 mod failure;
 mod fix;
+mod fix_names;
 mod generate;
 mod help;
 mod init;

@@ -17,6 +17,7 @@ use crate::patch::resource_lines::{
 use crate::patch::{MARK_ANNOTATION, Mark};
 use crate::redis::contains_no_literal_password;
 use crate::report::MarkedWorkload;
+use crate::workload::SUBCHART_HINT;
 
 /// The exit code if no workload has a value that Plimsoll wrote.
 const EXIT_NO_OWNED_VALUES: u8 = 3;
@@ -134,6 +135,7 @@ fn print_chart_values_and_list_omitted(given: &GivenWorkload) -> Result<Vec<Stri
         return Err(CliError::Usage(format!("{name}: no chart that Plimsoll knows made it; leave out `-o chart`")));
     };
     print_yaml_comment(&format!("{name}: values of its chart"))?;
+    print_yaml_comment(SUBCHART_HINT)?;
     print_yaml_comment("The chart may put them in another place than the webhook did, which restarts the Pods once.")?;
     for key in shared_keys {
         print_yaml_comment(&format!("If your values set {key}, add this to its end: Helm does not merge it."))?;

@@ -105,6 +105,10 @@ impl FixRunOutcome {
         }
     }
 
+    pub(crate) fn list_fingerprints_of_manual_fixes(&self) -> Vec<String> {
+        self.manual_fixes.iter().map(|fix| fix.fixable.finding.fingerprint()).collect()
+    }
+
     /// Returns the effect of the fixes on each workload that would lose data by them.
     pub(crate) fn list_data_losses(&self) -> BTreeMap<ObjectRef, String> {
         let mut losses = BTreeMap::new();

@@ -42,7 +42,7 @@ impl UnwrittenReleaseFixes {
             page.write_wrapped(reason, 4)?;
         }
         if !self.values.is_null() {
-            page.write_wrapped("Paste these values (not tested):", 2)?;
+            page.write_wrapped("Paste these values:", 2)?;
             for line in format_as_block_yaml(Redacted::object(&self.values).value(), 2).lines() {
                 writeln!(page.out, "    {}", to_printable_line(line))?;
             }

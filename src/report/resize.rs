@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::template_owner::TemplateOwner;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
 use crate::policy::{ALL_PROFILE_NAMES, Policy};
 use crate::rules::maxmemory::size;
@@ -32,7 +33,13 @@ impl ResizeCommand {
     }
 
     /// Names the Helm release of `object`, since a chart is otherwise rendered under its own name.
-    pub(crate) fn with_release_of(mut self, object: &Value) -> Self {
+    pub(crate) fn with_release_of(mut self, object: &Value, owner: Option<&TemplateOwner>) -> Self {
+        // A GitOps repository usually names a chart, and does not hold it.
+        let is_of_chart = string_in_map(object, "/metadata/labels", "helm.sh/chart").is_some()
+            || string_in_map(object, "/metadata/labels", "app.kubernetes.io/managed-by") == Some("Helm");
+        if is_of_chart && matches!(owner, Some(TemplateOwner::GitOps(_))) {
+            self.settings.push_str(" --allow-download");
+        }
         let [name, namespace] = ["meta.helm.sh/release-name", "meta.helm.sh/release-namespace"]
             .map(|key| string_in_map(object, "/metadata/annotations", key).map(quote_for_shell));
         if let Some((name, namespace)) = name.zip(namespace) {

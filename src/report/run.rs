@@ -90,6 +90,10 @@ pub(crate) struct RunReport {
 }
 
 impl RunReport {
+    pub(crate) fn is_unwritten_by_fix(&self, finding: &crate::rules::Finding) -> bool {
+        self.rehearsal.as_ref().is_some_and(|rehearsal| rehearsal.unwritten.contains(&finding.fingerprint()))
+    }
+
     /// Returns true if the text format omits the details of findings unless the user requests them.
     pub(crate) fn uses_brief_text(&self) -> bool {
         ruleset::should_print_brief_findings(self.ruleset)
@@ -187,4 +191,6 @@ pub(crate) struct FixDryRun {
     pub(crate) needs_suggested_flag: bool,
     /// The effect of deploying the fixes, for each workload that would lose data.
     pub(crate) data_losses: BTreeMap<ObjectRef, String>,
+    /// The fingerprints of the findings whose safe fix `plimsoll fix` can't write into a chart or an overlay.
+    pub(crate) unwritten: Vec<String>,
 }

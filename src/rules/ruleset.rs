@@ -392,6 +392,16 @@ pub(crate) fn should_write_share_of_resource(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_11)
 }
 
+/// Returns true if an object without a namespace gets that of the Argo CD Application which deploys it.
+pub(crate) fn should_take_namespace_of_application(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
+/// Returns true if `fix --workload` writes nothing when the name fits several servers.
+pub(crate) fn should_fix_refuse_ambiguous_workload(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RulesetParseError {

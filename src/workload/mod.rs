@@ -62,7 +62,7 @@ mod view;
 pub(crate) use self::assumption::format_assuming_that_phrase;
 pub(crate) use self::charts::{
     ChartMode, ChartRelease, ChartSection, DirectiveEdit, DirectiveForm, HelmDirectiveKeys, HelmValueEdit,
-    IntendedEffect, KnownChart, MisplacedValue, ParentChart, RequiredHelmValue, UserReleaseValues,
+    IntendedEffect, KnownChart, MisplacedValue, ParentChart, RequiredHelmValue, SUBCHART_HINT, UserReleaseValues,
     find_name_of_matching_bitnami_resources_preset,
 };
 pub(crate) use self::config::OptionAppendTarget;

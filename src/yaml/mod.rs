@@ -47,3 +47,4 @@ pub use self::path::Path;
 pub(crate) use self::path::Segment;
 pub(crate) use self::skim::try_parse_only_identity_and_container_fields;
 pub use self::span::{Location, Position, Span};
+pub(crate) use self::tree::DUPLICATE_KEY_MESSAGE;

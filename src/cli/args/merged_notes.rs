@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use crate::manifests::{ManifestSet, describe_unjudged_objects};
-use crate::yaml::Diagnostic;
+use crate::yaml::{DUPLICATE_KEY_MESSAGE, Diagnostic};
 
 /// The maximum number of other files that a merged note lists by name.
 const MAX_LISTED_FILES: usize = 3;
@@ -59,7 +59,10 @@ pub(crate) fn merge_duplicate_notes(notes: &[Diagnostic]) -> Vec<Diagnostic> {
 
 impl DuplicateNoteGroups {
     fn add_note(&mut self, topic: &str, note: &Diagnostic) {
-        let topic = format!("{} {topic} {:?}", note.path, note.help);
+        // A chart that repeats one label usually repeats several, in each of its objects.
+        let is_of_label =
+            topic.contains(DUPLICATE_KEY_MESSAGE) && note.path.to_string().to_ascii_lowercase().contains("labels");
+        let topic = if is_of_label { "labels".to_owned() } else { format!("{} {topic} {:?}", note.path, note.help) };
         let index = *self.by_topic.entry(topic).or_insert(self.all.len());
         match self.all.get_mut(index) {
             Some(group) if group.contains(note) => {}
@@ -73,7 +76,7 @@ impl DuplicateNoteGroups {
         for (first, others) in self.all.iter().filter_map(|group| group.split_first()) {
             let mut note = first.clone();
             let files: Vec<&str> = others.iter().filter_map(|other| other.file.as_deref()).collect();
-            if files.len() > MAX_LISTED_FILES {
+            if files.len() > MAX_LISTED_FILES || others.iter().any(|other| other.path != first.path) {
                 note.message = format!("{} (likewise in {} more places)", first.message, files.len());
             } else if !files.is_empty() {
                 note.message = format!("{} (likewise in {})", first.message, files.join(", "));

@@ -246,6 +246,7 @@ impl ProjectArgs {
             charts,
             changed: None,
             renders_all: false,
+            names_workloads: false,
         };
         let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
         Ok(ProjectInput { paths, options, config_files: own_files, shows_all: false, may_be_empty: false })

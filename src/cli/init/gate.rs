@@ -78,8 +78,10 @@ impl PathExclusions {
 /// The summary of the servers that `check --before` can't compare under the settings.
 pub(super) struct ComparisonCoverage {
     uncompared_inputs: Vec<String>,
-    has_servers: bool,
     has_objects: bool,
+    /// True if a download would let `check` judge a server.
+    pub(super) needs_download: bool,
+    pub(super) has_servers: bool,
 }
 
 impl ComparisonCoverage {
@@ -96,6 +98,7 @@ impl ComparisonCoverage {
         Self {
             uncompared_inputs: lines,
             has_objects: project.count_objects() > 0 || project.has_sources,
+            needs_download: project.unjudged.has_redis_input_that_needs_download(),
             has_servers: project.manifest_sets().any(|set| !set.redis_workloads().is_empty()),
         }
     }

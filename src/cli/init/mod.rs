@@ -132,10 +132,15 @@ impl InitCommand {
         }
         let has_excludes = is_kept && settings.excludes.has_settings_file_patterns();
         let has_manifests = coverage.has_manifests() || has_excludes || !steps.is_empty();
-        let for_files = if has_manifests { self.list_steps_for_files(&settings, &charts) } else { Vec::new() };
+        let for_files = if has_manifests {
+            self.list_steps_for_files(&settings, &charts, coverage.needs_download)
+        } else {
+            Vec::new()
+        };
         let for_cluster = list_steps_for_cluster(&settings);
-        // With `--webhook`, the order is that of the README.
-        steps.extend(if self.webhook { [for_cluster, for_files] } else { [for_files, for_cluster] }.concat());
+        // With `--webhook`, the order is that of the README, unless nothing was judged for want of a download.
+        let is_cluster_first = self.webhook && (coverage.has_servers || !coverage.needs_download);
+        steps.extend(if is_cluster_first { [for_cluster, for_files] } else { [for_files, for_cluster] }.concat());
         if folder != start_folder {
             steps.insert(
                 0,
@@ -249,7 +254,12 @@ impl InitCommand {
     }
 
     /// Returns the commands that check and fix the manifests.
-    fn list_steps_for_files(&self, settings: &Settings, chart_folders: &[PathBuf]) -> Vec<String> {
+    fn list_steps_for_files(
+        &self,
+        settings: &Settings,
+        chart_folders: &[PathBuf],
+        needs_download: bool,
+    ) -> Vec<String> {
         let file = &settings.file;
         let mut input = Vec::new();
         if file.paths.is_empty() {
@@ -259,7 +269,7 @@ impl InitCommand {
         if chart_folders.iter().any(|folder| !configured.contains(folder)) {
             input.extend(chart_folders.iter().map(|folder| format!(" --charts {}", quote_path_for_shell(folder))));
         }
-        if self.allow_download {
+        if self.allow_download || needs_download {
             input.push(" --allow-download".to_owned());
         }
         vec![format!("plimsoll check{}", input.concat()), format!("plimsoll fix{} --suggested", input.concat())]

@@ -16,7 +16,7 @@ pub(crate) struct Snippet {
 
 impl Snippet {
     /// Builds one snippet for each location that `edits` change. The edits must not contain text from another object.
-    pub(crate) fn from_edits(workload: &Workload, edits: &[Edit]) -> Vec<Self> {
+    pub(crate) fn from_edits(workload: &Workload, object: &Value, edits: &[Edit]) -> Vec<Self> {
         let mut snippets: Vec<Self> = Vec::new();
         for edit in edits {
             let snippet = match edit {
@@ -24,15 +24,26 @@ impl Snippet {
                     let Some(server) = workload.containers.iter().find(|server| server.name == *container) else {
                         continue;
                     };
-                    let Some(snippet) = Self::for_directive(workload, server, name, value) else { continue };
+                    let Some(snippet) = Self::for_directive(workload, object, server, name, value) else { continue };
                     snippet
                 }
                 Edit::Set { object: Some(_), value, .. } => Self { heading: "Create".to_owned(), body: value.clone() },
-                Edit::Set { object: None, at, value } => Self::for_field(workload, at, value),
+                Edit::Set { object: None, at, value } => Self::for_field(workload, object, at, value),
             };
             snippet.append_or_merge_into(&mut snippets);
         }
         snippets
+    }
+
+    /// Builds the snippet that adds to a container's field `key`. A key that is pasted beside the same key replaces it, so
+    /// the lines leave out a key that the container has.
+    fn for_container_field(container: &Container, object: &Value, key: &str, addition: Value) -> Self {
+        let place = match (container.at.key(key).find(object), &addition) {
+            (Some(Value::Array(items)), Value::Array(_)) if !items.is_empty() => format!("Append to the {key} of"),
+            (Some(Value::Object(fields)), Value::Object(_)) if !fields.is_empty() => format!("Merge into the {key} of"),
+            _ => return Self { heading: format!("Add to container {}", container.name), body: json!({key: addition}) },
+        };
+        Self { heading: format!("{place} container {}", container.name), body: addition }
     }
 
     /// Appends this snippet to `snippets`, or merges it into an existing snippet with the same heading.
@@ -45,7 +56,13 @@ impl Snippet {
 
     /// Builds the snippet for a directive: at the line that already sets the directive, or else at a location that
     /// takes precedence. Returns `None` if the server has no configuration.
-    fn for_directive(workload: &Workload, server: &Container, directive: &str, value: &str) -> Option<Self> {
+    fn for_directive(
+        workload: &Workload,
+        object: &Value,
+        server: &Container,
+        directive: &str,
+        value: &str,
+    ) -> Option<Self> {
         let config = server.config.as_ref()?;
         let written = config.directive(directive);
         let line = Value::from(format!("{directive} {value}"));
@@ -68,28 +85,32 @@ impl Snippet {
         }
         let mut args = format!("--{directive}").split(' ').map(str::to_owned).collect::<Vec<_>>();
         args.extend(value.split(' ').map(|word| word.trim_matches('"').to_owned()));
-        Some(Self { heading: format!("Add to container {}", server.name), body: json!({"args": args}) })
+        Some(Self::for_container_field(server, object, "args", args.into()))
     }
 
-    fn for_field(workload: &Workload, at: &Pointer, value: &Value) -> Self {
-        let object = &workload.object;
+    fn for_field(workload: &Workload, object: &Value, at: &Pointer, value: &Value) -> Self {
+        let name = format!("{} {}", workload.object.kind, workload.object.name);
         if value.is_null() {
-            return Self { heading: format!("Remove from {} {}", object.kind, object.name), body: at.as_str().into() };
+            return Self { heading: format!("Remove from {name}"), body: at.as_str().into() };
         }
-        let is_inside = |container: &&Container| at.is_within(&container.at);
-        let (mut heading, skipped) = match workload.containers.iter().find(is_inside) {
-            Some(container) => (format!("Add to container {}", container.name), container.at.segments().count()),
-            None => (format!("Add to {} {}", object.kind, object.name), 0),
-        };
-        let keys: Vec<String> = at.segments().skip(skipped).collect();
+        let container = workload.containers.iter().find(|container| at.is_within(&container.at));
+        let keys: Vec<String> =
+            at.segments().skip(container.map_or(0, |container| container.at.segments().count())).collect();
         let mut body = value.clone();
         for key in keys.iter().rev() {
-            if key.parse::<usize>().is_ok() {
-                heading = format!("In {} {}, in place of the item of the same name", object.kind, object.name);
-            }
             body = if key == "-" || key.parse::<usize>().is_ok() { json!([body]) } else { json!({key: body}) };
         }
-        Self { heading, body }
+        match container.zip(keys.first()) {
+            _ if keys.iter().any(|key| key.parse::<usize>().is_ok()) => {
+                Self { heading: format!("In {name}, in place of the item of the same name"), body }
+            }
+            // The edit has the whole new value, which already contains the old one.
+            Some((container, _)) if keys.len() == 1 && at.find(object).is_some() => {
+                Self { heading: format!("Set in container {}", container.name), body }
+            }
+            Some((container, key)) => Self::for_container_field(container, object, key, body[key].take()),
+            None => Self { heading: format!("Add to {name}"), body },
+        }
     }
 
     /// Returns the heading, followed by the indented lines of the body.
@@ -97,6 +118,7 @@ impl Snippet {
         let mut lines = vec![format!("{}:", self.heading)];
         match &self.body {
             Value::Object(fields) => write_yaml_block(&mut lines, fields, "  "),
+            Value::Array(items) => lines.extend(items.iter().map(|item| format!("  - {}", format_flow_yaml(item)))),
             other => lines.extend(scalar_to_string(other).lines().map(|line| format!("  {line}"))),
         }
         lines

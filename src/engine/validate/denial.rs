@@ -139,7 +139,7 @@ impl DenialFormatter<'_> {
         let (object, inventory) = (&self.review.request.object, self.review.surroundings.inventory);
         let recipient = SuggestionTarget::new(workload, object, inventory, violation.container.as_deref());
         let edits = recipient.and_then(|recipient| recipient.list_edits_for_steps(&steps)).unwrap_or_default();
-        Snippet::from_edits(workload, &edits)
+        Snippet::from_edits(workload, object, &edits)
     }
 
     /// Returns true if adding a first memory limit would not make Plimsoll add a maxmemory, because the new server's

@@ -50,7 +50,7 @@ impl UnappliedFixes {
         if !fixes.fixed.is_empty() {
             fixes.lines.push(format!("{REASON} Write this into the manifest:"));
         }
-        for snippet in Snippet::from_edits(&component.model, &edits) {
+        for snippet in Snippet::from_edits(&component.model, &review.request.object, &edits) {
             fixes.lines.extend(snippet.format_lines().iter().map(|line| format!("  {line}")));
         }
         fixes.lines.extend(other_fixes);

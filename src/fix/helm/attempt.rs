@@ -27,12 +27,12 @@ pub(super) struct HelmEditAttempt {
     pub(super) values: Vec<ValueAssignment>,
     /// True if only the edited template reads one of `values`.
     pub(super) adds_value: bool,
+    /// True if the table of known charts gives `values`, so that they work although no rendering has proved them.
+    pub(super) is_from_known_chart: bool,
     /// True if the edit makes a template compute maxmemory from the memory limit.
     pub(super) follows_limit: bool,
     /// The description of the edit, if it is made in another place than the advice names.
     pub(super) description: Option<String>,
-    /// A note about a related value of the user's that the chart ignores.
-    pub(super) ignored_value_note: Option<UnwritableReason>,
     /// The reason why the edit can't be written, if any.
     pub(super) blocker: Option<UnwritableReason>,
 }
@@ -74,6 +74,8 @@ impl ReleaseSources<'_> {
         &self,
         fix: &RenderedFix,
     ) -> Option<UnwritableReason> {
+        // A dependency's limit and its directives stand side by side in the values.
+        fix.template.as_ref()?;
         let [Edit::Directive { name, derived: Some(_), .. }] = fix.edits() else { return None };
         let fields = parse_single_yaml_document(&self.open_chart_file("Chart.yaml").filter(|_| self.owns_chart)?.text)?;
         let is_published = PUBLISHED_FIELDS.iter().any(|field| !fields[field].is_null())

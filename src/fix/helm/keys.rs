@@ -12,7 +12,6 @@ use super::tree::{
 };
 use super::unwritable::UnwritableReason;
 use super::value_edits::convert_edit_to_assignment;
-use super::values::format_dotted_key;
 use crate::kubernetes::{Pointer, scalar_to_string, string_in_map};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, ChartKeys, Edit, Stage};
@@ -98,21 +97,19 @@ impl ValuesKeyFinder<'_> {
             Some(size) if is_derived || size.is_outside_chart_prefix => {
                 Some(UnwritableReason::IgnoredSize(size.key, size.correct_key))
             }
-            None if is_derived && self.uses_resources_preset() => self.find_ignored_maxmemory_note(),
+            None if is_derived && self.uses_resources_preset() => self.find_ignored_directive(MAXMEMORY),
             _ => None,
         }
     }
 
-    /// Returns a note if the server has no maxmemory because the user set it under a key that the chart ignores.
-    pub(super) fn find_ignored_maxmemory_note(&self) -> Option<UnwritableReason> {
-        let container = self.fix.container.as_ref().filter(|container| container.lacks_maxmemory)?;
-        let ignored = container.release?.find_ignored_key_setting_directive(
-            find_non_null_value(self.merged_values, &self.fix.subchart_prefix)?,
-            MAXMEMORY,
-        )?;
-        let [ignored, home] = [ignored, container.section?.directives?.values_key_for_directive(MAXMEMORY)]
-            .map(|key| format_dotted_key(&self.resolve_dotted_key(&key)));
-        Some(UnwritableReason::IgnoredDirectives(ignored, home))
+    /// Returns a reason not to write a directive that the user has set under a key which the chart ignores.
+    pub(super) fn find_ignored_directive_blocker(&self) -> Option<UnwritableReason> {
+        let [Edit::Directive { name, .. }] = self.fix.edits() else { return None };
+        self.find_ignored_directive(name)
+    }
+
+    fn find_ignored_directive(&self, name: &str) -> Option<UnwritableReason> {
+        self.fix.container.as_ref()?.find_ignored_directive(self.merged_values, name)
     }
 
     fn resolve_dotted_key(&self, dotted_key: &str) -> Pointer {
@@ -309,7 +306,9 @@ fn may_be_source_of_rendered_value(at: &Pointer, value: &Value, rendered_at: &Po
 fn is_subset_of_rendered_value(value: &Value, rendered: &Value) -> bool {
     match value {
         Value::Object(fields) => {
-            !fields.is_empty() && fields.iter().all(|(key, member)| is_subset_of_rendered_value(member, &rendered[key]))
+            !fields.is_empty()
+                && rendered.is_object()
+                && fields.iter().all(|(key, member)| is_subset_of_rendered_value(member, &rendered[key]))
         }
         Value::Array(items) => !items.is_empty() && value == rendered,
         _ => scalar_to_string(value) == scalar_to_string(rendered),

@@ -29,11 +29,7 @@ impl ReleaseSources<'_> {
         let changes = FieldChange::list_between(&fix.old, &fix.new);
         let merged = self.values.merge_with_chart_defaults(drafts);
         let keys = ValuesKeyFinder { fix, merged_values: &merged };
-        let start = HelmEditAttempt {
-            drafts: drafts.clone(),
-            ignored_value_note: keys.find_ignored_maxmemory_note(),
-            ..HelmEditAttempt::default()
-        };
+        let start = HelmEditAttempt { drafts: drafts.clone(), ..HelmEditAttempt::default() };
         if let Some(purpose) = find_purpose_annotation_set_by_fix(fix) {
             let mut attempts = Vec::new();
             if self.owns_chart
@@ -45,7 +41,7 @@ impl ReleaseSources<'_> {
             attempts.extend(self.list_attempts_to_annotate_purpose(fix, &start, &merged, purpose));
             return attempts.into_iter().nth(index);
         }
-        if let Some(reason) = keys.find_ignored_resources_blocker() {
+        if let Some(reason) = keys.find_ignored_resources_blocker().or_else(|| keys.find_ignored_directive_blocker()) {
             return (index == 0).then(|| HelmEditAttempt { blocker: Some(reason), ..start });
         }
         if keys.depends_on_preset_of_substitute_chart() {
@@ -62,7 +58,7 @@ impl ReleaseSources<'_> {
         {
             self.add_attempts_that_set_values(
                 &mut known_chart_attempts,
-                &start,
+                &HelmEditAttempt { is_from_known_chart: true, ..start.clone() },
                 &merged,
                 &assignments,
                 self.find_reason_not_to_hardcode_size_in_published_chart(fix).as_ref(),

@@ -83,7 +83,7 @@ impl<'a> ChartEdit<'a> {
             _ if selection.allows_unsafe => None,
             hazard => hazard.map(ChartEditRisk::to_unwritable_reason),
         };
-        let is_size = matches!(self.risk, Some(ChartEditRisk::Size { .. })) || self.keys.fix.template.is_none();
+        let is_size = matches!(self.risk, Some(ChartEditRisk::Size { .. }));
         let defaults_blocker = self
             .sources
             .find_reason_not_to_hardcode_size_in_published_chart(self.keys.fix)

@@ -199,9 +199,7 @@ fn convert_to_summary_entry(VerifiedFix { fix, attempt, .. }: &VerifiedFix) -> A
         };
     }
     if fix.sets_maxmemory() {
-        if let Some(ignored) = &attempt.ignored_value_note {
-            applied.note = Some(ignored.to_string());
-        } else if attempt.follows_limit {
+        if attempt.follows_limit {
             applied.note = Some("the template computes it from the limit, so it follows other values".to_owned());
         } else if !attempt.values.is_empty() {
             applied.note =
@@ -269,7 +267,16 @@ fn report_unwritten_fixes(
         let Some(refusal) = search.refusals.get(&fix.id).filter(|refusal| !is_withheld(&refusal.reason)) else {
             continue;
         };
-        reasons.push((fix.applied.fixable.label().to_owned(), refusal.reason.to_string()));
+        let label = fix.applied.fixable.label();
+        let label = match fix.edits() {
+            _ if !refusal.values.is_empty() => label.to_owned(),
+            [Edit::Directive { name, value, .. }] => format!("{label} ({name} {value})"),
+            [Edit::Set { at, value: Value::String(amount), .. }, ..] if at.as_str().ends_with("/memory") => {
+                format!("{label} ({amount})")
+            }
+            _ => label.to_owned(),
+        };
+        reasons.push((label, refusal.reason.to_string()));
         for (at, value) in &refusal.values {
             let joined = merge_appended_lines_or_items(find_non_null_value(&values, at), value);
             set_value_creating_parents(&mut values, at, joined);

@@ -13,6 +13,7 @@ use crate::fix::finding_id::FindingId;
 use crate::fix::plan::AppliedFileFix;
 use crate::fix::proof::LenientCheckOptions;
 use crate::rules::Stage;
+use crate::workload::HelmValueEdit;
 
 /// The maximum number of candidate edits that are tried for one fix.
 const MAX_ATTEMPTS: usize = 6;
@@ -82,6 +83,17 @@ impl EditSearch {
         };
         self.tried_suggestions.push(identify(&applied));
         let id = FindingId::from_finding(&applied.fixable.finding);
+        let container = state.containers.get(&(applied.owner, applied.fixable.container.clone().unwrap_or_default()));
+        let merged = sources.values.merge_with_chart_defaults(&progress.drafts);
+        for edit in &applied.chosen.values {
+            if let HelmValueEdit::Directive(edit) = edit
+                && let Some(reason) =
+                    container.and_then(|container| container.find_ignored_directive(&merged, &edit.name))
+            {
+                self.unwritten_suggestions.push((id, reason));
+                return true;
+            }
+        }
         let tolerance = LenientCheckOptions {
             announced_rules: &applied.fixable.possible_follow_up_rules,
             is_new: sources.selection.assumes_nothing_is_deployed(),
@@ -219,7 +231,8 @@ impl EditSearch {
                     tried.push((fix.id.clone(), attempt));
                     break;
                 };
-                self.record_refusal_and_advance(&fix.id, reason, attempt.values_to_paste());
+                let values = if attempt.is_from_known_chart { attempt.values_to_paste() } else { Vec::new() };
+                self.record_refusal_and_advance(&fix.id, reason, values);
             }
         }
         let Some((_, first)) = tried.first() else { return false };

@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::tree::{append_keys_to_pointer, list_values_breadth_first};
+use super::tree::{append_keys_to_pointer, find_non_null_value, list_values_breadth_first};
+use super::unwritable::UnwritableReason;
+use super::values::format_dotted_key;
 use crate::fix::finding_id::FindingId;
 use crate::fix::plan::{AppliedFileFix, ObjectChangeByFix, PlannedFixes};
 use crate::fix::proof::{Rendering, RenderingVerifier};
@@ -32,6 +34,22 @@ pub(super) struct RenderedContainer {
     pub(super) lacks_maxmemory: bool,
     /// True if the release was rendered with a substitute chart of another version or publisher.
     pub(super) has_stand_in: bool,
+    /// The key under which the values of the container's chart stand.
+    pub(super) subchart_prefix: Pointer,
+}
+
+impl RenderedContainer {
+    /// Returns the reason not to set a directive that the user has written under a key which the chart ignores.
+    pub(super) fn find_ignored_directive(&self, merged_values: &Value, name: &str) -> Option<UnwritableReason> {
+        if name == MAXMEMORY && !self.lacks_maxmemory {
+            return None;
+        }
+        let values = find_non_null_value(merged_values, &self.subchart_prefix)?;
+        let ignored = self.release?.find_ignored_key_setting_directive(values, name)?;
+        let [ignored, home] = [ignored, self.section?.directives?.values_key_for_directive(name)]
+            .map(|key| format_dotted_key(&append_keys_to_pointer(&self.subchart_prefix, key.split('.'))));
+        Some(UnwritableReason::IgnoredDirectives(ignored, home))
+    }
 }
 
 /// The `resources` of a server in a rendered object.
@@ -83,6 +101,8 @@ pub(super) struct RenderedRelease {
     pub(super) suggestions: Vec<AppliedFileFix>,
     /// True if the release's chart is in Plimsoll's table of public charts. A copy in the repository is then vendored.
     pub(super) is_public_chart: bool,
+    /// The containers, by their workload and their name.
+    pub(super) containers: Rc<BTreeMap<(DocumentId, String), RenderedContainer>>,
     /// The sum of the memory requests, in bytes.
     pub(super) requested_memory_bytes: u64,
 }
@@ -149,6 +169,7 @@ impl RenderedRelease {
             fixes: steps,
             suggestions: suggested,
             is_public_chart,
+            containers: Rc::new(containers),
             requested_memory_bytes: plan.original_request_bytes,
         }
     }
@@ -227,7 +248,17 @@ fn index_containers_and_detect_public_chart(
             let (name, at) = (container.name.clone(), container.at.clone());
             let lacks_maxmemory = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unset());
             let (has_stand_in, topology) = (workload.is_rendered_with_substitute_chart(), model.topology);
-            let container = RenderedContainer { name, at, release, section, topology, lacks_maxmemory, has_stand_in };
+            let subchart_prefix = append_keys_to_pointer(&Pointer::root(), list_subcharts_in_template_path(&template));
+            let container = RenderedContainer {
+                name,
+                at,
+                release,
+                section,
+                topology,
+                lacks_maxmemory,
+                has_stand_in,
+                subchart_prefix,
+            };
             containers.insert((id, container.name.clone()), container);
         }
     }

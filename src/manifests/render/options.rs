@@ -23,6 +23,7 @@ pub(crate) struct UserChartValues {
 }
 
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(crate) struct RenderOptions {
     /// The default namespace for objects that don't specify a namespace.
     pub(crate) namespace: Option<String>,
@@ -47,6 +48,8 @@ pub(crate) struct RenderOptions {
     pub(crate) changed: Option<Arc<ChangedFiles>>,
     /// True if the releases that the changed files don't affect are rendered too.
     pub(crate) renders_all: bool,
+    /// True if the user names workloads as the cluster does, so that their namespaces matter under any ruleset.
+    pub(crate) names_workloads: bool,
 }
 
 impl RenderOptions {

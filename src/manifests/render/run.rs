@@ -34,6 +34,7 @@ use crate::manifests::base_checkout::make_relative_if_under_working_dir;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::set::ManifestSet;
 use crate::rules::ruleset::should_render_helmfiles;
+use crate::rules::ruleset::should_take_namespace_of_application;
 use crate::yaml::Diagnostic;
 
 /// The maximum depth of releases that install other releases, as in Argo CD's app of apps.
@@ -87,6 +88,7 @@ impl<'a> RenderRun<'a> {
             changed: options.changed.as_deref(),
             wants_releases: options.allows_download,
             is_rendering_disabled: options.is_rendering_disabled,
+            takes_destinations: options.names_workloads || should_take_namespace_of_application(options.ruleset),
         };
         let (mut plain, mut built, overlays) = builder.build_overlays_and_read_plain_manifests(DiscoveredInputs {
             files,

@@ -119,9 +119,10 @@ impl UnrenderedInput {
     /// Converts this input to an `UnjudgedInput`, whose message also stands for `other_input_count` further inputs.
     fn to_unjudged_input(&self, other_input_count: usize) -> UnjudgedInput {
         let evidence = match self.redis_likelihood {
-            RedisLikelihood::Server | RedisLikelihood::Implied | RedisLikelihood::ImpliedMention => {
-                RedisEvidence::Server
-            }
+            RedisLikelihood::Server
+            | RedisLikelihood::SwitchedOn
+            | RedisLikelihood::Implied
+            | RedisLikelihood::ImpliedMention => RedisEvidence::Server,
             RedisLikelihood::Mention if self.is_client && other_input_count == 0 => RedisEvidence::Client,
             RedisLikelihood::Mention => RedisEvidence::Mention,
             RedisLikelihood::Faint | RedisLikelihood::Absent => RedisEvidence::Absent,
@@ -140,6 +141,7 @@ impl UnrenderedInput {
         };
         let since = match self.since {
             Some(since) => since,
+            None if self.redis_likelihood == RedisLikelihood::SwitchedOn => Ruleset::V0_11,
             None if self.redis_likelihood == RedisLikelihood::Implied => Ruleset::V0_3,
             None => Ruleset::FIRST,
         };
@@ -158,7 +160,7 @@ impl UnrenderedInput {
     }
 
     fn may_involve_redis(&self) -> bool {
-        self.redis_likelihood >= RedisLikelihood::Implied
+        self.redis_likelihood >= RedisLikelihood::SwitchedOn
     }
 
     /// Returns true if reports list this input separately, even if it shares a message with others or only mentions
@@ -200,9 +202,10 @@ impl UnrenderedInput {
         };
         let more = if other_input_count == 0 { String::new() } else { format!(" (and {other_input_count} more)") };
         let verdict = match self.redis_likelihood {
-            RedisLikelihood::Server | RedisLikelihood::Implied | RedisLikelihood::ImpliedMention => {
-                "may run Redis and is not judged"
-            }
+            RedisLikelihood::Server
+            | RedisLikelihood::SwitchedOn
+            | RedisLikelihood::Implied
+            | RedisLikelihood::ImpliedMention => "may run Redis and is not judged",
             RedisLikelihood::Mention => "mentions Redis and is not judged",
             RedisLikelihood::Faint | RedisLikelihood::Absent => "shows no sign of Redis and is skipped",
         };

@@ -5,7 +5,7 @@ mod inventory;
 mod notes;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
@@ -163,12 +163,22 @@ impl ManifestSet {
         files: &[PathBuf],
         errors: Vec<Diagnostic>,
         default_namespace: Option<&str>,
+        find_namespace_of_file: &dyn Fn(&Path) -> Option<String>,
     ) -> Self {
-        Self::new(
-            Manifests { diagnostics: errors, ..Manifests::default() }
-                .read_and_append_files(files, Some(choose_how_much_of_object_to_keep)),
-            default_namespace,
-        )
+        let mut manifests = Manifests { diagnostics: errors, ..Manifests::default() }
+            .read_and_append_files(files, Some(choose_how_much_of_object_to_keep));
+        for documents in manifests.documents.chunk_by_mut(|document, next| document.file == next.file) {
+            let Some(namespace) = documents.first().and_then(|first| find_namespace_of_file(Path::new(&*first.file)))
+            else {
+                continue;
+            };
+            documents.iter_mut().for_each(|document| document.set_namespace_if_missing(&namespace));
+        }
+        Self::new(manifests, default_namespace)
+    }
+
+    pub(super) fn has_workload_without_namespace(&self) -> bool {
+        self.redis_candidate_documents().any(|document| document.name.namespace.is_empty())
     }
 
     /// Parses the output of Kustomize or Helm. The user never sees that output, so messages point at the chart, overlay

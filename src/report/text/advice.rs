@@ -51,7 +51,7 @@ impl Page<'_> {
         let tried: Vec<Applicability> = findings.filter_map(|finding| finding.tried_fix).collect();
         match &report.rehearsal {
             Some(FixDryRun { count: 0, .. }) => Ok(()),
-            Some(FixDryRun { count, needs_suggested_flag, data_losses }) => {
+            Some(FixDryRun { count, needs_suggested_flag, data_losses, .. }) => {
                 let option = if *needs_suggested_flag { " --suggested" } else { "" };
                 writeln!(self.out, "`{command}{option}` repairs {}.", format_count_with_noun(*count, "finding"))?;
                 for (workload, effect) in data_losses {

@@ -218,8 +218,11 @@ impl Page<'_> {
         if let Some((applicability, advice)) = checked.brief_fix_safety_and_description() {
             // An audit does not promise a fix that the next rollout skips: a fix that is safe for a new server may be
             // unsafe for a running one.
-            let action =
-                if report.is_unfixed_by_next_rollout(finding) { Action::Warn } else { checked.webhook_action() };
+            let action = if report.is_unfixed_by_next_rollout(finding) || report.is_unwritten_by_fix(finding) {
+                Action::Warn
+            } else {
+                checked.webhook_action()
+            };
             self.write_fix_advice(checked, report, choose_fix_label(applicability, action), advice)?;
         }
         for sentence in repeats.describe_same_cause_findings(checked) {
@@ -290,7 +293,10 @@ impl Page<'_> {
             self.write_fix_advice(
                 checked,
                 report,
-                choose_fix_label(fix.applicability, checked.webhook_action()),
+                choose_fix_label(
+                    fix.applicability,
+                    if report.is_unwritten_by_fix(finding) { Action::Warn } else { checked.webhook_action() },
+                ),
                 &fix.description,
             )?;
         }

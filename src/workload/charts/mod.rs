@@ -20,6 +20,9 @@ pub(crate) use self::presets::find_name_of_matching_bitnami_resources_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{json, string_in_map, text_at};
 
+/// A running workload does not show whether its chart was installed as a dependency of another.
+pub(crate) const SUBCHART_HINT: &str = "If that chart is a subchart, put the values under its key, such as `redis`.";
+
 /// The known Helm chart that rendered a workload, with the section of its values that configures the workload.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ChartRelease {

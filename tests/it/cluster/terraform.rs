@@ -36,19 +36,26 @@ fn manifest_with_the_refusals_lines_applies_twice_and_plans_no_change() {
         &format!("provider_installation {{\n  filesystem_mirror {{\n    path = {mirror}\n  }}\n}}\n"),
     );
     write("main.tf", MAIN);
-    let mut manifest =
-        statefulset("cart").namespace(&namespace).container("resources", json!({})).build_as("Deployment");
+    let server = statefulset("cart").namespace(&namespace).args(&["--appendonly", "yes"]);
+    let mut manifest = server.container("resources", json!({})).build_as("Deployment");
     write("redis.json", &manifest.to_string());
     terraform("init").done();
 
     let refusal = terraform("apply -auto-approve").stderr;
-    let (_, rest) = refusal.split_once("Add to container redis:\n").unwrap_or_else(|| panic!("{refusal}"));
-    let lines: Vec<&str> = rest.lines().take_while(|line| line.starts_with("    ")).collect();
-    json_patch::merge(&mut manifest["spec"]["template"]["spec"]["containers"][0], &documents(&lines.join("\n"))[0]);
+    let read_lines = |heading: &str| {
+        let (_, rest) = refusal.split_once(heading).unwrap_or_else(|| panic!("{refusal}"));
+        let lines: Vec<&str> = rest.lines().take_while(|line| line.starts_with("    ")).collect();
+        documents(&lines.join("\n")).remove(0)
+    };
+    let container = &mut manifest["spec"]["template"]["spec"]["containers"][0];
+    json_patch::merge(container, &read_lines("Add to container redis:\n"));
+    let appended = read_lines("Append to the args of container redis:\n");
+    container["args"].as_array_mut().unwrap().extend(appended.as_array().unwrap().clone());
     write("redis.json", &manifest.to_string());
     terraform("apply -auto-approve").done();
     let created = cluster.get("deployment", &namespace, "cart");
     assert_eq!(read_memory(&created["spec"]["template"]), ["512Mi", "-", "238mb"]);
+    assert_eq!(created["spec"]["template"]["spec"]["containers"][0]["args"][0], "--appendonly");
 
     manifest["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:7.4.11");
     write("redis.json", &manifest.to_string());

@@ -3,6 +3,7 @@
 pub(super) mod application_set;
 pub(super) mod argo;
 pub(super) mod deployer;
+pub(super) mod destinations;
 pub(super) mod expressions;
 pub(super) mod fields;
 pub(super) mod file_pattern;

@@ -25,6 +25,7 @@ use crate::manifests::render::caveats::RenderCaveats;
 use crate::manifests::render::gitops::deployer::{
     FolderDeployer, may_contain_flux_kustomization_or_application, read_folder_deployers,
 };
+use crate::manifests::render::gitops::destinations::{Destinations, find_common_namespace};
 use crate::manifests::render::gitops::variables::FluxVariables;
 use crate::manifests::render::obstacle::RenderError;
 use crate::manifests::render::reach::files::ChangedFiles;
@@ -60,6 +61,8 @@ pub(crate) struct OverlayBuilder<'a> {
     pub(crate) wants_releases: bool,
     /// True if rendering is turned off, so that neither Kustomize nor Helm may be started.
     pub(crate) is_rendering_disabled: bool,
+    /// True if an object without a namespace gets that of the Application which deploys it.
+    pub(crate) takes_destinations: bool,
 }
 
 /// An overlay that may be built.
@@ -108,7 +111,7 @@ impl OverlayBuilder<'_> {
         files.extend(list_overlay_resource_files(
             units.iter().filter(|unit| unit.redis_evidence == RedisLikelihood::Absent).map(|unit| &*unit.overlay),
         ));
-        let mut plain = ManifestSet::read_found_files(&files, errors.clone(), self.namespace);
+        let mut plain = ManifestSet::read_found_files(&files, errors.clone(), self.namespace, &|_| None);
         let keys: Vec<OverlayBuildKey> =
             outermost.iter().map(|overlay| (overlay.folder.canonical.clone(), None)).collect();
         let mut selection = OverlayBuildSelection {
@@ -128,12 +131,42 @@ impl OverlayBuilder<'_> {
             }
         }
         let covered = selection.list_files_replaced_by_builds();
-        if !covered.is_empty() {
+        let built = selection.chosen.iter().filter_map(|key| selection.find_candidate(key)?.built_manifests());
+        let destinations = Destinations::read(&built.chain([&plain]).collect::<Vec<_>>(), self.boundary);
+        let takes_destinations = self.takes_destinations && self.namespace.is_none() && !destinations.is_empty();
+        if !covered.is_empty() || (takes_destinations && plain.has_workload_without_namespace()) {
             remove_by_canonical_path(&mut selection.files, &covered);
-            plain = ManifestSet::read_found_files(&selection.files, errors, self.namespace);
+            plain = ManifestSet::read_found_files(&selection.files, errors, self.namespace, &|file| {
+                let found = if takes_destinations { destinations.list_for_file(file) } else { Vec::new() };
+                find_common_namespace(&found).map(str::to_owned)
+            });
+        }
+        if takes_destinations {
+            self.rebuild_in_destination_namespaces(&mut selection, &destinations);
         }
         let (built, overlays) = selection.into_build_results();
-        (plain, built, ProjectOverlays { namespace: self.namespace.map(str::to_owned), ..overlays })
+        (plain, built, ProjectOverlays { namespace: self.namespace.map(str::to_owned), destinations, ..overlays })
+    }
+
+    /// An Application may itself come out of a build, so its namespace is known only after all builds.
+    fn rebuild_in_destination_namespaces(&self, selection: &mut OverlayBuildSelection, destinations: &Destinations) {
+        let own_builds = selection.chosen.iter().filter(|key| selection.find_candidate(key).is_some());
+        let with_own_build: Vec<ObjectRef> =
+            own_builds.filter_map(|(_, deployer)| Some(deployer.as_ref()?.0.clone())).collect();
+        for key in &selection.chosen {
+            let Some(Some(candidate)) = selection.candidates.get_mut(key) else { continue };
+            let mut found = destinations.list_for_folder(&candidate.overlay.folder.canonical);
+            found.retain(|destination| match &candidate.overlay.deployer {
+                Some(deployer) => deployer.object_name == destination.deployer,
+                None => !with_own_build.contains(&destination.deployer),
+            });
+            if let Some(namespace) = find_common_namespace(&found)
+                && candidate.built_manifests().is_some_and(ManifestSet::has_workload_without_namespace)
+            {
+                candidate.overlay.destination.get_or_init(|| namespace.to_owned());
+                candidate.result = Some(self.build_candidate(candidate));
+            }
+        }
     }
 
     /// Builds the overlays that other builds may depend on, or else all remaining overlays. Returns false if there was
@@ -169,7 +202,8 @@ impl OverlayBuilder<'_> {
             }
             None => overlay.build_and_substitute_variables(self.tools)?,
         };
-        let mut set = ManifestSet::from_rendered_output(&built.text, overlay.build_rendering_origin(), self.namespace);
+        let namespace = overlay.destination.get().map(String::as_str).or(self.namespace);
+        let mut set = ManifestSet::from_rendered_output(&built.text, overlay.build_rendering_origin(), namespace);
         set.facts.undefined_variables = built.undefined;
         set.facts.has_hidden_variables = built.has_hidden_variables;
         let build_plan = PartialBuildPlan::from_scan(&overlay.scan, self.tools);

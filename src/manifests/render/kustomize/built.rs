@@ -14,6 +14,7 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::render::gitops::deployer::FolderDeployer;
+use crate::manifests::render::gitops::destinations::Destinations;
 use crate::manifests::render::obstacle::RenderError;
 use crate::manifests::render::reach::overlays::OverlayChanges;
 use crate::manifests::render::reach::trail::ChangeStatus;
@@ -105,9 +106,24 @@ pub(crate) struct ProjectOverlays {
     /// The contents of the files in which `fix` has edited `helmCharts` values. Later edits start from these contents.
     pub(crate) drafts: EditedFileContents,
     pub(in crate::manifests::render) namespace: Option<String>,
+    pub(in crate::manifests::render) destinations: Destinations,
 }
 
 impl ProjectOverlays {
+    /// Lists the Flux and Argo CD objects that deploy `file` of `set` alike, so that an edit reaches them all.
+    pub(crate) fn list_deployers_of(&self, set: &ManifestSet, file: &str) -> Vec<&ObjectRef> {
+        let mut destinations = match self.find_overlay_that_built(set) {
+            Some(overlay) if overlay.deployer.is_none() => self.destinations.list_for_folder(&overlay.folder.canonical),
+            None if set.origin().is_none() => self.destinations.list_for_file(Path::new(file)),
+            _ => Vec::new(),
+        };
+        destinations.retain(|destination| {
+            let mut with_own_build = self.rendered.iter().filter_map(|(overlay, _)| overlay.deployer.as_ref());
+            with_own_build.all(|deployer| deployer.object_name != destination.deployer)
+        });
+        destinations.into_iter().map(|destination| &destination.deployer).collect()
+    }
+
     /// Lists the overlays' input files under the canonical `roots` that the file search skips only because of their
     /// extension, such as a `redis.conf`.
     pub(crate) fn list_non_manifest_input_files(
@@ -159,7 +175,7 @@ impl ProjectOverlays {
         let mut set = ManifestSet::from_rendered_output(
             text,
             RenderingOrigin::new(overlay.location.clone()),
-            self.namespace.as_deref(),
+            overlay.destination.get().or(self.namespace.as_ref()).map(String::as_str),
         );
         set.is_partial = overlay.is_partial.get() == Some(&true);
         set

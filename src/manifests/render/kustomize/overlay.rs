@@ -44,6 +44,8 @@ pub(crate) struct KustomizeOverlay {
     pub(in crate::manifests::render) scan: KustomizationScan,
     /// True if the overlay is built without an unavailable resource or chart. The first build sets this value.
     pub(in crate::manifests::render) is_partial: OnceLock<bool>,
+    /// The namespace of the Argo CD Application that deploys the overlay, if its objects need one.
+    pub(in crate::manifests::render) destination: OnceLock<String>,
 }
 
 impl KustomizeOverlay {
@@ -68,6 +70,7 @@ impl KustomizeOverlay {
             is_component,
             scan,
             is_partial: OnceLock::new(),
+            destination: OnceLock::new(),
         })
     }
 
@@ -90,6 +93,7 @@ impl KustomizeOverlay {
             is_component: false,
             scan,
             is_partial: OnceLock::new(),
+            destination: OnceLock::new(),
         }
     }
 
@@ -111,6 +115,7 @@ impl KustomizeOverlay {
             is_component: false,
             scan,
             is_partial: OnceLock::new(),
+            destination: OnceLock::new(),
         }
     }
 

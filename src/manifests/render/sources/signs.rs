@@ -31,6 +31,8 @@ pub(crate) enum RedisLikelihood {
     /// Only a comment or a port number suggests Redis. The input is worth rendering, but a failure to render is
     /// ignored.
     Faint,
+    /// A value such as `redisEnabled` switches a server on. A failure to render counts from ruleset 0.11 on.
+    SwitchedOn,
     /// The chart or its values imply a Redis server. A failure to render counts from ruleset 0.3 on.
     Implied,
     /// Redis is mentioned, as it would be by a client. A failure to render counts under `--strict`.
@@ -93,6 +95,9 @@ impl RedisLikelihood {
             if key == "image" && is_image(&value["name"]) {
                 likelihood = likelihood.max(Self::Implied);
             }
+            if *value == true && ["redisenabled", "valkeyenabled"].contains(&key.as_str()) {
+                likelihood = likelihood.max(Self::SwitchedOn);
+            }
             let is_section = is_redis_server_name(&key) && !key.contains("external");
             if value["enabled"] == false || (is_section && is_redis_section_disabled(value)) {
                 continue;
@@ -145,7 +150,7 @@ impl RedisLikelihood {
 
     /// Returns true if the chart or overlay probably runs a Redis server, and is not merely a client.
     pub(crate) fn is_server_likely(self) -> bool {
-        matches!(self, Self::Implied | Self::ImpliedMention | Self::Server)
+        matches!(self, Self::SwitchedOn | Self::Implied | Self::ImpliedMention | Self::Server)
     }
 }
 

@@ -1,0 +1,127 @@
+//! `fix` prints only values that work, writes a limit with its maxmemory, and never contradicts the owner.
+
+use crate::support::command::root;
+use crate::support::repository::Repository;
+
+const SETTINGS: &str = "--profile bounded --ruleset 0.11 --default-memory 512Mi";
+
+fn with_charts(command: &str) -> String {
+    format!("{command} {SETTINGS} --charts {}", root().join("tests/charts/shapes").display())
+}
+
+fn release(chart: &str, values: &str) -> String {
+    format!(
+        "apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {{name: pages, namespace: web}}
+spec:
+  chart:
+    spec: {{chart: {chart}, version: 0.11.0, sourceRef: {{kind: HelmRepository, name: charts}}}}
+  values:
+{values}"
+    )
+}
+
+#[test]
+fn a_directive_under_an_ignored_key_is_left_alone_with_its_finding() {
+    for (directive, contradiction) in [("maxmemory-policy allkeys-lru", "noeviction"), ("maxmemory 300mb", "481mb")] {
+        let values =
+            format!("    resources:\n      limits: {{memory: 1Gi}}\n    commonConfiguration: |\n      {directive}\n");
+        let Some(repository) = Repository::with_tools("fix::ignored_key", &[("a.yaml", &release("valkey", &values))])
+        else {
+            return;
+        };
+        let fixed = repository.plimsoll(&with_charts("fix . --suggested --new"));
+        assert!(fixed.out.contains("move its directives to `valkeyConfig`"), "{}", fixed.out);
+        let written = repository.shell("cat a.yaml");
+        assert!(!written.contains(contradiction), "{written}");
+        assert!(repository.plimsoll(&with_charts("check .")).out.contains("helm-value-ignored"));
+    }
+}
+
+#[test]
+fn a_published_umbrella_chart_gets_the_limit_with_its_maxmemory() {
+    let chart = "apiVersion: v2\nname: forum\nversion: 1.0.0\nhome: https://forum.example.com
+dependencies: [{name: redis, version: 23.1.1, repository: 'oci://registry.example.com/charts'}]\n";
+    let files = [("Chart.yaml", chart), ("values.yaml", "redis:\n  architecture: standalone\n")];
+    let Some(repository) = Repository::with_tools("fix::published_umbrella", &files) else { return };
+    repository.plimsoll(&with_charts("fix . --suggested --new"));
+    let inspected =
+        repository.plimsoll(&format!("inspect . --charts {}", root().join("tests/charts/shapes").display())).out;
+    assert!(inspected.contains("192Mi") && inspected.contains("85mb"), "{inspected}");
+}
+
+#[test]
+fn a_guessed_key_is_not_printed_and_its_fix_is_not_called_safe() {
+    let template = "apiVersion: apps/v1
+kind: Deployment
+metadata: {name: notes}
+spec:
+  selector: {matchLabels: {app: redis}}
+  template:
+    metadata: {labels: {app: redis}}
+    spec:
+      containers:
+        - name: redis
+          image: redis:8.8.0
+          command: [sh, -c, exec redis-server --maxmemory-policy noeviction]
+          resources:
+            {{- toYaml .Values.redis.resources | nindent 12 }}
+";
+    let values = "redis:\n  external:\n    connectionString: {value: \"\"}
+  resources:\n    requests: {memory: 256Mi}\n    limits: {memory: 512Mi}\n";
+    let files = [
+        ("Chart.yaml", "apiVersion: v2\nname: notes\nversion: 1.0.0\n"),
+        ("values.yaml", values),
+        ("templates/a.yaml", template),
+    ];
+    let Some(repository) = Repository::with_tools("fix::guessed_key", &files) else { return };
+    let checked = repository.check(&format!(". {SETTINGS}")).out;
+    assert!(
+        checked.contains("to fix it: raise the request") && checked.contains("fix (safe): add `--maxmemory"),
+        "{checked}"
+    );
+    let printed = repository.plimsoll(&format!("fix . --suggested --new {SETTINGS}")).out;
+    assert!(
+        !printed.contains("Paste") && printed.contains("(client-output-buffer-limit replica 128mb 0 0)"),
+        "{printed}"
+    );
+    assert!(repository.plimsoll("inspect .").out.contains("238mb"));
+}
+
+#[test]
+fn a_chart_that_needs_a_download_is_the_first_step() {
+    let application = "apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: rank, namespace: argocd}
+spec:
+  source: {repoURL: 'https://charts.example.com', chart: redis, targetRevision: 0.34.18}
+  destination: {namespace: rank}
+";
+    let Some(repository) = Repository::with_tools("fix::download", &[("a.yaml", application)]) else { return };
+    let failed = repository.plimsoll(&format!("fix . --workload rank/rank-redis --memory 512Mi {SETTINGS}"));
+    assert!(failed.code == 2 && failed.err.lines().all(|line| line.contains("--allow-download")), "{}", failed.err);
+    let steps = repository.plimsoll("init --webhook").out;
+    assert!(steps.contains("Next steps\n  plimsoll check . --allow-download\n"), "{steps}");
+}
+
+#[test]
+fn a_release_that_switches_a_server_on_is_named_and_fails_only_under_the_new_ruleset() {
+    let file = release("boards", "    global: {valkeyEnabled: true}\n");
+    let Some(repository) = Repository::with_tools("fix::switched_on", &[("a.yaml", &file)]) else { return };
+    for (ruleset, code) in [("0.9", 0), ("0.11", 1)] {
+        let answer = repository.check(&format!(". --ruleset {ruleset}"));
+        assert!(answer.err.contains("may run Redis and is not judged"), "{}", answer.err);
+        assert_eq!(answer.code, code, "{ruleset}");
+    }
+}
+
+#[test]
+fn repeated_labels_share_one_note() {
+    let service = |name| {
+        format!("apiVersion: v1\nkind: Service\nmetadata:\n  name: {name}\n  labels: {{a: b, a: b, c: d, c: d}}\n")
+    };
+    let repository = Repository::new(&[("a.yaml", &service("redis")), ("b.yaml", &service("valkey"))]);
+    let notes = repository.check(".").err;
+    assert_eq!(notes.lines().filter(|line| line.contains("duplicated")).count(), 1, "{notes}");
+}
