@@ -69,18 +69,27 @@ impl ReleaseSources<'_> {
     }
 
     /// Returns a reason not to write a fix into the defaults of a published chart, if the fix sets a directive that is
-    /// only right for the current memory limit.
+    /// only right for the current memory limit, or a limit that would then lack that directive.
     pub(super) fn find_reason_not_to_hardcode_size_in_published_chart(
         &self,
         fix: &RenderedFix,
     ) -> Option<UnwritableReason> {
-        // A dependency's limit and its directives stand side by side in the values.
-        fix.template.as_ref()?;
-        let [Edit::Directive { name, derived: Some(_), .. }] = fix.edits() else { return None };
+        let reason = match fix.edits() {
+            [Edit::Directive { name, derived: Some(_), .. }] => UnwritableReason::FixedSize(name.clone()),
+            // A dependency's values would get a fixed limit, and no template could derive the maxmemory from it.
+            [Edit::Set { at, .. }, ..]
+                if at.as_str().contains("/resources")
+                    && fix.template.is_none()
+                    && fix.container.as_ref().is_some_and(|container| container.lacks_maxmemory) =>
+            {
+                UnwritableReason::LimitWithoutMaxmemory
+            }
+            _ => return None,
+        };
         let fields = parse_single_yaml_document(&self.open_chart_file("Chart.yaml").filter(|_| self.owns_chart)?.text)?;
         let is_published = PUBLISHED_FIELDS.iter().any(|field| !fields[field].is_null())
             || fields["annotations"].to_string().contains("artifacthub.io/");
-        is_published.then(|| UnwritableReason::FixedSize(name.clone()))
+        is_published.then_some(reason)
     }
 
     /// Adds one attempt for each [`ValuePlacement`] of `assignments`, such as beside related keys or in the file that

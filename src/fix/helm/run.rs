@@ -269,7 +269,7 @@ fn report_unwritten_fixes(
         };
         let label = fix.applied.fixable.label();
         let label = match fix.edits() {
-            _ if !refusal.values.is_empty() => label.to_owned(),
+            _ if !refusal.values.is_empty() || refusal.reason.puts_amount_in_doubt() => label.to_owned(),
             [Edit::Directive { name, value, .. }] => format!("{label} ({name} {value})"),
             [Edit::Set { at, value: Value::String(amount), .. }, ..] if at.as_str().ends_with("/memory") => {
                 format!("{label} ({amount})")

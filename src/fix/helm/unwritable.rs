@@ -69,6 +69,11 @@ pub(super) enum UnwritableReason {
 }
 
 impl UnwritableReason {
+    /// Returns true if the owner's values may mean another amount than the one that the fix would write.
+    pub(super) fn puts_amount_in_doubt(&self) -> bool {
+        matches!(self, Self::IgnoredSize(..) | Self::IgnoredDirectives(..) | Self::AssumedPreset)
+    }
+
     pub(super) fn only_waits_for_another_change(&self) -> bool {
         matches!(self, Self::Harmful(danger) if danger.only_waits_for_another_change())
     }

@@ -109,7 +109,7 @@ impl Layout {
 }
 
 fn write_tree(test: &str, layouts: &[Layout]) -> Option<Repository> {
-    let repository = Repository::with_tools(test, &[])?;
+    let repository = Repository::with_tools(test, &[("README", "")])?.committed();
     for (number, layout) in layouts.iter().enumerate() {
         layout.write(&repository, &format!("team{number}"));
     }

@@ -33,22 +33,28 @@ fn a_directive_under_an_ignored_key_is_left_alone_with_its_finding() {
         };
         let fixed = repository.plimsoll(&with_charts("fix . --suggested --new"));
         assert!(fixed.out.contains("move its directives to `valkeyConfig`"), "{}", fixed.out);
-        let written = repository.shell("cat a.yaml");
+        let written = std::fs::read_to_string(repository.root().join("a.yaml")).unwrap();
         assert!(!written.contains(contradiction), "{written}");
         assert!(repository.plimsoll(&with_charts("check .")).out.contains("helm-value-ignored"));
     }
 }
 
 #[test]
-fn a_published_umbrella_chart_gets_the_limit_with_its_maxmemory() {
-    let chart = "apiVersion: v2\nname: forum\nversion: 1.0.0\nhome: https://forum.example.com
-dependencies: [{name: redis, version: 23.1.1, repository: 'oci://registry.example.com/charts'}]\n";
-    let files = [("Chart.yaml", chart), ("values.yaml", "redis:\n  architecture: standalone\n")];
-    let Some(repository) = Repository::with_tools("fix::published_umbrella", &files) else { return };
-    repository.plimsoll(&with_charts("fix . --suggested --new"));
-    let inspected =
-        repository.plimsoll(&format!("inspect . --charts {}", root().join("tests/charts/shapes").display())).out;
-    assert!(inspected.contains("192Mi") && inspected.contains("85mb"), "{inspected}");
+fn an_umbrella_chart_gets_the_limit_with_its_maxmemory_or_neither() {
+    for (fields, is_written) in [("", true), ("home: https://forum.example.com\n", false)] {
+        let chart = format!(
+            "apiVersion: v2\nname: forum\nversion: 1.0.0\n{fields}\
+             dependencies: [{{name: redis, version: 23.1.1, repository: 'oci://registry.example.com/charts'}}]\n"
+        );
+        let files = [("Chart.yaml", chart.as_str()), ("values.yaml", "redis:\n  architecture: standalone\n")];
+        let Some(repository) = Repository::with_tools("fix::umbrella", &files) else { return };
+        let checked = repository.plimsoll(&with_charts("check .")).out;
+        assert_eq!(checked.contains("fix (safe): set `maxmemory"), is_written, "{checked}");
+        let said = repository.plimsoll(&with_charts("fix . --suggested --new")).out;
+        let values = std::fs::read_to_string(repository.root().join("values.yaml")).unwrap();
+        assert_eq!([values.contains("192Mi"), values.contains("85mb")], [is_written; 2], "{values}{said}");
+        assert!(is_written || (said.contains("192Mi") && said.contains("85mb")), "{said}");
+    }
 }
 
 #[test]
