@@ -58,7 +58,7 @@ webhooks:
           c.?env.orValue([]).exists(e, size(e.name) < 30 && (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') ||
           e.name.startsWith('KEYDB_')) &&
           e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
-  # Asks again about a new server without the mark, since the first call may have met a dead replica.
+  # Asks again if the first call left no trace, since it may have met a dead replica. An update then fails here, before values that Plimsoll wrote earlier can make it invalid.
   - name: workloads.retry.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
@@ -66,7 +66,7 @@ webhooks:
       - apiGroups: ["apps"]
         apiVersions: ["v1"]
         resources: [statefulsets, deployments, daemonsets]
-        operations: [CREATE]
+        operations: [CREATE, UPDATE]
         scope: Namespaced
     failurePolicy: Fail
     timeoutSeconds: 3
@@ -78,13 +78,19 @@ webhooks:
         - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
         - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
     matchConditions:
+      - name: not-being-deleted
+        expression: >-
+          !has(object.metadata.deletionTimestamp)
       - name: has-containers
         expression: >-
           object.?spec.?template.?spec.?containers.orValue(null) != null
       - name: may-be-redis
         expression: >-
-          !('plimsoll.dev/applied' in object.metadata.?annotations.orValue({})) && (size(object.metadata.?labels.orValue({})) > 500 ||
-          size(object.spec.template.spec.containers) > 8 || object.metadata.?labels.orValue({}).exists(k,
+          (oldObject == null && !('plimsoll.dev/applied' in object.metadata.?annotations.orValue({})) || oldObject != null &&
+          'plimsoll.dev/applied' in object.metadata.?annotations.orValue({}) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && (size(object.metadata.?labels.orValue({})) >
+          500 || size(object.spec.template.spec.containers) > 8 || object.metadata.?labels.orValue({}).exists(k,
           object.metadata.labels[k].matches('redis|valkey|keydb')) || (has(object.spec.template.spec.initContainers) &&
           (size(object.spec.template.spec.initContainers) > 8 || object.spec.template.spec.initContainers.exists(c, has(c.restartPolicy))))
           || object.spec.template.spec.containers.exists(c, c.name.matches('redis|valkey|keydb|sentinel') || (has(c.image) && (size(c.image)
@@ -115,7 +121,10 @@ webhooks:
           a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) || c.?env.orValue([]).exists(e, size(e.name) < 30 &&
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
           e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))) && !(oldObject
-          == null && 'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
+          != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) && !(oldObject == null &&
+          'velero.io/restore-name' in object.metadata.?labels.orValue({}) &&
           request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) && ((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,

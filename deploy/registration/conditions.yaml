@@ -30,8 +30,10 @@ restored:
     request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')
 keeps-spec-and-mark:
   about: The request is an update of owners, labels or finalizers, which starts no Pod.
+  cel: oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) && $keeps-mark
+keeps-mark:
+  about: The object has the same mark as the stored one, or neither has one.
   cel: >-
-    oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
     object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
     oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')
 changes-spec-or-mark:
@@ -43,6 +45,9 @@ has-mark:
 had-mark:
   about: The stored object has Plimsoll's mark.
   cel: "'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})"
+may-have-missed-patch:
+  about: The object is new and has no mark, or still has the stored mark.
+  cel: oldObject == null && !$has-mark || oldObject != null && $has-mark && $keeps-mark
 new-or-marked:
   about: The Pod is new, or is a bare Pod that Plimsoll has patched and whose manifest is applied again.
   cel: oldObject == null || $had-mark

@@ -53,13 +53,15 @@ mutating:
       - not-being-deleted
       - may-be-redis: $guard && $mentions-redis
   - name: workloads.retry
-    about: Asks again about a new server without the mark, since the first call may have met a dead replica.
+    about: >-
+      Asks again if the first call left no trace, since it may have met a dead replica. An update then fails here, before values that
+      Plimsoll wrote earlier can make it invalid.
     failurePolicy: Fail
-    operations: [CREATE]
     once: true
     conditions:
+      - not-being-deleted
       - has-containers
-      - may-be-redis: "!$has-mark && $guard && $mentions-redis-beyond-clients && !$restored && $shows-a-server"
+      - may-be-redis: $may-have-missed-patch && $workload-fails-closed
       - not-argo-diff
   # The open webhook comes first: after the other's patch an update may look unchanged, and would be sent twice.
   - name: custom-workloads.mutate-open

@@ -33,6 +33,35 @@ struct Metadata {
 struct Entry {
     manager: String,
     subresource: String,
+    #[serde(rename = "fieldsV1", skip_serializing)]
+    fields: Value,
+}
+
+impl Entry {
+    fn is_of_deployer(&self) -> bool {
+        match self.manager.as_str() {
+            TERRAFORM_MANIFEST | TERRAFORM_TYPED => may_own_workload(&self.fields),
+            manager => manager == ARGO_CD,
+        }
+    }
+}
+
+/// Returns false if a manager's `fieldsV1` lack every container's image, or the spec of an object without a Pod template.
+/// Terraform's `kubernetes_labels`, `kubernetes_annotations` and `kubernetes_env` write into the workloads of others.
+pub(crate) fn may_own_workload(fields: &Value) -> bool {
+    let Some(mut part) = fields["f:spec"].get("f:template") else {
+        return fields.is_null() || fields["f:spec"].is_object();
+    };
+    for key in ["f:spec", "f:containers"] {
+        // A custom resource may be owned as a whole from any level on.
+        if part == &json!({}) {
+            return true;
+        }
+        part = &part[key];
+    }
+    part.as_object().is_some_and(|containers| {
+        containers.is_empty() || containers.values().any(|container| container.get("f:image").is_some())
+    })
 }
 
 /// Parses an object, and keeps of `managedFields` only the names of deployers and of whoever resized a Pod.
@@ -54,7 +83,7 @@ pub(crate) fn trim_managed_fields(object: &mut Value) {
 }
 
 fn write_managers(object: &mut Value, mut entries: Vec<Entry>) {
-    entries.retain(|entry| entry.subresource == RESIZE || DEPLOYERS.contains(&entry.manager.as_str()));
+    entries.retain(|entry| entry.subresource == RESIZE || entry.is_of_deployer());
     if let Some(Value::Object(metadata)) = object.get_mut("metadata")
         && !entries.is_empty()
     {
@@ -95,5 +124,23 @@ mod tests {
         assert_eq!(describe_resizer(&parsed), Some("a resize with kubectl"));
         trim_managed_fields(&mut object);
         assert_eq!(object, parsed);
+    }
+
+    #[test]
+    fn terraform_counts_only_if_it_owns_an_image() {
+        let in_container = |field: &str| json!({"f:spec": {"f:template": {"f:spec": {"f:containers": {r#"k:{"name":"redis"}"#: {field: {}}}}}}});
+        for (fields, counts) in [
+            (in_container("f:image"), true),
+            (json!({"f:spec": {"f:template": {"f:spec": {"f:containers": {}}}}}), true),
+            (json!({"f:spec": {"f:kubernetesConfig": {}}}), true),
+            (in_container("f:env"), false),
+            (json!({"f:metadata": {"f:labels": {"f:team": {}}}}), false),
+            (json!({"f:spec": {"f:template": {"f:metadata": {"f:annotations": {}}}}}), false),
+        ] {
+            let mut object = json!({"metadata": {"managedFields": [{"manager": "Terraform", "fieldsV1": fields}]}});
+            trim_managed_fields(&mut object);
+            trim_managed_fields(&mut object);
+            assert_eq!(has_field_manager(&object, TERRAFORM_MANIFEST), counts, "{fields}");
+        }
     }
 }

@@ -12,6 +12,9 @@ use crate::rules;
 /// The maximum number of workloads that are listed by name for one rule.
 const MAX_WORKLOADS_PER_LINE: usize = 30;
 
+pub(super) const RECREATION_RISK: &str = "A deployer that deletes one of them first can't create it again: Flux with `force: true`, \
+     Argo CD with `Force=true`, or `terraform apply -replace`.";
+
 /// A workload, and the rules that deny its creation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct DeniedCreation {

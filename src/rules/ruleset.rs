@@ -397,6 +397,11 @@ pub(crate) fn should_take_namespace_of_application(ruleset: Option<Ruleset>) -> 
     ruleset >= Some(Ruleset::V0_11)
 }
 
+/// Returns true if the mark's record may deny a lower limit although the old ConfigMap is gone.
+pub(crate) fn should_deny_by_record_alone(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
 /// Returns true if `fix --workload` writes nothing when the name fits several servers.
 pub(crate) fn should_fix_refuse_ambiguous_workload(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_11)

@@ -47,6 +47,7 @@ mod read_requests;
 mod reading;
 mod refresh;
 mod rendering;
+mod required_config_maps;
 mod resources;
 mod role;
 mod start;

@@ -2,7 +2,7 @@
 
 use serde_json::value::RawValue;
 
-use super::no_verdict::NoVerdict;
+use super::no_verdict::{ExhaustedResource, NoVerdict};
 use super::policy_review::is_for_policy_or_exception;
 use crate::admission::decode::outline::{is_pod_template_unchanged, is_update_during_deletion};
 use crate::admission::envelope::{self, AdmissionRequest};
@@ -47,8 +47,10 @@ impl UncheckedRequest<'_> {
             return envelope::write_verdict(uid, &Verdict { warnings, ..Verdict::default() });
         }
         match error {
-            NoVerdict::OverBudget(_) => {
-                let denial = Some(format!("{error} (onBudget: deny)"));
+            NoVerdict::OverBudget(resource) => {
+                let advice =
+                    if *resource == ExhaustedResource::Time { "; the webhook may be busy, so try again" } else { "" };
+                let denial = Some(format!("{error} (onBudget: deny){advice}"));
                 envelope::write_verdict(uid, &Verdict { denial, ..Verdict::default() })
             }
             _ => envelope::write_internal_error(uid, &format!("{error} (onError: deny)")),
@@ -110,6 +112,14 @@ mod tests {
         let denied = after_panic("{onError: deny}", Hook::Validate);
         assert_eq!((&denied["allowed"], &denied["status"]["code"]), (&false.into(), &500.into()));
         assert_eq!(after_panic("{onError: deny}", Hook::Mutate)["allowed"], true);
+    }
+
+    #[test]
+    fn a_refusal_for_lack_of_time_says_to_try_again() {
+        let body = update_body(r#"{"spec":{"template":{}}}"#, "null");
+        let late = NoVerdict::OverBudget(ExhaustedResource::Time);
+        let status = &fallback_response(&late, "{onBudget: deny}", Hook::Validate, &body)["status"];
+        assert!(status["code"] == 403 && status["message"].as_str().unwrap().ends_with("try again"), "{status}");
     }
 
     #[test]

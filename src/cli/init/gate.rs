@@ -1,6 +1,8 @@
 //! Finds the inputs whose changes `check --before` could not compare, resolves them with a `[[chart]]` entry or an
 //! exclusion, and reports the remaining inputs.
 
+use std::collections::BTreeSet;
+
 use super::questions::{Prompter, print_indented, print_paragraph};
 use super::servers::RepositoryScan;
 use crate::cli::failure::CliError;
@@ -82,6 +84,8 @@ pub(super) struct ComparisonCoverage {
     /// True if a download would let `check` judge a server.
     pub(super) needs_download: bool,
     pub(super) has_servers: bool,
+    /// The Argo CD Applications that need `PruneLast=true`.
+    pub(super) pruning_applications: BTreeSet<String>,
 }
 
 impl ComparisonCoverage {
@@ -100,6 +104,11 @@ impl ComparisonCoverage {
             has_objects: project.count_objects() > 0 || project.has_sources,
             needs_download: project.unjudged.has_redis_input_that_needs_download(),
             has_servers: project.manifest_sets().any(|set| !set.redis_workloads().is_empty()),
+            pruning_applications: project
+                .manifest_sets()
+                .flat_map(|set| project.overlays.list_applications_pruning_first(set))
+                .map(|application| to_printable_line(&application.name))
+                .collect(),
         }
     }
 

@@ -122,6 +122,7 @@ impl InitCommand {
         if self.webhook {
             chart_values::write_helm_values(&values_file, &settings, root)?;
         }
+        ask_for_prune_last(&coverage)?;
         if self.workflow {
             let subfolder = folder.strip_prefix(root).unwrap_or(Path::new(""));
             if is_gitlab {
@@ -274,6 +275,17 @@ impl InitCommand {
         }
         vec![format!("plimsoll check{}", input.concat()), format!("plimsoll fix{} --suggested", input.concat())]
     }
+}
+
+fn ask_for_prune_last(coverage: &ComparisonCoverage) -> Result<(), CliError> {
+    if coverage.pruning_applications.is_empty() {
+        return Ok(());
+    }
+    print_paragraph(&format!(
+        "Add `PruneLast=true` to `syncPolicy.syncOptions` of the Application {}. Otherwise Argo CD deletes the old ConfigMap of a \
+         Redis first, and no new Pod can start while an update is refused (docs/tools.md#argo-cd).",
+        Vec::from_iter(coverage.pruning_applications.iter().map(String::as_str)).join(", ")
+    ))
 }
 
 /// Returns the commands that audit a cluster and install the webhook, under the same ruleset and profile.

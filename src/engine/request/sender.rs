@@ -6,7 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::engine::verdict::Request;
-use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
+use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager, may_own_workload};
 use crate::kubernetes::{estimate_parsed_json_bytes, parse_json_without_managed_fields, string_in_map, text_at};
 use crate::patch::MARK_ANNOTATION;
 use crate::patch::ownership::{MarkedObject, Update, classify_update, have_same_pod_template, mark_text};
@@ -57,7 +57,7 @@ impl Sender {
     pub(crate) fn client(&self) -> Client {
         match self.manager.as_str() {
             "kubectl-edit" | "kubectl-patch" => Client::LoneEdit,
-            TERRAFORM_MANIFEST => Client::Terraform,
+            TERRAFORM_MANIFEST if may_own_workload(&self.fields) => Client::Terraform,
             _ => Client::Other,
         }
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::bad_config_map::explain_config_map_denial;
 use super::denial::DenialFormatter;
+use super::pruned_config_map::explain_denial_after_pruning;
 use super::stored_config::{explain_config_map_changed_since_rollout, explain_half_applied_helm_release};
 use super::terraform::UnappliedFixes;
 use super::unknown_images::describe_unknown_images;
@@ -57,7 +58,8 @@ pub(super) fn build_verdict(
             lines.push(to_printable_line(&format!("Note: {}", clauses.join("; "))));
         }
         lines.extend(explain_config_map_denial(review, &denied));
-        let stored_config = explain_config_map_changed_since_rollout(policies, review, &judged);
+        let stored_config = explain_denial_after_pruning(review)
+            .or_else(|| explain_config_map_changed_since_rollout(policies, review, &judged));
         if is_brief {
             lines.extend(stored_config.or_else(|| explain_half_applied_helm_release(review, &judged)));
             lines.extend(format_exception_command(&judged, review, policies));

@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 
 use super::answer::{find_violation, is_caused_by, select_findings_with_action};
+use super::pruned_config_map::name_pruned_config_maps;
+use super::ratchet::PriorFindings;
 use crate::engine::message::redactor::Redactor;
 use crate::engine::message::warning::{format_brief_violation_warnings, object_name_or_kind, pack_items_into_warnings};
 use crate::engine::message::{ReportedFinding, group_findings};
@@ -19,7 +21,7 @@ const USUAL_WARNING_COUNT: usize = 5;
 /// The number of warnings reserved for a mutation: one for its changes and one for their costs.
 const MUTATION_WARNING_COUNT: usize = 2;
 
-/// Formats full warnings for the worst findings, and lists the rules of the others. `violations` contains the findings
+/// Formats full warnings for the worst new findings, and lists the rules of the others. `violations` contains the findings
 /// that have remarks.
 pub(super) fn format_brief_finding_warnings(
     policies: &Policies,
@@ -27,6 +29,7 @@ pub(super) fn format_brief_finding_warnings(
     redactor: &Redactor,
     judged: &[Judged],
     violations: &[Violation],
+    prior: &PriorFindings,
 ) -> Vec<String> {
     let target = &review.request.target;
     let denied = select_findings_with_action(judged, Action::Deny, review);
@@ -46,9 +49,10 @@ pub(super) fn format_brief_finding_warnings(
     let written = list_newly_owned_values(review.request, &review.marks).entries;
     let command = format_command_to_show_findings(policies, review, denied.is_empty() && !review.is_dry_run);
 
-    let mut unseen = Vec::new();
+    let (unchanged, warned): (Vec<&Finding>, Vec<&Finding>) =
+        warned.into_iter().partition(|finding| is_unchanged_by_update(review, prior, finding));
+    let (mut unseen, mut others) = (Vec::new(), Vec::new());
     let mut causes: Vec<&Finding> = Vec::new();
-    let mut others = Vec::new();
     for grouped in group_findings(&warned) {
         match grouped {
             ReportedFinding::Unseen(text) => unseen.push(format!("{UNKNOWN_FACT}: {text}")),
@@ -83,10 +87,29 @@ pub(super) fn format_brief_finding_warnings(
         });
     }
     warnings.extend(unseen);
-    let opening = format!("also found: {}", object_name_or_kind(target));
-    let ending = format!("; `{command} --all` shows them");
-    warnings.extend(pack_items_into_warnings(&opening, list_rule_ids_by_severity(others), ", ", &ending));
+    warnings.extend(format_rule_list("also found", others, review, &command));
+    warnings.extend(format_rule_list("as before", unchanged, review, &command));
     warnings
+}
+
+/// Returns true if the stored workload had the finding, so that its owner has seen the advice. One that may keep the
+/// restarted server from starting is told again.
+fn is_unchanged_by_update(review: &Review, prior: &PriorFindings, finding: &Finding) -> bool {
+    review.request.old.is_some()
+        && prior.contains_same_or_worse(finding)
+        && !may_prevent_server_start(finding)
+        // Without the old ConfigMap, a finding only may have been there.
+        && name_pruned_config_maps(review).is_none()
+}
+
+fn format_rule_list(heading: &str, findings: Vec<&Finding>, review: &Review, command: &str) -> Vec<String> {
+    let opening = format!("{heading}: {}", object_name_or_kind(&review.request.target));
+    pack_items_into_warnings(
+        &opening,
+        list_rule_ids_by_severity(findings),
+        ", ",
+        &format!("; `{command} --all` shows them"),
+    )
 }
 
 /// Returns true if no `plimsoll` command can show the finding later: the finding is about this update, or explains why

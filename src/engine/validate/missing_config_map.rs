@@ -3,21 +3,16 @@
 //! might override the user's own maxmemory. The denial costs nothing, because the Pods can't start without the
 //! ConfigMap anyway.
 
-use serde_json::Value;
-
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::Operation;
-use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, Place, Pointer, Seen};
+use crate::kubernetes::{Place, Pointer};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, Fix, Identity, Violation, ruleset};
 use crate::workload::FactName;
-
-/// The fields by which a Pod names a ConfigMap.
-const CONFIG_MAP_REFERENCE_FIELDS: [&str; 3] = ["configMap", "configMapRef", "configMapKeyRef"];
 
 /// Lists a finding for each component whose maxmemory depends on a missing ConfigMap, if the policy requires a
 /// maxmemory.
@@ -52,16 +47,7 @@ fn has_unknown_maxmemory(component: &ComponentModel) -> bool {
 
 fn build_missing_config_map_violation(review: &Review, component: &ComponentModel) -> Option<Violation> {
     let object = component.object(&review.request.object);
-    let mut names = Vec::new();
-    for lookup in &component.model.references {
-        if let Lookup::Object(reference) = lookup
-            && reference.kind == "ConfigMap"
-            && review.surroundings.look(lookup) == Seen::Absent
-            && requires_config_map(object, reference)
-        {
-            names.push(reference.name.as_str());
-        }
-    }
+    let names = component.model.list_missing_config_maps(object, review.surroundings.inventory);
     if names.is_empty() {
         return None;
     }
@@ -72,19 +58,4 @@ fn build_missing_config_map_violation(review: &Review, component: &ComponentMode
     let advice = format!("apply ConfigMap {names} first; if it is among the same files, just apply them again");
     let place = Place::new(target.clone(), Pointer::root());
     Some(Violation::new(identity, rule.severity, place, message.into()).with_fix(Fix::display(&advice)))
-}
-
-/// Returns true if `workload_subtree`, a subtree of a workload, refers to `config_map` without `optional: true`.
-fn requires_config_map(workload_subtree: &Value, config_map: &ObjectRef) -> bool {
-    match workload_subtree {
-        Value::Array(items) => items.iter().any(|item| requires_config_map(item, config_map)),
-        Value::Object(fields) => fields.iter().any(|(key, field)| {
-            if CONFIG_MAP_REFERENCE_FIELDS.contains(&key.as_str()) {
-                field["name"] == config_map.name.as_str() && field["optional"] != true
-            } else {
-                requires_config_map(field, config_map)
-            }
-        }),
-        _ => false,
-    }
 }

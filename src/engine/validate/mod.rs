@@ -15,6 +15,7 @@ mod missed_update;
 mod missing_config_map;
 mod neighbours;
 pub(super) mod next_rollout;
+mod pruned_config_map;
 pub(super) mod ratchet;
 pub(super) mod recorded_findings;
 mod requests;
@@ -41,6 +42,7 @@ use self::missed_update::{MissedUpdate, check_update_for_missed_mutation};
 use self::missing_config_map::list_findings_for_missing_config_maps;
 use self::neighbours::{collect_findings_of_related_workloads, warn_of_edits_overridden_by_owned_values};
 use self::next_rollout::warn_of_denial_or_fix_at_next_rollout;
+use self::pruned_config_map::explain_denial_after_pruning;
 use self::ratchet::{PriorFindings, RequestFindings, RolloutHistory, component_at_last_rollout};
 use self::recorded_findings::ConfigMapChange;
 use self::requests::replace_memory_request_advice;
@@ -74,14 +76,15 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         RequestKind::Other => return Answer::default(),
     };
     if review.is_simulation() {
-        let mut judged = assign_actions_to_findings(policies, review, findings, &mut Vec::new());
+        let mut judged =
+            assign_actions_to_findings(policies, review, findings.current, &findings.prior, &mut Vec::new());
         downgrade_uncertain_dry_run_denials(policies, review, &mut judged);
         return Verdict { judged, ..Verdict::default() }.into();
     }
     let waiver_warning = warn_of_denial_waived_by_old_pods_or_claims(policies, review, &findings);
     let quotes = Redactor::for_review(review);
     let mut violations = Vec::new();
-    let mut judged = assign_actions_to_findings(policies, review, findings, &mut violations);
+    let mut judged = assign_actions_to_findings(policies, review, findings.current, &findings.prior, &mut violations);
     for judged in &mut judged {
         quotes.redact_finding(&mut judged.finding);
     }
@@ -91,7 +94,10 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
 
     let mut warnings = match check_update_for_missed_mutation(policies, review) {
         // The denial omits the findings, because the retry will be mutated and so have different findings.
-        Some(MissedUpdate::Denied(denial)) => return Verdict { denial: Some(denial), ..Verdict::default() }.into(),
+        Some(MissedUpdate::Denied(denial)) => {
+            let lines = Vec::from_iter([denial].into_iter().chain(explain_denial_after_pruning(review)));
+            return Verdict { denial: Some(lines.join("\n")), ..Verdict::default() }.into();
+        }
         Some(MissedUpdate::Warned(warning)) => vec![warning],
         None => Vec::new(),
     };
@@ -109,7 +115,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
                 let full_warnings = format_finding_warnings(review, &quotes, &judged, &violations);
                 all_warnings = Some([warnings.as_slice(), &full_warnings, &trailing_warnings].concat());
             }
-            format_brief_finding_warnings(policies, review, &quotes, &judged, &violations)
+            format_brief_finding_warnings(policies, review, &quotes, &judged, &violations, &findings.prior)
         } else {
             format_finding_warnings(review, &quotes, &judged, &violations)
         };
@@ -137,13 +143,14 @@ fn is_update_without_change(review: &Review) -> bool {
 fn assign_actions_to_findings(
     policies: &Policies,
     review: &Review,
-    findings: RequestFindings,
+    assessments: Vec<Assessment>,
+    prior: &PriorFindings,
     violations: &mut Vec<Violation>,
 ) -> Vec<Judged> {
     let mut judged = Vec::new();
-    for mut assessment in findings.current {
+    for mut assessment in assessments {
         let mode = policies.effective_mode_of_policy(assessment.policy);
-        let action = action_at_admission(review, &assessment, &findings.prior).min(mode.cap());
+        let action = action_at_admission(review, &assessment, prior).min(mode.cap());
         if action == Action::Off {
             continue;
         }
@@ -272,10 +279,15 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
 /// rolls back to.
 fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[Assessment]) -> PriorFindings {
     let Some(stored) = review.stored() else { return PriorFindings::default() };
-    // The ratchet only downgrades denials, so prior findings are needed only if a finding is denied.
     let denied: Vec<&Assessment> =
         assessments.iter().filter(|assessment| action_for_unfixed_finding(assessment) == Action::Deny).collect();
-    if denied.is_empty() || review.prior.is_forgeable {
+    // Prior findings downgrade denials, and shorten the warnings of a brief answer.
+    let shortens_warnings = review.kind == RequestKind::Workload
+        && review.uses_brief_messages(policies)
+        && !review.is_simulation()
+        && !is_update_without_change(review)
+        && assessments.iter().any(|assessment| action_for_unfixed_finding(assessment) == Action::Warn);
+    if (denied.is_empty() && !shortens_warnings) || review.prior.is_forgeable {
         return PriorFindings::default();
     }
     let purpose_from = Some(review.resource());

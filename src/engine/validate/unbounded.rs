@@ -3,6 +3,7 @@
 
 use super::answer::select_findings_with_action;
 use super::neighbours::inventory_before_request;
+use super::pruned_config_map::describe_risk_after_pruning;
 use super::ratchet::component_at_last_rollout;
 use super::unknown_images::describe_unknown_images;
 use super::unplaced_maxmemory::describe_unplaced_maxmemory;
@@ -26,7 +27,8 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
     if policies.effective_mode_of_policy(policy) == Mode::Observe {
         return Vec::new();
     }
-    let mut messages = describe_lost_bounds(policies, policy, review);
+    let mut messages = Vec::from_iter(describe_risk_after_pruning(review, judged));
+    messages.extend(describe_lost_bounds(policies, policy, review));
     messages.extend(describe_unplaced_maxmemory(policies, policy, review));
     messages.extend(describe_overriding_maxmemory(policies, policy, review));
     messages.extend(describe_bounds_lost_with_config_map(review));

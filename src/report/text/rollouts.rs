@@ -9,7 +9,8 @@ use crate::kubernetes::to_printable_line;
 use crate::report::RunReport;
 use crate::report::page::{BOLD, Page, format_count_with_noun};
 use crate::report::refusals::{
-    DeniedCreation, describe_denied_creation_total, describe_denied_creations_by_rule, suggest_bounded_profile,
+    DeniedCreation, RECREATION_RISK, describe_denied_creation_total, describe_denied_creations_by_rule,
+    suggest_bounded_profile,
 };
 use crate::report::rollout::REQUEST_LOWERED_MESSAGE;
 use crate::rules::maxmemory::size;
@@ -129,6 +130,9 @@ impl Page<'_> {
         writeln!(self.out, "{BOLD}{}{BOLD:#}", describe_denied_creation_total(refusals, workload_count))?;
         for line in describe_denied_creations_by_rule(refusals) {
             self.write_wrapped(&line, 2)?;
+        }
+        if !refusals.is_empty() {
+            self.write_wrapped(RECREATION_RISK, 2)?;
         }
         if let Some(offer) = suggest_bounded_profile(refusals) {
             self.write_wrapped(&offer, 2)?;

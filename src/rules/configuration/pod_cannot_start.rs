@@ -6,10 +6,11 @@ use crate::kubernetes::{Pointer, array_at, join_command_and_args_in_lowercase, t
 use crate::redis::has_placeholder;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
+use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, find_mount_containing_path};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::is_busybox_or_alpine_image;
@@ -22,6 +23,7 @@ rule! {
     ///
     /// - A mount names neither a volume nor a claim template.
     /// - A variable or a volume's `items` takes a key that its ConfigMap or Secret does not have, and is not `optional`.
+    /// - In a cluster, a ConfigMap that configures the server does not exist, and is not `optional`.
     /// - An init container of `busybox` or `alpine` only runs `sysctl -w`, and is not privileged.
     /// - The Pod violates the Pod Security level that its Namespace enforces. The controls on AppArmor, SELinux and `/proc` are
     ///   not checked.
@@ -73,6 +75,7 @@ impl SceneRule for PodCannotStart {
         for (at, container) in scene.list_containers_with_pointers() {
             findings.extend(check_env_references_existing_keys(scene, &at, container));
         }
+        findings.extend(check_config_maps_exist(scene));
         if scene.is_pod_template_complete() {
             findings.extend(check_mounts_have_volumes(scene));
             findings.extend(check_volume_items_reference_existing_keys(scene));
@@ -91,6 +94,24 @@ fn build_pod_start_finding(
 ) -> Violation {
     PodCannotStart::finding(scene.workload(), subject, scene.workload().place(at), message)
         .with_fix(Fix::display(advice))
+}
+
+/// Among files, another repository may bring the ConfigMap.
+fn check_config_maps_exist(scene: &Scene) -> Option<Violation> {
+    if scene.context().door != Door::Cluster || scene.custom_resource_kind().is_some() {
+        return None;
+    }
+    let names = scene.workload().list_missing_config_maps(scene.object(), scene.inventory());
+    if names.is_empty() {
+        return None;
+    }
+    let message = format!("ConfigMap {} does not exist, so its next Pod can't start", names.join(" and "));
+    let advice =
+        "finish the deploy that replaced it, or create it again; under Argo CD, set the sync option `PruneLast=true`";
+    let mut finding =
+        build_pod_start_finding(scene, "configMap", scene.pointer_in_pod_template("spec"), message, advice);
+    finding.since = Some(Ruleset::V0_11);
+    Some(finding)
 }
 
 fn check_env_references_existing_keys(scene: &Scene, at: &Pointer, container: &Value) -> Option<Violation> {

@@ -15,10 +15,12 @@ use crate::rules::measurement::Measurement;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::{should_deny_rollback_below_data, should_report_low_first_memory_limit};
+use crate::rules::ruleset::{
+    should_deny_by_record_alone, should_deny_rollback_below_data, should_report_low_first_memory_limit,
+};
 use crate::rules::scene::{Scene, StartupRole};
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, Memory};
+use crate::workload::{Container, Memory, Needs, VolumeSource};
 
 rule! {
     /// An update lowers the memory limit below the data that the server may have to load
@@ -33,6 +35,8 @@ rule! {
     /// - The server had no maxmemory, neither in its configuration nor from `plimsoll adopt --now`.
     /// - A rollout is unfinished or a Pod is not ready, so that a rollback can always free a stuck workload.
     /// - The workload is created again, and a Pod or revision still shows what it ran with.
+    /// - The old ConfigMap is gone. From ruleset 0.11 on, the update is still denied if the mark records the old maxmemory, and the
+    ///   data is on a claim template.
     ///
     /// For an operator's resource, the workloads of its servers show whether a Pod is unready or missing. If the webhook finds none
     /// of them, or the ruleset is older than 0.11, it denies only the first change of the resource's limits.
@@ -151,9 +155,15 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
     if old_limit.is_some_and(|old| old <= limit) || data <= fitting || memory_needed_without_fork(data) <= limit {
         return None;
     }
-    if deleted_server.is_none() && !loads_data_at_startup(scene, old_server, server) {
-        return None;
-    }
+    let is_load_proved = match find_volume_loaded_after_unread_config(scene, old_server, server) {
+        _ if deleted_server.is_some() => false,
+        _ if loads_data_at_startup(scene, old_server, server) => true,
+        // A claim template can't change, so the old server had the same volume.
+        Some(source) => {
+            matches!(source, VolumeSource::ClaimTemplate(_)) && should_deny_by_record_alone(scene.ruleset())
+        }
+        None => return None,
+    };
     let message = ViolationMessage::with_container_label(
         &server.name,
         format!(
@@ -172,7 +182,7 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
     );
     let fix =
         Fix::display(&old_limit.and_then(|old| advise_on_limit_range_default(scene, server, old)).unwrap_or(shrink));
-    let is_certain = maxmemory.is_some() && deleted_server.is_none() && !may_go_back && !scene.is_rolling_out();
+    let is_certain = maxmemory.is_some() && is_load_proved && !may_go_back && !scene.is_rolling_out();
     let finding = MemoryLimitBelowData::finding(workload, &server.name, locate_memory_limit(scene, server), message)
         .with_fix(fix);
     let severity = if is_certain { Severity::High } else { Severity::Medium };
@@ -239,6 +249,19 @@ fn loads_data_at_startup(scene: &Scene, old_server: &Container, server: &Contain
     replicates_from_master(scene)
         || scene.find_old_server_with_inherited_files(server).is_some()
         || Scene::uses_same_inline_volume(old_server, server)
+}
+
+/// Returns the lasting volume that `server` loads, if only an object that is gone could show what the old server saved there.
+fn find_volume_loaded_after_unread_config<'s>(
+    scene: &Scene,
+    old_server: &Container,
+    server: &'s Container,
+) -> Option<&'s VolumeSource> {
+    let needs = old_server.config.as_ref()?.persistence.needs()?;
+    let is_gone = matches!(needs, Needs::Absent(_));
+    let source = &server.storage.as_ref()?.volume.value()?.source;
+    let lasts = matches!(source, VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(..) | VolumeSource::HostPath);
+    (is_gone && lasts && scene.context().door == Door::Admission).then_some(source)
 }
 
 fn replicates_from_master(scene: &Scene) -> bool {

@@ -18,6 +18,7 @@ mod enforce_label;
 mod events;
 mod failing_open;
 mod faults;
+mod forced;
 mod gitops;
 mod impact;
 mod index;

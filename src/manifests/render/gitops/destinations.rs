@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::argo::list_application_sources;
 use super::deployer::{FLUX_GROUP, is_flux_kustomization_or_application, locate_object_in_original_file};
-use crate::kubernetes::{ObjectRef, text_at};
+use crate::kubernetes::{ObjectRef, array_at, text_at};
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::files::parent_folder;
 use crate::manifests::render::sources::paths::ReadablePath;
@@ -22,6 +22,8 @@ pub(crate) struct Destination {
     includes_subfolders: bool,
     /// Empty for Flux, whose `targetNamespace` is a Kustomize option.
     namespace: String,
+    /// True if Argo CD deletes what a commit has removed before it sends the workloads.
+    pub(crate) prunes_first: bool,
 }
 
 impl Destinations {
@@ -39,6 +41,7 @@ impl Destinations {
                 } else {
                     list_application_sources(&object)
                 };
+                let policy = &object.value["spec"]["syncPolicy"];
                 for source in sources {
                     // A path to the root does not show that this repository is meant.
                     let path = source.scalar_text_at("path");
@@ -50,6 +53,8 @@ impl Destinations {
                         folder: folder.canonical,
                         includes_subfolders: is_flux || source.value["directory"]["recurse"] == true,
                         namespace: text_at(&object.value, "/spec/destination/namespace").to_owned(),
+                        prunes_first: policy["automated"]["prune"] == true
+                            && !array_at(policy, "/syncOptions").iter().any(|option| option == "PruneLast=true"),
                     }));
                 }
             }

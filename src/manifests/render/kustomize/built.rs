@@ -10,7 +10,7 @@ use super::loose_patches::is_redis_patched_but_missing_from_build;
 use super::missing_parts::{MissingBuildInputKind, PartialBuildPlan};
 use super::overlay::KustomizeOverlay;
 use super::unnamed::find_outside_overlays_that_use_given_files;
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{Lookup, ObjectRef, string_in_map};
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::render::gitops::deployer::FolderDeployer;
@@ -124,6 +124,17 @@ impl ProjectOverlays {
         destinations.into_iter().map(|destination| &destination.deployer).collect()
     }
 
+    /// Lists the Argo CD Applications that delete a generated ConfigMap of a Redis in `set` before they send its workload.
+    pub(crate) fn list_applications_pruning_first(&self, set: &ManifestSet) -> Vec<&ObjectRef> {
+        let Some(overlay) = self.find_overlay_that_built(set) else { return Vec::new() };
+        let mut destinations = self.destinations.list_for_folder(&overlay.folder.canonical);
+        destinations.retain(|destination| destination.prunes_first);
+        if destinations.is_empty() || !has_prunable_generated_config_map(set) {
+            return Vec::new();
+        }
+        destinations.into_iter().map(|destination| &destination.deployer).collect()
+    }
+
     /// Lists the overlays' input files under the canonical `roots` that the file search skips only because of their
     /// extension, such as a `redis.conf`.
     pub(crate) fn list_non_manifest_input_files(
@@ -186,6 +197,20 @@ impl ProjectOverlays {
         let origin = set.origin()?;
         self.rendered.iter().find(|(_, overlay_origin)| Arc::ptr_eq(overlay_origin, origin)).map(|(overlay, _)| overlay)
     }
+}
+
+/// Returns true if a Redis reads a ConfigMap whose name ends with Kustomize's hash, and that has no sync option against pruning.
+fn has_prunable_generated_config_map(set: &ManifestSet) -> bool {
+    let workloads = set.redis_workloads();
+    set.documents_of_kind("ConfigMap").any(|document| {
+        let suffix = document.name.name.rsplit('-').next().unwrap_or_default();
+        let options = string_in_map(document.load_object(), "/metadata/annotations", "argocd.argoproj.io/sync-options");
+        let lookup = Lookup::Object(document.name.clone());
+        suffix.len() == 10
+            && suffix.chars().all(|character| "2456789bcdfghkmt".contains(character))
+            && !options.is_some_and(|options| options.contains("PruneLast=true") || options.contains("Prune=false"))
+            && workloads.iter().any(|redis| redis.workload.references.contains(&lookup))
+    })
 }
 
 pub(crate) fn report_failed_deployer_build(deployer: &FolderDeployer, error: &RenderError) -> Option<Diagnostic> {

@@ -8,7 +8,7 @@ use super::row::WorkloadRow;
 use crate::report::combined::SummarisedReport;
 use crate::report::page::format_count_with_noun;
 use crate::report::refusals::{
-    describe_denied_creation_total, describe_denied_creations_by_rule, suggest_bounded_profile,
+    RECREATION_RISK, describe_denied_creation_total, describe_denied_creations_by_rule, suggest_bounded_profile,
 };
 use crate::report::saved::{
     BySeverity, Headroom, SavedFinding, SavedReport, describe_unreadable_redis_inputs, format_time,
@@ -142,6 +142,7 @@ fn render_denied_creations(report: &SavedReport) -> Markup {
     html! {
         p { strong { (describe_denied_creation_total(refusals, report.workloads.len())) } " with the policies enforced." }
         ul.facts.refusals { @for line in describe_denied_creations_by_rule(refusals) { li { bdi { (line) } } } }
+        @if !refusals.is_empty() { p.refusals { (RECREATION_RISK) } }
         @if let Some(offer) = suggest_bounded_profile(refusals) { p.refusals { (offer) } }
     }
 }
