@@ -13,9 +13,9 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::message::mutation::build_verdict_for_mutation;
 use crate::engine::operator::rollout::FieldChanges;
-use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
+use crate::engine::request::options::{CachedReads, PriorSource};
 use crate::engine::request::review::Review;
-use crate::engine::verdict::{Hook, Request, Verdict};
+use crate::engine::verdict::{Request, Verdict};
 use crate::patch;
 use crate::patch::ownership::Update;
 use crate::policy::Policies;
@@ -44,15 +44,8 @@ pub(super) fn mutate_workload(policies: &Policies, mut review: Review) -> Verdic
 fn answer_reinvocation(policies: &Policies, review: &Review) -> Option<Vec<PatchOperation>> {
     let without_claimed = without_values_new_in_received_mark(review)?;
     let first_request = Request { object: Arc::new(without_claimed.object), ..review.request.clone() };
-    let options = ReviewOptions {
-        scope: Scope::All,
-        now: review.now,
-        is_dry_run: false,
-        client: review.client,
-        prior: PriorSource::Inventory,
-    };
     let cached = CachedReads { intent: Some(review.intent.clone()), ..CachedReads::default() };
-    let mut first_review = Review::read(Hook::Mutate, &first_request, review.surroundings, options, cached);
+    let mut first_review = review.repeat_as_mutation(&first_request, review.client, PriorSource::Inventory, cached);
     let update = first_review.update.take();
     let mut repatched = (*first_request.object).clone();
     if let Some(mutation) = compute_workload_mutation(policies, &first_review, update) {

@@ -265,6 +265,19 @@ impl<'a> Review<'a> {
         Some((self.stored()?, &old.model))
     }
 
+    /// Reads `request` as the mutating webhook would, with the time and the look-ups of this review. Another `client` or
+    /// `prior` shows what a sender that takes patches, or a new workload, would get.
+    pub(crate) fn repeat_as_mutation<'r>(
+        &'r self,
+        request: &'r Request,
+        client: Client,
+        prior: PriorSource,
+        cached: CachedReads<'_>,
+    ) -> Review<'r> {
+        let options = ReviewOptions { scope: Scope::All, now: self.now, is_dry_run: false, client, prior };
+        Review::read(Hook::Mutate, request, self.surroundings, options, cached)
+    }
+
     /// Returns the [`Assessor`] that evaluates the findings of the object under review.
     pub(crate) fn assessor<'p>(&self, policies: &'p Policies) -> Assessor<'p, '_> {
         let is_applied = self.kind == RequestKind::Workload;

@@ -5,13 +5,12 @@
 use super::action::action_for_unfixed_finding;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::withhold_reason::WithholdReason;
-use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::mutate;
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
+use crate::engine::request::options::{CachedReads, PriorSource};
 use crate::engine::request::review::Review;
 use crate::engine::request::sender::Client;
-use crate::engine::verdict::{Hook, Operation};
+use crate::engine::verdict::Operation;
 use crate::policy::{Action, Policies};
 use crate::rules::{Lifecycle, ruleset};
 
@@ -37,15 +36,8 @@ pub(super) fn add_withhold_reasons_for_existing_data(
     {
         return;
     }
-    let options = ReviewOptions {
-        scope: Scope::All,
-        now: review.now,
-        is_dry_run: false,
-        client: Client::Other,
-        prior: PriorSource::NewWorkload,
-    };
     let cached = CachedReads { marks: Some(review.marks.clone()), ..CachedReads::default() };
-    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, cached);
+    let mutation = review.repeat_as_mutation(review.request, Client::Other, PriorSource::NewWorkload, cached);
     let as_new = mutate(policies, mutation);
     for assessment in assessments {
         let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);

@@ -8,13 +8,12 @@
 use serde_json::Value;
 
 use super::ratchet::component_at_last_rollout;
-use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::config_map::{choose_config_map_policy, patch_config_map};
 use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
+use crate::engine::request::options::{CachedReads, PriorSource};
 use crate::engine::request::review::Review;
-use crate::engine::verdict::{Hook, Verdict};
+use crate::engine::verdict::Verdict;
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::ResourceOperator;
 use crate::patch::ownership::receipt::{has_legacy_receipt_without_uid, has_valid_receipt};
@@ -133,15 +132,8 @@ fn list_dropped_operator_fields(policies: &Policies, review: &Review, operator: 
 
 /// Returns the object under review as the mutating webhook would patch it; `None` if the patch is empty.
 fn recompute_mutated_object(policies: &Policies, review: &Review) -> Option<Value> {
-    let options = ReviewOptions {
-        scope: Scope::All,
-        now: review.now,
-        is_dry_run: false,
-        client: review.client,
-        prior: PriorSource::Inventory,
-    };
     let cached = CachedReads { marks: Some(review.marks.clone()), ..CachedReads::default() };
-    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, cached);
+    let mutation = review.repeat_as_mutation(review.request, review.client, PriorSource::Inventory, cached);
     apply_patch(&review.request.object, &mutation.decide(policies))
 }
 

@@ -1,13 +1,11 @@
 //! The lines that a user of Terraform writes in place of the patch that any other client gets.
 
-use crate::engine::findings::evaluate::Scope;
 use crate::engine::message::snippet::Snippet;
 use crate::engine::mutate::mutate;
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
+use crate::engine::request::options::{CachedReads, PriorSource};
 use crate::engine::request::review::Review;
 use crate::engine::request::sender::Client;
-use crate::engine::verdict::Hook;
 use crate::policy::{Action, Policies};
 use crate::rules::{Edit, Finding};
 
@@ -28,14 +26,8 @@ impl UnappliedFixes {
         if review.kind != RequestKind::Workload || !review.must_stay_as_sent(policy) {
             return fixes;
         }
-        let options = ReviewOptions {
-            scope: Scope::All,
-            now: review.now,
-            is_dry_run: false,
-            client: Client::Other,
-            prior: PriorSource::Inventory,
-        };
-        let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, options, CachedReads::default());
+        let mutation =
+            review.repeat_as_mutation(review.request, Client::Other, PriorSource::Inventory, CachedReads::default());
         let mut edits = Vec::new();
         let mut other_fixes = Vec::new();
         for judged in mutate(policies, mutation).judged.into_iter().filter(|judged| judged.action == Action::Mutate) {
