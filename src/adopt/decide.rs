@@ -10,7 +10,7 @@ use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
 use super::server::{QueriedServer, ServerInfo};
 use super::subject::{AdoptionCandidate, configured_nonzero_maxmemory};
 use crate::kubernetes::Quantity;
-use crate::report::format_count_with_noun;
+use crate::report::{BoundedServer, MemoryShortage, format_count_with_noun};
 use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::size;
@@ -383,6 +383,9 @@ fn decide_when_all_servers_have_user_set_maxmemory(
             Some(_) => {}
         }
     }
+    if let Some(decision) = answering.iter().find_map(|answer| advise_on_shortage(subject, answer)) {
+        return Some(decision);
+    }
     // An evicting server is always full, and slightly above its maxmemory between two commands, so 1% is tolerated.
     let is_full = |info: &ServerInfo| {
         let tolerance = if is_evicting_policy(&info.eviction_policy) { info.used_bytes / 100 } else { 0 };
@@ -402,6 +405,28 @@ fn decide_when_all_servers_have_user_set_maxmemory(
         return Some(decide_for_data_that_fits(subject, answering));
     }
     Some(AdoptionDecision::new(AdoptionStep::HasUserSetMaxmemory, "nothing to do: it runs with a maxmemory".to_owned()))
+}
+
+/// Advises the change after which a server's limit holds its maxmemory; `None` if it does already.
+fn advise_on_shortage(subject: &AdoptionCandidate, answer: &AnsweringServer) -> Option<AdoptionDecision> {
+    let container = subject.find_server_container(&answer.server.container)?;
+    // A restart brings the configured value back.
+    let maxmemory = answer.info.maxmemory.max(configured_nonzero_maxmemory(container).unwrap_or(0));
+    let limit = subject.lower_of_running_and_template_memory_limit(answer.server)?;
+    let server = BoundedServer { workload: &subject.workload, object: &subject.stored, container, maxmemory, limit };
+    let shortage = MemoryShortage::find(server, subject.derivation)?;
+    let reason = format!("{}, so a full server can be OOMKilled", shortage.describe());
+    let fits = |bytes: &u64| {
+        answer.info.has_allkeys_eviction_policy() || answer.info.lowest_maxmemory_with_headroom() <= *bytes
+    };
+    Some(match shortage.fitting_maxmemory.filter(fits) {
+        Some(bytes) => {
+            let (lower, higher) = (size::format_redis_size(bytes), Quantity::of_bytes(shortage.fitting_limit));
+            let step = format!("write `maxmemory {lower}` where it is deployed from, or raise the limit to {higher}");
+            AdoptionDecision::new(AdoptionStep::NeedsManualConfiguration, format!("{step}: {reason}"))
+        }
+        None => build_decision_to_add_or_raise_memory_limit(subject, answer.server, shortage.fitting_limit, &reason),
+    })
 }
 
 /// Advises a higher memory limit or maxmemory, sized for the server that needs the most; `None` if the data of every

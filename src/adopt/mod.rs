@@ -17,6 +17,7 @@ mod remaining;
 mod resize;
 mod resource;
 mod rollout;
+mod sentinel_order;
 mod server;
 mod subject;
 #[cfg(test)]

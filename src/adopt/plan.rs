@@ -14,12 +14,13 @@ use super::subject::AdoptionCandidate;
 use crate::cluster::{ClusterReader, ReadError};
 use crate::engine::OwnerRelation;
 use crate::kubernetes::{ObjectRef, quote_for_shell};
-use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, WorkloadQuery};
+use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, StuckPod, WorkloadQuery};
 use crate::manifests::{ManifestWorkload, ProgressItem, map_in_parallel};
 use crate::policy::Policies;
 use crate::report::{TemplateOwner, describe_amounts};
+use crate::rules::Measurement;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::workload::Role;
+use crate::workload::{Container, Role};
 
 /// The plan of one `adopt` run: each workload with Redis servers, its next step, and the changes made so far.
 pub(crate) struct AdoptionPlan {
@@ -75,6 +76,7 @@ pub(super) struct WorkloadAdoptionPlan {
     pub(super) subject: AdoptionCandidate,
     pub(super) query: WorkloadQuery,
     pub(super) servers: Vec<QueriedServer>,
+    pub(super) stuck_pod: Option<StuckPod>,
     pub(super) decision: AdoptionDecision,
     /// A message for each change that this run has made.
     pub(super) changes: Vec<String>,
@@ -118,12 +120,19 @@ impl AdoptionPlan {
             work.for_each_concurrent(MAX_CONCURRENT_QUERIES, |(entry, manifest)| async move {
                 let limits = choose_first_limits(&entry.subject, &entry.servers);
                 if is_first_round || limits != entry.subject.first_limits {
+                    entry.subject.first_limits = limits;
+                    entry.update_decision();
                     entry.subject.rollout = if entry.subject.resource.is_some() {
                         RolloutPrediction::for_operator(&manifest.workload, entry.subject.keeps_adoption_in_new_pods())
                     } else {
-                        RolloutPrediction::predict_with_dry_run(reader, policies, manifest, &limits).await
+                        RolloutPrediction::predict_with_dry_run(
+                            reader,
+                            policies,
+                            manifest,
+                            &entry.build_trial_measurement(),
+                        )
+                        .await
                     };
-                    entry.subject.first_limits = limits;
                     entry.update_decision();
                 }
             })
@@ -157,7 +166,8 @@ pub(super) async fn query_servers_and_update_decisions(
     for (entry, pod_servers) in
         entries.iter_mut().zip(survey.query_servers_in_running_pods(&queries, ProgressItem::queue).await?)
     {
-        entry.servers = pod_servers.into_iter().filter_map(QueriedServer::from_query_unless_sentinel).collect();
+        entry.stuck_pod = pod_servers.stuck_pod;
+        entry.servers = pod_servers.running.into_iter().filter_map(QueriedServer::from_query_unless_sentinel).collect();
         entry.update_decision();
     }
     Ok(())
@@ -236,11 +246,27 @@ impl WorkloadAdoptionPlan {
     pub(super) fn new(subject: AdoptionCandidate, query: WorkloadQuery) -> Self {
         let decision = decide_next_step(&subject, &[]);
         let (changes, skipped, failures) = Default::default();
-        Self { subject, query, servers: Vec::new(), decision, changes, skipped, failures }
+        Self { subject, query, servers: Vec::new(), stuck_pod: None, decision, changes, skipped, failures }
     }
 
     pub(super) fn update_decision(&mut self) {
         self.decision = decide_next_step(&self.subject, &self.servers);
+    }
+
+    /// Returns the record with which a rollout is tried. Over an unread configuration, the webhook writes only a value that
+    /// `--now` has set.
+    fn build_trial_measurement(&self) -> Measurement {
+        let mut measurement = Measurement::new(Timestamp::now());
+        measurement.limits.clone_from(&self.subject.first_limits);
+        for server in self.servers.iter().filter(|server| server.accepts_config_command) {
+            let container = self.subject.find_server_container(&server.container);
+            if container.is_some_and(Container::has_place_beside_unread_maxmemory) {
+                measurement
+                    .earlier
+                    .extend(self.planned_maxmemory(server).map(|bytes| (server.container.clone(), bytes)));
+            }
+        }
+        measurement
     }
 
     /// Returns the memory that a master has once its next step is taken.

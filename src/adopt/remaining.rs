@@ -4,9 +4,12 @@ use super::apply::ApplyTiming;
 use super::decide::AdoptionStep;
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
 use super::rollout::MaxmemoryAfterRollout;
-use crate::kubernetes::{ObjectRef, Quantity};
-use crate::report::{RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
+use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
+use crate::live::StuckPod;
+use crate::report::{DataOutcome, RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
 use crate::rules::{Precaution, find_volume_shared_during_rollout, has_no_maxmemory};
+
+const USUAL_LIMIT_BYTES: u64 = 512 << 20;
 
 /// How far a workload is. Those that need the most attention come last, so that they stay on the screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,8 +25,20 @@ pub(super) enum Progress {
     Failed,
 }
 
+/// The parts of the list of steps, in their order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum StepGroup {
+    KeepsData,
+    Other,
+    DeletesData,
+}
+
 pub(super) struct RemainingStep {
+    pub(super) group: StepGroup,
+    /// Empty if the heading of the group and the command say all.
     pub(super) advice: String,
+    /// Sentences that are not about this workload alone, and so are said once.
+    pub(super) general: Vec<&'static str>,
     /// Lines for whoever deploys the workload.
     pub(super) values: Vec<String>,
     pub(super) command: Option<String>,
@@ -46,8 +61,8 @@ impl Progress {
 }
 
 impl RemainingStep {
-    fn new(advice: String, command: Option<String>) -> Self {
-        Self { advice, values: Vec::new(), command }
+    pub(super) fn new(advice: String, command: Option<String>) -> Self {
+        Self { group: StepGroup::Other, advice, general: Vec::new(), values: Vec::new(), command }
     }
 }
 
@@ -92,8 +107,12 @@ impl WorkloadAdoptionPlan {
         // A run for this workload alone would advise itself.
         let retry = (!adopt.names_workload).then(|| again.clone());
         Some(match self.progress() {
+            Progress::Skipped | Progress::AwaitsRollout if let Some(pod) = &self.stuck_pod => {
+                self.build_step_for_stuck_pod(pod, adopt)
+            }
             Progress::Bounded if self.decision.is_full => RemainingStep::new(message, None),
-            Progress::Bounded | Progress::LeftAlone | Progress::ToAdopt => return None,
+            Progress::Bounded => return self.find_step_for_large_first_limit(adopt),
+            Progress::LeftAlone | Progress::ToAdopt => return None,
             Progress::AwaitsRollout if self.subject.is_component() || self.subject.start_step.is_some() => {
                 self.build_lasting_step_for_operator(adopt)
             }
@@ -101,7 +120,7 @@ impl WorkloadAdoptionPlan {
             Progress::AwaitsConsent => RemainingStep::new(message, Some(format!("{again} --allow-eviction"))),
             Progress::AwaitsLimit => self.build_step_to_raise_limit(adopt, all),
             Progress::ToConfigure if self.subject.resource.is_some() => RemainingStep::new(message, None),
-            Progress::ToConfigure => RemainingStep::new(self.add_effect_of_rollout(&message), None),
+            Progress::ToConfigure => self.build_step_with_rollout(&message, None),
             Progress::Skipped if retry.is_some() => {
                 RemainingStep::new(format!("{message}. Once that has changed, run:"), retry)
             }
@@ -117,21 +136,59 @@ impl WorkloadAdoptionPlan {
             return RemainingStep::new(format!("{message}. This needs no restart"), self.format_resize_command(adopt));
         }
         let command = self.format_fix_command_for_release(limit, all);
-        let how = if command.is_some() { ", by hand or with the next command" } else { "" };
-        let mut advice =
-            format!("{message}. Set these values where it is deployed from{how}, deploy it, and adopt it again");
+        let mut general = vec![
+            "Set these values where it is deployed from, by hand or with the command if one follows. Deploy it, and adopt it again.",
+        ];
         if !self.subject.is_adopted && self.subject.workload.servers().any(has_no_maxmemory) {
-            advice.push_str(". Unless that deploy sets maxmemory too, a second rollout follows");
+            general.push("Unless that deploy sets maxmemory too, a second rollout follows.");
         }
         // Helm sends the ConfigMap with the new maxmemory before the workload.
         if command.is_some() && self.find_chart_section().is_some() {
-            advice.push_str(". Ignore that deploy's warnings about the old limit");
+            general.push("Ignore Helm's warnings about the old limit.");
         }
         RemainingStep {
-            advice: self.add_effect_of_rollout(&advice),
+            general,
             values: self.list_values_for_limit(limit),
-            command,
+            ..self.build_step_with_rollout(message, command)
         }
+    }
+
+    fn build_step_for_stuck_pod(&self, pod: &StuckPod, adopt: &AdoptCommand) -> RemainingStep {
+        let what = if self.subject.is_rolling_out() { "its rollout" } else { "it" };
+        let place = format!("-n {}{}", quote_for_shell(&self.subject.workload_ref().namespace), adopt.cluster_options);
+        RemainingStep::new(
+            format!("{what} is stuck: Pod {} waits with the reason {}. This shows the details:", pod.name, pod.reason),
+            Some(format!("kubectl describe pod {} {place}", quote_for_shell(&pod.name))),
+        )
+    }
+
+    /// Announces a limit above the usual one, since its request may fit on no node.
+    fn find_step_for_large_first_limit(&self, adopt: &AdoptCommand) -> Option<RemainingStep> {
+        let subject = &self.subject;
+        let limit = subject.first_limits.values().copied().max().filter(|_| !subject.rollout.lacks_limit)?;
+        if limit <= subject.default_memory.unwrap_or(USUAL_LIMIT_BYTES) || subject.is_component() {
+            return None;
+        }
+        let advice = format!(
+            "it has no memory limit. Its next rollout sets one, and requests {} for each Pod, so check that the nodes have room",
+            Quantity::of_bytes(limit)
+        );
+        let command = match subject.template_owner {
+            Some(_) => self.format_lasting_fix_command(),
+            None => self.format_plain_rollout(adopt),
+        };
+        Some(self.build_step_with_rollout(&advice, command))
+    }
+
+    pub(super) fn format_target(&self, adopt: &AdoptCommand) -> String {
+        format!("{}{}", format_workload_arguments(self.subject.workload_ref()), adopt.cluster_options)
+    }
+
+    /// Returns `None` unless a restart is known to break nothing but, perhaps, the data.
+    fn format_plain_rollout(&self, adopt: &AdoptCommand) -> Option<String> {
+        let is_plain = self.subject.workload_ref().group() == "apps"
+            && self.subject.restart.as_ref().is_some_and(RedisChange::is_plain_restart);
+        is_plain.then(|| format_rollout(&self.format_target(adopt)))
     }
 
     fn find_lasting_limit(&self) -> Option<u64> {
@@ -152,28 +209,37 @@ impl WorkloadAdoptionPlan {
         if subject.is_component() && !subject.has_maxmemory_in_resource() {
             let advice =
                 format!("write {} into its manifest, deploy it, and adopt it again", self.describe_lasting_amounts());
-            return RemainingStep::new(self.add_effect_of_rollout(&advice), self.format_lasting_fix_command());
+            return self.build_step_with_rollout(&advice, self.format_lasting_fix_command());
         }
         let Some(step) = &subject.start_step else {
             return RemainingStep::new("its operator has yet to replace its Pods, so wait for that".to_owned(), None);
         };
         let pods = subject.list_pods_without_start_value(&self.servers);
         let command = step.format_command(&pods, subject.restart.as_ref(), &adopt.cluster_options);
-        RemainingStep::new(self.add_effect_of_rollout(&step.describe()), command)
+        self.build_step_with_rollout(&step.describe(), command)
     }
 
     fn build_lasting_step(&self, adopt: &AdoptCommand) -> RemainingStep {
         let subject = &self.subject;
         let (amounts, fix) = (self.describe_lasting_amounts(), self.format_lasting_fix_command());
-        let is_plain = subject.workload_ref().group() == "apps"
-            && subject.restart.as_ref().is_some_and(RedisChange::is_plain_restart);
-        let target = format!("{}{}", format_workload_arguments(subject.workload_ref()), adopt.cluster_options);
-        let status = format!("kubectl rollout status {target}");
-        let rollout = format!("kubectl rollout restart {target} && {status}");
-        let restart = is_plain.then(|| rollout.clone());
+        let (target, restart) = (self.format_target(adopt), self.format_plain_rollout(adopt));
+        let is_unbounded = self.decision.step == AdoptionStep::AdoptedWithMaxmemoryPending;
+        let is_kept = matches!(
+            subject.rollout.outlook,
+            MaxmemoryAfterRollout::AlreadyConfigured | MaxmemoryAfterRollout::AddedByWebhook
+        );
+        if is_kept
+            && subject.template_owner.is_none()
+            && let Some(step) = self.find_order_under_sentinels(adopt)
+        {
+            return step;
+        }
         let (advice, command) = match (&subject.rollout.outlook, &subject.template_owner) {
             (MaxmemoryAfterRollout::AlreadyConfigured, _) if subject.is_rolling_out() => {
-                return RemainingStep::new("its rollout is under way, so wait for it".to_owned(), Some(status));
+                return RemainingStep::new(
+                    "its rollout is under way, so wait for it".to_owned(),
+                    Some(format_wait(&target)),
+                );
             }
             (MaxmemoryAfterRollout::AlreadyConfigured, _) => {
                 ("its template has a maxmemory, which its Pods get when they are replaced".to_owned(), restart)
@@ -188,21 +254,35 @@ impl WorkloadAdoptionPlan {
             (MaxmemoryAfterRollout::Unknown(reason), None) => {
                 (format!("a rollout may lose its maxmemory ({reason}); write {amounts} into its manifests"), fix)
             }
-            (MaxmemoryAfterRollout::AddedByWebhook, None) if is_plain => ("roll it out".to_owned(), restart),
+            (MaxmemoryAfterRollout::AddedByWebhook, None) if restart.is_some() => {
+                let step = self.build_step_with_rollout("roll it out", restart);
+                match subject.restart.as_ref().filter(|_| !is_unbounded) {
+                    Some(change) if change.keeps_data() => {
+                        return RemainingStep { group: StepGroup::KeepsData, advice: String::new(), ..step };
+                    }
+                    Some(change) if change.data == Some(DataOutcome::Lost) => {
+                        return RemainingStep { advice: String::new(), ..step };
+                    }
+                    _ => ("roll it out".to_owned(), step.command),
+                }
+            }
             (MaxmemoryAfterRollout::AddedByWebhook, None) if self.needs_only_recreate_strategy() => {
                 let advice = "roll it out with the strategy Recreate, and write that into its manifest too. A rolling update would \
                     put two servers on one folder, and lose writes. This way it restarts, and loads what it has saved";
-                let command = format!("kubectl patch {target}{} && {rollout}", Precaution::RECREATE_PATCH);
+                let command =
+                    format!("kubectl patch {target}{} && {}", Precaution::RECREATE_PATCH, format_rollout(&target));
                 return RemainingStep::new(advice.to_owned(), Some(command));
             }
             (MaxmemoryAfterRollout::AddedByWebhook, None) => {
-                let audit = format!("plimsoll audit {target}");
-                ("its rollout needs care, so first follow the findings of this command".to_owned(), Some(audit))
+                // Under `OnDelete`, this changes only the template.
+                let keeps_pods = subject.restart.as_ref().is_some_and(|restart| !restart.restarts);
+                let command = (keeps_pods && subject.workload_ref().group() == "apps")
+                    .then(|| format!("kubectl rollout restart {target}"));
+                ("its next rollout makes its maxmemory permanent".to_owned(), command)
             }
         };
-        let is_unbounded = self.decision.step == AdoptionStep::AdoptedWithMaxmemoryPending;
         let state = if is_unbounded { "it refuses CONFIG, so it has no maxmemory yet; " } else { "" };
-        RemainingStep::new(self.add_effect_of_rollout(&format!("{state}{advice}")), command)
+        self.build_step_with_rollout(&format!("{state}{advice}"), command)
     }
 
     fn needs_only_recreate_strategy(&self) -> bool {
@@ -232,15 +312,25 @@ impl WorkloadAdoptionPlan {
         Some(command.format(limit))
     }
 
-    fn add_effect_of_rollout(&self, advice: &str) -> String {
-        match &self.subject.restart {
-            Some(_) if self.needs_only_recreate_strategy() => {
-                format!(
-                    "{advice}. That restarts it. Give it the strategy Recreate first, or two servers share one folder and writes are lost"
-                )
-            }
-            Some(restart) => format!("{advice}. The rollout {}", restart.describe_effect_of_applying()),
-            None => advice.to_owned(),
+    /// Builds a step that restarts the servers, and says what that does to their data.
+    fn build_step_with_rollout(&self, advice: &str, command: Option<String>) -> RemainingStep {
+        let Some(restart) = &self.subject.restart else { return RemainingStep::new(advice.to_owned(), command) };
+        if self.needs_only_recreate_strategy() {
+            let effect = "That restarts it. Give it the strategy Recreate first, or two servers share one folder and writes are lost";
+            return RemainingStep::new(format!("{advice}. {effect}"), command);
+        }
+        let is_harmless = restart.notes.is_empty() && (restart.keeps_data() || !restart.restarts);
+        RemainingStep {
+            group: if is_harmless { StepGroup::Other } else { StepGroup::DeletesData },
+            ..RemainingStep::new(format!("{advice}. The rollout {}", restart.describe_effect_of_applying()), command)
         }
     }
+}
+
+fn format_wait(target: &str) -> String {
+    format!("kubectl rollout status {target} --timeout=10m")
+}
+
+fn format_rollout(target: &str) -> String {
+    format!("kubectl rollout restart {target} && {}", format_wait(target))
 }

@@ -79,9 +79,9 @@ impl RolloutPrediction {
         reader: &ClusterReader,
         policies: &Policies,
         manifest: &ManifestWorkload<'_>,
-        first_limits: &BTreeMap<String, u64>,
+        measurement: &Measurement,
     ) -> Self {
-        let mut prediction = Self::predict_values(reader, policies, manifest, first_limits).await;
+        let mut prediction = Self::predict_values(reader, policies, manifest, measurement).await;
         if read_maxmemory_by_container(&manifest.workload).len() == manifest.workload.servers().count() {
             prediction.outlook = MaxmemoryAfterRollout::AlreadyConfigured;
         }
@@ -92,23 +92,23 @@ impl RolloutPrediction {
         reader: &ClusterReader,
         policies: &Policies,
         manifest: &ManifestWorkload<'_>,
-        first_limits: &BTreeMap<String, u64>,
+        measurement: &Measurement,
     ) -> Self {
         let (workload, stored) = (&*manifest.workload, manifest.written_object());
         let configured = read_maxmemory_by_container(workload);
         let servers = workload.servers().count();
-        if configured.len() == servers && first_limits.is_empty() {
+        if configured.len() == servers && measurement.limits.is_empty() {
             return Self { maxmemory: configured, ..Self::default() };
         }
         let Some(mut rolled) = with_pod_restart_change(stored) else {
             return Self {
                 maxmemory: configured,
                 outlook: MaxmemoryAfterRollout::Lost("it has no Pod template to patch"),
-                lacks_limit: !first_limits.is_empty(),
+                lacks_limit: !measurement.limits.is_empty(),
                 ..Self::default()
             };
         };
-        let patch = build_adopt_and_restart_patch(Timestamp::now(), first_limits);
+        let patch = build_adopt_and_restart_patch(measurement);
         json_patch::merge(&mut rolled, &patch);
         let read = |object: &Arc<Value>| {
             Self::from_object_stored_after_rollout(policies, manifest, &plan::expand_plan_if_present(object))
@@ -188,14 +188,12 @@ fn sum_pod_memory_requests(workload: &Workload) -> u64 {
     sum
 }
 
-/// Returns a merge patch that adopts and restarts a workload. The patch blanks the stored measurement, because
-/// `--apply` would replace that too.
-fn build_adopt_and_restart_patch(now: Timestamp, first_limits: &BTreeMap<String, u64>) -> Value {
-    let mut measurement = Measurement::new(now);
-    measurement.limits.clone_from(first_limits);
+/// Returns a merge patch that adopts and restarts a workload. The patch replaces the stored measurement, because
+/// `--apply` would do so too.
+fn build_adopt_and_restart_patch(measurement: &Measurement) -> Value {
     json!({
         "metadata": {"annotations": {ADOPT: "true", MEASURED_ANNOTATION: measurement.to_annotation()}},
-        "spec": {"template": {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": now.to_string()}}}},
+        "spec": {"template": {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": Timestamp::now().to_string()}}}},
     })
 }
 

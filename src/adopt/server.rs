@@ -70,6 +70,10 @@ impl QueriedServer {
             Some(QueryError::NoPassword) => {
                 format!("a password for {} (--live-secrets, or --live-credentials FILE)", live.name)
             }
+            Some(refusal @ (QueryError::WrongPassword | QueryError::NoSecret(_))) => format!(
+                "{}. Set $REDISCLI_AUTH and name this workload, or pass --live-password-file FILE, with --live-user NAME if it has users",
+                refusal.describe_missing_input(&live.name)
+            ),
             Some(refusal) => refusal.describe_missing_input(&live.name),
             None => format!("the memory figures in the INFO of {}", live.name),
         });

@@ -12,6 +12,7 @@ use super::server::QueriedServer;
 use crate::change::predict_restart;
 use crate::engine::{OPT_OUT, is_opted_out, takes_adopted_maxmemory};
 use crate::kubernetes::Quantity;
+use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
 use crate::operators::ResourceField;
@@ -217,7 +218,7 @@ impl AdoptionCandidate {
     pub(super) fn is_rolling_out(&self) -> bool {
         let number = |pointer| self.stored.pointer(pointer).and_then(Value::as_u64).unwrap_or(0);
         // The status counts even if it lags, because the annotations of `adopt` raise a Deployment's generation.
-        let updated = number("/status/updatedReplicas").max(number("/status/updatedNumberScheduled"));
+        let updated = count_updated_pods(&self.stored);
         number("/status/observedGeneration") > 0
             && number("/spec/updateStrategy/rollingUpdate/partition") == 0
             && self.restart.as_ref().is_some_and(|restart| restart.restarts)

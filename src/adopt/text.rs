@@ -11,7 +11,7 @@ use super::notes::{
     format_note_if_undo_leaves_maxmemory, is_undeclared_cache, list_cautions, list_policies_of_new_bounds,
 };
 use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, format_workload_arguments};
-use super::remaining::{Progress, RemainingStep};
+use super::remaining::{Progress, RemainingStep, StepGroup};
 use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::purpose::PURPOSE;
 use crate::report::{Page, ToText, format_count_with_noun, kubectl_short_kind};
@@ -127,21 +127,10 @@ impl AdoptionPlan {
         if counts.contains_key(&Progress::AwaitsRollout) {
             page.write_wrapped("Until its rollout, a container that restarts can lose its maxmemory.", 0)?;
         }
-        let mut previous = None;
-        let mut remaining = self.list_remaining_steps(&entries).into_iter().peekable();
-        while let Some((entry, step)) = remaining.next() {
-            if previous.replace(entry.progress()) != Some(entry.progress()) {
-                writeln!(page.out)?;
-            }
-            page.write_wrapped(&format!("{}: {}", ObjectRef::of(&entry.subject.stored), step.advice), 0)?;
-            for line in &step.values {
-                writeln!(page.out, "    {}", to_printable_line(line))?;
-            }
-            // The workloads of one release share their command.
-            if remaining.peek().is_none_or(|(_, next)| next.command != step.command) {
-                step.command.iter().try_for_each(|command| write_command(page, command))?;
-            }
-        }
+        let steps = self.list_remaining_steps(&entries);
+        let mut said = BTreeSet::new();
+        write_steps(page, &steps, StepGroup::KeepsData, &mut said)?;
+        write_steps(page, &steps, StepGroup::Other, &mut said)?;
         // A server that still lacks its maxmemory after `--apply --now` counts as failed.
         if let Some(count) = counts.get(&Progress::ToAdopt) {
             writeln!(page.out)?;
@@ -151,7 +140,7 @@ impl AdoptionPlan {
             )?;
             write_command(page, &self.format_apply_command())?;
         }
-        Ok(())
+        write_steps(page, &steps, StepGroup::DeletesData, &mut said)
     }
 
     /// The components of a resource often share their step, which is then listed once.
@@ -181,6 +170,52 @@ impl AdoptionPlan {
         words.extend(subject.filter(|subject| subject.allows_eviction).map(|_| "--allow-eviction".to_owned()));
         format!("{} --apply --now", words.join(" "))
     }
+}
+
+/// Writes the steps of one group. `said` collects the general sentences.
+fn write_steps(
+    page: &mut Page<'_>,
+    steps: &[(&WorkloadAdoptionPlan, RemainingStep)],
+    group: StepGroup,
+    said: &mut BTreeSet<&str>,
+) -> io::Result<()> {
+    let mut steps: Vec<_> = steps.iter().filter(|(_, step)| step.group == group).collect();
+    // The bare commands follow the heading.
+    steps.sort_by_key(|(_, step)| !step.advice.is_empty());
+    let heading = match group {
+        StepGroup::KeepsData => {
+            Some("These rollouts make the maxmemory permanent. The data comes back from a volume or a master:")
+        }
+        StepGroup::Other => None,
+        StepGroup::DeletesData => Some("These steps delete data, or may. They can wait for the owner's next deploy:"),
+    };
+    if let Some(heading) = heading.filter(|_| !steps.is_empty()) {
+        writeln!(page.out)?;
+        page.write_wrapped(heading, 0)?;
+    }
+    let mut previous = None;
+    let mut steps = steps.into_iter().peekable();
+    while let Some((entry, step)) = steps.next() {
+        if !step.advice.is_empty() {
+            if previous.replace(entry.progress()) != Some(entry.progress()) && heading.is_none() {
+                writeln!(page.out)?;
+            }
+            let mut text = format!("{}: {}", ObjectRef::of(&entry.subject.stored), step.advice);
+            let general: Vec<&str> = step.general.iter().copied().filter(|sentence| said.insert(sentence)).collect();
+            if !general.is_empty() {
+                text = format!("{text}. {}", general.join(" "));
+            }
+            page.write_wrapped(&text, if heading.is_some() { 2 } else { 0 })?;
+        }
+        for line in &step.values {
+            writeln!(page.out, "    {}", to_printable_line(line))?;
+        }
+        // The workloads of one release share their command.
+        if steps.peek().is_none_or(|(_, next)| next.command != step.command) {
+            step.command.iter().try_for_each(|command| write_command(page, command))?;
+        }
+    }
+    Ok(())
 }
 
 /// A command is never wrapped, so that it can be copied.

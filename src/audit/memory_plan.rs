@@ -10,7 +10,7 @@ use crate::kubernetes::string_in_map;
 use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
-use crate::report::{LoweredLimit, StartStep, TemplateOwner};
+use crate::report::{BoundedServer, LoweredLimit, MemoryShortage, StartStep, TemplateOwner};
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -96,6 +96,7 @@ pub(super) fn plan_memory(
         is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
         bounds_every_server: should_bound_adopted_servers(policy.ruleset),
         start_step: late_start.map(|late_start| StartStep::new(workload, late_start, is_enforced != Some(false))),
+        shortage: find_shortage(workload, policy),
         ..MemoryPlan::default()
     };
     if workload.component().is_none() {
@@ -123,6 +124,16 @@ pub(super) fn plan_memory(
         plan.more_memory = double_memory(workload, policy, measurement.as_ref());
     }
     plan
+}
+
+fn find_shortage(workload: &ManifestWorkload, policy: &Policy) -> Option<MemoryShortage> {
+    workload.workload.servers().find_map(|container| {
+        let maxmemory = container.config.as_ref()?.maxmemory.value().filter(|setting| setting.value > 0)?.value;
+        let limit = container.memory.limit_bytes()?;
+        let server =
+            BoundedServer { workload: &workload.workload, object: workload.object(), container, maxmemory, limit };
+        MemoryShortage::find(server, policy.derivation)
+    })
 }
 
 fn may_need_secrets(workload: &ManifestWorkload) -> bool {

@@ -10,6 +10,7 @@ use super::quote::truncate_before_secrets;
 use crate::cluster::item_of_list;
 use crate::diagnosis::KnownFailureMessage;
 use crate::engine::MissedPlan;
+use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{
     Kind, ObjectRef, Quantity, array_at, find_controller_owner, has_redis_or_dragonfly_keyword, is_being_deleted, json,
     list_possible_owning_workloads, scalar_to_string, text_at,
@@ -140,9 +141,8 @@ impl RedisPodIndex {
         if !has_revisions || observed.is_none() || observed < number("/metadata/generation") {
             return 0;
         }
-        let updated = number("/status/updatedReplicas").or_else(|| number("/status/updatedNumberScheduled"));
         let active = self.list_pods_of_workload(&name).into_iter().filter(|pod| pod.is_active).count();
-        u64::try_from(active).unwrap_or(u64::MAX).saturating_sub(updated.unwrap_or(0))
+        u64::try_from(active).unwrap_or(u64::MAX).saturating_sub(count_updated_pods(workload))
     }
 }
 

@@ -88,14 +88,15 @@ fn flag_shared_folder(change: &mut RedisChange, scene: &Scene) {
 /// an empty server, or from itself.
 fn flag_unknown_master(change: &mut RedisChange, scene: &Scene) {
     let would_come_back = matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded));
-    if !change.restarts && !would_come_back {
-        return;
-    }
     let sentinels = match scene.find_sentinels_of_unknown_master() {
         Some(sentinels) => sentinels,
         None if scene.runs_sentinels_of_unknown_master() => scene.workload().object.clone(),
         None => return,
     };
+    change.has_sentinels_of_unknown_master = true;
+    if !change.restarts && !would_come_back {
+        return;
+    }
     if would_come_back {
         (change.data, change.data_in) = (None, None);
     }

@@ -42,6 +42,7 @@ pub(super) fn new_change_entry(workload: &ManifestWorkload, file: String, kind: 
         data_reason: None,
         needs_measuring: false,
         may_leave_no_master: false,
+        has_sentinels_of_unknown_master: false,
         notes: Vec::new(),
     }
 }

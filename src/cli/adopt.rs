@@ -10,7 +10,7 @@ use super::args::cluster::{ClusterArgs, block_on};
 use super::args::cluster_settings::ClusterSettingsArgs;
 use super::args::live::{ClusterObjectsRead, ClusterWorkloadScope};
 use super::args::policies::PolicyArgs;
-use super::args::running::AccessArgs;
+use super::args::running::{AccessArgs, print_recipients_of_variable};
 use super::args::workload::WorkloadName;
 use super::failure::CliError;
 use super::output::{print_report, print_to_stdout};
@@ -23,7 +23,7 @@ use crate::live::{ConnectionSettings, ServerCredentials, ServerQuerier, ServerSu
 use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Mode};
 use crate::report::{Format, Page};
-use crate::rules::ruleset::should_bound_adopted_servers;
+use crate::rules::ruleset::{should_bound_adopted_servers, should_keep_variable_password_to_named_workload};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -69,6 +69,7 @@ pub(crate) struct Adopt {
     #[command(flatten)]
     policies: PolicyArgs,
     /// Read a server's password and certificates from the Secrets that its Pod names, and use them for that Pod alone.
+    /// `$REDISCLI_AUTH` is tried last; from ruleset 0.11 on, only if you name the workload.
     #[arg(long, help_heading = "Running servers")]
     live_secrets: bool,
     #[command(flatten)]
@@ -88,9 +89,12 @@ impl Adopt {
                 "{flag} asks before it writes, and there is no terminal; {first}add --yes"
             )));
         }
-        let (access, mut credentials) = self.access.load_tls_and_credentials()?;
-        credentials.reads_secrets = self.live_secrets;
-        let (mut plan, is_complete) = self.make_plan_and_check_completeness(&access, &credentials)?;
+        let (mut access, mut credentials) = self.access.load_tls_and_credentials()?;
+        if self.live_secrets {
+            access.last_login = self.access.read_secrets_with(&mut credentials);
+        }
+        let (mut plan, is_complete) = self.make_plan_and_check_completeness(&mut access, &credentials)?;
+        print_recipients_of_variable(&access);
         let timing = if self.now { ApplyTiming::Now } else { ApplyTiming::AtRollout };
         let change = if self.undo { plan.summarise_pending_undo() } else { plan.summarise_pending_changes(timing) };
         if self.apply && !self.undo && change.is_none() {
@@ -124,7 +128,7 @@ impl Adopt {
     /// Returns the adoption plan, and true if all kinds of workloads could be listed.
     fn make_plan_and_check_completeness(
         &self,
-        access: &ConnectionSettings,
+        access: &mut ConnectionSettings,
         credentials: &ServerCredentials,
     ) -> Result<(AdoptionPlan, bool), CliError> {
         let name = self.target.as_deref().map(WorkloadName::parse).transpose()?;
@@ -145,7 +149,11 @@ impl Adopt {
             });
             printed?;
         }
-        if self.memory.is_some() && !should_bound_adopted_servers(policies.newest_ruleset_named_by_any_policy()) {
+        let ruleset = policies.newest_ruleset_named_by_any_policy();
+        if self.target.is_none() && should_keep_variable_password_to_named_workload(ruleset) {
+            access.last_login = None;
+        }
+        if self.memory.is_some() && !should_bound_adopted_servers(ruleset) {
             return Err(CliError::Usage(
                 "--memory needs ruleset 0.8 or later; name it here and in the webhook".to_owned(),
             ));

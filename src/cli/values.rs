@@ -61,6 +61,11 @@ impl ValuesCommand {
                     "{name}: it is adopted but not rolled out, so these lines restart it once"
                 ))?;
             }
+            if !given.unmeasured.is_empty() {
+                print_yaml_comment(&format!(
+                    "{name}: its measurement is old, so these lines have no memory limit; run `plimsoll adopt --apply --now` first"
+                ))?;
+            }
             let Some(lines) =
                 extract_owned_resource_fields(&given.object).or_else(|| extract_owned_lines(&given.object))
             else {

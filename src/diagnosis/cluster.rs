@@ -94,6 +94,22 @@ pub(super) fn diagnose_cluster_slots_and_membership(set: &ServerSet) -> Option<D
     };
     diagnose_unjoined_nodes(set, &nodes, &outside)
         .or_else(|| nodes.iter().any(is_joining).then(|| Diagnosis::unknown("a node is joining the Cluster")))
+        .or_else(|| nodes.iter().find_map(|node| diagnose_old_own_address(node, &nodes)))
+}
+
+/// Diagnoses a node that has kept its address from before a restart. Its peers have learnt the new one, but it sends
+/// clients to the old one.
+fn diagnose_old_own_address(node: &RedisInstance, nodes: &[&RedisInstance]) -> Option<Diagnosis> {
+    let id = &node.node_table.own_id;
+    let own = node.node_table.hosts.get(id)?;
+    let peer = nodes.iter().find(|peer| peer.name != node.name && peer.node_table.hosts.contains_key(id))?;
+    let current = node.address_known_to_peers()?.host;
+    let gives_address = node.announced.text("cluster-preferred-endpoint-type").is_none_or(|kind| kind == "ip");
+    if !gives_address || *own == current || peer.node_table.hosts.get(id) != Some(&current) {
+        return None;
+    }
+    let message = format!("{} gives clients its old address {own}, although it runs at {current}", node.name);
+    Some(Diagnosis::degraded(OutageCause::OldAddresses, message).with_recovery_step(plan_cluster_meet(peer, &[node])))
 }
 
 /// Diagnoses the nodes that have not joined the Cluster; `None` if there are none. A new node gets a grace period,

@@ -1,5 +1,6 @@
 //! One Redis server or Sentinel under diagnosis, with its replies and its Pod.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -25,6 +26,7 @@ pub(crate) struct RedisInstance {
     /// The addresses of the other nodes that a Cluster node knows. They are read only if some slots have no reachable
     /// master, and the node supports `CLUSTER SHARDS`; otherwise the list is empty.
     pub(crate) peers: Vec<HostPort>,
+    pub(crate) node_table: NodeTable,
     /// The instance's announce directives, such as `replica-announce-ip`; empty if it refused `CONFIG GET`.
     pub(crate) announced: Fields,
     pub(crate) endpoint: ServerEndpoint,
@@ -87,6 +89,34 @@ impl HostPort {
     }
 }
 
+/// The hosts in a Cluster node's reply to `CLUSTER NODES`.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct NodeTable {
+    pub(super) own_id: String,
+    /// The hosts of the node itself and of the peers that it reaches, by their ids.
+    pub(super) hosts: BTreeMap<String, String>,
+}
+
+impl NodeTable {
+    pub(crate) fn parse(reply: &str) -> Self {
+        let mut table = Self::default();
+        for line in reply.lines() {
+            let [id, address, flags, _, _, _, _, "connected", ..] = line.split(' ').collect::<Vec<_>>()[..] else {
+                continue;
+            };
+            let host =
+                address.split('@').next().and_then(|address| address.rsplit_once(':')).map_or("", |(host, _)| host);
+            if flags.contains("myself") {
+                id.clone_into(&mut table.own_id);
+            }
+            if is_valid_host_name(host) {
+                table.hosts.insert(id.to_owned(), host.to_owned());
+            }
+        }
+        table
+    }
+}
+
 fn is_valid_host_name(text: &str) -> bool {
     (1..=MAX_HOST_LENGTH).contains(&text.len())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte))
@@ -108,6 +138,7 @@ impl RedisInstance {
             response,
             answers: Answers::default(),
             peers: Vec::new(),
+            node_table: NodeTable::default(),
             announced: Fields::default(),
             endpoint: ServerEndpoint::default(),
             pod: None,

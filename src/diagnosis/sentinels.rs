@@ -16,6 +16,8 @@ const ELECTION_MILLISECONDS: u64 = 15_000;
 /// The time within which Sentinels give a server its new role. They poll `INFO` every ten seconds, and then wait eight
 /// more seconds.
 const ROLE_CHANGE_SECONDS: u64 = 30;
+/// The time for which a Sentinel stays in tilt mode after a stall.
+const TILT_SECONDS: u64 = 30;
 /// The time allowed for a failover by Sentinels that were not queried: twice the default `down-after-milliseconds`.
 const UNSEEN_FAILOVER_SECONDS: u64 = 60;
 
@@ -93,10 +95,17 @@ pub(super) fn diagnose_tilt_mode(set: &ServerSet) -> Option<Diagnosis> {
     let message = format!("Sentinel is in tilt mode on {}, so {effect}", format_instance_names(&tilted));
     let advice = "wait: tilt ends 30 seconds after the last stall; if it goes on, look for slow DNS, a CPU limit or a jumping clock";
     let wait = RecoveryCommand::WaitWhile { on: first.endpoint.clone(), line: "sentinel_tilt:1" };
+    // Slow DNS for the dead master's name renews the tilt without end.
+    let has_outlasted_tilt =
+        set.replicas().iter().any(|replica| replica.seconds_since_master_link_down() > Some(TILT_SECONDS));
+    let replacement = match set.sentinel_views.first() {
+        Some(view) if is_stuck && has_outlasted_tilt => plan_dead_master_replacement(set, *view, false),
+        _ => None,
+    };
     Some(
         Diagnosis::outage(OutageCause::Tilt, message)
             .soften_to_degraded_if(!is_stuck)
-            .with_recovery_step(RecoveryStep::new(advice, vec![wait])),
+            .with_recovery_step(replacement.unwrap_or_else(|| RecoveryStep::new(advice, vec![wait]))),
     )
 }
 
@@ -164,6 +173,7 @@ fn plan_dead_master_replacement(
     if is_gone
         && is_comparable
         && lacks_quorum(view)
+        && !is_in_tilt_mode(view.sentinel)
         && may_have_promotable_replica(set, view)
         && !set.have_all_servers_answered()
     {

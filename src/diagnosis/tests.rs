@@ -356,3 +356,38 @@ fn lost_sentinels_join_only_the_one_set_that_their_script_names() {
         assert_eq!(verdicts.last().unwrap().diagnosis.state, ServingState::Serving);
     }
 }
+
+#[test]
+fn a_cluster_node_that_gives_its_old_address_is_degraded() {
+    let cart = shape("cart", Topology::Cluster, 2);
+    for (own, state) in [("10.0.0.2", ServingState::Degraded), ("10.0.0.9", ServingState::Serving)] {
+        let line =
+            |id: &str, host: &str, flags: &str| format!("{id} {host}:6379@16379 {flags} - 0 0 1 connected 0-1\n");
+        let tables = [
+            ("10.0.0.1", line("a", "10.0.0.1", "myself,master") + &line("b", "10.0.0.9", "master")),
+            ("10.0.0.9", line("a", "10.0.0.1", "master") + &line("b", own, "myself,master")),
+        ];
+        let nodes = tables.map(|(host, table)| {
+            let mut node = server(&cart, host, "cluster_enabled:1");
+            node.answers.cluster =
+                fields("cluster_state:ok cluster_slots_assigned:16384 cluster_known_nodes:2 cluster_size:2");
+            RedisInstance { node_table: super::NodeTable::parse(&table), ..node }
+        });
+        assert_eq!(states(&nodes), [state], "{own}");
+    }
+}
+
+#[test]
+fn a_tilt_that_outlasts_its_period_gets_the_step_for_a_dead_master() {
+    let cart = shape("cart", Topology::Sentinel, 1);
+    for (seconds, waits) in [(10, true), (90, false)] {
+        let mut orphan = replica(&cart, "b", "a", "down");
+        orphan.answers.info.insert("master_link_down_since_seconds", seconds.to_string());
+        let mut tilted = sentinel(&["name:main ip:a port:6379 flags:master,disconnected num-slaves:1 quorum:1"]);
+        tilted.answers.info = fields("sentinel_tilt:1 uptime_in_seconds:900");
+        let diagnosis = judge(&[orphan, tilted]).remove(0).diagnosis;
+        assert_eq!(diagnosis.fault, Some(OutageCause::Tilt));
+        let actions = diagnosis.cure.unwrap().actions;
+        assert_eq!(matches!(actions.first(), Some(RecoveryCommand::WaitWhile { .. })), waits, "{actions:?}");
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use json_patch::PatchOperation;
 use serde_json::{Value, json};
 
@@ -14,7 +15,7 @@ use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{DeliveryMode, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::ruleset::should_bound_adopted_servers;
-use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Ratio, has_no_maxmemory};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Ratio, has_no_maxmemory, may_load_data_at_startup};
 use crate::workload::{Container, Workload};
 
 /// Puts the annotations of the stored adoption back into an update that merely lacks them, and returns that patch.
@@ -85,13 +86,16 @@ pub(crate) struct PendingAdoption {
     pub(crate) values: Vec<Key>,
     /// The containers that have no maxmemory even so.
     pub(crate) unbounded: Vec<String>,
+    /// The containers that get no limit, because their measurement is too old.
+    pub(crate) unmeasured: Vec<String>,
 }
 
 impl PendingAdoption {
-    /// Returns `None` if the workload is not adopted.
-    pub(crate) fn read(workload: &Workload, object: &Value, ratio: Ratio) -> Option<Self> {
+    /// Returns `None` if the workload is not adopted. Without `now`, no measurement counts as old.
+    pub(crate) fn read(workload: &Workload, object: &Value, ratio: Ratio, now: Option<Timestamp>) -> Option<Self> {
         let measurement = Measurement::read_if_adopted(object).filter(|_| !is_opted_out(object))?;
-        let mut adoption = Self { object: object.clone(), values: Vec::new(), unbounded: Vec::new() };
+        let mut adoption =
+            Self { object: object.clone(), values: Vec::new(), unbounded: Vec::new(), unmeasured: Vec::new() };
         let mut mark = Mark::of(object);
         let owned = patch::ownership::still_owned(object);
         for name in measurement.data.keys() {
@@ -100,11 +104,17 @@ impl PendingAdoption {
             let written_limit = server.and_then(|server| server.memory.most_bytes());
             let first_limit = measurement.limits.get(name).copied().filter(|_| written_limit.is_none());
             let configured = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
+            // The data may have outgrown an old measurement, and could then not be loaded under its limit.
+            let is_limit_in_doubt = first_limit.is_some()
+                && now.and_then(|now| measurement.age_in_days_if_stale(now)).is_some()
+                && server.is_some_and(|server| may_load_data_at_startup(workload, server));
             if server.is_some_and(|server| takes_adopted_maxmemory(server, object))
                 && let Some(bytes) = measurement.maxmemory_for_next_pod(name, written_limit.or(first_limit), ratio)
                 && adoption.add_maxmemory(&mut mark, workload, &key, bytes)
             {
-                if let Some(limit) = first_limit {
+                if is_limit_in_doubt {
+                    adoption.unmeasured.push(name.clone());
+                } else if let Some(limit) = first_limit {
                     adoption.add_limit(&mut mark, name, limit);
                 }
             } else if configured.is_none_or(|setting| setting.value == 0)

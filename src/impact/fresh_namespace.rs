@@ -37,6 +37,11 @@ impl Inventory for FirstCreateInventory<'_> {
         match lookup {
             Lookup::Pods(..) => Seen::Absent,
             Lookup::Object(object) if self.is_pod_revision_or_workloads_own_claim(object) => Seen::Absent,
+            // A dump of a cluster without LimitRanges shows none, and a refusal needs proof.
+            Lookup::All(kind, _) if kind.name == "LimitRange" => match self.inner.look(lookup) {
+                Seen::Unknown(_) => Seen::Absent,
+                seen => seen,
+            },
             other => self.inner.look(other),
         }
     }

@@ -1,7 +1,8 @@
 //! The login, TLS settings and deadline of a connection to a server.
 
+use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use rustls::ClientConfig;
@@ -48,6 +49,29 @@ pub(crate) struct ConnectionSettings {
     pub(crate) tls: Option<TlsClientConfigs>,
     /// The time limit for connecting to one server and reading its replies; `None` for no limit.
     pub(crate) timeout: Option<Duration>,
+    /// The login that a Pod gets after those from its own Secrets.
+    pub(crate) last_login: Option<LastLogin>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct LastLogin {
+    login: RedisLogin,
+    recipients: Arc<Mutex<BTreeSet<String>>>,
+}
+
+impl LastLogin {
+    pub(super) fn new(login: RedisLogin) -> Self {
+        Self { login, recipients: Arc::default() }
+    }
+
+    pub(super) fn take_for_pod(&self, namespace: &str, name: &str) -> &RedisLogin {
+        self.recipients.lock().unwrap_or_else(PoisonError::into_inner).insert(format!("{namespace}/{name}"));
+        &self.login
+    }
+
+    pub(crate) fn list_recipients(&self) -> Vec<String> {
+        self.recipients.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned().collect()
+    }
 }
 
 /// The TLS client configurations for direct connections to an address, and for port-forwards.

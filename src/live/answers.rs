@@ -6,7 +6,7 @@ use super::command::ReadOnlyCommand;
 use super::refusal::QueryError;
 use super::reply::Reply;
 use super::session::RedisSession;
-use crate::diagnosis::HostPort;
+use crate::diagnosis::{HostPort, NodeTable};
 use crate::workload::{Answers, Fields, SLOTS};
 
 /// The maximum number of masters about which one Sentinel is queried.
@@ -19,6 +19,7 @@ pub(super) struct QueryResult {
     pub(super) errors: Vec<QueryError>,
     /// The addresses of the nodes in a Cluster node's reply to `CLUSTER SHARDS`.
     pub(super) peers: Vec<HostPort>,
+    pub(super) node_table: NodeTable,
     /// The directives, such as `replica-announce-ip`, with which the server announces an address other than its own.
     pub(super) announce_directives: Fields,
     pub(super) needs_password: bool,
@@ -46,6 +47,13 @@ pub(super) async fn query_server_state(
         _ => Ok(()),
     };
     collect_error_unless_fatal(mode_result, &mut command_errors)?;
+    let mut node_table = NodeTable::default();
+    // Only the diagnosis reads the table, so a refusal is ignored.
+    if mode == "cluster"
+        && let Ok(nodes) = session.run_command_and_log_in_if_required(ReadOnlyCommand::ClusterNodes).await
+    {
+        node_table = NodeTable::parse(nodes.as_text().unwrap_or_default());
+    }
     let mut announced = Fields::default();
     if mode != "sentinel" {
         collect_error_unless_fatal(
@@ -68,6 +76,7 @@ pub(super) async fn query_server_state(
         answers,
         errors: command_errors,
         peers,
+        node_table,
         announce_directives: announced,
         needs_password: session.has_logged_in,
         has_tried_own_secret: false,

@@ -17,6 +17,7 @@ pub(super) enum ReadOnlyCommand<'a> {
     ConfigGet(&'a str),
     LatencyLatest,
     ClusterInfo,
+    ClusterNodes,
     ClusterShards,
     SentinelMasters,
     /// `SENTINEL CKQUORUM` with the name of a master.
@@ -32,6 +33,7 @@ impl ReadOnlyCommand<'_> {
             Self::ConfigGet(_) => "CONFIG GET",
             Self::LatencyLatest => "LATENCY LATEST",
             Self::ClusterInfo => "CLUSTER INFO",
+            Self::ClusterNodes => "CLUSTER NODES",
             Self::ClusterShards => "CLUSTER SHARDS",
             Self::SentinelMasters => "SENTINEL MASTERS",
             Self::SentinelCkquorum(_) => "SENTINEL CKQUORUM",
@@ -48,7 +50,12 @@ impl ReadOnlyCommand<'_> {
             }
             Self::ConfigGet(argument) | Self::SentinelCkquorum(argument) => arguments.push(argument.as_bytes()),
             Self::InfoCommandStats => arguments.push(b"commandstats"),
-            Self::Info | Self::LatencyLatest | Self::ClusterInfo | Self::ClusterShards | Self::SentinelMasters => {}
+            Self::Info
+            | Self::LatencyLatest
+            | Self::ClusterInfo
+            | Self::ClusterNodes
+            | Self::ClusterShards
+            | Self::SentinelMasters => {}
         }
         let mut bytes = format!("*{}\r\n", arguments.len()).into_bytes();
         for argument in arguments {
@@ -76,6 +83,7 @@ mod tests {
             ReadOnlyCommand::ConfigGet("maxmemory"),
             ReadOnlyCommand::LatencyLatest,
             ReadOnlyCommand::ClusterInfo,
+            ReadOnlyCommand::ClusterNodes,
             ReadOnlyCommand::ClusterShards,
             ReadOnlyCommand::SentinelMasters,
             ReadOnlyCommand::SentinelCkquorum("mymaster"),
@@ -91,6 +99,7 @@ mod tests {
                 vec!["CONFIG", "GET", "maxmemory"],
                 vec!["LATENCY", "LATEST"],
                 vec!["CLUSTER", "INFO"],
+                vec!["CLUSTER", "NODES"],
                 vec!["CLUSTER", "SHARDS"],
                 vec!["SENTINEL", "MASTERS"],
                 vec!["SENTINEL", "CKQUORUM", "mymaster"],

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde_json::{Map, Value};
 
-use super::access::{RedisLogin, RedisPassword};
+use super::access::{LastLogin, RedisLogin, RedisPassword};
 use super::address::is_host_and_port;
 use super::query::WorkloadQuery;
 use crate::kubernetes::ObjectRef;
@@ -24,7 +24,9 @@ pub(crate) struct ServerCredentials {
     /// The login for the servers that no entry of the credentials file matches.
     default: RedisLogin,
     /// True if a server that rejects its login is retried with the password from the Secret that its Pod references.
-    pub(crate) reads_secrets: bool,
+    pub(super) reads_secrets: bool,
+    /// The default login of Pods, if it differs from that of addresses.
+    default_for_pods: Option<RedisLogin>,
 }
 
 /// One entry of the credentials file: a login, with the namespace, workload, container or address that it is for.
@@ -103,7 +105,18 @@ fn find_misplaced_tab_or_no_break_space(text: &str) -> Option<CredentialsError> 
 impl ServerCredentials {
     /// Gives all servers the same login.
     pub(crate) fn with_same_login_for_all(login: RedisLogin) -> Self {
-        Self { entries: Vec::new(), default: login, reads_secrets: false }
+        Self { entries: Vec::new(), default: login, reads_secrets: false, default_for_pods: None }
+    }
+
+    /// Lets each Pod's Secrets be read. If the default password was not given on purpose, Pods no longer get it first,
+    /// and it is returned.
+    pub(crate) fn read_secrets(&mut self, is_password_from_variable: bool) -> Option<LastLogin> {
+        self.reads_secrets = true;
+        if !is_password_from_variable || self.default.password.is_none() {
+            return None;
+        }
+        self.default_for_pods = Some(RedisLogin::default());
+        Some(LastLogin::new(self.default.clone()))
     }
 
     /// Parses a credentials file. `default_login` is used for the servers that match no entry.
@@ -135,7 +148,7 @@ impl ServerCredentials {
                 CredentialsEntry::parse(entry, read_file).map_err(|error| CredentialsError::Entry(index + 1, error))?,
             );
         }
-        Ok(Self { entries, default: default_login, reads_secrets: false })
+        Ok(Self { entries, default: default_login, reads_secrets: false, default_for_pods: None })
     }
 
     /// Returns the login of the first credentials entry that matches a server, or else the default login. `address` is
@@ -147,7 +160,11 @@ impl ServerCredentials {
         address: Option<&str>,
     ) -> &RedisLogin {
         let entry = self.entries.iter().find(|entry| entry.matches_server(query, container_name, address));
-        entry.map_or(&self.default, |entry| &entry.login)
+        let default = match (&self.default_for_pods, address) {
+            (Some(for_pods), None) => for_pods,
+            _ => &self.default,
+        };
+        entry.map_or(default, |entry| &entry.login)
     }
 
     /// Returns the login of a server that belongs to no workload.

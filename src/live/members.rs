@@ -43,6 +43,7 @@ impl ServerContext<'_> {
             is_sentinel,
             answers: answers.clone(),
             peers: peers.clone(),
+            node_table: query_result.node_table.clone(),
             announced: announced.clone(),
             endpoint: target,
             pod: self.pod.map(|pod| pod.member.clone()),

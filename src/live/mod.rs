@@ -23,12 +23,13 @@ mod secrets;
 mod session;
 mod survey;
 mod tls;
+mod written_logins;
 
-pub(crate) use self::access::{ConnectionSettings, RedisLogin, RedisPassword, TlsClientConfigs};
+pub(crate) use self::access::{ConnectionSettings, LastLogin, RedisLogin, RedisPassword, TlsClientConfigs};
 pub(crate) use self::address::{ServerAddress, is_host_and_port};
 pub(crate) use self::credentials::ServerCredentials;
 pub(crate) use self::pod_servers::{PodEndpoint, PodServer};
-pub(crate) use self::pods::ContainerRestarts;
+pub(crate) use self::pods::{ContainerRestarts, StuckPod};
 pub(crate) use self::query::{WorkloadAnswers, WorkloadQuery};
 pub(crate) use self::refusal::QueryError;
 pub(crate) use self::reply::{Reply, read_reply};

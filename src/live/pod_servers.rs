@@ -3,7 +3,7 @@
 use futures_util::{StreamExt as _, stream};
 
 use super::access::RedisLogin;
-use super::pods::{ContainerRestarts, RunningPod};
+use super::pods::{ContainerRestarts, RunningPod, StuckPod};
 use super::query::{ContainerQuery, WorkloadQuery};
 use super::refusal::QueryError;
 use super::route::{LoggedInConnection, PodSecrets, ServerQuery, ServerRoute};
@@ -20,6 +20,12 @@ pub(crate) struct PodServer {
     /// The start value that the webhook has given the Pod.
     pub(crate) start_maxmemory: Option<u64>,
     pub(crate) endpoint: PodEndpoint,
+}
+
+/// The servers of one workload.
+pub(crate) struct WorkloadServers {
+    pub(crate) running: Vec<PodServer>,
+    pub(crate) stuck_pod: Option<StuckPod>,
 }
 
 /// The Pod, port and login that are needed to connect to one server.
@@ -53,7 +59,7 @@ impl ServerSurvey {
         &self,
         queries: &[WorkloadQuery],
         track: fn() -> T,
-    ) -> Result<Vec<Vec<PodServer>>, ReadError> {
+    ) -> Result<Vec<WorkloadServers>, ReadError> {
         let pods = self.list_running_pods(queries).await?;
         let mut pending_queries = Vec::new();
         for (index, query) in queries.iter().enumerate() {
@@ -74,10 +80,12 @@ impl ServerSurvey {
             .collect()
             .await;
         answers.sort_by_key(|(position, _)| *position);
-        let mut servers: Vec<Vec<PodServer>> = queries.iter().map(|_| Vec::new()).collect();
+        let mut servers: Vec<WorkloadServers> = (0..queries.len())
+            .map(|index| WorkloadServers { running: Vec::new(), stuck_pod: pods.stuck.get(&index).cloned() })
+            .collect();
         for (_, (index, server)) in answers {
             if let Some(servers) = servers.get_mut(index) {
-                servers.push(server);
+                servers.running.push(server);
             }
         }
         Ok(servers)

@@ -42,7 +42,40 @@ pub(crate) struct ContainerRestarts {
 
 /// The running Pods of workloads, by the index of each workload's query.
 #[derive(Default)]
-pub(super) struct RunningPods(BTreeMap<usize, Vec<RunningPod>>);
+pub(super) struct RunningPods {
+    running: BTreeMap<usize, Vec<RunningPod>>,
+    pub(super) stuck: BTreeMap<usize, StuckPod>,
+}
+
+/// A Pod that will not start by itself.
+#[derive(Debug, Clone)]
+pub(crate) struct StuckPod {
+    pub(crate) name: String,
+    pub(crate) reason: &'static str,
+}
+
+const STUCK_REASONS: [&str; 7] = [
+    "Unschedulable",
+    "ErrImagePull",
+    "ImagePullBackOff",
+    "InvalidImageName",
+    "CreateContainerConfigError",
+    "CreateContainerError",
+    "CrashLoopBackOff",
+];
+
+impl StuckPod {
+    fn read(pod: &Value) -> Option<Self> {
+        let conditions = array_at(pod, "/status/conditions").iter().map(|condition| text_at(condition, "/reason"));
+        let containers = ["/status/initContainerStatuses", "/status/containerStatuses"]
+            .into_iter()
+            .flat_map(|at| array_at(pod, at))
+            .map(|status| text_at(status, "/state/waiting/reason"));
+        let reason =
+            conditions.chain(containers).find_map(|given| STUCK_REASONS.into_iter().find(|known| *known == given))?;
+        (pod["status"]["phase"] == "Pending").then(|| Self { name: text_at(pod, "/metadata/name").to_owned(), reason })
+    }
+}
 
 impl RunningPods {
     /// Lists the running Pods of the workloads in `queries`. All other Pods are discarded.
@@ -57,26 +90,32 @@ impl RunningPods {
         let mut pods = Self::default();
         let Some(kind) = Kind::find("", "Pod").filter(|_| !names.is_empty()) else { return Ok(pods) };
         let scope = ListScope { namespace: shared_namespace_or_empty(names.keys()), selector: String::new() };
-        for (index, pod) in reader
-            .list(kind, &scope, |item| read_running_pod_with_query_index(&item_of_list(kind, item)?, &names, queries))
-            .await?
-        {
-            pods.0.entry(index).or_default().push(pod);
+        let read = |item: &str| {
+            let pod = item_of_list(kind, item)?;
+            let index = find_query_index(&pod, &names)?;
+            Some((index, read_running_pod(&pod, queries.get(index)?), StuckPod::read(&pod)))
+        };
+        for (index, running, stuck) in reader.list(kind, &scope, read).await? {
+            pods.running.entry(index).or_default().extend(running);
+            pods.stuck.extend(stuck.map(|stuck| (index, stuck)));
         }
         Ok(pods)
     }
 
     pub(super) fn from_pods_in_cluster_dump(dumped_pods: &[&Value], queries: &[WorkloadQuery]) -> Self {
         let (names, mut pods) = (map_workloads_to_query_indexes(queries), Self::default());
-        for (index, pod) in dumped_pods.iter().filter_map(|pod| read_running_pod_with_query_index(pod, &names, queries))
-        {
-            pods.0.entry(index).or_default().push(pod);
+        for pod in dumped_pods {
+            let Some(index) = find_query_index(pod, &names) else { continue };
+            pods.running
+                .entry(index)
+                .or_default()
+                .extend(queries.get(index).and_then(|query| read_running_pod(pod, query)));
         }
         pods
     }
 
     pub(super) fn pods_for_query(&self, query_index: usize) -> &[RunningPod] {
-        self.0.get(&query_index).map(Vec::as_slice).unwrap_or_default()
+        self.running.get(&query_index).map(Vec::as_slice).unwrap_or_default()
     }
 }
 
@@ -89,30 +128,31 @@ fn map_workloads_to_query_indexes(queries: &[WorkloadQuery]) -> BTreeMap<ObjectR
     names
 }
 
-/// Reads a Pod and returns it with the index of its workload's query; `None` if the Pod is not running, is terminating
-/// or belongs to no workload in `query_indexes`.
-fn read_running_pod_with_query_index(
-    pod: &Value,
-    query_indexes: &BTreeMap<ObjectRef, usize>,
-    queries: &[WorkloadQuery],
-) -> Option<(usize, RunningPod)> {
+fn find_query_index(pod: &Value, query_indexes: &BTreeMap<ObjectRef, usize>) -> Option<usize> {
+    let workloads = find_controller_owner(pod)
+        .map_or_else(|| vec![ObjectRef::of(pod)], |owner| list_possible_owning_workloads(&owner));
+    workloads.iter().find_map(|workload| query_indexes.get(workload)).copied()
+}
+
+/// Returns `None` if the Pod is not running, or is terminating.
+fn read_running_pod(pod: &Value, query: &WorkloadQuery) -> Option<RunningPod> {
     if text_at(pod, "/status/phase") != "Running" || !text_at(pod, "/metadata/deletionTimestamp").is_empty() {
         return None;
     }
-    let workloads = find_controller_owner(pod)
-        .map_or_else(|| vec![ObjectRef::of(pod)], |owner| list_possible_owning_workloads(&owner));
-    let index = *workloads.iter().find_map(|workload| query_indexes.get(workload))?;
     let mut running = RunningPod::from_pod_json(pod);
-    for container in queries.get(index).iter().flat_map(|query| &query.containers) {
+    for container in &query.containers {
         let passwords = list_candidate_password_secret_keys(pod, &container.name, container.is_sentinel);
         let certificates = CertificateKeys::find(pod, container);
-        running.secrets.insert(container.name.clone(), PodSecrets { passwords, certificates });
+        running.secrets.insert(
+            container.name.clone(),
+            PodSecrets { passwords, written: container.written_logins.clone(), certificates },
+        );
         running.own_logins.insert(
             container.name.clone(),
             ContainerLogin::from_container_env(pod, &container.name, container.is_sentinel),
         );
     }
-    Some((index, running))
+    Some(running)
 }
 
 /// Returns the namespace that all `objects` share; an empty string if they are in several namespaces.
@@ -208,8 +248,7 @@ mod tests {
             let owner = json!({"apiVersion": "apps/v1", "kind": kind, "name": name, "controller": !kind.is_empty()});
             let metadata = json!({"name": "a", "namespace": "shop", "ownerReferences": [owner]});
             let pod = json!({"metadata": metadata, "status": {"phase": "Running"}});
-            read_running_pod_with_query_index(&item_of_list(Kind::named("po").unwrap(), &pod.to_string())?, &names, &[])
-                .map(|(index, _)| index)
+            find_query_index(&item_of_list(Kind::named("po").unwrap(), &pod.to_string())?, &names)
         };
         assert_eq!(of("StatefulSet", "cache"), Some(0));
         assert_eq!(of("ReplicaSet", "cache-5d9c"), Some(1));

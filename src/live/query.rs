@@ -4,9 +4,14 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::access::{RedisLogin, RedisPassword};
+use super::secret_reader::MAX_PASSWORDS;
 use super::secrets::ContainerLogin;
+use super::written_logins::list_logins_in_file;
 use crate::diagnosis::{ContainerCli, DeclaredSetup, ServerEndpoint};
-use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment_scaled_to_zero, text_at};
+use crate::kubernetes::{
+    Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment_scaled_to_zero, strings_at, text_at,
+};
 use crate::redis::{has_one_plain_value, has_placeholder};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene, Tristate};
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
@@ -56,6 +61,8 @@ pub(super) struct ContainerQuery {
     directory: Option<String>,
     /// True if the server's configuration defines ACL users.
     pub(super) has_users: bool,
+    /// The logins that the workload or its ConfigMaps spell out.
+    pub(super) written_logins: Vec<RedisLogin>,
     /// The name of the image's command-line client, such as `redis-cli`.
     client: String,
 }
@@ -165,6 +172,7 @@ impl ContainerQuery {
             is_portless: auth.port == Port::Closed && auth.tls_port == Port::Closed,
             directory: container.storage.as_ref().and_then(|storage| storage.directory.value()).cloned(),
             has_users: ["aclfile", "user"].iter().any(|name| configured_directive_value(container, name).is_some()),
+            written_logins: list_written_logins(scene, container),
             client: ContainerCli::tool_binary_name(&container.image, "cli"),
         }
     }
@@ -196,6 +204,32 @@ impl ContainerQuery {
             ..ServerEndpoint::default()
         }
     }
+}
+
+/// The model hides passwords, so they are read from the texts. An init container may copy the server's file.
+fn list_written_logins(scene: &Scene, server: &Container) -> Vec<RedisLogin> {
+    let mut logins = Vec::new();
+    let own = scene.container_json(server);
+    let line = [strings_at(own, "/command"), strings_at(own, "/args")].concat().join(" ");
+    for rest in line.split("--requirepass ").skip(1) {
+        logins.extend(list_logins_in_file(&format!(
+            "requirepass {}",
+            rest.split_whitespace().next().unwrap_or_default()
+        )));
+    }
+    for container in [own].into_iter().chain(array_at(scene.pod_spec(), "/initContainers")) {
+        for file in scene.list_mounted_files(container) {
+            logins.extend(list_logins_in_file(file.contents().unwrap_or_default()));
+        }
+    }
+    let is_literal = |password: &RedisPassword| {
+        let bytes = password.as_bytes();
+        !bytes.is_empty() && !bytes.starts_with(b"$") && !has_placeholder(bytes)
+    };
+    logins.retain(|login| login.password.as_ref().is_some_and(is_literal));
+    logins.dedup();
+    logins.truncate(MAX_PASSWORDS);
+    logins
 }
 
 fn configured_directive_value(container: &Container, directive: &str) -> Option<String> {
@@ -236,6 +270,31 @@ impl WorkloadAnswers {
         workload.live.extend(self.servers);
         for missing in self.missing_inputs {
             workload.add_unasked(Needs::Reported(missing.into()));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::kubernetes::Snapshot;
+
+    #[test]
+    fn a_password_in_a_config_map_or_an_argument_is_a_login_and_a_variable_is_none() {
+        let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": "shop"},
+            "data": {"redis.conf": "requirepass in-file"}});
+        let inventory = Snapshot::complete([&Arc::new(config)]);
+        for (word, expected) in [("in-args", &["in-args", "in-file"][..]), ("$(PASSWORD)", &["in-file"])] {
+            let container = json!({"name": "redis", "image": "redis:7.4", "args": ["/conf/redis.conf", "--requirepass", word],
+                "volumeMounts": [{"name": "conf", "mountPath": "/conf"}]});
+            let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "namespace": "shop"},
+                "spec": {"containers": [container], "volumes": [{"name": "conf", "configMap": {"name": "a"}}]}});
+            let query = WorkloadQuery::new(&Workload::read(&pod, &inventory).unwrap(), &pod, &inventory);
+            let found: Vec<_> =
+                query.containers[0].written_logins.iter().flat_map(|login| login.password.clone()).collect();
+            assert_eq!(found, Vec::from_iter(expected.iter().map(|word| RedisPassword::from((*word).to_owned()))));
         }
     }
 }

@@ -48,6 +48,8 @@ impl ServerRoute {
 #[derive(Debug, Clone)]
 pub(crate) struct PodSecrets {
     pub(super) passwords: Vec<SecretKey>,
+    /// The logins that the workload or its ConfigMaps spell out.
+    pub(super) written: Vec<RedisLogin>,
     pub(super) certificates: CertificateKeys,
 }
 
@@ -102,6 +104,9 @@ impl ServerQuerier {
                 }
                 Err(error) => result = Err(error),
             }
+            if let Some(login) = self.find_last_login(query, result.as_ref().err()) {
+                result = self.query_with_login(query, tls.as_ref(), login).await;
+            }
         }
         match result {
             Ok(examination) => examination,
@@ -125,12 +130,29 @@ impl ServerQuerier {
         if !query.should_retry_with_secret(opened.as_ref().err()) {
             return opened;
         }
-        for login in &self.read_logins_from_pod_secret(query).await?.logins {
-            if query.should_retry_with_secret(opened.as_ref().err()) {
-                opened = self.connect_with_login_and_read_info(&query.route, tls.as_ref(), login).await;
+        match self.read_logins_from_pod_secret(query).await {
+            Ok(secret) => {
+                for login in &secret.logins {
+                    if query.should_retry_with_secret(opened.as_ref().err()) {
+                        opened = self.connect_with_login_and_read_info(&query.route, tls.as_ref(), login).await;
+                    }
+                }
             }
+            Err(error) => opened = Err(error),
         }
-        opened
+        match self.find_last_login(query, opened.as_ref().err()) {
+            Some(login) => self.connect_with_login_and_read_info(&query.route, tls.as_ref(), login).await,
+            None => opened,
+        }
+    }
+
+    fn find_last_login(&self, query: &ServerQuery<'_>, error: Option<&QueryError>) -> Option<&RedisLogin> {
+        match (&query.route, error?) {
+            (ServerRoute::Pod { namespace, name, .. }, QueryError::WrongPassword | QueryError::NoSecret(_)) => {
+                Some(self.settings.last_login.as_ref()?.take_for_pod(namespace, name))
+            }
+            _ => None,
+        }
     }
 
     /// Returns the TLS configuration for a server; `None` for a plain connection.
@@ -163,7 +185,11 @@ impl ServerQuerier {
     async fn read_logins_from_pod_secret(&self, query: &ServerQuery<'_>) -> Result<LoginsFromSecret, QueryError> {
         match (&query.route, &self.cluster, query.secrets) {
             (ServerRoute::Pod { namespace, .. }, Some(cluster), Some(keys)) => {
-                SecretReader::new(cluster, namespace).read_logins(&keys.passwords).await
+                let read = SecretReader::new(cluster, namespace).read_logins(&keys.passwords).await;
+                let mut found = if keys.written.is_empty() { read? } else { read.unwrap_or_default() };
+                let at = if found.is_own { found.logins.len() } else { 0 };
+                found.logins.splice(at..at, keys.written.iter().cloned());
+                Ok(found)
             }
             _ => Err(QueryError::NoPassword),
         }

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use super::access::{RedisLogin, RedisPassword};
 use super::refusal::QueryError;
 use super::secrets::{SecretKey, is_named_like_password};
+use super::written_logins::{is_settings_file, list_logins_in_file};
 use crate::cluster::{ClusterReader, ReadError};
 
 /// A server logs each failed login.
-const MAX_PASSWORDS: usize = 3;
+pub(super) const MAX_PASSWORDS: usize = 3;
 
 /// Requests each Secret once.
 pub(super) struct SecretReader<'a> {
@@ -53,12 +54,14 @@ impl<'a> SecretReader<'a> {
     pub(super) async fn read_logins(mut self, keys: &[SecretKey]) -> Result<LoginsFromSecret, QueryError> {
         let (mut found, mut passwords) = (LoginsFromSecret::default(), Vec::new());
         for key in keys {
-            for password in list_passwords(self.read_secret(&key.secret).await, key) {
+            for login in list_logins(self.read_secret(&key.secret).await, key) {
                 found.is_own |= key.is_own;
-                if passwords.len() < MAX_PASSWORDS && !passwords.contains(&password) {
-                    let users = key.user.clone().map(Some).into_iter().chain([None]);
-                    found.logins.extend(users.map(|user| RedisLogin { user, password: Some(password.clone()) }));
-                    passwords.push(password);
+                if passwords.len() < MAX_PASSWORDS && !passwords.contains(&login.password) {
+                    passwords.push(login.password.clone());
+                    if login.user.is_none() && key.user.is_some() {
+                        found.logins.push(RedisLogin { user: key.user.clone(), ..login.clone() });
+                    }
+                    found.logins.push(login);
                 }
             }
             if found.is_own || passwords.len() == MAX_PASSWORDS || (key.is_own && self.failure.is_some()) {
@@ -73,25 +76,23 @@ impl<'a> SecretReader<'a> {
     }
 }
 
-/// Lists the values of a Secret that `wanted` selects, and that can be a password.
-fn list_passwords(secret: &BTreeMap<String, Vec<u8>>, wanted: &SecretKey) -> Vec<RedisPassword> {
+/// Lists the logins in the values of a Secret that `wanted` selects.
+fn list_logins(secret: &BTreeMap<String, Vec<u8>>, wanted: &SecretKey) -> Vec<RedisLogin> {
     let mut entries: Vec<_> = secret.iter().filter(|(key, _)| wanted.key.is_empty() || **key == wanted.key).collect();
     entries.sort_by_key(|(key, _)| !["redis", "valkey", "cache"].iter().any(|word| key.to_lowercase().contains(word)));
-    let mut passwords = Vec::new();
+    let mut logins = Vec::new();
     for (key, value) in &entries {
         let Ok(text) = str::from_utf8(value) else { continue };
-        let is_likely = entries.len() == 1 || is_named_like_password(key);
-        if let Some(word) = text.lines().rev().find_map(|line| line.trim().strip_prefix("requirepass ")) {
-            passwords.push(word.trim().trim_matches(['"', '\'']).to_owned().into());
+        let is_likely = is_named_like_password(key) || (entries.len() == 1 && !text.contains(' '));
+        if is_settings_file(key, text) {
+            logins.extend(list_logins_in_file(text));
         } else if wanted.is_own || (is_likely && text.trim_end().lines().count() == 1) {
-            passwords.push(if wanted.is_file {
-                RedisPassword::from_first_line_of_file(text)
-            } else {
-                text.to_owned().into()
-            });
+            let password =
+                if wanted.is_file { RedisPassword::from_first_line_of_file(text) } else { text.to_owned().into() };
+            logins.push(RedisLogin { user: None, password: Some(password) });
         }
     }
-    passwords
+    logins
 }
 
 #[cfg(test)]
@@ -105,11 +106,15 @@ mod tests {
             (&[("word", "only\n")], &["only"]),
             (&[("a.conf", "port 1\nrequirepass \"x y\"\n"), ("b", "b")], &["x y"]),
             (&[("auth.key", "-----BEGIN\nkey\n")], &[]),
+            (&[("users.acl", "user default on >own ~* +@all")], &["own"]),
+            (&[("auth", "user default on #5e88 ~* +@all")], &[]),
+            (&[("settings", "maxmemory 2gb")], &[]),
         ] {
             let secret = entries.iter().map(|(key, value)| ((*key).to_owned(), value.as_bytes().to_vec())).collect();
-            let expected: Vec<RedisPassword> = expected.iter().map(|word| (*word).to_owned().into()).collect();
+            let login = |word: &&str| RedisLogin { user: None, password: Some((*word).to_owned().into()) };
+            let expected: Vec<RedisLogin> = expected.iter().map(login).collect();
             assert_eq!(
-                list_passwords(&secret, &SecretKey { is_file: true, ..SecretKey::default() }),
+                list_logins(&secret, &SecretKey { is_file: true, ..SecretKey::default() }),
                 expected,
                 "{entries:?}"
             );

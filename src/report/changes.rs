@@ -53,6 +53,9 @@ pub(crate) struct RedisChange {
     /// True if the change restarts servers or Sentinels, and it is unknown which master the Sentinels watch.
     #[serde(skip)]
     pub(crate) may_leave_no_master: bool,
+    /// The same, also if the Pods are replaced only when they are deleted.
+    #[serde(skip)]
+    pub(crate) has_sentinels_of_unknown_master: bool,
     /// Further effects of the change. Each is printed as a clause in the change's line of the report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) notes: Vec<String>,

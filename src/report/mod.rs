@@ -36,6 +36,7 @@ mod ruleset_note;
 mod run;
 mod saved;
 mod settings;
+mod shortage;
 mod snapshot;
 mod start_step;
 mod summary;
@@ -85,6 +86,7 @@ pub use self::saved::{
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,
 };
 pub(crate) use self::settings::{RunSettings, SavedGate};
+pub(crate) use self::shortage::{BoundedServer, MemoryShortage};
 pub(crate) use self::start_step::StartStep;
 pub(crate) use self::summary::ChangesSinceReport;
 pub(crate) use self::template_owner::TemplateOwner;

@@ -402,6 +402,11 @@ pub(crate) fn should_deny_by_record_alone(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_11)
 }
 
+/// Returns true if `--live-secrets` sends `$REDISCLI_AUTH` only to a workload that the user names.
+pub(crate) fn should_keep_variable_password_to_named_workload(ruleset: Option<Ruleset>) -> bool {
+    ruleset >= Some(Ruleset::V0_11)
+}
+
 /// Returns true if `fix --workload` writes nothing when the name fits several servers.
 pub(crate) fn should_fix_refuse_ambiguous_workload(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_11)

@@ -14,7 +14,7 @@ use crate::manifests::ManifestSet;
 use crate::policy::{ALL_PROFILE_NAMES, Policies};
 use crate::rules::{Ruleset, Severity};
 
-fn policies(profile: &str) -> Policies {
+pub(super) fn policies(profile: &str) -> Policies {
     Policies::load_profile_with_ruleset(profile, Some(Ruleset::CURRENT)).unwrap()
 }
 
@@ -36,7 +36,7 @@ fn decide_again(mut entry: WorkloadAdoptionPlan) -> WorkloadAdoptionPlan {
     entry
 }
 
-fn plan_under(policies: &Policies, object: &Value, server: QueriedServer) -> WorkloadAdoptionPlan {
+pub(super) fn plan_under(policies: &Policies, object: &Value, server: QueriedServer) -> WorkloadAdoptionPlan {
     let subject = AdoptionCandidate::from_manifest(policies, &read_set(object).redis_workloads()[0], true);
     decide_again(WorkloadAdoptionPlan { subject, ..plan(object.clone(), vec![server]) })
 }
@@ -45,7 +45,7 @@ fn plan_without_limit(server: QueriedServer) -> WorkloadAdoptionPlan {
     plan_under(&policies("bounded"), &stateful_set_with("resources", json!({})), server)
 }
 
-fn adopt_command(options: &str) -> AdoptCommand {
+pub(super) fn adopt_command(options: &str) -> AdoptCommand {
     AdoptCommand {
         names_workload: false,
         scope: "-A".to_owned(),
@@ -130,7 +130,7 @@ fn a_limit_is_raised_where_the_workload_is_deployed_from() {
     let step = step_for(&harbor);
     assert!(step.values[0].contains("redis.internal.resources.limits.memory=256Mi"), "{:?}", step.values);
     assert_eq!(step.command, None, "`fix` can't write a maxmemory for this chart");
-    assert!(step.advice.contains("a second rollout follows"), "{}", step.advice);
+    assert!(step.general.concat().contains("a second rollout follows"), "{:?}", step.general);
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn a_restart_is_printed_only_where_it_lasts() {
     for (change, command) in [
         (json!({}), "kubectl rollout restart statefulset/a -n shop --context prod &&"),
         (json!({"metadata": {"labels": {"argocd.argoproj.io/instance": "shop"}}}), "plimsoll fix . --workload"),
-        (json!({"spec": {"updateStrategy": {"type": "OnDelete"}}}), "plimsoll audit"),
+        (json!({"spec": {"updateStrategy": {"type": "OnDelete"}}}), "kubectl rollout restart statefulset/a"),
     ] {
         let mut set = super::stateful_set(1);
         json_patch::merge(&mut set, &change);

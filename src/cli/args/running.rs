@@ -1,5 +1,6 @@
 //! The `--live` arguments, which select the running Redis servers to query, and the credentials for them.
 
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -9,11 +10,13 @@ use serde_json::Value;
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
 use crate::audit::{LiveQueryResults, LiveQuerySettings};
 use crate::cli::failure::CliError;
+use crate::cli::progress;
 use crate::engine::OwnerRelation;
-use crate::kubernetes::quote_for_shell;
+use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::live::{
-    ConnectionSettings, QueryError, RedisLogin, RedisPassword, ServerAddress, ServerCredentials, ServerQuerier,
-    ServerQuery, ServerRoute, ServerSurvey, SurveyResult, TlsClientConfigs, WorkloadQuery, is_host_and_port,
+    ConnectionSettings, LastLogin, QueryError, RedisLogin, RedisPassword, ServerAddress, ServerCredentials,
+    ServerQuerier, ServerQuery, ServerRoute, ServerSurvey, SurveyResult, TlsClientConfigs, WorkloadQuery,
+    is_host_and_port,
 };
 use crate::manifests::{ManifestWorkload, read_file_unless_too_large};
 use crate::report::{LocalPasswordSource, SuggestedCommandBuilder};
@@ -29,7 +32,8 @@ pub(crate) struct RunningArgs {
     /// Also query the running servers and Sentinels, through port-forwards to their Pods. It changes nothing on them.
     #[arg(long, conflicts_with = "from_dump")]
     live: bool,
-    /// Read a server's password from the Secret that its Pod names, and send it to that Pod alone.
+    /// Read a server's password from the Secret that its Pod names, and send it to that Pod alone. `$REDISCLI_AUTH` is tried
+    /// last; from ruleset 0.11 on, only if you name one workload.
     #[arg(long, requires = "live", conflicts_with = "watch")]
     live_secrets: bool,
     /// Query the server at this address; may be repeated. `shop/cart=localhost:6379` names its workload.
@@ -100,13 +104,16 @@ impl RunningArgs {
         &self,
         cluster: Option<&ClusterArgs>,
         workloads: &mut [ManifestWorkload],
+        may_send_variable: bool,
     ) -> Result<LiveQueryResults, CliError> {
         if !self.should_query_servers() {
             return Ok(LiveQueryResults::default());
         }
-        let ((access, mut credentials), addresses) =
+        let ((mut access, mut credentials), addresses) =
             (self.access.load_tls_and_credentials()?, self.parse_server_addresses()?);
-        credentials.reads_secrets = self.live_secrets;
+        if self.live_secrets {
+            access.last_login = self.access.read_secrets_with(&mut credentials).filter(|_| may_send_variable);
+        }
         let mut queries: Vec<WorkloadQuery> = workloads.iter().map(build_live_query).collect();
         for address in &addresses {
             address
@@ -126,7 +133,7 @@ impl RunningArgs {
                 None => None,
             };
             let survey = ServerSurvey {
-                querier: ServerQuerier { settings: access, cluster },
+                querier: ServerQuerier { settings: access.clone(), cluster },
                 credentials,
                 uses_port_forwards: self.live,
             };
@@ -135,6 +142,7 @@ impl RunningArgs {
                 .await
                 .map_err(|error| CliError::Run(format!("can't list Pods: {error}")))
         })?;
+        print_recipients_of_variable(&access);
         let models = workloads.iter_mut().map(|workload| &mut *workload.workload);
         for (workload, observation) in models.chain(&mut alone).zip(observations) {
             observation.add_to_model_unless_dragonfly(workload);
@@ -202,6 +210,17 @@ impl RunningArgs {
     }
 }
 
+pub(crate) fn print_recipients_of_variable(settings: &ConnectionSettings) {
+    let pods = settings.last_login.as_ref().map(LastLogin::list_recipients).unwrap_or_default();
+    if !pods.is_empty() {
+        let note = format!(
+            "note: ${PASSWORD_VARIABLE} was sent to {}, since no Secret had a password that works",
+            pods.join(", ")
+        );
+        progress::hide_bar_while(|| drop(writeln!(std::io::stderr(), "{}", to_printable_line(&note))));
+    }
+}
+
 fn build_live_query(workload: &ManifestWorkload) -> WorkloadQuery {
     let query = WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory())
         .with_owning_operator_resource(workload.name(), workload.is_plain_or_first_component());
@@ -264,9 +283,14 @@ impl AccessArgs {
 
     pub(crate) fn load_tls_and_credentials(&self) -> Result<(ConnectionSettings, ServerCredentials), CliError> {
         Ok((
-            ConnectionSettings { tls: self.load_tls_settings()?, timeout: self.live_timeout.0 },
+            ConnectionSettings { tls: self.load_tls_settings()?, timeout: self.live_timeout.0, last_login: None },
             self.load_credentials()?,
         ))
+    }
+
+    /// Applies `--live-secrets`. Returns the login of `$REDISCLI_AUTH`, which a Pod may then get only last.
+    pub(crate) fn read_secrets_with(&self, credentials: &mut ServerCredentials) -> Option<LastLogin> {
+        credentials.read_secrets(self.live_password_file.is_none())
     }
 
     /// Returns false if any credential file is a pipe, which would be empty on a second read.

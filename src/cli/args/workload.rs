@@ -51,6 +51,8 @@ pub(crate) struct GivenWorkload {
     pub(crate) adopted: Vec<Key>,
     /// The containers of an adopted workload whose maxmemory is not in `object`.
     pub(crate) unbounded: Vec<String>,
+    /// The containers whose adopted limit is not in `object`, because their measurement is too old.
+    pub(crate) unmeasured: Vec<String>,
 }
 
 /// The workloads that the arguments select.
@@ -220,12 +222,18 @@ impl GivenWorkload {
     }
 
     fn new(object: &Arc<Value>, workload: Workload) -> Self {
-        match PendingAdoption::read(&workload, object, Ratio::GUIDE) {
-            Some(PendingAdoption { object: adopted_object, values, unbounded }) => {
+        match PendingAdoption::read(&workload, object, Ratio::GUIDE, Some(jiff::Timestamp::now())) {
+            Some(PendingAdoption { object: adopted_object, values, unbounded, unmeasured }) => {
                 let object = if values.is_empty() { Arc::clone(object) } else { Arc::new(adopted_object) };
-                Self { object, workload, adopted: values, unbounded }
+                Self { object, workload, adopted: values, unbounded, unmeasured }
             }
-            None => Self { object: Arc::clone(object), workload, adopted: Vec::new(), unbounded: Vec::new() },
+            None => Self {
+                object: Arc::clone(object),
+                workload,
+                adopted: Vec::new(),
+                unbounded: Vec::new(),
+                unmeasured: Vec::new(),
+            },
         }
     }
 }

@@ -24,4 +24,4 @@ pub(crate) use self::pods::{
 };
 pub(crate) use self::resource_quota::{QuotaMemoryBound, ResourceQuota};
 pub(crate) use self::scope::{QuotaScopes, ScopeError};
-pub(crate) use self::surge::{count_extra_pods_during_rollout, count_pods_on_current_template};
+pub(crate) use self::surge::{count_extra_pods_during_rollout, count_pods_on_current_template, count_updated_pods};

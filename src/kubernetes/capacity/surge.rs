@@ -39,7 +39,13 @@ pub(crate) fn count_pods_on_current_template(workload: &Value) -> u64 {
     if number("/status/observedGeneration") != number("/metadata/generation") {
         return 0;
     }
-    number("/status/updatedReplicas").or_else(|| number("/status/updatedNumberScheduled")).unwrap_or(0)
+    count_updated_pods(workload)
+}
+
+/// Returns the number of updated Pods in a workload's status, even if that status lags behind the spec.
+pub(crate) fn count_updated_pods(workload: &Value) -> u64 {
+    let status = &workload["status"];
+    status["updatedReplicas"].as_u64().or(status["updatedNumberScheduled"].as_u64()).unwrap_or(0)
 }
 
 #[cfg(test)]

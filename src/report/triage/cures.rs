@@ -49,7 +49,7 @@ impl SuggestedCommandBuilder {
             RecoveryCommand::ReturnSlots { node, peers } => self.format_slot_takeover_command(node, peers),
             RecoveryCommand::WaitWhile { on, line } => {
                 format!(
-                    "while {} | grep -q '^{line}'; do sleep 1; done",
+                    "for second in $(seq 600); do {} | grep -q '^{line}' || break; sleep 1; done",
                     self.format_redis_cli_command(on, " INFO", ClientStdin::Unused)
                 )
             }

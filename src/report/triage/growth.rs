@@ -43,6 +43,7 @@ impl DataGrowthOutlook {
                 Self::OldPodsUnbounded
             }
             Some(Headroom::Overfull) => Self::MaxmemoryTooLarge,
+            _ if history.memory_plan.shortage.is_some() => return Self::MaxmemoryTooLarge,
             _ if is_measured => return Self::RunningServerAtRisk,
             _ if starts_unbounded && late_start.is_some_and(|start| start.is_sent_later) => {
                 Self::BoundedUntilRestart(None)

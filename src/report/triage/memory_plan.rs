@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::report::changes::RedisChange;
 use crate::report::resize::ResizeCommand;
+use crate::report::shortage::MemoryShortage;
 use crate::report::start_step::StartStep;
 use crate::report::template_owner::TemplateOwner;
 
@@ -31,6 +32,7 @@ pub(crate) struct MemoryPlan {
     /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
     pub(crate) start_step: Option<StartStep>,
     pub(crate) more_memory: Option<MoreMemory>,
+    pub(crate) shortage: Option<MemoryShortage>,
 }
 
 /// A running Pod with a lower memory limit than its template.

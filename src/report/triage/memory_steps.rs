@@ -44,7 +44,7 @@ pub(super) fn list_steps_to_keep_maxmemory(
                 let loss = (!restart.keeps_data()).then(|| restart.describe_effect_of_applying());
                 rollouts.entry(loss).or_default().push(workload);
             }
-            _ => others.push(build_step_without_rollout(workload)),
+            _ => others.push(build_step_without_rollout(workload, commands)),
         }
     }
     let mut steps: Vec<_> =
@@ -75,7 +75,7 @@ fn build_rollout_step(
     // One at a time, so that no master restarts together with its replicas.
     for object in &objects {
         let both = ["rollout restart", "rollout status"].map(|verb| commands.format_kubectl_command(verb, object));
-        lines.push(to_printable_line(&both.join(" && ")));
+        lines.push(to_printable_line(&format!("{} --timeout=10m", both.join(" && "))));
     }
     new_step_for_workloads(WorkloadRisk::UntilRestart, message, lines.join("\n"), &objects)
 }
@@ -93,7 +93,7 @@ fn build_step_to_replace_pods(
     workload.new_step(WorkloadRisk::UntilRestart, &advice, command.unwrap_or_default())
 }
 
-fn build_step_without_rollout(workload: &TriagedWorkload) -> AuditNextStep {
+fn build_step_without_rollout(workload: &TriagedWorkload, commands: &SuggestedCommandBuilder) -> AuditNextStep {
     let plan = &workload.assessment.memory_plan;
     if let Some((owner, maxmemory)) = plan.template_owner.as_ref().zip(plan.adopted_maxmemory.values().max()) {
         let advice = owner.describe_lasting_step(&describe_amounts(plan.adopted_limit, *maxmemory));
@@ -106,9 +106,16 @@ fn build_step_without_rollout(workload: &TriagedWorkload) -> AuditNextStep {
         return workload.new_step(WorkloadRisk::UntilRestart, &format!("{advice}{restart}"), command);
     }
     let (advice, command) = match plan.resize_command.as_ref().zip(plan.adopted_limit) {
-        _ if workload.assessment.is_adopted => {
-            ("its next rollout makes the maxmemory permanent, but needs care", String::new())
+        _ if workload.assessment.is_adopted
+            && plan.restart.as_ref().is_some_and(|restart| restart.may_leave_no_master) =>
+        {
+            (
+                "to make the maxmemory permanent, replace the replicas, fail over, and then replace the old master. This command \
+             prints those steps",
+                commands.format_adopt_command(&[*workload], ""),
+            )
         }
+        _ if workload.assessment.is_adopted => ("its next rollout makes the maxmemory permanent", String::new()),
         Some((resize, limit)) if !plan.adopted_maxmemory.is_empty() => {
             ("no webhook is known to keep its maxmemory, so write it into its manifests", resize.format(limit))
         }

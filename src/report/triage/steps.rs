@@ -333,7 +333,11 @@ fn list_steps_to_prevent_oom_kills(
             | DataGrowthOutlook::RunningServerAtRisk => commands.format_live_audit_command(workload.object_ref()),
         };
         let tier = if *fill > Some(NEARLY_FULL_PERCENT) { &mut steps } else { &mut others };
-        tier.push(workload.new_step(WorkloadRisk::WillDie, memory, command));
+        let advice = match &workload.assessment.memory_plan.shortage {
+            Some(shortage) => format!("{memory}; {}", shortage.advise()),
+            None => memory.clone(),
+        };
+        tier.push(workload.new_step(WorkloadRisk::WillDie, &advice, command));
     }
     let is_unenforced = unbounded.iter().all(|workload| workload.assessment.memory_plan.is_enforced == Some(false));
     let (plan, flags) = if is_unenforced {

@@ -160,6 +160,16 @@ impl Demand {
         Peak { overhead: memory_needed_without_fork(maxmemory) - maxmemory, fork, replica_buffer }
     }
 
+    /// Names the class of clients whose output buffer counts in the peak, and returns that buffer's bytes.
+    pub(crate) fn find_largest_buffer(&self, maxmemory: u64) -> (&'static str, u64) {
+        let replica = self.buffers.replica_buffer_bytes();
+        if self.feeds_replicas && self.parts(maxmemory).replica_buffer == replica {
+            ("replicas", replica)
+        } else {
+            ("subscribers or other clients", self.buffers.largest_client_buffer_bytes())
+        }
+    }
+
     /// Returns the largest maxmemory whose peak fits `limit` with a safety margin, rounded down to a whole MiB. The
     /// result is never above `ratio`, and never below 45% of the limit unless `ratio` is lower.
     #[must_use]

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::lists::Scene;
+use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{array_at, json};
 use crate::rules::info::Door;
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
@@ -72,8 +73,7 @@ impl<'a> Scene<'a> {
             wanted = wanted.max(declared.copied().unwrap_or(0));
         }
         let ready = count("/status/readyReplicas").max(count("/status/numberReady"));
-        let updated = count("/status/updatedReplicas").max(count("/status/updatedNumberScheduled"));
-        ready.min(updated) < wanted
+        ready.min(count_updated_pods(self.object())) < wanted
     }
 
     /// Returns true if the server's files are on the same inline volume, such as NFS, before and after the update.

@@ -398,3 +398,58 @@ fn adopted_server_is_judged_by_its_pods_limit_and_its_deployer() {
         "{shrunk}"
     );
 }
+
+const README_SETTINGS: [&str; 3] = ["--profile=bounded", "--ruleset=latest", "--default-memory=512Mi"];
+
+#[test]
+fn a_maxmemory_above_the_ratio_counts_as_running_out_of_memory() {
+    let tight = set("cart").limit("512Mi").args(&["--maxmemory", "440mb"]);
+    let objects = with_pod(&tight, running());
+    assert_eq!(triage(&objects)["risks"][0]["risk"], "will-die");
+    let text = audit(&objects, &README_SETTINGS).out;
+    assert!(text.contains("write `maxmemory 238mb` if its data fits"), "{text}");
+}
+
+#[test]
+fn a_workload_whose_config_map_is_gone_ranks_first() {
+    let source = json!({"configMap": {"name": "old"}});
+    let pruned = set("zone").args(&["/etc/redis/redis.conf"]).volume("config", "/etc/redis", source);
+    let mut objects = [with_pod(&set("cart"), running()), with_pod(&pruned, running())].concat();
+    assert!(!audit(&objects, &README_SETTINGS).out.contains("does not exist, so"), "no ConfigMap was saved");
+    objects.push(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "new", "namespace": "shop"}}));
+    let text = audit(&objects, &README_SETTINGS).out;
+    assert!(text.contains("ConfigMap old does not exist, so its next Pod can't start"), "{text}");
+    assert!(text.contains("PruneLast=true") && text.find("zone") < text.find("cart"), "{text}");
+}
+
+#[test]
+fn a_dump_without_limit_ranges_forecasts_no_refusal_for_a_missing_limit() {
+    let text = audit(&[set("cart").container("resources", json!({})).build()], &README_SETTINGS).out;
+    assert!(text.contains("0 would be refused if created today"), "{text}");
+}
+
+#[test]
+fn the_values_of_an_old_adoption_have_no_limit() {
+    for (time, has_limit) in [(jiff::Timestamp::now().to_string(), true), (NOON.to_owned(), false)] {
+        let record = json!({"v": 1, "time": time, "data": {"redis": 1 << 20}, "limits": {"redis": 512 << 20},
+            "set": [{"pod": "cart-0", "container": "redis", "run": "1", "bytes": 238 << 20}]});
+        let mut adopted = set("cart").container("resources", json!({})).claim("data", "/data", "1Gi").build();
+        adopted["metadata"]["annotations"] =
+            json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": record.to_string()});
+        let values = piped(&["generate", "values", "-"], adopted.to_string()).out;
+        assert!(values.contains("238mb"), "{values}");
+        assert_eq!([values.contains("512Mi"), !values.contains("measurement is old")], [has_limit; 2], "{values}");
+    }
+}
+
+#[test]
+fn the_printed_fix_may_download_the_chart_of_an_application() {
+    let record = json!({"v": 1, "time": NOON, "data": {"redis": 1 << 20},
+        "set": [{"pod": "cart-0", "container": "redis", "run": "1", "bytes": 481 << 20}]});
+    let mut adopted = set("cart").build();
+    adopted["metadata"]["annotations"] =
+        json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": record.to_string()});
+    adopted["metadata"]["labels"] = json!({"argocd.argoproj.io/instance": "shop", "helm.sh/chart": "cart-1.0.0"});
+    let text = audit(&[adopted, pod_of(&set("cart"), 0, running())], &README_SETTINGS).out;
+    assert!(text.lines().any(|line| line.contains("plimsoll fix") && line.contains("--allow-download")), "{text}");
+}

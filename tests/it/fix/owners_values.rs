@@ -1,7 +1,10 @@
 //! `fix` prints only values that work, writes a limit with its maxmemory, and never contradicts the owner.
 
+use serde_json::json;
+
 use crate::support::command::root;
 use crate::support::repository::Repository;
+use crate::support::statefulset::statefulset;
 
 const SETTINGS: &str = "--profile bounded --ruleset 0.11 --default-memory 512Mi";
 
@@ -130,4 +133,30 @@ fn repeated_labels_share_one_note() {
     let repository = Repository::new(&[("a.yaml", &service("redis")), ("b.yaml", &service("valkey"))]);
     let notes = repository.check(".").err;
     assert_eq!(notes.lines().filter(|line| line.contains("duplicated")).count(), 1, "{notes}");
+}
+
+#[test]
+fn init_asks_for_prune_last_where_a_generated_config_map_is_pruned() {
+    let server = statefulset("cart").args(&["/etc/redis/redis.conf"]);
+    let server = server.volume("config", "/etc/redis", json!({"configMap": {"name": "config"}})).build().to_string();
+    for (policy, is_asked) in [
+        ("{automated: {prune: true}}", true),
+        ("{automated: {prune: true}, syncOptions: [PruneLast=true]}", false),
+        ("{automated: {}}", false),
+    ] {
+        let application = format!(
+            "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: shop, namespace: argocd}}
+spec:\n  source: {{repoURL: 'https://git.example.com/a.git', path: cart}}\n  destination: {{namespace: shop}}\n  syncPolicy: {policy}\n"
+        );
+        let kustomization = "resources: [redis.yaml]\nconfigMapGenerator: [{name: config, files: [redis.conf]}]\n";
+        let files = [
+            ("application.yaml", application.as_str()),
+            ("cart/kustomization.yaml", kustomization),
+            ("cart/redis.yaml", &server),
+            ("cart/redis.conf", "maxmemory 400mb\n"),
+        ];
+        let Some(repository) = Repository::with_tools("init::prune_last", &files) else { return };
+        let said = repository.plimsoll("init --webhook").out;
+        assert_eq!(said.contains("Add `PruneLast=true`"), is_asked, "{policy}: {said}");
+    }
 }

@@ -9,6 +9,7 @@ use super::pods::{
     adoptable_pods_lookup, first_pod_ordinal, rebuild_workload_from_revision, uses_replica_sets_as_revisions,
 };
 use crate::engine::verdict::Request;
+use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{
     Inventory, Kind, Lookup, ObjectRef, Seen, find_controller_owner, json, selector_matches_labels, string_in_map,
     text_at,
@@ -46,8 +47,8 @@ pub(crate) fn unscheduled_pod_lookups(request: &Request, inventory: &dyn Invento
     if request.target.kind == "StatefulSet" {
         // A StatefulSet's rollout starts at the highest ordinal, and gets stuck at the most recently replaced Pod.
         let replicas = json::at(&request.object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1);
-        let updated = request.old.as_deref().and_then(|old| json::at(old, "/status/updatedReplicas")?.as_u64());
-        for from_end in [1, updated.unwrap_or(1).max(1)] {
+        let updated = request.old.as_deref().map_or(0, count_updated_pods);
+        for from_end in [1, updated.max(1)] {
             let ordinal = first_pod_ordinal(&request.object).saturating_add(replicas.saturating_sub(from_end));
             let name = format!("{}-{ordinal}", request.target.name);
             let pod = Lookup::Object(ObjectRef::new("v1", "Pod", &request.target.namespace, &name));

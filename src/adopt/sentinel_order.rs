@@ -1,0 +1,53 @@
+//! The order in which the servers under Sentinels are replaced, where a rolling update might leave no master.
+
+use super::plan::{AdoptCommand, WorkloadAdoptionPlan};
+use super::remaining::RemainingStep;
+use super::rollout::MaxmemoryAfterRollout;
+use super::server::QueriedServer;
+use crate::kubernetes::{quote_for_shell, text_at};
+
+const ORDER: &str = "replace the replicas, fail over, and then replace the old master";
+
+impl WorkloadAdoptionPlan {
+    /// Returns `None` unless the workload has Sentinels whose master is unknown.
+    pub(super) fn find_order_under_sentinels(&self, adopt: &AdoptCommand) -> Option<RemainingStep> {
+        let subject = &self.subject;
+        if !subject.restart.as_ref()?.has_sentinels_of_unknown_master {
+            return None;
+        }
+        let is_replica = |server: &&QueriedServer| server.info.as_ref().is_ok_and(|info| info.is_replica);
+        let (replicas, masters): (Vec<_>, Vec<_>) = self.servers.iter().partition(is_replica);
+        let ([master], [_, ..], "StatefulSet") = (&masters[..], &replicas[..], subject.workload_ref().kind.as_str())
+        else {
+            let advice = format!("its next rollout makes its maxmemory permanent, but may leave no master. So {ORDER}");
+            return Some(RemainingStep::new(advice, None));
+        };
+        let target = self.format_target(adopt);
+        let place = format!("-n {}{}", quote_for_shell(&subject.workload_ref().namespace), adopt.cluster_options);
+        let set_strategy = |name: &str| {
+            format!(
+                r#"kubectl patch {target} -p '{{"spec":{{"updateStrategy":{{"type":"{name}","rollingUpdate":null}}}}}}'"#
+            )
+        };
+        let is_on_delete = text_at(&subject.stored, "/spec/updateStrategy/type") == "OnDelete";
+        let mut lines = Vec::new();
+        if !is_on_delete {
+            lines.push(set_strategy("OnDelete"));
+        }
+        if subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
+            lines.push(format!("kubectl rollout restart {target}"));
+        }
+        for replica in replicas {
+            lines.push(format!("kubectl delete pod {} {place}", quote_for_shell(&replica.pod)));
+            lines.push(format!("# Wait until `INFO replication` on {} says master_link_status:up.", replica.pod));
+        }
+        lines.push("# On one Sentinel, run `SENTINEL FAILOVER NAME`, and repeat it after NOGOODSLAVE. `SENTINEL MASTERS` has the name.".to_owned());
+        lines.push(format!("# Wait until `INFO replication` on {} says master_link_status:up.", master.pod));
+        lines.push(format!("kubectl delete pod {} {place}", quote_for_shell(&master.pod)));
+        if !is_on_delete {
+            lines.push(set_strategy("RollingUpdate"));
+        }
+        let advice = format!("a rolling update may leave no master, so {ORDER}. Take these steps one at a time:");
+        Some(RemainingStep { values: lines, ..RemainingStep::new(advice, None) })
+    }
+}

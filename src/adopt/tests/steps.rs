@@ -1,0 +1,91 @@
+//! The steps that remain after an adoption.
+
+use serde_json::{Value, json};
+
+use super::first_limits::{adopt_command, plan_under, policies};
+use super::{MIB, after_apply, server, stateful_set, stateful_set_with, with_sample};
+use crate::adopt::plan::WorkloadAdoptionPlan;
+use crate::adopt::remaining::{Progress, RemainingStep, StepGroup};
+use crate::adopt::server::QueriedServer;
+use crate::live::StuckPod;
+
+fn with_maxmemory(data_mib: u64, maxmemory_mib: u64) -> QueriedServer {
+    with_sample(server(0, data_mib), |info| info.maxmemory = maxmemory_mib * MIB)
+}
+
+fn find_step(entry: &WorkloadAdoptionPlan) -> RemainingStep {
+    entry.find_remaining_step(&adopt_command(""), &[]).unwrap()
+}
+
+fn adopted(object: &Value) -> WorkloadAdoptionPlan {
+    after_apply(plan_under(&policies("bounded"), object, server(0, 10)), vec![with_maxmemory(10, 55)])
+}
+
+#[test]
+fn a_maxmemory_that_the_webhook_would_refuse_is_not_bounded() {
+    for (configured, running, data, progress, advice) in [
+        (110, 110, 10, Progress::ToConfigure, "write `maxmemory 55mb`"),
+        (110, 55, 10, Progress::ToConfigure, "write `maxmemory 55mb`"),
+        (110, 110, 90, Progress::AwaitsLimit, "raise the limit to 256Mi"),
+        (96, 96, 10, Progress::Bounded, "nothing to do"),
+    ] {
+        let object = stateful_set_with("args", json!(["--maxmemory", format!("{configured}mb")]));
+        let entry = plan_under(&policies("bounded"), &object, with_maxmemory(data, running));
+        assert_eq!(entry.progress(), progress, "{}", entry.decision.message);
+        assert!(entry.decision.message.contains(advice), "{}", entry.decision.message);
+    }
+}
+
+#[test]
+fn a_buffer_above_a_limit_of_plimsoll_is_named() {
+    let mut object =
+        stateful_set_with("args", json!(["--maxmemory", "55mb", "--client-output-buffer-limit", "pubsub 1gb 0 0"]));
+    assert_eq!(plan_under(&policies("bounded"), &object, with_maxmemory(10, 55)).progress(), Progress::Bounded);
+    let mark = json!({"v": 1, "redis/resources.limits.memory": {"set": "128Mi"}});
+    object["metadata"]["annotations"] = json!({"plimsoll.dev/applied": mark.to_string()});
+    let entry = plan_under(&policies("bounded"), &object, with_maxmemory(10, 55));
+    assert_eq!(entry.progress(), Progress::AwaitsLimit);
+    assert!(entry.decision.message.contains("1024mb for subscribers"), "{}", entry.decision.message);
+}
+
+#[test]
+fn a_large_first_limit_is_announced_with_its_command() {
+    let mut object = stateful_set_with("args", json!(["--maxmemory", "2gb"]));
+    object["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({});
+    let large = || QueriedServer { limit: None, ..with_maxmemory(10, 2048) };
+    let mut entry = plan_under(&policies("bounded"), &object, large());
+    entry.subject.rollout.outlook = super::MaxmemoryAfterRollout::AlreadyConfigured;
+    let step = find_step(&after_apply(entry, vec![large()]));
+    assert!(step.advice.contains("requests 4"), "{}", step.advice);
+    assert!(step.command.unwrap().starts_with("kubectl rollout restart"));
+}
+
+#[test]
+fn a_rollout_is_grouped_by_what_it_does_to_the_data() {
+    assert_eq!(find_step(&adopted(&stateful_set(1))).group, StepGroup::DeletesData);
+    let mut saving = stateful_set_with("volumeMounts", json!([{"name": "data", "mountPath": "/data"}]));
+    saving["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}, "spec": {}}]);
+    let step = find_step(&adopted(&saving));
+    assert_eq!(step.group, StepGroup::KeepsData);
+    assert!(step.command.unwrap().ends_with("--timeout=10m"));
+}
+
+#[test]
+fn a_stuck_pod_is_named_instead_of_a_wait() {
+    let mut entry = adopted(&stateful_set(1));
+    entry.stuck_pod = Some(StuckPod { name: "a-0".to_owned(), reason: "Unschedulable" });
+    let step = find_step(&entry);
+    assert!(step.advice.contains("is stuck") && step.advice.contains("Unschedulable"), "{}", step.advice);
+    assert_eq!(step.command.unwrap(), "kubectl describe pod a-0 -n shop");
+}
+
+#[test]
+fn under_sentinels_the_master_is_replaced_last() {
+    let mut entry = adopted(&stateful_set(1));
+    entry.servers.push(with_sample(server(1, 10), |info| info.is_replica = true));
+    entry.subject.restart.as_mut().unwrap().has_sentinels_of_unknown_master = true;
+    let lines = find_step(&entry).values;
+    let order = ["OnDelete", "rollout restart", "delete pod a-1", "FAILOVER", "delete pod a-0", "RollingUpdate"]
+        .map(|words| lines.iter().position(|line| line.contains(words)).unwrap());
+    assert!(order.is_sorted(), "{lines:?}");
+}
