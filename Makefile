@@ -87,7 +87,7 @@ bench-report:
 bench-soak: control-plane
 	cargo bench --profile $(PROFILE) --bench soak
 
-# Real servers in memory cgroups, with the arguments that `fix` writes: docs/size.md. Needs the right to make a cgroup.
+# Real servers in memory cgroups, with the arguments that `fix` writes: docs/reference/memory.md. Needs the right to make a cgroup.
 bench-survival: servers debian-packages
 	cargo build
 	benches/survival/table.py $(or $(CARGO_TARGET_DIR),target)/debug/plimsoll $(if $(CGROUP),--cgroup $(CGROUP))

@@ -1,8 +1,8 @@
 # The image of `make image`, for those who have Docker. docs/install.md has the commands.
 FROM rust:1.95-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends musl-tools
 WORKDIR /source
 COPY . .
+# Without musl-gcc, this links glibc statically.
 RUN binary=$(PROFILE=release deploy/dist/static.sh) && cp "$binary" /plimsoll && mkdir /links && ln -s /plimsoll /links/plimsoll
 
 FROM scratch

@@ -120,6 +120,16 @@ def lacks_program(since: int = 0) -> bool:
     return False
 
 
+def list_tests_without_input() -> dict[str, str]:
+    """Returns the tests that said they lack an input, each with the reason. One that ran with a stand-in is not among them."""
+    tests = {}
+    for line in Path(os.environ["PLIMSOLL_LEFT_OUT"]).read_text().splitlines():
+        test, _, reason = line.removeprefix("LEFT OUT: ").partition(": ")
+        if not reason.startswith(("on Kubernetes 1.", "PLIMSOLL_RELEASED_IMAGE")):
+            tests[test] = reason
+    return tests
+
+
 def run_job(job: Job, binaries: list[Binary], table: str, sources: Sources, record: Record) -> Results:
     stage = STAGES[job.stage]
     uses_kubernetes = any(test.startswith(read_prefixes(table, "kubernetes")) for test in job.tests)
@@ -141,7 +151,7 @@ def run_job(job: Job, binaries: list[Binary], table: str, sources: Sources, reco
     left_out = os.path.getsize(os.environ["PLIMSOLL_LEFT_OUT"])
 
     def record_pass(test: str) -> None:
-        if not lacks_program(left_out):
+        if not lacks_program(left_out) and test.partition("::")[2] not in list_tests_without_input():
             entry["passed"].append(test)
             entry["seconds"] = time.monotonic() - started
             record.save()
@@ -156,6 +166,7 @@ def run_job(job: Job, binaries: list[Binary], table: str, sources: Sources, reco
         binary = next(binary for binary in binaries if job.module.startswith(f"{binary.target}::"))
         names = [test.partition("::")[2] for test in tests]
         results = run_tests(binary, names, variables, lambda test: record_pass(f"{binary.target}::{test}"))
+        results.passed = max(0, results.passed - len(set(names) & list_tests_without_input().keys()))
     entry["failed"] = bool(results.failures)
     record.save()
     return results
@@ -177,8 +188,11 @@ def run_long_suite(table: str, wanted: list[str]) -> Results:
         ran = run_job(job, binaries, table, sources, record)
         ran.failures = [f"{failure}  # in the stage {job.stage}" for failure in ran.failures]
         results.add(ran)
-    if not results.failures and not lacks_program():
+    without_input = list_tests_without_input()
+    if not results.failures and not lacks_program() and not without_input:
         call["passed"] = [job.name for job in jobs]
         record.save()
     record.print_times([job.name for job in jobs])
+    for test, reason in sorted(without_input.items()):
+        print(f"LEFT OUT, and no pass: {test}: {reason}")
     return results

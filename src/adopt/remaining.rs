@@ -33,12 +33,31 @@ pub(super) enum StepGroup {
     DeletesData,
 }
 
+/// What holds for many workloads, and so is said once.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Hint {
+    DeployValues,
+    SecondRollout,
+    OldLimitWarnings,
+}
+
+impl Hint {
+    pub(super) fn describe(self) -> &'static str {
+        match self {
+            Self::DeployValues => {
+                "Set these values where it is deployed from, by hand or with the command if one follows. Deploy it, and adopt it again."
+            }
+            Self::SecondRollout => "Unless that deploy sets maxmemory too, a second rollout follows.",
+            Self::OldLimitWarnings => "Ignore Helm's warnings about the old limit.",
+        }
+    }
+}
+
 pub(super) struct RemainingStep {
     pub(super) group: StepGroup,
     /// Empty if the heading of the group and the command say all.
     pub(super) advice: String,
-    /// Sentences that are not about this workload alone, and so are said once.
-    pub(super) general: Vec<&'static str>,
+    pub(super) hints: Vec<Hint>,
     /// Lines for whoever deploys the workload.
     pub(super) values: Vec<String>,
     pub(super) command: Option<String>,
@@ -62,7 +81,7 @@ impl Progress {
 
 impl RemainingStep {
     pub(super) fn new(advice: String, command: Option<String>) -> Self {
-        Self { group: StepGroup::Other, advice, general: Vec::new(), values: Vec::new(), command }
+        Self { group: StepGroup::Other, advice, hints: Vec::new(), values: Vec::new(), command }
     }
 }
 
@@ -136,18 +155,16 @@ impl WorkloadAdoptionPlan {
             return RemainingStep::new(format!("{message}. This needs no restart"), self.format_resize_command(adopt));
         }
         let command = self.format_fix_command_for_release(limit, all);
-        let mut general = vec![
-            "Set these values where it is deployed from, by hand or with the command if one follows. Deploy it, and adopt it again.",
-        ];
+        let mut hints = vec![Hint::DeployValues];
         if !self.subject.is_adopted && self.subject.workload.servers().any(has_no_maxmemory) {
-            general.push("Unless that deploy sets maxmemory too, a second rollout follows.");
+            hints.push(Hint::SecondRollout);
         }
         // Helm sends the ConfigMap with the new maxmemory before the workload.
         if command.is_some() && self.find_chart_section().is_some() {
-            general.push("Ignore Helm's warnings about the old limit.");
+            hints.push(Hint::OldLimitWarnings);
         }
         RemainingStep {
-            general,
+            hints,
             values: self.list_values_for_limit(limit),
             ..self.build_step_with_rollout(message, command)
         }

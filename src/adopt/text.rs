@@ -11,7 +11,7 @@ use super::notes::{
     format_note_if_undo_leaves_maxmemory, is_undeclared_cache, list_cautions, list_policies_of_new_bounds,
 };
 use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, format_workload_arguments};
-use super::remaining::{Progress, RemainingStep, StepGroup};
+use super::remaining::{Hint, Progress, RemainingStep, StepGroup};
 use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::purpose::PURPOSE;
 use crate::report::{Page, ToText, format_count_with_noun, kubectl_short_kind};
@@ -172,12 +172,12 @@ impl AdoptionPlan {
     }
 }
 
-/// Writes the steps of one group. `said` collects the general sentences.
+/// Writes the steps of one group. `said` collects the hints that were given.
 fn write_steps(
     page: &mut Page<'_>,
     steps: &[(&WorkloadAdoptionPlan, RemainingStep)],
     group: StepGroup,
-    said: &mut BTreeSet<&str>,
+    said: &mut BTreeSet<Hint>,
 ) -> io::Result<()> {
     let mut steps: Vec<_> = steps.iter().filter(|(_, step)| step.group == group).collect();
     // The bare commands follow the heading.
@@ -201,7 +201,8 @@ fn write_steps(
                 writeln!(page.out)?;
             }
             let mut text = format!("{}: {}", ObjectRef::of(&entry.subject.stored), step.advice);
-            let general: Vec<&str> = step.general.iter().copied().filter(|sentence| said.insert(sentence)).collect();
+            let general: Vec<&str> =
+                step.hints.iter().copied().filter(|hint| said.insert(*hint)).map(Hint::describe).collect();
             if !general.is_empty() {
                 text = format!("{text}. {}", general.join(" "));
             }

@@ -80,7 +80,7 @@ enum Command {
     /// Check manifests, Kustomize overlays and Helm charts.
     ///
     /// The exit code is 0 where nothing at or above the threshold is found; 11, 12, 13 or 14 where the highest finding is
-    /// info, low, medium or high; 3 where nothing could be read; 2 for wrong arguments or policies, or where a path is not there; 1 where it could not run,
+    /// info, low, medium or high; 3 where nothing could be read, or no path is there; 2 for wrong arguments or policies, or where only some paths are there; 1 where it could not run,
     /// where a manifest that may hold Redis could not be read or rendered, or where under `--strict` anything could not be read or determined.
     Check(Box<check::CheckArgs>),
     /// Apply the safe fixes to your files, or as a Helm post-renderer.

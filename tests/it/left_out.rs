@@ -120,3 +120,15 @@ fn a_change_voids_the_record_of_the_modules_that_read_it() {
         assert_eq!(changed, expected, "{file}");
     }
 }
+
+#[test]
+fn the_long_suite_takes_a_test_without_its_input_for_no_pass() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let lines = "LEFT OUT: node::deployments::all: PLIMSOLL_DEPLOYMENTS names no folder of manifests
+LEFT OUT: node::upgrade::one: PLIMSOLL_RELEASED_IMAGE names no image, so this version stands in for the released one\n";
+    std::fs::write(&file, lines).unwrap();
+    let mut python = Command::new("python3");
+    python.args(["-Bc", "import long_suite; print(*long_suite.list_tests_without_input())"]);
+    let printed = run(python.env("PYTHONPATH", root().join("tests")).env("PLIMSOLL_LEFT_OUT", file.path()), "").done();
+    assert_eq!(printed.trim(), "node::deployments::all");
+}

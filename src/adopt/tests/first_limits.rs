@@ -130,7 +130,7 @@ fn a_limit_is_raised_where_the_workload_is_deployed_from() {
     let step = step_for(&harbor);
     assert!(step.values[0].contains("redis.internal.resources.limits.memory=256Mi"), "{:?}", step.values);
     assert_eq!(step.command, None, "`fix` can't write a maxmemory for this chart");
-    assert!(step.general.concat().contains("a second rollout follows"), "{:?}", step.general);
+    assert!(step.hints.contains(&crate::adopt::remaining::Hint::SecondRollout), "{:?}", step.hints);
 }
 
 #[test]

@@ -84,6 +84,7 @@ const COMMON_OPTIONS: &[(&str, &[OptionHelp])] = &[
             ALL_NAMESPACES,
             CONTEXT,
             ("live", "Also ask the servers whether they serve"),
+            ("live-secrets", "Log in with each Pod's own Secret"),
             ("logs", "Also look for causes in the logs"),
             PROFILE,
             RULESET,

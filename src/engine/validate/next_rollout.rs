@@ -57,7 +57,10 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
         } else {
             "will be denied"
         };
-        for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, "fixes it")] {
+        // `helm rollback` sends the old ConfigMap first, and a rollback gets only what its revision ran with.
+        let may_be_rollback = review.request.old.is_some() && rules.iter().any(|rule| is_maxmemory_missing_rule(rule));
+        let fixed = if may_be_rollback { "fixes it, unless it is a rollback" } else { "fixes it" };
+        for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, fixed)] {
             let matching: Vec<&str> = rules.iter().copied().filter(|rule| outcome_rules.contains(*rule)).collect();
             if !matching.is_empty() {
                 warnings.push(format!("{}: the next rollout of {kind}/{name} {consequence}", matching.join(", ")));

@@ -1,16 +1,13 @@
 //! The messages for an update whose stored workload needs a ConfigMap that is gone. Argo CD deletes a generated ConfigMap
 //! before it sends the workload that names the next one.
 
-use super::answer::select_findings_with_action;
 use super::ratchet::component_at_last_rollout;
 use crate::engine::message::warning::object_name_or_kind;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::unread_config::format_arguments;
-use crate::engine::verdict::Judged;
 use crate::kubernetes::to_printable_line;
-use crate::policy::Action;
-use crate::rules::{self, ChangeHarm, has_no_maxmemory};
+use crate::rules::{self, ChangeHarm, Finding, has_no_maxmemory};
 
 pub(super) fn name_pruned_config_maps(review: &Review) -> Option<String> {
     let (stored, old) = review.prior_plain_workload()?;
@@ -29,11 +26,11 @@ pub(super) fn explain_denial_after_pruning(review: &Review) -> Option<String> {
 }
 
 /// Returns the clauses of the first warning, if the update may cost what the old configuration had secured.
-pub(super) fn describe_risk_after_pruning(review: &Review, judged: &[Judged]) -> Option<Vec<String>> {
+pub(super) fn describe_risk_after_pruning(review: &Review, warned: &[&Finding]) -> Option<Vec<String>> {
     let names = name_pruned_config_maps(review)?;
     let target = &review.request.target;
     let name = object_name_or_kind(target);
-    let may_not_load = select_findings_with_action(judged, Action::Warn, review).iter().any(|finding| {
+    let may_not_load = warned.iter().any(|finding| {
         rules::entry(&finding.rule).is_some_and(|entry| entry.traits.change_harm == Some(ChangeHarm::NotLoaded))
     });
     if may_not_load {

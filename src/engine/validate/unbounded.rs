@@ -27,7 +27,8 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
     if policies.effective_mode_of_policy(policy) == Mode::Observe {
         return Vec::new();
     }
-    let mut messages = Vec::from_iter(describe_risk_after_pruning(review, judged));
+    let mut messages =
+        Vec::from_iter(describe_risk_after_pruning(review, &select_findings_with_action(judged, Action::Warn, review)));
     messages.extend(describe_lost_bounds(policies, policy, review));
     messages.extend(describe_unplaced_maxmemory(policies, policy, review));
     messages.extend(describe_overriding_maxmemory(policies, policy, review));

@@ -69,27 +69,34 @@ impl ReleaseSources<'_> {
     }
 
     /// Returns a reason not to write a fix into the defaults of a published chart, if the fix sets a directive that is
-    /// only right for the current memory limit, or a limit that would then lack that directive.
+    /// only right for the current memory limit.
     pub(super) fn find_reason_not_to_hardcode_size_in_published_chart(
         &self,
         fix: &RenderedFix,
     ) -> Option<UnwritableReason> {
-        let reason = match fix.edits() {
-            [Edit::Directive { name, derived: Some(_), .. }] => UnwritableReason::FixedSize(name.clone()),
-            // A dependency's values would get a fixed limit, and no template could derive the maxmemory from it.
-            [Edit::Set { at, .. }, ..]
-                if at.as_str().contains("/resources")
-                    && fix.template.is_none()
-                    && fix.container.as_ref().is_some_and(|container| container.lacks_maxmemory) =>
-            {
-                UnwritableReason::LimitWithoutMaxmemory
-            }
-            _ => return None,
-        };
+        let [Edit::Directive { name, derived: Some(_), .. }] = fix.edits() else { return None };
+        self.read_chart_fields_if_published().map(|_| UnwritableReason::FixedSize(name.clone()))
+    }
+
+    fn read_chart_fields_if_published(&self) -> Option<Value> {
         let fields = parse_single_yaml_document(&self.open_chart_file("Chart.yaml").filter(|_| self.owns_chart)?.text)?;
         let is_published = PUBLISHED_FIELDS.iter().any(|field| !fields[field].is_null())
             || fields["annotations"].to_string().contains("artifacthub.io/");
-        is_published.then_some(reason)
+        is_published.then_some(fields)
+    }
+
+    /// Returns true if `leaves` would fix the resources of a dependency without maxmemory in the defaults of a published
+    /// chart, which take no maxmemory.
+    fn sizes_unbounded_dependency(&self, merged_values: &Value, leaves: &[ValueAssignment]) -> bool {
+        let Some((at, _)) = leaves.iter().find(|(at, _)| at.segments().any(|key| key == "resources")) else {
+            return false;
+        };
+        let (Some(key), Some(fields)) = (at.segments().next(), self.read_chart_fields_if_published()) else {
+            return false;
+        };
+        let mut dependencies = fields["dependencies"].as_array().into_iter().flatten();
+        dependencies.any(|dependency| dependency["name"] == key || dependency["alias"] == key)
+            && !merged_values[&key].to_string().contains("maxmemory ")
     }
 
     /// Adds one attempt for each [`ValuePlacement`] of `assignments`, such as beside related keys or in the file that
@@ -106,6 +113,9 @@ impl ReleaseSources<'_> {
             return;
         }
         let Some(leaves) = reduce_to_changed_leaf_values(merged_values, assignments) else { return };
+        let lone_limit =
+            self.sizes_unbounded_dependency(merged_values, &leaves).then_some(UnwritableReason::LimitWithoutMaxmemory);
+        let defaults_blocker = defaults_blocker.or(lone_limit.as_ref());
         let may_edit_defaults = self.owns_chart && defaults_blocker.is_none();
         for placement in [ValuePlacement::Nearest, ValuePlacement::Last, ValuePlacement::NearestKeepingAliases] {
             let mut attempt = base_attempt.clone();

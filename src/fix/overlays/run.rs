@@ -146,6 +146,10 @@ fn count_skipped_unsafe_fixes(subjects: &[OverlayToFix]) -> usize {
 }
 
 fn build_patch_to_paste(subject: &OverlayToFix, changed: &ObjectWithPlannedChanges) -> Option<UnprovedPatch> {
+    // Pasted, the patch would change the other overlays too.
+    if subject.reaches_other_overlays {
+        return None;
+    }
     if subject.is_object_from_helm_chart(changed)
         && changed.differences.iter().any(FieldDifference::needs_patch_repeating_whole_value)
     {
@@ -180,6 +184,7 @@ fn abandon_fixes_causing_failure(subjects: &mut [OverlayToFix], failure: &Overla
         let mut culprits = Vec::new();
         for subject in subjects.iter_mut().filter(|subject| is_culprit(subject)) {
             if subject.abandon_workload_fixes(None, &failure.reason) {
+                subject.reaches_other_overlays = true;
                 culprits.push(subject.index);
             }
         }

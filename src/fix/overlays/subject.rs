@@ -34,6 +34,8 @@ pub(super) struct OverlayToFix {
     /// The workloads that are not fixed, each with the reason. The reason is empty for a workload that Flux or Argo CD
     /// may patch.
     pub(super) abandoned_workloads: BTreeMap<DocumentId, String>,
+    /// True if its fixes were abandoned because they changed another overlay.
+    pub(super) reaches_other_overlays: bool,
     /// The names of all objects that the overlay builds.
     names: Vec<ObjectRef>,
     builds: Mutex<BTreeMap<EditedFileContents, BuildResult>>,
@@ -149,6 +151,7 @@ impl OverlayToFix {
             chart_objects: from_charts,
             fixes,
             abandoned_workloads: given_up,
+            reaches_other_overlays: false,
             names,
             builds: Mutex::default(),
         }

@@ -35,6 +35,7 @@ mod projected;
 mod pruned;
 mod quotas;
 mod ratchet;
+mod readme;
 mod recorded_findings;
 mod reinstalls;
 mod repeated_advice;

@@ -184,10 +184,8 @@ fn event_message_is_truncated_and_escaped_in_every_format() {
 }
 
 #[test]
-fn opstree_pod_started_beside_an_unready_pod_is_reported() {
+fn opstree_pods_that_start_without_maxmemory_are_reported() {
     let dump = std::fs::read_to_string(root().join("tests/fixtures/engine/late-maxmemory.yaml")).unwrap();
-    for (dump, is_told) in [(dump.replace("T09:20:00Z", "T10:20:00Z"), false), (dump, true)] {
-        let printed = piped(&["audit", "-A", "--from-dump", "-"], dump).out;
-        assert_eq!(printed.contains("cart-0 started while cart-2 was not ready"), is_told, "{printed}");
-    }
+    let printed = piped(&["audit", "-A", "--from-dump", "-"], dump).out;
+    assert!(printed.contains("Pods cart-0, cart-1, cart-2 start without maxmemory"), "{printed}");
 }

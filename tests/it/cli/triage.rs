@@ -415,6 +415,7 @@ fn a_workload_whose_config_map_is_gone_ranks_first() {
     let source = json!({"configMap": {"name": "old"}});
     let pruned = set("zone").args(&["/etc/redis/redis.conf"]).volume("config", "/etc/redis", source);
     let mut objects = [with_pod(&set("cart"), running()), with_pod(&pruned, running())].concat();
+    objects[2]["metadata"]["uid"] = json!("1");
     assert!(!audit(&objects, &README_SETTINGS).out.contains("does not exist, so"), "no ConfigMap was saved");
     objects.push(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "new", "namespace": "shop"}}));
     let text = audit(&objects, &README_SETTINGS).out;

@@ -186,3 +186,26 @@ fn a_folder_that_two_applications_deploy_is_not_changed_for_one() {
     assert_eq!(answer.code, 2);
     assert!(answer.err.contains("Application argocd/team0 and Application argocd/team1 share it"), "{}", answer.err);
 }
+
+#[test]
+fn no_patch_is_offered_for_a_base_that_another_overlay_uses() {
+    let application = |name: &str, path: &str| {
+        format!(
+            "---\napiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: {name}, namespace: argocd}}
+spec:\n  source: {{repoURL: 'https://git.example.com/a.git', path: {path}}}\n  destination: {{namespace: {name}}}\n"
+        )
+    };
+    let (applications, server) = (
+        application("prod", "base") + &application("stage", "stage"),
+        crate::support::statefulset::statefulset("redis").build().to_string(),
+    );
+    let files = [
+        ("applications.yaml", applications.as_str()),
+        ("base/kustomization.yaml", "resources: [redis.yaml]\n"),
+        ("base/redis.yaml", &server),
+        ("stage/kustomization.yaml", "resources: [../base]\n"),
+    ];
+    let Some(repository) = Repository::with_tools("fix::namesakes::shared_base", &files) else { return };
+    let said = repository.plimsoll("fix . --workload prod/redis --memory 2Gi --profile bounded --ruleset 0.11").out;
+    assert!(said.contains("Nothing was fixed") && !said.contains("To paste"), "{said}");
+}

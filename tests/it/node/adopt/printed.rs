@@ -98,7 +98,7 @@ fn bound_with_five_commands(shop: &Shop) -> Vec<String> {
     shop.deploy();
     let audit = shop.shell(AUDIT).stdout;
 
-    assert!(adopted.contains("its data comes back") && adopted.contains("a full server refuses writes"), "{adopted}");
+    assert!(adopted.contains("data comes back") && adopted.contains("a full server refuses writes"), "{adopted}");
     assert!(!audit.contains("will die") && !audit.contains("Will be OOMKilled"), "{audit}");
     assert!(audit.contains(&format!(" {} waiting for a rollout", shop.names.len() - 1)), "{audit}");
     assert!(audit.contains("A rollout makes the maxmemory") && audit.contains("its data is lost"), "{audit}");

@@ -44,7 +44,7 @@ fn steps_of_the_readme_bound_running_servers() {
             if command.contains(" audit ") { ran.stdout.matches("\nwill die").count() == 4 } else { ran.ok };
         assert!(is_expected, "{command}\n{}{}", ran.stdout, ran.stderr);
         if command.contains(" adopt ") {
-            assert!(ran.stdout.contains("its data is lost"), "{}", ran.stdout);
+            assert!(ran.stdout.contains("These steps delete data"), "{}", ran.stdout);
             follow(&shop, &ran.stdout, "plimsoll fix");
             shop.deploy();
         }
