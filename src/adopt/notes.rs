@@ -53,6 +53,12 @@ pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
                 .to_owned(),
         );
     }
+    add_cautions_on_servers(entry, &mut notes);
+    notes.into_iter().collect()
+}
+
+fn add_cautions_on_servers(entry: &WorkloadAdoptionPlan, notes: &mut BTreeSet<String>) {
+    let WorkloadAdoptionPlan { subject, decision, .. } = entry;
     for server in &entry.servers {
         let Ok(sample) = &server.info else { continue };
         if decision.step.is_adoptable_or_adopted() {
@@ -73,7 +79,6 @@ pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
             );
         }
     }
-    notes.into_iter().collect()
 }
 
 pub(super) fn format_note_if_undo_leaves_maxmemory(

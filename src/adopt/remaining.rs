@@ -39,6 +39,7 @@ pub(super) enum Hint {
     DeployValues,
     SecondRollout,
     OldLimitWarnings,
+    SentinelOrder,
 }
 
 impl Hint {
@@ -49,6 +50,7 @@ impl Hint {
             }
             Self::SecondRollout => "Unless that deploy sets maxmemory too, a second rollout follows.",
             Self::OldLimitWarnings => "Ignore Helm's warnings about the old limit.",
+            Self::SentinelOrder => "Under Sentinels, replace the replicas, fail over, and then replace the old master.",
         }
     }
 }
@@ -163,6 +165,9 @@ impl WorkloadAdoptionPlan {
         if command.is_some() && self.find_chart_section().is_some() {
             hints.push(Hint::OldLimitWarnings);
         }
+        if self.subject.restart.as_ref().is_some_and(|restart| restart.has_sentinels_of_unknown_master) {
+            hints.push(Hint::SentinelOrder);
+        }
         RemainingStep {
             hints,
             values: self.list_values_for_limit(limit),
@@ -241,14 +246,7 @@ impl WorkloadAdoptionPlan {
         let (amounts, fix) = (self.describe_lasting_amounts(), self.format_lasting_fix_command());
         let (target, restart) = (self.format_target(adopt), self.format_plain_rollout(adopt));
         let is_unbounded = self.decision.step == AdoptionStep::AdoptedWithMaxmemoryPending;
-        let is_kept = matches!(
-            subject.rollout.outlook,
-            MaxmemoryAfterRollout::AlreadyConfigured | MaxmemoryAfterRollout::AddedByWebhook
-        );
-        if is_kept
-            && subject.template_owner.is_none()
-            && let Some(step) = self.find_order_under_sentinels(adopt)
-        {
+        if let Some(step) = self.find_order_under_sentinels(adopt) {
             return step;
         }
         let (advice, command) = match (&subject.rollout.outlook, &subject.template_owner) {

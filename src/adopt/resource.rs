@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::kubernetes::{ObjectRef, Pointer, array_at};
-use crate::operators::{Component, ResourceField, find_operator_of_resource};
+use crate::operators::{Component, ResourceField, ResourceOperator, find_operator_of_resource};
 use crate::patch::resource::{exclude_annotation_from_pod_templates, read_annotation_if_copied_to_pods};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{ADOPT, MEASURED_ANNOTATION};
@@ -32,7 +32,8 @@ pub(super) fn find_lasting_live_field(resource: &Value, component: &Component) -
 /// Returns a merge patch that sets these annotations and removes those that are `null`, and restarts no Pod.
 pub(super) fn build_annotation_patch(stored: &Value, mut annotations: Map<String, Value>) -> Value {
     let operator = find_operator_of_resource(&ObjectRef::of(stored));
-    let Some((operator, list)) = operator.zip(operator.and_then(|it| it.pointer_to_annotations_not_copied_to_pods()))
+    let Some((operator, list)) =
+        operator.zip(operator.and_then(ResourceOperator::pointer_to_annotations_not_copied_to_pods))
     else {
         return json!({"metadata": {"annotations": annotations}});
     };

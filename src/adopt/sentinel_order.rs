@@ -9,10 +9,14 @@ use crate::kubernetes::{quote_for_shell, text_at};
 const ORDER: &str = "replace the replicas, fail over, and then replace the old master";
 
 impl WorkloadAdoptionPlan {
-    /// Returns `None` unless the workload has Sentinels whose master is unknown.
+    /// Returns `None` unless a rollout keeps the maxmemory, and the workload has Sentinels whose master is unknown.
     pub(super) fn find_order_under_sentinels(&self, adopt: &AdoptCommand) -> Option<RemainingStep> {
         let subject = &self.subject;
-        if !subject.restart.as_ref()?.has_sentinels_of_unknown_master {
+        let is_kept = matches!(
+            subject.rollout.outlook,
+            MaxmemoryAfterRollout::AlreadyConfigured | MaxmemoryAfterRollout::AddedByWebhook
+        );
+        if !is_kept || subject.template_owner.is_some() || !subject.restart.as_ref()?.has_sentinels_of_unknown_master {
             return None;
         }
         let is_replica = |server: &&QueriedServer| server.info.as_ref().is_ok_and(|info| info.is_replica);

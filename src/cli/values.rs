@@ -56,16 +56,7 @@ impl ValuesCommand {
                 continue;
             }
             unbounded.extend(given.unbounded.iter().map(|container| format!("container {container} of {name}")));
-            if !given.adopted.is_empty() {
-                print_yaml_comment(&format!(
-                    "{name}: it is adopted but not rolled out, so these lines restart it once"
-                ))?;
-            }
-            if !given.unmeasured.is_empty() {
-                print_yaml_comment(&format!(
-                    "{name}: its measurement is old, so these lines have no memory limit; run `plimsoll adopt --apply --now` first"
-                ))?;
-            }
+            print_notes_on_adoption(given)?;
             let Some(lines) =
                 extract_owned_resource_fields(&given.object).or_else(|| extract_owned_lines(&given.object))
             else {
@@ -108,6 +99,19 @@ impl ValuesCommand {
         }
         Ok(if is_empty { ExitCode::from(EXIT_NO_OWNED_VALUES) } else { ExitCode::SUCCESS })
     }
+}
+
+fn print_notes_on_adoption(given: &GivenWorkload) -> Result<(), CliError> {
+    let name = &given.workload.object;
+    if !given.adopted.is_empty() {
+        print_yaml_comment(&format!("{name}: it is adopted but not rolled out, so these lines restart it once"))?;
+    }
+    if !given.unmeasured.is_empty() {
+        print_yaml_comment(&format!(
+            "{name}: its measurement is old, so these lines have no memory limit; run `plimsoll adopt --apply --now` first"
+        ))?;
+    }
+    Ok(())
 }
 
 fn print_yaml_comment(text: &str) -> Result<(), CliError> {

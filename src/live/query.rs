@@ -293,8 +293,8 @@ mod tests {
                 "spec": {"containers": [container], "volumes": [{"name": "conf", "configMap": {"name": "a"}}]}});
             let query = WorkloadQuery::new(&Workload::read(&pod, &inventory).unwrap(), &pod, &inventory);
             let found: Vec<_> =
-                query.containers[0].written_logins.iter().flat_map(|login| login.password.clone()).collect();
-            assert_eq!(found, Vec::from_iter(expected.iter().map(|word| RedisPassword::from((*word).to_owned()))));
+                query.containers[0].written_logins.iter().filter_map(|login| login.password.clone()).collect();
+            assert_eq!(found, expected.iter().map(|word| RedisPassword::from((*word).to_owned())).collect::<Vec<_>>());
         }
     }
 }

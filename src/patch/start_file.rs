@@ -134,13 +134,13 @@ mod tests {
         let lines = ["maxmemory 96mb".to_owned()];
         StartFilePlan::new(&pod, "cart", &FILE)?.write(&mut pod, &lines).unwrap();
         let once = pod.clone();
-        StartFilePlan::new(&pod, "cart", &FILE).unwrap().write(&mut pod, &lines).unwrap();
+        StartFilePlan::new(&pod, "cart", &FILE)?.write(&mut pod, &lines).unwrap();
         assert_eq!(pod, once);
         for container in array_at(&pod, "/spec/containers").iter().chain(array_at(&pod, "/spec/initContainers")) {
             assert_eq!(container["env"], json!([{"name": "FILE", "value": PATH}]));
-            assert_eq!(array_at(container, "/volumeMounts").last().unwrap()["name"], VOLUME);
+            assert_eq!(array_at(container, "/volumeMounts").last()?["name"], VOLUME);
         }
-        Some(pod["metadata"]["annotations"][START_ANNOTATION].as_str().unwrap().to_owned())
+        Some(pod["metadata"]["annotations"][START_ANNOTATION].as_str()?.to_owned())
     }
 
     fn mounting(volume: &str) -> Value {

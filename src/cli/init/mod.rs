@@ -284,7 +284,7 @@ fn ask_for_prune_last(coverage: &ComparisonCoverage) -> Result<(), CliError> {
     print_paragraph(&format!(
         "Add `PruneLast=true` to `syncPolicy.syncOptions` of the Application {}. Otherwise Argo CD deletes the old ConfigMap of a \
          Redis first, and no new Pod can start while an update is refused (docs/tools.md#argo-cd).",
-        Vec::from_iter(coverage.pruning_applications.iter().map(String::as_str)).join(", ")
+        coverage.pruning_applications.iter().map(String::as_str).collect::<Vec<_>>().join(", ")
     ))
 }
 

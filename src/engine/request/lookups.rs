@@ -91,7 +91,7 @@ impl Review<'_> {
         match self.hook {
             _ if self.kind == RequestKind::Resize => wanted.extend(resize_lookups(self)),
             Hook::Mutate => {
-                wanted.extend(self.owners.iter().cloned().map(Lookup::Object).chain(new_pod_lookups(policies, self)))
+                wanted.extend(self.owners.iter().cloned().map(Lookup::Object).chain(new_pod_lookups(policies, self)));
             }
             Hook::Validate => wanted.extend(quota_lookup_for_growing_update(self.kind, self.request)),
         }

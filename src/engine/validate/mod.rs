@@ -95,7 +95,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     let mut warnings = match check_update_for_missed_mutation(policies, review) {
         // The denial omits the findings, because the retry will be mutated and so have different findings.
         Some(MissedUpdate::Denied(denial)) => {
-            let lines = Vec::from_iter([denial].into_iter().chain(explain_denial_after_pruning(review)));
+            let lines: Vec<String> = [denial].into_iter().chain(explain_denial_after_pruning(review)).collect();
             return Verdict { denial: Some(lines.join("\n")), ..Verdict::default() }.into();
         }
         Some(MissedUpdate::Warned(warning)) => vec![warning],
@@ -281,13 +281,8 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
     let Some(stored) = review.stored() else { return PriorFindings::default() };
     let denied: Vec<&Assessment> =
         assessments.iter().filter(|assessment| action_for_unfixed_finding(assessment) == Action::Deny).collect();
-    // Prior findings downgrade denials, and shorten the warnings of a brief answer.
-    let shortens_warnings = review.kind == RequestKind::Workload
-        && review.uses_brief_messages(policies)
-        && !review.is_simulation()
-        && !is_update_without_change(review)
-        && assessments.iter().any(|assessment| action_for_unfixed_finding(assessment) == Action::Warn);
-    if (denied.is_empty() && !shortens_warnings) || review.prior.is_forgeable {
+    // Prior findings only downgrade denials and shorten warnings.
+    if (denied.is_empty() && !may_shorten_warnings(policies, review, assessments)) || review.prior.is_forgeable {
         return PriorFindings::default();
     }
     let purpose_from = Some(review.resource());
@@ -345,6 +340,14 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
         }
     }
     prior_findings
+}
+
+fn may_shorten_warnings(policies: &Policies, review: &Review, assessments: &[Assessment]) -> bool {
+    review.kind == RequestKind::Workload
+        && review.uses_brief_messages(policies)
+        && !review.is_simulation()
+        && !is_update_without_change(review)
+        && assessments.iter().any(|assessment| action_for_unfixed_finding(assessment) == Action::Warn)
 }
 
 fn list_deniable_findings(assessor: &Assessor, object: &Value, components: &[ComponentModel]) -> Vec<Finding> {

@@ -172,7 +172,9 @@ impl ManifestSet {
             else {
                 continue;
             };
-            documents.iter_mut().for_each(|document| document.set_namespace_if_missing(&namespace));
+            for document in documents {
+                document.set_namespace_if_missing(&namespace);
+            }
         }
         Self::new(manifests, default_namespace)
     }

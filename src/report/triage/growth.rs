@@ -3,7 +3,7 @@
 use super::causes::{find_harm_of_rule, list_unsuppressed_known_findings};
 use super::incident::{AdoptionState, IncidentKind, WorkloadHistory};
 use super::ranking::DataGrowthOutlook;
-use crate::report::{CheckedWorkload, Headroom};
+use crate::report::{CheckedWorkload, Headroom, MemoryShortage};
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, Harm, Severity, has_no_maxmemory};
@@ -75,7 +75,7 @@ impl DataGrowthOutlook {
     }
 
     /// Describes the workload's memory problem; empty if there is none.
-    pub(super) fn describe_memory_problem(self, workload: &Workload) -> String {
+    pub(super) fn describe_memory_problem(self, workload: &Workload, shortage: Option<MemoryShortage>) -> String {
         let has_limit = workload
             .servers()
             .all(|server| server.memory.most_bytes().is_some() || server.memory.default_unseen.is_some());
@@ -87,6 +87,7 @@ impl DataGrowthOutlook {
             Self::BoundedUntilRestart(None) => "`plimsoll adopt` set maxmemory on the running servers".to_owned(),
             Self::Unbounded if has_limit => "no maxmemory".to_owned(),
             Self::Unbounded => "no maxmemory and no memory limit".to_owned(),
+            Self::MaxmemoryTooLarge if let Some(shortage) = shortage => shortage.describe(),
             Self::MaxmemoryTooLarge => "maxmemory does not fit the memory limit".to_owned(),
             Self::OldPodsUnbounded => "Pods of an older revision have no maxmemory".to_owned(),
             Self::PodsStartUnbounded => "its Pods start without maxmemory, and may still have none".to_owned(),

@@ -86,10 +86,7 @@ impl RiskAssessment {
         let risk = choose_risk(checked, &incidents, growth).raise_for_high_severity_findings(
             list_unsuppressed_known_findings(checked).map(|finding| (finding.rule.as_str(), finding.severity)),
         );
-        let mut memory = match &memory_plan.shortage {
-            Some(shortage) if growth == DataGrowthOutlook::MaxmemoryTooLarge => shortage.describe(),
-            _ => growth.describe_memory_problem(workload),
-        };
+        let mut memory = growth.describe_memory_problem(workload, memory_plan.shortage);
         if let Some(fill) = fill
             && growth.leads_to_oom_kill()
         {

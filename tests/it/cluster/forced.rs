@@ -63,8 +63,8 @@ fn no_valid_update_is_called_invalid_while_the_webhook_is_down() {
             assert_eq!(errors.matches("failed calling webhook").count(), 2, "{change}: {errors}");
         }
 
-        // These start no Redis, and so need no webhook.
-        send(cluster, Tool::Flux, &namespace, &manifests).done();
+        // These start no Redis, and so need no webhook. Without a plan, the same manifest would lower the request again.
+        assert_eq!(send(cluster, Tool::Flux, &namespace, &manifests).ok, write_to == "pods");
         cluster.kubectl(&["label", "statefulset", "cart", "-n", &namespace, "team=shop"], "").done();
         cluster.kubectl(&["scale", "statefulset", "cart", "-n", &namespace, "--replicas=0"], "").done();
         let other = r#"[{"op": "replace", "path": "/spec/template/spec/containers", "value": [{"name": "web", "image": "nginx:1.27"}]}]"#;
