@@ -46,11 +46,12 @@ fn no_valid_update_is_called_invalid_while_the_webhook_is_down() {
             server.container("resources", json!({"requests": {"memory": "256Mi"}})).build()
         });
         send(cluster, Tool::Flux, &namespace, &manifests).done();
-        let reviews = webhook.reviews(&[]);
+        let count_creates = || webhook.reviews(&[r#"kind="StatefulSet""#, r#"operation="CREATE""#]);
+        let reviews = count_creates();
         let mut third = manifests[0].clone();
         third["metadata"]["name"] = json!("pages");
         cluster.create(&namespace, &third);
-        assert_eq!(webhook.reviews(&[]) - reviews, 2, "a create is mutated and validated");
+        assert_eq!(count_creates() - reviews, 2, "a create is mutated and validated");
 
         webhook.kill();
         for change in list_changes() {

@@ -43,5 +43,4 @@ fn fix_restarts_each_server_once_and_loses_no_write() {
     assert!(shop.await_servers().values().all(|info| info["maxmemory_human"] == "116.00M"));
 
     super::mixed::assert_one_run_reaches_every_server(&shop);
-    super::operators::assert_resources_are_bounded(&shop);
 }

@@ -70,6 +70,7 @@ fn steps_of_the_readme_bound_running_servers() {
     let summary = shop.shell("cd ../empty; plimsoll adopt -A").done();
     assert!(summary.ends_with("4 workloads: 4 bounded.\n"), "{summary}");
 
+    super::operators::assert_resources_are_bounded(&shop);
     super::kills::assert_short_startup_probe_waits_for_the_load(&shop);
     super::kills::assert_audit_suspects_large_replies(&shop);
 }
