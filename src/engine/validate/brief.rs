@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use serde_json::Value;
+
 use super::answer::{find_violation, is_caused_by, select_findings_with_action};
 use super::pruned_config_map::name_pruned_config_maps;
 use super::ratchet::PriorFindings;
@@ -11,8 +13,9 @@ use crate::engine::message::{ReportedFinding, group_findings};
 use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
-use crate::kubernetes::quote_for_shell;
+use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::policy::{Action, Policies};
+use crate::purpose::PURPOSE;
 use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
 
@@ -95,7 +98,13 @@ pub(super) fn format_brief_finding_warnings(
 /// Returns true if the stored workload had the finding, so that its owner has seen the advice. One that may keep the
 /// restarted server from starting is told again.
 fn is_unchanged_by_update(review: &Review, prior: &PriorFindings, finding: &Finding) -> bool {
-    review.request.old.is_some()
+    let keeps_purpose = |old: &Value| {
+        ["/metadata/annotations", "/spec/template/metadata/annotations"]
+            .iter()
+            .all(|at| string_in_map(old, at, PURPOSE) == string_in_map(&review.request.object, at, PURPOSE))
+    };
+    // The prior findings are those under the new purpose.
+    review.request.old.as_deref().is_some_and(keeps_purpose)
         && prior.contains_same_or_worse(finding)
         && !may_prevent_server_start(finding)
         // Without the old ConfigMap, a finding only may have been there.
