@@ -416,16 +416,15 @@ fn advise_on_shortage(subject: &AdoptionCandidate, answer: &AnsweringServer) -> 
     let server = BoundedServer { workload: &subject.workload, object: &subject.stored, container, maxmemory, limit };
     let shortage = MemoryShortage::find(server, subject.derivation)?;
     let reason = format!("{}, so a full server can be OOMKilled", shortage.describe());
-    let fits = |bytes: &u64| {
-        answer.info.has_allkeys_eviction_policy() || answer.info.lowest_maxmemory_with_headroom() <= *bytes
-    };
-    Some(match shortage.fitting_maxmemory.filter(fits) {
-        Some(bytes) => {
+    let needed = answer.info.lowest_maxmemory_with_headroom();
+    Some(match shortage.fitting_maxmemory {
+        // A lower maxmemory that the data does not fit would evict keys or refuse writes.
+        Some(bytes) if needed <= bytes => {
             let (lower, higher) = (size::format_redis_size(bytes), Quantity::of_bytes(shortage.fitting_limit));
             let step = format!("write `maxmemory {lower}` where it is deployed from, or raise the limit to {higher}");
             AdoptionDecision::new(AdoptionStep::NeedsManualConfiguration, format!("{step}: {reason}"))
         }
-        None => build_decision_to_add_or_raise_memory_limit(subject, answer.server, shortage.fitting_limit, &reason),
+        _ => build_decision_to_add_or_raise_memory_limit(subject, answer.server, shortage.fitting_limit, &reason),
     })
 }
 

@@ -1,7 +1,9 @@
 //! The order in which the servers under Sentinels are replaced, where a rolling update might leave no master.
 
+use serde_json::{Value, json};
+
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan};
-use super::remaining::RemainingStep;
+use super::remaining::{RemainingStep, StepGroup};
 use super::rollout::MaxmemoryAfterRollout;
 use super::server::QueriedServer;
 use crate::kubernetes::{quote_for_shell, text_at};
@@ -24,19 +26,14 @@ impl WorkloadAdoptionPlan {
         let ([master], [_, ..], "StatefulSet") = (&masters[..], &replicas[..], subject.workload_ref().kind.as_str())
         else {
             let advice = format!("its next rollout makes its maxmemory permanent, but may leave no master. So {ORDER}");
-            return Some(RemainingStep::new(advice, None));
+            return Some(RemainingStep { group: StepGroup::DeletesData, ..RemainingStep::new(advice, None) });
         };
         let target = self.format_target(adopt);
         let place = format!("-n {}{}", quote_for_shell(&subject.workload_ref().namespace), adopt.cluster_options);
-        let set_strategy = |name: &str| {
-            format!(
-                r#"kubectl patch {target} -p '{{"spec":{{"updateStrategy":{{"type":"{name}","rollingUpdate":null}}}}}}'"#
-            )
-        };
         let is_on_delete = text_at(&subject.stored, "/spec/updateStrategy/type") == "OnDelete";
         let mut lines = Vec::new();
         if !is_on_delete {
-            lines.push(set_strategy("OnDelete"));
+            lines.push(format_strategy_patch(&target, "OnDelete", &Value::Null));
         }
         if subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
             lines.push(format!("kubectl rollout restart {target}"));
@@ -49,9 +46,16 @@ impl WorkloadAdoptionPlan {
         lines.push(format!("# Wait until `INFO replication` on {} says master_link_status:up.", master.pod));
         lines.push(format!("kubectl delete pod {} {place}", quote_for_shell(&master.pod)));
         if !is_on_delete {
-            lines.push(set_strategy("RollingUpdate"));
+            // The first patch has removed the owner's partition.
+            let settings = &subject.stored["spec"]["updateStrategy"]["rollingUpdate"];
+            lines.push(format_strategy_patch(&target, "RollingUpdate", settings));
         }
         let advice = format!("a rolling update may leave no master, so {ORDER}. Take these steps one at a time:");
         Some(RemainingStep { values: lines, ..RemainingStep::new(advice, None) })
     }
+}
+
+fn format_strategy_patch(target: &str, kind: &str, rolling_update: &Value) -> String {
+    let patch = json!({"spec": {"updateStrategy": {"type": kind, "rollingUpdate": rolling_update}}});
+    format!("kubectl patch {target} -p {}", quote_for_shell(&patch.to_string()))
 }

@@ -37,6 +37,13 @@ fn a_maxmemory_that_the_webhook_would_refuse_is_not_bounded() {
 }
 
 #[test]
+fn a_full_cache_is_not_advised_a_maxmemory_that_evicts_its_keys() {
+    let object = stateful_set_with("args", json!(["--maxmemory", "110mb"]));
+    let full = with_sample(with_maxmemory(90, 110), |info| info.eviction_policy = "allkeys-lru".to_owned());
+    assert_eq!(plan_under(&policies("bounded"), &object, full).progress(), Progress::AwaitsLimit);
+}
+
+#[test]
 fn a_buffer_above_a_limit_of_plimsoll_is_named() {
     let mut object =
         stateful_set_with("args", json!(["--maxmemory", "55mb", "--client-output-buffer-limit", "pubsub 1gb 0 0"]));
@@ -81,11 +88,13 @@ fn a_stuck_pod_is_named_instead_of_a_wait() {
 
 #[test]
 fn under_sentinels_the_master_is_replaced_last() {
-    let mut entry = adopted(&stateful_set(1));
+    let mut set = stateful_set(1);
+    set["spec"]["updateStrategy"] = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}});
+    let mut entry = adopted(&set);
     entry.servers.push(with_sample(server(1, 10), |info| info.is_replica = true));
     entry.subject.restart.as_mut().unwrap().has_sentinels_of_unknown_master = true;
     let lines = find_step(&entry).values;
     let order = ["OnDelete", "rollout restart", "delete pod a-1", "FAILOVER", "delete pod a-0", "RollingUpdate"]
         .map(|words| lines.iter().position(|line| line.contains(words)).unwrap());
-    assert!(order.is_sorted(), "{lines:?}");
+    assert!(order.is_sorted() && lines.last().unwrap().contains(r#"{"partition":1}"#), "{lines:?}");
 }
