@@ -137,6 +137,7 @@ fn text_and_page_count_refusals_and_servers_that_can_lose_data() {
     assert_has(text.lines().find(|line| line.contains("deploy/sidekiq-redis")).unwrap(), "can lose data");
     assert_has(&page, "<strong>1</strong> <span>can lose data</span>");
     assert_has(&page, "<small>can lose data, no password</small>");
+    assert_has(&page, "can't create it again: Flux with <code>force: true</code>");
     assert_has(&repository.plimsoll("report saved.json -n kube-system").out, "Of 10 workloads, 0 would be refused");
     assert!(!text.contains("These settings miss"), "{text}");
     for options in ["--no-config", "--profile baseline"] {

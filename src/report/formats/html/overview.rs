@@ -5,6 +5,7 @@ use maud::{Markup, html};
 
 use super::filters::build_filter_link;
 use super::row::WorkloadRow;
+use super::workload::render_with_inline_code;
 use crate::report::combined::SummarisedReport;
 use crate::report::page::format_count_with_noun;
 use crate::report::refusals::{
@@ -142,8 +143,8 @@ fn render_denied_creations(report: &SavedReport) -> Markup {
     html! {
         p { strong { (describe_denied_creation_total(refusals, report.workloads.len())) } " with the policies enforced." }
         ul.facts.refusals { @for line in describe_denied_creations_by_rule(refusals) { li { bdi { (line) } } } }
-        @if !refusals.is_empty() { p.refusals { (RECREATION_RISK) } }
-        @if let Some(offer) = suggest_bounded_profile(refusals) { p.refusals { (offer) } }
+        @if !refusals.is_empty() { p.facts.refusals { (render_with_inline_code(RECREATION_RISK)) } }
+        @if let Some(offer) = suggest_bounded_profile(refusals) { p.refusals { (render_with_inline_code(&offer)) } }
     }
 }
 

@@ -139,7 +139,7 @@ fn render_finding(
 }
 
 /// Renders a message, and formats the text between backticks as code.
-fn render_with_inline_code(text: &str) -> Markup {
+pub(super) fn render_with_inline_code(text: &str) -> Markup {
     if !text.matches('`').count().is_multiple_of(2) {
         return html! { (text) };
     }
