@@ -45,7 +45,10 @@ impl WorkloadAdoptionPlan {
         lines.push("# On one Sentinel, run `SENTINEL FAILOVER NAME`, and repeat it after NOGOODSLAVE. `SENTINEL MASTERS` has the name.".to_owned());
         lines.push(format!("# Wait until `INFO replication` on {} says master_link_status:up.", master.pod));
         lines.push(format!("kubectl delete pod {} {place}", quote_for_shell(&master.pod)));
-        if !is_on_delete {
+        if is_on_delete {
+            // The owner's choice looks like the first patch of an earlier run.
+            lines.push("# If you set OnDelete only for these steps, restore your update strategy now.".to_owned());
+        } else {
             // The first patch has removed the owner's partition.
             let settings = &subject.stored["spec"]["updateStrategy"]["rollingUpdate"];
             lines.push(format_strategy_patch(&target, "RollingUpdate", settings));

@@ -86,14 +86,25 @@ fn a_stuck_pod_is_named_instead_of_a_wait() {
     assert_eq!(step.command.unwrap(), "kubectl describe pod a-0 -n shop");
 }
 
-#[test]
-fn under_sentinels_the_master_is_replaced_last() {
+fn list_steps_under_sentinels(strategy: Value) -> Vec<String> {
     let mut set = stateful_set(1);
-    set["spec"]["updateStrategy"] = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}});
+    set["spec"]["updateStrategy"] = strategy;
     let mut entry = adopted(&set);
     entry.servers.push(with_sample(server(1, 10), |info| info.is_replica = true));
     entry.subject.restart.as_mut().unwrap().has_sentinels_of_unknown_master = true;
-    let lines = find_step(&entry).values;
+    find_step(&entry).values
+}
+
+#[test]
+fn under_sentinels_a_second_run_recalls_the_update_strategy() {
+    let lines = list_steps_under_sentinels(json!({"type": "OnDelete"}));
+    assert!(lines.iter().all(|line| !line.contains("kubectl patch")), "{lines:?}");
+    assert!(lines.last().unwrap().contains("restore your update strategy"), "{lines:?}");
+}
+
+#[test]
+fn under_sentinels_the_master_is_replaced_last() {
+    let lines = list_steps_under_sentinels(json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}}));
     let order = ["OnDelete", "rollout restart", "delete pod a-1", "FAILOVER", "delete pod a-0", "RollingUpdate"]
         .map(|words| lines.iter().position(|line| line.contains(words)).unwrap());
     assert!(order.is_sorted() && lines.last().unwrap().contains(r#"{"partition":1}"#), "{lines:?}");
