@@ -10,7 +10,7 @@ use super::loose_patches::is_redis_patched_but_missing_from_build;
 use super::missing_parts::{MissingBuildInputKind, PartialBuildPlan};
 use super::overlay::KustomizeOverlay;
 use super::unnamed::find_outside_overlays_that_use_given_files;
-use crate::kubernetes::{Lookup, ObjectRef, string_in_map};
+use crate::kubernetes::{Lookup, ObjectRef, string_in_map, strip_kustomize_hash_suffix};
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::render::gitops::deployer::FolderDeployer;
@@ -203,11 +203,9 @@ impl ProjectOverlays {
 fn has_prunable_generated_config_map(set: &ManifestSet) -> bool {
     let workloads = set.redis_workloads();
     set.documents_of_kind("ConfigMap").any(|document| {
-        let suffix = document.name.name.rsplit('-').next().unwrap_or_default();
         let options = string_in_map(document.load_object(), "/metadata/annotations", "argocd.argoproj.io/sync-options");
         let lookup = Lookup::Object(document.name.clone());
-        suffix.len() == 10
-            && suffix.chars().all(|character| "2456789bcdfghkmt".contains(character))
+        strip_kustomize_hash_suffix(&document.name.name).is_some()
             && !options.is_some_and(|options| options.contains("PruneLast=true") || options.contains("Prune=false"))
             && workloads.iter().any(|redis| redis.workload.references.contains(&lookup))
     })
