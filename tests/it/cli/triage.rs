@@ -420,7 +420,7 @@ fn a_workload_whose_config_map_is_gone_ranks_first() {
     objects.push(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "new", "namespace": "shop"}}));
     let text = audit(&objects, &README_SETTINGS).out;
     assert!(text.contains("ConfigMap old does not exist, so its next Pod can't start"), "{text}");
-    assert!(text.contains("PruneLast=true") && text.find("zone") < text.find("cart"), "{text}");
+    assert!(text.contains("PruneLast=true") && text.find("zone").unwrap() < text.find("cart").unwrap(), "{text}");
 }
 
 #[test]
