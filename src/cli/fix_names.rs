@@ -6,7 +6,7 @@ use std::path::Path;
 use super::args::diagnostics::print_diagnostics;
 use super::failure::CliError;
 use crate::fix::{FixSelection, format_workload_argument};
-use crate::kubernetes::{quote_for_shell, to_printable_line};
+use crate::kubernetes::{ObjectRef, quote_for_shell, to_printable_line};
 use crate::manifests::{ManifestSet, Project};
 use crate::policy::Policies;
 use crate::rules::ruleset::{should_fix_refuse_ambiguous_workload, should_fix_resize_named_workloads};
@@ -16,6 +16,9 @@ use crate::yaml::Diagnostic;
 struct NamedServer<'p> {
     /// Its name as `--workload` takes it.
     name: String,
+    object: ObjectRef,
+    /// False if it runs only Sentinels.
+    has_data: bool,
     set: &'p ManifestSet,
     /// The manifest, or the overlay or release that renders it.
     file: String,
@@ -58,7 +61,7 @@ pub(super) fn resolve_names_in_project(
             return Err(CliError::Usage(format!("--workload: `{wanted}` {advice}")));
         }
         let spellings = spellings?;
-        let fitting: Vec<&NamedServer> = servers.iter().filter(|server| spellings.contains(&server.name)).collect();
+        let fitting = list_distinct_servers(&servers, &spellings);
         let count: usize = fitting.iter().map(|server| server.list_deployers(project).len().max(1)).sum();
         if count > 1 && refuses_doubt {
             let choices = describe_choices(project, &fitting, format_command);
@@ -83,11 +86,26 @@ fn list_servers<'p>(sets: &[&'p ManifestSet], policies: &Policies) -> Vec<NamedS
         for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
             if workload.is_plain_or_first_component() {
                 let file = set.rendering_source_file().unwrap_or(workload.file()).to_owned();
-                servers.push(NamedServer { name: format_workload_argument(workload.name()), set, file });
+                let (object, has_data) = (workload.name().clone(), workload.workload.servers().next().is_some());
+                servers.push(NamedServer { name: format_workload_argument(&object), object, has_data, set, file });
             }
         }
     }
     servers
+}
+
+/// Within a file, an object that is defined twice is one server, and so is a server with the Sentinels of its name.
+fn list_distinct_servers<'s, 'p>(servers: &'s [NamedServer<'p>], names: &BTreeSet<String>) -> Vec<&'s NamedServer<'p>> {
+    let mut fitting: Vec<&NamedServer> = servers.iter().filter(|server| names.contains(&server.name)).collect();
+    fitting.sort_by_key(|server| !server.has_data);
+    let mut distinct: Vec<&NamedServer> = Vec::new();
+    for server in fitting {
+        if !distinct.iter().any(|known| known.is_beside(server) && (known.object == server.object || !server.has_data))
+        {
+            distinct.push(server);
+        }
+    }
+    distinct
 }
 
 /// Returns the names in the files that `wanted` stands for.
@@ -149,7 +167,7 @@ fn describe_choices(project: &Project, fitting: &[&NamedServer], format_command:
         if deployers.len() > 1 || others().any(|other| other == file) {
             let shared = if deployers.len() > 1 { deployers.join(" and ") } else { "Several servers".to_owned() };
             lines.push(format!(
-                "{}: {shared} share it; give the one that you mean its own overlay or values",
+                "{}: {shared} share it; give the one that you mean its own file, overlay or values",
                 server.file
             ));
             continue;
@@ -168,6 +186,10 @@ fn describe_choices(project: &Project, fitting: &[&NamedServer], format_command:
 }
 
 impl NamedServer<'_> {
+    fn is_beside(&self, other: &Self) -> bool {
+        std::ptr::eq(self.set, other.set) && self.file == other.file && self.name == other.name
+    }
+
     fn list_deployers(&self, project: &Project) -> Vec<String> {
         project.overlays.list_deployers_of(self.set, &self.file).iter().map(ToString::to_string).collect()
     }

@@ -18,7 +18,7 @@ use crate::patch::stages::stage_of_finding;
 use crate::policy::{MemorySize, Policies};
 use crate::report::Page;
 use crate::rules::maxmemory::first_limit::FirstLimit;
-use crate::rules::ruleset::should_bound_adopted_servers;
+use crate::rules::ruleset::{should_bound_adopted_servers, should_fix_refuse_ambiguous_workload};
 use crate::rules::{GivenMemory, Stage};
 use crate::yaml::Diagnostic;
 
@@ -139,6 +139,7 @@ impl PlannedFixes {
             runs.entry(applied.fixable.finding.workload.clone()).or_default().record_applied_fix(applied, &verdicts);
         }
         flag_small_limits(&mut runs, &next, policies);
+        refuse_shared_names(&mut runs, &next, policies);
         // A suggestion in a chart's values, such as the CPU request that follows a limit, can't be applied without
         // rendering the chart again. So only its rule is added.
         for later in plan.unfixed.iter().filter(|unfixed| unfixed.is_in_values) {
@@ -201,6 +202,31 @@ fn flag_small_limits(runs: &mut BTreeMap<ObjectRef, SimulatedRun>, fixed: &Manif
         if let Some(run) = runs.get_mut(workload.name()) {
             let mut limits = workload.workload.servers().filter_map(|server| server.memory.limit_bytes());
             run.has_small_limit |= limits.any(|limit| limit < smallest);
+        }
+    }
+}
+
+/// Withholds the command for a server if `--workload` can't tell it from one of another kind in the same file.
+fn refuse_shared_names(runs: &mut BTreeMap<ObjectRef, SimulatedRun>, set: &ManifestSet, policies: &Policies) {
+    if !should_fix_refuse_ambiguous_workload(policies.newest_ruleset_named_by_any_policy()) {
+        return;
+    }
+    let mut by_name: BTreeMap<(String, String), BTreeSet<ObjectRef>> = BTreeMap::new();
+    for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
+        let file = set.rendering_source_file().unwrap_or(workload.file()).to_owned();
+        if workload.workload.servers().next().is_some() {
+            by_name
+                .entry((file, format_workload_argument(workload.name())))
+                .or_default()
+                .insert(workload.name().clone());
+        }
+    }
+    for ((file, name), servers) in by_name.iter().filter(|(_, servers)| servers.len() > 1) {
+        let message = format!("{file} has several servers named {name}, so give this one its own file first");
+        for server in servers {
+            if let Some(planned) = runs.get_mut(server) {
+                planned.run.file_refusal = Some(Diagnostic { message: message.clone(), ..Diagnostic::default() });
+            }
         }
     }
 }

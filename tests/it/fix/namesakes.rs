@@ -2,8 +2,10 @@
 
 use serde_json::{Value, json};
 
+use super::deployed::read;
 use crate::support::random::Random;
 use crate::support::repository::Repository;
+use crate::support::statefulset::statefulset;
 
 const SERVER: &str = "apiVersion: apps/v1
 kind: StatefulSet
@@ -180,6 +182,31 @@ fn a_name_that_fits_two_servers_prints_a_command_for_each() {
 }
 
 #[test]
+fn a_second_definition_and_sentinels_are_no_other_server() {
+    let server = statefulset("redis").namespace("shop").limit("256Mi").build();
+    let sentinels = statefulset("redis").namespace("shop").command(&["redis-sentinel", "/data/sentinel.conf"]);
+    for other in [server.clone(), sentinels.limit("64Mi").build_as("Deployment")] {
+        let repository = Repository::new(&[("redis.yaml", &format!("{other}\n---\n{server}\n"))]);
+        let answer = repository.plimsoll(&format!("{FIX} shop/redis --ruleset 0.11"));
+        let fixed = read(&repository, "redis.yaml");
+        assert!(fixed.split("---").last().unwrap().contains("238mb"), "{}{fixed}", answer.err);
+        assert_eq!(fixed.contains("64Mi"), other["kind"] == "Deployment", "{fixed}");
+    }
+}
+
+#[test]
+fn no_command_is_printed_for_servers_that_only_their_kind_tells_apart() {
+    let [set, deployment] =
+        ["StatefulSet", "Deployment"].map(|kind| statefulset("redis").namespace("shop").build_as(kind));
+    let repository = Repository::new(&[("redis.yaml", &format!("{set}\n---\n{deployment}\n"))]);
+    let answer = repository.plimsoll("fix . --suggested --profile bounded --ruleset 0.11");
+    let printed = answer.out + &answer.err;
+    assert!(printed.contains("several servers named shop/redis") && !printed.contains("--workload"), "{printed}");
+    let refused = repository.plimsoll(&format!("{FIX} shop/redis --ruleset 0.11"));
+    assert!(refused.code == 2 && refused.err.contains("its own file"), "{}", refused.err);
+}
+
+#[test]
 fn a_folder_that_two_applications_deploy_is_not_changed_for_one() {
     let Some(repository) = write_tree("fix::shared_folder", &[Layout::ArgoSharedFolder; 2]) else { return };
     let answer = repository.plimsoll(&format!("{FIX} team0/redis --ruleset 0.11"));
@@ -195,10 +222,8 @@ fn no_patch_is_offered_for_a_base_that_another_overlay_uses() {
 spec:\n  source: {{repoURL: 'https://git.example.com/a.git', path: {path}}}\n  destination: {{namespace: {name}}}\n"
         )
     };
-    let (applications, server) = (
-        application("prod", "base") + &application("stage", "stage"),
-        crate::support::statefulset::statefulset("redis").build().to_string(),
-    );
+    let (applications, server) =
+        (application("prod", "base") + &application("stage", "stage"), statefulset("redis").build().to_string());
     let files = [
         ("applications.yaml", applications.as_str()),
         ("base/kustomization.yaml", "resources: [redis.yaml]\n"),
