@@ -1,5 +1,5 @@
 //! The law over all manifests: after `fix`, `check` has no Safe fix and admission no patch, no comment is lost, and a second
-//! run changes nothing. Only a large step that `fix` names may be left.
+//! run changes nothing. Only a large step that `fix` names may be left, or the fix of a newer ruleset.
 
 use std::fs;
 use std::path::Path;
@@ -33,6 +33,15 @@ fn waits_for_large_step(finding: &Value, output: &str) -> bool {
         || (advice.contains("first raise the memory request") && is_named("memory-request-below-limit"))
 }
 
+/// Returns true if the finding is of a case that only a newer ruleset judges, and `fix` repairs it under that one.
+fn waits_for_ruleset(finding: &Value, file: &str, options: &[&str]) -> bool {
+    if finding["advisory"] != true || !options.is_empty() {
+        return false;
+    }
+    let newer = plimsoll(&["fix", file, "--diff", "--ruleset=latest", "--rule", finding["rule"].as_str().unwrap()]);
+    !newer.out.is_empty()
+}
+
 /// Fixes a copy of a file. Returns whether that changed it, or the part of the law that is broken.
 fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     let folder = tempfile::tempdir().unwrap();
@@ -64,7 +73,8 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
         if !options.contains(&"--unsafe") && waits_for_large_step(finding, &answer.out) {
             continue;
         }
-        if (finding["fix"]["applicability"] == "safe" && !is_over_quota) || finding["action"] == "mutate" {
+        let is_safe = finding["fix"]["applicability"] == "safe";
+        if (is_safe && !is_over_quota && !waits_for_ruleset(finding, name, options)) || finding["action"] == "mutate" {
             return Err(format!("left: {finding}"));
         }
     }
