@@ -94,7 +94,8 @@ impl SuggestedCommandBuilder {
         let (table, own) =
             (self.format_cluster_nodes_command(peers.first().unwrap_or(node)), self.format_cluster_nodes_command(node));
         let mut commands = vec![
-            format!("lost=$({table} | awk '$3 ~ /fail|noaddr/ && NF > 8')"),
+            // `grep` stops the command if the peer has not noticed the loss yet.
+            format!("lost=$({table} | awk '$3 ~ /fail|noaddr/ && NF > 8' | grep .)"),
             format!(
                 r#"echo "$lost" | awk '{ADD}' | {} >/dev/null"#,
                 self.format_redis_cli_command(node, "", ClientStdin::Piped)

@@ -150,6 +150,13 @@ fn replaced_master(program: &Path) {
     let lost = nodes[2].cli(&["keys", "key:*"]).lines().count();
     nodes[2].cli(&["flushall"]);
     nodes[2].cli(&["cluster", "reset", "hard"]);
+    // A reset keeps the uptime, so the audit does not give the peers the time that it gives them after a restart.
+    for peer in &nodes[..2] {
+        wait_until("the peer to notice", PATIENCE, || {
+            let table = peer.cli(&["cluster", "nodes"]);
+            expect(table.contains("noaddr") || table.contains("fail"), &table)
+        });
+    }
     let stage = stage_of(&nodes[..3]);
     assert!(warns_of_loss(&stage.drill("shard-down", "", || write(&nodes[0]))));
     wait_until("the node to join", PATIENCE, || write(&nodes[2]));
