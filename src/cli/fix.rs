@@ -131,6 +131,9 @@ impl FixCommand {
         let run_settings = settings.run_settings_with_their_sources(&policies);
         let stdin = read_stdin_if_requested(&input)?;
         let ComputedFixes { mut outcome, has_unread } = if let Some(bytes) = &stdin {
+            if !self.arguments.names_current_ruleset() {
+                return Err(CliError::Usage(explain_ruleset_of_stream()));
+            }
             let selection = FixSelection { caution: Caution::for_stdin(ruleset), ..selection };
             fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?
         } else {
@@ -251,6 +254,18 @@ fn read_stdin_if_requested(input: &ProjectInput) -> Result<Option<Vec<u8>>, CliE
         return Err(CliError::Usage("`-` can't be combined with other paths".to_owned()));
     }
     read_stdin_unless_too_large().map(Some).map_err(|error| CliError::Run(format!("{STDIN}: {error}")))
+}
+
+/// A stream has no mark to keep the values of the last deploy. So its user must accept each ruleset by its number.
+fn explain_ruleset_of_stream() -> String {
+    let ruleset = rules::Ruleset::CURRENT;
+    format!(
+        "`fix -` needs `--ruleset {ruleset}` on its command line, because another version may write other values, \
+         and a changed value restarts a server.\n\
+         If its output is deployed, first compare the new output with `helm get manifest RELEASE`, \
+         and each maxmemory with the server's `used_memory`.\n\
+         For Helm, the option is `--post-renderer-args=--ruleset={ruleset}`."
+    )
 }
 
 /// Computes the fixes for the manifests that were read from standard input.

@@ -129,10 +129,9 @@ impl InstallationDefaults {
                 policy_value: instead,
             });
         }
-        let ruleset = spec["ruleset"].as_str().and_then(|text| text.parse().ok()).unwrap_or(Ruleset::FIRST);
-        if let Some(installed) = self.ruleset
-            && ruleset < installed
-        {
+        let ruleset = Ruleset::in_force(spec["ruleset"].as_str().and_then(|text| text.parse().ok()));
+        let installed = Ruleset::in_force(self.ruleset);
+        if self.ruleset.is_some() && ruleset < installed {
             let instead = format!("the rules of {ruleset}");
             lowered.push(LessStrictField {
                 field: "ruleset",
@@ -151,22 +150,6 @@ impl InstallationDefaults {
         }
         lowered
     }
-}
-
-/// Returns a warning if a `RedisPolicy` matches every workload and omits `extends` or `ruleset`. Such a policy may be
-/// less strict than an installation whose defaults are unknown.
-pub(super) fn warning_if_match_all_policy_omits_extends_or_ruleset(policy: &Value) -> Option<Diagnostic> {
-    let spec = &policy["spec"];
-    let unset: Vec<&str> = ["extends", "ruleset"].into_iter().filter(|field| is_unset(spec, field)).collect();
-    if unset.is_empty() || !has_only_nulls_and_empty_collections(&spec["match"]) {
-        return None;
-    }
-    let message = format!(
-        "this policy covers the whole cluster; add `{}`, or it may be laxer than a webhook with a ruleset before {}",
-        unset.join("` and `"),
-        Ruleset::oldest_that_enables(should_policies_inherit_install_defaults)
-    );
-    Some(Diagnostic::new(Path::root("spec"), message))
 }
 
 /// Returns a warning if a `RedisPolicy` names a ruleset that this version of Plimsoll does not have.

@@ -3,9 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::api::files::parse_policies_and_exceptions_from_file_texts;
-use super::defaults::{
-    InstallationDefaults, warning_if_match_all_policy_omits_extends_or_ruleset, warning_if_policy_names_unknown_ruleset,
-};
+use super::defaults::{InstallationDefaults, warning_if_policy_names_unknown_ruleset};
 use super::exception::{Exception, to_utc_date};
 use super::set::Policies;
 use super::shadowing::build_warning_if_custom_rules_are_shadowed;
@@ -34,7 +32,7 @@ impl Policies {
         for (policy, document) in loaded.policies.iter().zip(&loaded.policy_documents) {
             let mut warnings = match installed_defaults {
                 Some(defaults) => defaults.list_warnings_if_policy_is_less_strict(&document.value),
-                None => Vec::from_iter(warning_if_match_all_policy_omits_extends_or_ruleset(&document.value)),
+                None => Vec::new(),
             };
             warnings.extend(warning_if_policy_names_unknown_ruleset(&document.value));
             warnings.extend(

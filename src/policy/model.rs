@@ -41,7 +41,9 @@ pub struct Policy {
     /// installed without such a default.
     pub(crate) default_memory: Option<MemorySize>,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
-    /// The ruleset version that the policy opts into; `None` if it names none.
+    /// The ruleset that the policy names, if any.
+    pub(crate) pin: Option<Ruleset>,
+    /// The ruleset in force.
     pub(crate) ruleset: Option<Ruleset>,
     /// The original settings, by rule id, of the rules whose actions were lowered (such as from `deny` to `audit`)
     /// because the rules are newer than the policy's ruleset.
@@ -207,6 +209,8 @@ impl Policy {
         ruleset: Option<Ruleset>,
         rule_ids_set_explicitly_by_policy: &[String],
     ) {
+        self.pin = ruleset;
+        let ruleset = Some(Ruleset::in_force(ruleset));
         self.ruleset = ruleset;
         self.disable_pubsub_buffer_rule_unless_configured(rule_ids_set_explicitly_by_policy);
         self.enable_cache_rdb_off_fix_if_ruleset_allows(rule_ids_set_explicitly_by_policy);
@@ -331,6 +335,7 @@ impl Policy {
             on_recovery: OnRecovery::Deny,
             default_memory: None,
             rules: BTreeMap::new(),
+            pin: None,
             ruleset: None,
             uncapped: BTreeMap::new(),
             custom: Vec::new(),

@@ -64,7 +64,7 @@ impl Policies {
     pub(crate) fn installation_defaults(&self) -> InstallationDefaults {
         InstallationDefaults {
             profile: self.fallback.name.clone(),
-            ruleset: self.fallback.ruleset,
+            ruleset: self.fallback.pin,
             write_to: self.fallback.write_to,
             images: self.fallback.images.clone(),
             exceptions_namespace: self.fallback.exceptions.namespaces.first().cloned(),
@@ -165,7 +165,7 @@ impl Policies {
     /// Replaces the settings for workloads that no policy matches. `defaults` must name a shipped profile.
     pub(crate) fn with_installation_defaults(mut self, defaults: &InstallationDefaults) -> Self {
         let fallback = Arc::make_mut(&mut self.fallback);
-        if (fallback.name != defaults.profile || fallback.ruleset != defaults.ruleset)
+        if (fallback.name != defaults.profile || fallback.pin != defaults.ruleset)
             && let Ok(profile) =
                 load::load_profile_capping_rules_newer_than_ruleset(&defaults.profile, defaults.ruleset)
         {
@@ -189,11 +189,11 @@ impl Policies {
 
     /// Returns the newest ruleset that the fallback profile or any policy names; `None` if none names a ruleset.
     pub(crate) fn newest_ruleset_named_by_any_policy(&self) -> Option<Ruleset> {
-        self.list_rulesets_named_by_policies().max()
+        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset).max()
     }
 
     pub(crate) fn list_rulesets_named_by_policies(&self) -> impl Iterator<Item = Ruleset> {
-        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset)
+        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.pin)
     }
 
     /// Returns the setting from which the ruleset of `policy` comes, such as `--ruleset` or `spec.ruleset`. `policy`

@@ -56,7 +56,7 @@ impl RunSettings {
         Self {
             profile: defaults.profile,
             profile_from: None,
-            ruleset: defaults.ruleset.map(|ruleset| ruleset.to_string()),
+            ruleset: Some(Ruleset::in_force(defaults.ruleset).to_string()),
             ruleset_from: None,
             mode: policies.mode,
             policies: used,
@@ -81,7 +81,7 @@ impl RunSettings {
     pub(crate) fn advise_better_defaults(&self) -> Option<&'static str> {
         let is_default = self.profile_from.is_none()
             && self.profile == "baseline"
-            && self.ruleset.is_none()
+            && self.ruleset_from.is_none()
             && self.policies.is_empty();
         is_default.then_some("These defaults admit unbounded servers. `plimsoll init` chooses the profile bounded.")
     }

@@ -130,7 +130,7 @@ fn assert_gate_passes_suggestions(repeats_for_each_setting: bool) {
     let purposes = [None, Some(Purpose::Cache), Some(Purpose::Queue), Some(Purpose::Store)];
     let settings: Vec<Setting> = LAW_SETTINGS
         .into_iter()
-        .chain([TestSettings::newest("resilient")])
+        .chain([TestSettings::profile("resilient")])
         .flat_map(|settings| purposes.map(|purpose| Setting::new(settings, purpose)))
         .collect();
     let sources = [

@@ -85,7 +85,7 @@ fn manifest_advice_resolves_findings_under_all_settings() {
 #[test]
 fn each_fixed_example_passes_its_rule_under_every_profile() {
     let mut faults = Vec::new();
-    for settings in PROFILES.map(TestSettings::newest) {
+    for settings in PROFILES.map(TestSettings::profile) {
         let (setting, profile) = (Setting::new(settings, None), settings.profile);
         for Input { name, objects } in list_examples("Fixed") {
             let state = State::of(objects, &setting.policies);

@@ -32,10 +32,10 @@ mod shapes;
 
 const RECOMMENDED: TestSettings = TestSettings::recommended();
 /// For the laws of denials, which would prove little under a profile that denies little.
-const STRICT: TestSettings = TestSettings::newest("production");
+const STRICT: TestSettings = TestSettings::profile("production");
 /// Installations from before `init` chose the settings.
 const OLDER: [TestSettings; 3] =
-    [TestSettings::legacy("production"), TestSettings::legacy("resilient"), TestSettings::chart_default()];
+    [TestSettings::profile("production"), TestSettings::profile("resilient"), TestSettings::chart_default()];
 
 /// Our releases and cases; in `make test-all` also the corpus and the public charts, which take ten times as long.
 fn releases() -> Vec<Release> {

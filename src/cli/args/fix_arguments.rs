@@ -8,6 +8,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 use super::policies::PolicyArgs;
 use super::project::ProjectArgs;
 use crate::kubernetes::quote_for_shell;
+use crate::rules::Ruleset;
 
 /// The project and policy options as the user typed them. Flatten this field first, because clap removes each argument
 /// from the matches as it reads it.
@@ -24,8 +25,21 @@ impl FixArguments {
             words.push(quote_for_shell(&format!("{prefix}{path}")));
         }
         words.extend_from_slice(&self.0);
+        if paths.iter().any(|path| path.as_os_str() == "-") && !self.names_current_ruleset() {
+            words.retain(|word| !word.starts_with("--ruleset "));
+            words.push(current_ruleset_option());
+        }
         words.join(" ")
     }
+
+    /// Returns true if the command line has the number of the current ruleset, which `fix -` demands.
+    pub(crate) fn names_current_ruleset(&self) -> bool {
+        self.0.contains(&current_ruleset_option())
+    }
+}
+
+fn current_ruleset_option() -> String {
+    format!("--ruleset {}", Ruleset::CURRENT)
 }
 
 impl FromArgMatches for FixArguments {

@@ -23,7 +23,7 @@ pub(super) fn write_helm_values(file: &NewFile, settings: &Settings, repository_
     warn_of_unknown_rulesets(settings.file.ruleset);
     // The chart accepts only known rulesets. The chart's default differs from the CLI's, so an unset ruleset is written
     // as "".
-    let ruleset = settings.file.ruleset.map(|ruleset| ruleset.round_down_to_known_ruleset().to_string());
+    let ruleset = settings.file.ruleset.map(|ruleset| crate::rules::Ruleset::in_force(Some(ruleset)).to_string());
     let application = find_argo_application_file(settings, repository_root);
     let write_to = if application.is_some() { "pods" } else { "workload" };
     let default_memory = match settings.file.default_memory {

@@ -175,7 +175,7 @@ fn read_expect_file(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, 
     let (name, text) = text_file::read_text_file(path, "what is expected of the workloads")?;
     let read = Typed::<Expect>::read(&name, &text).map_err(|errors| join_into_usage_error(&errors.0))?;
     let mut errors = Vec::new();
-    let ruleset = read.value.ruleset.as_deref().map_or(Ok(Ruleset::FIRST), Ruleset::parse_number_or_latest);
+    let ruleset = read.value.ruleset.as_deref().map(Ruleset::parse_number_or_latest).transpose().map(Ruleset::in_force);
     let ruleset = ruleset.unwrap_or_else(|error| {
         errors.push(Diagnostic::new(YamlPath::root("ruleset"), error.to_string()));
         Ruleset::FIRST

@@ -14,7 +14,7 @@ use crate::cli::args::settings::ExplicitArguments;
 use crate::cli::args::threshold::exit_code_for_severity;
 use crate::cli::failure::CliError;
 use crate::report::{Difference, RunSettings, SavedGate};
-use crate::rules::ruleset::should_diff_reuse_saved_fail_threshold;
+use crate::rules::Ruleset;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -46,7 +46,7 @@ impl DiffReportsCommand {
         let [old, new] = &reports;
         let difference = Difference::new(old, new);
         let ruleset = new.sections.settings.as_ref().and_then(RunSettings::newest_ruleset);
-        let saved = if should_diff_reuse_saved_fail_threshold(ruleset) { new.sections.gate } else { None };
+        let saved = if ruleset >= Some(Ruleset::V0_6) { new.sections.gate } else { None };
         let is_given = self.given.contains("threshold") || self.given.contains("fail_on");
         let gate = if is_given {
             self.gate.failure_threshold()

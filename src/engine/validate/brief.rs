@@ -161,10 +161,7 @@ fn format_command_to_show_findings(policies: &Policies, review: &Review, will_be
     if defaults.profile != "baseline" {
         command = format!("{command} --profile {}", defaults.profile);
     }
-    match review.policy(policies).and_then(|policy| policy.ruleset) {
-        Some(ruleset) => format!("{command} --ruleset {ruleset}"),
-        None => command,
-    }
+    command
 }
 
 fn list_rule_ids_by_severity(mut findings: Vec<&Finding>) -> Vec<String> {

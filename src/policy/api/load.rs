@@ -123,6 +123,7 @@ fn build_policy_from_spec_on_top_of_profile(
         on_recovery: spec.on_recovery.unwrap_or(base.on_recovery),
         default_memory: None,
         rules: base.rules,
+        pin: None,
         ruleset: None,
         uncapped: BTreeMap::new(),
         custom: Vec::new(),

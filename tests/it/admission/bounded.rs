@@ -24,7 +24,7 @@ pub(super) fn namespace_with(profile: &str, neighbours: &[Value]) -> Namespace {
         policies: policies_of(&json!({"extends": profile, "ruleset": "0.7"}))
             .at("2026-06-01T00:00:00Z".parse().unwrap()),
         snapshot: Snapshot::complete(&neighbours.iter().cloned().map(Arc::new).collect::<Vec<_>>()),
-        ..Namespace::new(TestSettings::legacy("baseline"))
+        ..Namespace::new(TestSettings::profile("baseline"))
     }
 }
 

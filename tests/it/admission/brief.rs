@@ -29,7 +29,7 @@ fn resilient(objects: &[Value]) -> Namespace {
     Namespace {
         policies: policies_of(&json!({"extends": "resilient", "ruleset": "0.4"})),
         snapshot: Snapshot::complete(&neighbours.cloned().map(Arc::new).collect::<Vec<_>>()),
-        ..Namespace::new(TestSettings::legacy("baseline"))
+        ..Namespace::new(TestSettings::profile("baseline"))
     }
 }
 

@@ -17,7 +17,7 @@ const MARK: &str = "plimsoll.dev/applied";
 fn namespace(spec: &str) -> Namespace {
     Namespace {
         policies: policies_with_only("production", &["maxmemory-missing"], spec),
-        ..Namespace::new(TestSettings::legacy("baseline"))
+        ..Namespace::new(TestSettings::profile("baseline"))
     }
 }
 
@@ -55,7 +55,7 @@ fn missing_maxmemory_denial_names_the_config_map_to_edit() {
 fn cache_config_map_gets_maxmemory_and_an_eviction_policy() {
     let rules = ["maxmemory-missing", "maxmemory-policy-missing"];
     let policies = policies_with_only("cache", &rules, "delivery: configmap");
-    let mut namespace = Namespace { policies, ..Namespace::new(TestSettings::legacy("baseline")) };
+    let mut namespace = Namespace { policies, ..Namespace::new(TestSettings::profile("baseline")) };
     stands(&mut namespace, &[set("cache", "1Gi")]);
     let (stored, _) = namespace.apply(&conf("appendonly no"), None);
     assert_eq!(text(&stored), "appendonly no\nmaxmemory 768mb\nmaxmemory-policy allkeys-lru\n");
@@ -99,7 +99,7 @@ fn config_map_maxmemory_follows_the_limit_and_yields_to_the_users_value() {
 fn rollout_is_denied_if_the_config_map_maxmemory_exceeds_the_limit() {
     let policies =
         policies_with_only("production", &["maxmemory-missing", "maxmemory-above-ratio"], "delivery: configmap");
-    let mut namespace = Namespace { policies, ..Namespace::new(TestSettings::legacy("baseline")) };
+    let mut namespace = Namespace { policies, ..Namespace::new(TestSettings::profile("baseline")) };
     let (running, _) = namespace.apply(&set("cache", "1Gi"), None);
     stands(&mut namespace, &[Value::clone(&running)]);
     let (stored, _) = namespace.apply(&conf("appendonly no"), None);
@@ -169,7 +169,7 @@ fn workload_is_denied_unpatched_under_configmap_or_deny_delivery() {
 
 #[test]
 fn invalid_config_map_gets_one_denial_line_for_all_its_workloads() {
-    let mut namespace = Namespace::new(TestSettings::legacy("production"));
+    let mut namespace = Namespace::new(TestSettings::profile("production"));
     let sets: Vec<Value> = (0..52).map(|number| set(&format!("cache-{number}"), "1Gi")).collect();
     stands(&mut namespace, &sets);
     let stored = Arc::new(conf("maxmemory 512mb"));

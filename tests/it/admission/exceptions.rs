@@ -62,7 +62,8 @@ fn policies(text: &str, now: &str) -> Policies {
 }
 
 fn namespace(text: &str, now: &str) -> Namespace {
-    let mut namespace = Namespace { policies: policies(text, now), ..Namespace::new(TestSettings::legacy("baseline")) };
+    let mut namespace =
+        Namespace { policies: policies(text, now), ..Namespace::new(TestSettings::profile("baseline")) };
     for home in ["shop", "other"] {
         namespace.snapshot.insert_object(Arc::new(in_namespace(headless_service("ledger"), home)));
     }
@@ -131,7 +132,7 @@ fn exception_is_ignored_outside_its_allowed_duration_and_scope() {
     renamed["metadata"]["name"] = json!("ledger2");
     assert!(denial(&good, now, &renamed).is_some(), "another workload");
     let without_time = Policies::parse(&[("x.yaml".to_owned(), good)]).unwrap();
-    let mut namespace = Namespace { policies: without_time, ..Namespace::new(TestSettings::legacy("baseline")) };
+    let mut namespace = Namespace { policies: without_time, ..Namespace::new(TestSettings::profile("baseline")) };
     assert!(namespace.apply(&over(), None).1.denial.is_some(), "without a clock none is honoured");
 }
 

@@ -17,7 +17,7 @@ fn policy(expression: &str) -> String {
 
 fn is_denied(expression: &str, object: &Value) -> bool {
     let policies = Policies::parse(&[("policy.yaml".to_owned(), policy(expression))]).unwrap();
-    Namespace { policies, ..Namespace::new(TestSettings::legacy("baseline")) }.apply(object, None).1.denial.is_some()
+    Namespace { policies, ..Namespace::new(TestSettings::profile("baseline")) }.apply(object, None).1.denial.is_some()
 }
 
 /// Counts the workloads for which `check` knows that they have so many servers.

@@ -89,7 +89,7 @@ fn compare_ways(profile: &str, releases: &[Release]) -> Vec<String> {
         ["workload", "pods"].map(|place| policies_of(&json!({"extends": profile, "writeTo": place, "ruleset": "0.3"})));
     for release in releases {
         let objects = release.objects();
-        let mut namespace = Namespace::new(TestSettings::legacy("cache"));
+        let mut namespace = Namespace::new(TestSettings::profile("cache"));
         for object in objects.iter().filter(|object| object.pointer(CONTAINER).is_none()) {
             namespace.snapshot.insert_object(Arc::new(object.clone()));
         }

@@ -30,7 +30,7 @@ const EVERYTHING: &str = "ruleset: '0.3'\nmaxmemory: {derive: resilient}";
 fn namespace(profile: &str, spec: &str) -> Namespace {
     let mut namespace = Namespace {
         policies: policies_with_only(profile, &RULES, spec),
-        ..Namespace::new(TestSettings::legacy("baseline"))
+        ..Namespace::new(TestSettings::profile("baseline"))
     };
     namespace.snapshot.insert_object(Arc::new(in_namespace(config_map("conf", "hz 10\n"), "shop")));
     namespace
@@ -408,7 +408,7 @@ fn from_ruleset_0_6_an_own_maxmemory_is_denied_only_above_the_ratio() {
     const RULE: &str = "maxmemory-above-ratio";
     let under = |ruleset: &str| Namespace {
         policies: policies_with_only("resilient", &[RULE, "maxmemory-missing"], &format!("ruleset: '{ruleset}'")),
-        ..Namespace::new(TestSettings::legacy("baseline"))
+        ..Namespace::new(TestSettings::profile("baseline"))
     };
     let with = |args: &[&str]| with_claim(set("2Gi")).args(args).build();
     let guide = with(&["--maxmemory", "1536mb"]);

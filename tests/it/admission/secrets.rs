@@ -107,7 +107,7 @@ fn release(place: &str, holding: &Value) -> [Value; 2] {
 /// Everything that is said of a release, but for the patch, which goes to the API server alone.
 fn said(release: &[Value; 2]) -> String {
     let mut said = String::new();
-    let mut namespace = Namespace::new(TestSettings::legacy("production"));
+    let mut namespace = Namespace::new(TestSettings::profile("production"));
     for object in release {
         let (stored, verdict) = namespace.apply(object, None);
         let judged = namespace.judge(&stored);

@@ -48,7 +48,7 @@ fn denial_offers_only_the_choices_of_the_release_line() {
 fn opstrees_image_is_denied_a_value_that_no_release_takes() {
     let objects = crate::support::releases::documents(include_str!("../../data/opstree-typo.yaml"));
     for settings in
-        [TestSettings::legacy("production"), TestSettings::pinned("production", "0.6"), TestSettings::recommended()]
+        [TestSettings::profile("production"), TestSettings::pinned("production", "0.6"), TestSettings::recommended()]
     {
         let mut namespace = Namespace::new(settings);
         namespace.apply(&objects[0], None);

@@ -111,7 +111,7 @@ fn the_impact_shows_drift_and_lost_values() {
 
 #[test]
 fn the_forecast_starts_from_the_installed_settings() {
-    let mut shop = Namespace::new(TestSettings::legacy("baseline"));
+    let mut shop = Namespace::new(TestSettings::profile("baseline"));
     shop.policies = policies_of(&json!({"ruleset": "0.3", "writeTo": "pods"}));
     let (planned, _) = shop.apply(&redis("shop"), None);
     let mut objects = installation(&["--ruleset=0.3", "--write-to=pods"]);

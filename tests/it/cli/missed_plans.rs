@@ -16,7 +16,7 @@ use crate::support::statefulset::statefulset;
 /// Audits a planned StatefulSet with one Pod, which `start` makes of the controller's.
 fn audit(start: impl FnOnce(&Namespace, Value) -> Value) -> Value {
     let mut namespace = Namespace::with_only("baseline", &[]);
-    namespace.policies = writing_to(TestSettings::legacy("baseline"), "pods");
+    namespace.policies = writing_to(TestSettings::profile("baseline"), "pods");
     let mut set = statefulset("cart").namespace("shop").limit("1Gi").request("256Mi").args(&["--save", ""]).build();
     let request = Namespace::request(&Arc::new(set.clone()), None);
     let verdict = resolve(&namespace.policies, Hook::Mutate, request, &mut |lookup| namespace.snapshot.answer(lookup));

@@ -146,7 +146,7 @@ fn an_empty_annotations_key_beside_a_plan_is_warned_of() {
 #[test]
 fn mark_copied_from_another_namespace_is_not_proof_of_mutation() {
     let Some(cluster) = super::webhook::with_controllers("a copied mark") else { return };
-    let webhook = Webhook::start(cluster, "copied-mark", TestSettings::legacy("baseline"));
+    let webhook = Webhook::start(cluster, "copied-mark", TestSettings::profile("baseline"));
     let [first, second] = ["mark-from", "mark-to"].map(|name| webhook.namespace(name));
     let mut objects = release("");
     for namespace in [&first, &second] {

@@ -74,7 +74,7 @@ fn config_map_pvc_and_service_reviews_find_the_workload_without_a_list_call() {
 #[test]
 fn workload_review_finds_its_load_balancer_without_a_list_call() {
     let Some(cluster) = with_controllers("workload_review_finds_its_load_balancer_without_a_list_call") else { return };
-    let webhook = Webhook::start(cluster, "indexed-services", TestSettings::legacy("baseline"));
+    let webhook = Webhook::start(cluster, "indexed-services", TestSettings::profile("baseline"));
     let balancer = json!({
         "apiVersion": "v1", "kind": "Service", "metadata": {"name": "public"},
         "spec": {"type": "LoadBalancer", "selector": {"app": "cart"}, "ports": [{"port": 6379}]},

@@ -83,7 +83,7 @@ fn fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors() {
         return;
     };
     // All rules, unlike the other tests here.
-    let webhook = Webhook::start(cluster, "mutated", TestSettings::legacy("production"));
+    let webhook = Webhook::start(cluster, "mutated", TestSettings::profile("production"));
     let (with, without) = (webhook.namespace("mutated"), cluster.namespace("mutated-without"));
     let mut stored = Vec::new();
     for object in own_releases().iter().flat_map(crate::support::releases::Release::objects) {

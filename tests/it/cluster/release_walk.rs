@@ -78,7 +78,7 @@ pub(super) fn resilient(write_to: &str) -> Option<&'static Webhook> {
     static WEBHOOKS: [OnceLock<Webhook>; 2] = [OnceLock::new(), OnceLock::new()];
     let cluster = with_controllers("the walk of releases")?;
     Some(WEBHOOKS[usize::from(write_to == "pods")].get_or_init(|| {
-        let options = Serve::from(TestSettings::newest("resilient")).flags(&["--write-to", write_to]);
+        let options = Serve::from(TestSettings::profile("resilient")).flags(&["--write-to", write_to]);
         let webhook = Webhook::start(cluster, &format!("releases-{write_to}"), options);
         webhook.await_index();
         webhook

@@ -43,7 +43,7 @@ fn patched_workloads() -> Vec<Asked> {
     for profile in first_or_all(["production", "baseline", "cache"]) {
         for memory in memories {
             let memory: Value = serde_json::from_str(memory).unwrap();
-            for_each_workload_and_case(TestSettings::newest(profile), |name, namespace, object| {
+            for_each_workload_and_case(TestSettings::profile(profile), |name, namespace, object| {
                 let mut original = object.clone();
                 let at = if object["kind"] == "Pod" { "/spec" } else { "/spec/template/spec" };
                 let spec = original.pointer_mut(at).unwrap().as_object_mut().unwrap();

@@ -28,7 +28,7 @@ fn write_list(objects: &[Value]) -> String {
 
 /// Returns the objects as the webhook admits them.
 fn admit(objects: &[Value]) -> Vec<Value> {
-    let mut namespace = Namespace::new(TestSettings::legacy("baseline"));
+    let mut namespace = Namespace::new(TestSettings::profile("baseline"));
     objects.iter().map(|object| Arc::unwrap_or_clone(namespace.apply(object, None).0)).collect()
 }
 

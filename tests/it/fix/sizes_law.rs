@@ -49,7 +49,7 @@ fn assert_limit_passes(repository: &Repository, settings: TestSettings, running:
 
 #[test]
 fn advised_limits_agree_and_pass_the_gate_and_the_webhook() {
-    for settings in PROFILES.map(TestSettings::newest) {
+    for settings in PROFILES.map(TestSettings::profile) {
         for (resources, default, smallest) in [
             (json!({}), "", "256Mi"),
             (json!({"requests": {"memory": "32Mi"}}), "", "256Mi"),

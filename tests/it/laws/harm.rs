@@ -15,7 +15,7 @@ use crate::support::left_out::first_or_all;
 use crate::support::namespace::{Namespace, without_record};
 use crate::support::settings::TestSettings;
 
-const SETTINGS: [TestSettings; 3] = [RECOMMENDED, STRICT, TestSettings::newest("cache")];
+const SETTINGS: [TestSettings; 3] = [RECOMMENDED, STRICT, TestSettings::profile("cache")];
 const MIB: u64 = 1 << 20;
 
 /// The servers of an object, before and after.
@@ -90,7 +90,7 @@ fn container_memory_is_not_patched_when_the_pod_has_pod_level_resources() {
 #[test]
 fn added_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
     let mut given = 0;
-    for settings in SETTINGS.into_iter().chain([TestSettings::legacy("cache")]) {
+    for settings in SETTINGS.into_iter().chain([TestSettings::profile("cache")]) {
         for_each_workload_and_case(settings, |name, namespace, object| {
             let (patched, verdict) = mutated(namespace, object, None);
             let validated = namespace.decide(Hook::Validate, &Namespace::request(&Arc::new(patched.clone()), None));

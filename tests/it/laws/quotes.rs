@@ -19,7 +19,7 @@ use crate::support::settings::TestSettings;
 const HIDDEN: char = '…';
 
 static POLICIES: LazyLock<[Policies; 2]> =
-    LazyLock::new(|| ["resilient", "cache"].map(|profile| TestSettings::newest(profile).policies()));
+    LazyLock::new(|| ["resilient", "cache"].map(|profile| TestSettings::profile(profile).policies()));
 
 /// Makes each container of a workload take its variables from the ConfigMap `empty` too.
 fn read_config_map(workload: &mut Value) {

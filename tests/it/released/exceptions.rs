@@ -19,7 +19,7 @@ fn exception_given_in_hours_expires_at_the_exact_second() {
     open["metadata"]["name"] = "carts".into();
     for (now, is_denied) in [("2026-12-30T11:29:14Z", false), ("2026-12-30T11:29:15Z", true)] {
         let policies = policies.clone().at(now.parse().unwrap());
-        let verdict = Namespace { policies, ..Namespace::new(TestSettings::legacy("baseline")) }.apply(&open, None).1;
+        let verdict = Namespace { policies, ..Namespace::new(TestSettings::profile("baseline")) }.apply(&open, None).1;
         assert_eq!(verdict.denial.is_some(), is_denied, "{now}: {verdict:?}");
     }
 }

@@ -17,7 +17,7 @@ fn a_stored_plan_gives_a_pod_the_same_values() {
     planned.retain(|stored| plan_of(&stored.object).is_some());
     assert_eq!(planned.len(), 9);
     for stored in planned {
-        let mut namespace = Namespace::new(TestSettings::legacy("baseline"));
+        let mut namespace = Namespace::new(TestSettings::profile("baseline"));
         for neighbour in stored.read_manifests().neighbours {
             namespace.snapshot.insert_object(Arc::new(neighbour));
         }

@@ -126,7 +126,7 @@ fn assert_restarts_nothing(stored: &Stored, manifest: &Value, neighbours: &[Valu
         namespace.snapshot.insert_object(Arc::new(neighbour.clone()));
     }
     for settings in
-        PROFILES.map(TestSettings::legacy).into_iter().chain(LAW_SETTINGS).chain([TestSettings::newest("resilient")])
+        PROFILES.map(TestSettings::profile).into_iter().chain(LAW_SETTINGS).chain([TestSettings::profile("resilient")])
     {
         namespace.policies = settings.policies();
         namespace.snapshot.insert_object(Arc::clone(&stored.object));

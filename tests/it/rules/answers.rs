@@ -57,7 +57,7 @@ fn answer(rule: &RuleInfo, profile: &str) -> String {
     let mut namespace = Namespace {
         policies: policies_with_only(profile, &rules, &format!("ruleset: '{NEWEST_RULESET}'")),
         snapshot: Snapshot::complete(&others.into_iter().map(Arc::new).collect::<Vec<_>>()),
-        ..Namespace::new(TestSettings::legacy("baseline"))
+        ..Namespace::new(TestSettings::profile("baseline"))
     };
     let mut lines = Vec::new();
     for workload in workloads {

@@ -209,7 +209,7 @@ fn admission_never_patches_and_denies_only_under_ruleset_0_3() {
                 "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: a}}, spec: {{{ruleset}\
                  extends: production, customRules: [{{name: never, expression: 'false', message: No., action: deny}}]}}}}"
             );
-            let mut namespace = Namespace::new(TestSettings::legacy("production"));
+            let mut namespace = Namespace::new(TestSettings::profile("production"));
             namespace.policies = Policies::parse(&[("a.yaml".to_owned(), policy)]).unwrap();
             let (stored, verdict) = namespace.apply(&object, None);
             assert_eq!(*stored, object);

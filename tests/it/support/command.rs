@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use assert_cmd::Command;
 use serde_json::Value;
 
+use super::settings::NEWEST_RULESET;
+
 /// What a command answered.
 pub(crate) struct Answer {
     pub(crate) code: i32,
@@ -34,6 +36,11 @@ pub(crate) fn piped(arguments: &[&str], stdin: impl Into<Vec<u8>>) -> Answer {
     let code = output.status.code().unwrap_or_else(|| panic!("{arguments:?} was killed: {err}"));
     assert!(!err.contains("panicked"), "{err}");
     Answer { code, out, err }
+}
+
+/// Runs `fix -` with these options on these manifests.
+pub(crate) fn fix_stream(options: &[&str], manifests: impl Into<Vec<u8>>) -> Answer {
+    piped(&[&["fix", "-", "--ruleset", NEWEST_RULESET], options].concat(), manifests)
 }
 
 /// The folder of the project, in which all commands run.

@@ -6,8 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
-/// The ruleset that `latest` names. The tests of invariants follow it.
-pub(crate) const NEWEST_RULESET: &str = "0.11";
+/// The ruleset that `latest` names, and that `fix -` demands.
+pub(crate) const NEWEST_RULESET: &str = "0.12";
 
 /// The shipped profiles. The public `PROFILE_NAMES` is frozen, and lacks the later ones.
 pub(crate) const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
@@ -15,9 +15,9 @@ pub(crate) const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resi
 /// The settings that the laws of `fix`, advice and operators take in turn. `resilient` writes what `bounded` does.
 pub(crate) const LAW_SETTINGS: [TestSettings; 4] = [
     TestSettings::recommended(),
-    TestSettings::newest("production"),
-    TestSettings::newest("baseline"),
-    TestSettings::newest("cache"),
+    TestSettings::profile("production"),
+    TestSettings::profile("baseline"),
+    TestSettings::profile("cache"),
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,11 +32,7 @@ pub(crate) struct TestSettings {
 impl TestSettings {
     /// What `plimsoll init` writes.
     pub(crate) const fn recommended() -> Self {
-        Self { default_memory: Some("512Mi"), ..Self::newest("bounded") }
-    }
-
-    pub(crate) const fn newest(profile: &'static str) -> Self {
-        Self::pinned(profile, NEWEST_RULESET)
+        Self { default_memory: Some("512Mi"), ..Self::profile("bounded") }
     }
 
     /// What the Helm chart installs without values.
@@ -48,8 +44,7 @@ impl TestSettings {
         Self { profile, ruleset: Some(ruleset), default_memory: None, rules: None }
     }
 
-    /// A profile without a ruleset, so with every gate off.
-    pub(crate) const fn legacy(profile: &'static str) -> Self {
+    pub(crate) const fn profile(profile: &'static str) -> Self {
         Self { profile, ruleset: None, default_memory: None, rules: None }
     }
 

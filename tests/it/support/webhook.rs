@@ -43,8 +43,8 @@ spec:
 "#;
 
 /// The settings of the tests of single cases, which no later rule or ruleset changes.
-pub(crate) const BASELINE: TestSettings = TestSettings::legacy("baseline").with_only(&RULES_IN_CLUSTER_TESTS);
-pub(crate) const PRODUCTION: TestSettings = TestSettings::legacy("production").with_only(&RULES_IN_CLUSTER_TESTS);
+pub(crate) const BASELINE: TestSettings = TestSettings::profile("baseline").with_only(&RULES_IN_CLUSTER_TESTS);
+pub(crate) const PRODUCTION: TestSettings = TestSettings::profile("production").with_only(&RULES_IN_CLUSTER_TESTS);
 
 /// The options of `plimsoll serve`.
 #[derive(Debug, Clone, Default)]

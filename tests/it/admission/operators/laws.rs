@@ -34,7 +34,7 @@ fn read(folder: &std::path::Path, file: &str) -> Vec<Value> {
 /// Calls `law` with each resource, in a namespace that holds its ConfigMaps, under each profile. Outside
 /// `make test-all` the resources take turns with the profiles.
 fn for_each_resource(test: &str, law: impl Fn(&mut Shop, &Value, &str)) {
-    let mut profiles = [&LAW_SETTINGS[..], &[TestSettings::legacy("production")]].concat();
+    let mut profiles = [&LAW_SETTINGS[..], &[TestSettings::profile("production")]].concat();
     let own = resources_to_fix().into_iter().map(|resource| vec![resource]);
     for objects in own.chain(recorded(test).iter().map(|folder| read(folder, "resource.yaml"))) {
         profiles.rotate_left(1);

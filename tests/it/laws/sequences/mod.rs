@@ -366,7 +366,7 @@ fn random_updates_add_no_restart_and_keep_maxmemory_under_the_charts_default() {
 
 #[test]
 fn random_updates_add_no_restart_and_keep_maxmemory_without_a_ruleset() {
-    walk_all(TestSettings::legacy("production"), &["workload"], Random::for_test(1));
+    walk_all(TestSettings::profile("production"), &["workload"], Random::for_test(1));
 }
 
 #[test]
@@ -377,7 +377,7 @@ fn random_updates_add_no_restart_and_keep_maxmemory() {
 #[test]
 #[ignore = "long: `make test-all` runs it"]
 fn random_updates_add_no_restart_and_keep_maxmemory_with_plans_under_baseline() {
-    walk_all(TestSettings::newest("baseline"), &["pods"], Random::for_test(0));
+    walk_all(TestSettings::profile("baseline"), &["pods"], Random::for_test(0));
 }
 
 #[test]

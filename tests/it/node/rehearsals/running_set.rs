@@ -17,7 +17,7 @@ const PODS: usize = 3;
 const MOST_STARTS: usize = 4;
 const INSTALL: &str = "helm upgrade --install store repository/chart -f repository/values.yaml -f stand-ins.yaml";
 
-const SETTINGS: TestSettings = TestSettings::newest("production");
+const SETTINGS: TestSettings = TestSettings::profile("production");
 const IGNORED: &str = r#"
 [[ignore]]
 rule = "cpu-request-low"

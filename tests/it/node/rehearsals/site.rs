@@ -327,7 +327,7 @@ impl<'a> Site<'a> {
     /// Runs Plimsoll on the repository, with a policy under which every finding of the rule counts.
     pub(super) fn plimsoll(&self, command: &str, options: &[&str]) -> Ran {
         self.files.write(&self.folder.join("repository"));
-        let settings = TestSettings::newest("production").toml() + "threshold = \"info\"\n";
+        let settings = TestSettings::profile("production").toml() + "threshold = \"info\"\n";
         fs::write(self.folder.join("plimsoll.toml"), settings).unwrap();
         self.shell(&format!("plimsoll {command} repository {}", options.join(" ")))
     }
