@@ -39,9 +39,6 @@ pub(crate) struct RedisVulnerability {
     pub(crate) first: Option<Version>,
     #[serde(default)]
     pub(crate) cluster_only: bool,
-    /// The ruleset, such as `0.3`, that a user must opt into before this vulnerability denies a request or fails a run;
-    /// `None` if the entry is as old as the rule that reports it and needs no opt-in.
-    pub(crate) since: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -60,9 +57,6 @@ pub(crate) struct GoneFolder {
     /// True if the registry still serves the tag `latest`, and has removed only the tags with a version.
     #[serde(default)]
     pub(crate) keeps_latest: bool,
-    /// The ruleset, such as `0.3`, that a user must opt into before these removed images deny a request or fail a run;
-    /// `None` if the entry is as old as the rule that reports it and needs no opt-in.
-    pub(crate) since: Option<String>,
 }
 
 /// A registry namespace, such as `bitnamilegacy`, whose images get no updates.

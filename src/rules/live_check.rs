@@ -12,7 +12,6 @@ use super::maxmemory::reserved::ReservedMemory;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::remark::ViolationRemark;
 use super::rule::{Described, new_violation};
-use super::ruleset::should_bound_adopted_servers;
 use super::scene::Scene;
 use super::violation::Violation;
 use crate::workload::{Answers, Container, LiveServer, MemoryContent, SLOTS, Workload};
@@ -126,7 +125,7 @@ pub(crate) fn estimate_limit_from_used_memory(
     let (used, name) =
         servers.clone().filter_map(|server| Some((server.answers.info.number("used_memory")?, &server.name))).max()?;
     let used = used.checked_next_multiple_of((used.checked_next_power_of_two()? / 32).max(2 << 20))?;
-    let bytes = match scene.filter(|scene| should_bound_adopted_servers(scene.ruleset())) {
+    let bytes = match scene {
         Some(scene) => {
             let mut maxmemory = 0;
             for LiveServer { answers, .. } in servers {

@@ -8,7 +8,6 @@ use crate::rules::precaution::Precaution;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::should_report_restart_that_loses_nodes_conf;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::Topology;
@@ -77,7 +76,7 @@ rule! {
 impl SceneRule for ClusterLosesSlots {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if should_report_restart_that_loses_nodes_conf(scene.ruleset()) && scene.rollout_loses_cluster_membership() {
+        if scene.rollout_loses_cluster_membership() {
             let message = "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster".to_owned();
             let fix = Fix::display(&format!("first {}", Precaution::AcceptClusterLoss.format_instruction(false)));
             let finding = Self::finding(workload, "restart", workload.place(workload.template.clone()), message);

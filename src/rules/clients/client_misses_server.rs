@@ -10,7 +10,6 @@ use crate::rules::lines;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{
     ClientConnection, ConfiguredAddress, Scene, StartupRole, Tristate, is_headless, list_service_name_variants,
     strip_product_and_role_suffixes,
@@ -275,13 +274,7 @@ fn report_clients_without_password(scene: &Scene, findings: &mut Vec<Violation>)
             &client.name,
             &lines::password_value_from_or_placeholder(scene, server),
         )];
-        findings.push(
-            finding
-                .with_severity(Severity::Medium)
-                .since_ruleset(Ruleset::V0_6)
-                .with_fix(fix)
-                .with_example_lines(lines),
-        );
+        findings.push(finding.with_severity(Severity::Medium).with_fix(fix).with_example_lines(lines));
         reported.push(connection.from.name);
     }
 }

@@ -3,7 +3,6 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Snapshot, array_at, text_at};
-use crate::redis::HardenedImage;
 use crate::rules::context::Lifecycle;
 use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
@@ -34,8 +33,7 @@ rule! {
     /// of the images `redis` and `valkey/valkey`, and of some folders of the hardened images. It reports nothing about claims and other
     /// images, about files that a script or hook may create, or about Pods that an operator or an injecting webhook completes.
     ///
-    /// Of a workload, the webhook checks only the configuration file and its includes. It denies from ruleset 0.11 on, and warns under
-    /// every older one. It also only warns in these cases:
+    /// Of a workload, the webhook checks only the configuration file and its includes. It only warns in these cases:
     ///
     /// - An update depends on what a ConfigMap holds, which the same apply may still change.
     /// - An optional or projected ConfigMap lacks the key.
@@ -94,14 +92,13 @@ impl SceneRule for FileMissing {
                 continue;
             }
             let is_never_denied = is_admission && !is_proved_by_request(scene, &file);
-            let since = (is_admission || rests_on_hardened_image(scene, &file)).then_some(Ruleset::V0_11);
             let message = ViolationMessage::with_container_label(&file.container, format_missing_file_message(&file));
             let fix = Fix::display(advice_for_missing_file(&file));
             let quoted = Some(file.path).filter(|path| path.starts_with('/'));
             let mut finding = Self::finding(workload, &file.container, file.at, message)
                 .with_quoted_text_to_redact(quoted)
                 .with_fix(fix);
-            (finding.since, finding.is_never_denied) = (since, is_never_denied);
+            finding.is_never_denied = is_never_denied;
             findings.push(finding);
         }
     }
@@ -140,17 +137,6 @@ fn may_ask_webhook_for_files(template: &Value) -> bool {
     maps.flat_map(|map| map.keys()).any(|key| {
         ["inject", "vault"].iter().any(|word| key.contains(word))
             && !["istio.io/", "linkerd.io/", "kuma.io/"].iter().any(|mesh| key.contains(mesh))
-    })
-}
-
-/// Returns true if only the contents or the entrypoint of a hardened image show that the file is missing.
-fn rests_on_hardened_image(scene: &Scene, file: &MissingFile) -> bool {
-    let is_for_server = matches!(file.needed_by, NeededBy::Configuration | NeededBy::Directive(_));
-    scene.list_containers_with_pointers().iter().any(|(_, container)| {
-        text_at(container, "/name") == file.container
-            && HardenedImage::identify(text_at(container, "/image")).is_some()
-            && (file.absence == AbsenceReason::NotInImage
-                || (is_for_server && array_at(container, "/command").is_empty()))
     })
 }
 

@@ -8,7 +8,6 @@ use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{DataCompatibility, Scene};
 use crate::rules::violation::{Violation, ViolationMessage};
 
@@ -118,9 +117,7 @@ impl SceneRule for ImageCannotReadData {
             let severity = if is_in_doubt { Severity::Medium } else { Severity::High };
             let place = workload.place(server.at.join("image"));
             let violation = Self::finding(workload, &server.name, place, message).with_severity(severity).with_fix(fix);
-            if is_refused_downgrade_to_valkey_9(readability) {
-                findings.push(violation.since_ruleset(Ruleset::V0_7));
-            } else if is_rdb_format_refusal_proven(readability) {
+            if is_rdb_format_refusal_proven(readability) {
                 findings.push(violation);
             } else if scene.context().door == Door::Files {
                 findings.push(violation.mark_as_found_only_in_files());
@@ -156,10 +153,6 @@ fn is_rdb_format_refusal_proven(readability: DataCompatibility) -> bool {
         (product, numbers.major, numbers.minor, written),
         (Product::Redis, 8, Some(4), 13) | (Product::Redis, 8, Some(8..), 15..=17)
     )
-}
-
-fn is_refused_downgrade_to_valkey_9(readability: DataCompatibility) -> bool {
-    matches!(readability, DataCompatibility::RefusedFormat { old: (Product::Valkey, _), new: (Product::Valkey, numbers), .. } if numbers.major == 9)
 }
 
 #[cfg(test)]

@@ -10,7 +10,6 @@ use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, find_mount_containing_path};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::is_busybox_or_alpine_image;
@@ -108,10 +107,7 @@ fn check_config_maps_exist(scene: &Scene) -> Option<Violation> {
     let message = format!("ConfigMap {} does not exist, so its next Pod can't start", names.join(" and "));
     let advice =
         "finish the deploy that replaced it, or create it again; under Argo CD, set the sync option `PruneLast=true`";
-    let mut finding =
-        build_pod_start_finding(scene, "configMap", scene.pointer_in_pod_template("spec"), message, advice);
-    finding.since = Some(Ruleset::V0_11);
-    Some(finding)
+    Some(build_pod_start_finding(scene, "configMap", scene.pointer_in_pod_template("spec"), message, advice))
 }
 
 fn check_env_references_existing_keys(scene: &Scene, at: &Pointer, container: &Value) -> Option<Violation> {

@@ -8,7 +8,6 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, find_mount_containing_path};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -142,11 +141,7 @@ fn check_non_redis_containers_running_as_root(scene: &Scene) -> Option<Violation
         };
         let message = format!("{kind} {name} starts as root, but runAsNonRoot forbids that: the Pod never gets ready");
         let fix = Fix::display("give it a runAsUser other than 0, or `runAsNonRoot: false` if it needs root");
-        return Some(
-            RootCannotStart::finding(workload, name, workload.place(at), message)
-                .since_ruleset(Ruleset::V0_4)
-                .with_fix(fix),
-        );
+        return Some(RootCannotStart::finding(workload, name, workload.place(at), message).with_fix(fix));
     }
     None
 }

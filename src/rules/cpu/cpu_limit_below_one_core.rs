@@ -9,7 +9,6 @@ use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::should_rate_minor_cpu_and_memory_findings_low;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -100,8 +99,7 @@ impl SceneRule for CpuLimitBelowOneCore {
                     AdviceStep::CpuLimit(1).suggest_with_note("this one is a LimitRange's or the Pod's").into(),
                 ),
             };
-            let is_minor = limit.0 >= ONE_CORE / 2
-                || (should_rate_minor_cpu_and_memory_findings_low(scene.ruleset()) && has_little_memory(server));
+            let is_minor = limit.0 >= ONE_CORE / 2 || has_little_memory(server);
             let severity = if is_minor { Severity::Low } else { Severity::Medium };
             let finding = Self::finding(workload, &server.name, workload.place(at), message).with_severity(severity);
             findings.push(finding.with_gap_to_allowed_value(fraction_of(ONE_CORE - limit.0, ONE_CORE)).with_fix(fix));

@@ -5,7 +5,6 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{DragonflyServer, Scene};
 use crate::rules::violation::{Violation, ViolationMessage};
 
@@ -94,9 +93,5 @@ fn check_memcached_port_without_password(scene: &Scene, server: &DragonflyServer
         at,
         ViolationMessage::with_container_as_subject(name, text),
     );
-    Some(
-        finding
-            .with_fix(server.build_manual_fix("remove the memcached port, or require client certificates"))
-            .since_ruleset(Ruleset::V0_4),
-    )
+    Some(finding.with_fix(server.build_manual_fix("remove the memcached port, or require client certificates")))
 }

@@ -8,7 +8,6 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{DragonflyServer, Scene, Tristate};
 use crate::rules::violation::Violation;
 
@@ -129,11 +128,7 @@ fn check_memcached_port_exposed(scene: &Scene, server: &DragonflyServer) -> Opti
     );
     let subject = format!("{}/memcached", server.container.name);
     let finding = DragonflyExposedOutside::finding(scene.workload(), &subject, entrance.place, message);
-    Some(
-        finding
-            .with_fix(
-                server.build_manual_fix(&format!("{}, or remove the memcached port", server.keys.internal_only_advice)),
-            )
-            .since_ruleset(Ruleset::V0_4),
-    )
+    Some(finding.with_fix(
+        server.build_manual_fix(&format!("{}, or remove the memcached port", server.keys.internal_only_advice)),
+    ))
 }

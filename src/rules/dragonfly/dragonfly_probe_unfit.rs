@@ -8,7 +8,6 @@ use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::should_write_dragonfly_readiness_probe;
 use crate::rules::scene::{DragonflyServer, Scene};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -78,7 +77,7 @@ impl SceneRule for DragonflyProbeUnfit {
                     &server.container.name,
                     "has no readinessProbe: it gets clients before it can answer them",
                 );
-                let fix = propose_readiness_probe(scene, &server, port);
+                let fix = propose_readiness_probe(&server, port);
                 findings.push(
                     build_probe_finding(scene, &server, "readiness", &server.container.at, message).with_fix(fix),
                 );
@@ -124,8 +123,8 @@ impl SceneRule for DragonflyProbeUnfit {
     }
 }
 
-fn propose_readiness_probe(scene: &Scene, server: &DragonflyServer, port: u16) -> ProposedFix {
-    if server.keys.are_helm_values || !should_write_dragonfly_readiness_probe(scene.ruleset()) {
+fn propose_readiness_probe(server: &DragonflyServer, port: u16) -> ProposedFix {
+    if server.keys.are_helm_values {
         let prefix = server.keys.probes_prefix;
         return server.build_manual_fix(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}")).into();
     }

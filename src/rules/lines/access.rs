@@ -9,7 +9,6 @@ use super::login::{CLI_PASSWORD, choose_password_secret_name, find_password_valu
 use super::parts::{build_ingress_rules, build_password_secret_key_ref, format_create_password_secret_command};
 use crate::kubernetes::{ObjectRef, iter_strings_at, quote_for_shell};
 use crate::rules::info::Door;
-use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::scene::{EnvValue, Scene, StartupRole};
 use crate::shell::{base_name, is_server_or_sentinel_program_name};
 use crate::workload::{Container, Topology, parse_tag_version_numbers};
@@ -37,7 +36,6 @@ fn is_admission_create_of_independent_server(scene: &Scene) -> bool {
     let context = scene.context();
     context.door == Door::Admission
         && context.old.is_none()
-        && should_use_self_contained_answers(scene.ruleset())
         && scene.custom_resource_kind().is_none()
         && !scene.workload().servers().any(|server| scene.workload().is_permanent_replica_of_other_workload(server))
 }

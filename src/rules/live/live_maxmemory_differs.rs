@@ -17,7 +17,6 @@ use crate::rules::measurement::Measurement;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::rules::scene::{Scene, has_persistence_disabled};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Fact, LiveServer, Topology, Workload};
@@ -100,8 +99,7 @@ fn has_adopted_maxmemory(scene: &Scene, server: &LiveServer) -> bool {
     else {
         return false;
     };
-    should_bound_adopted_servers(scene.ruleset())
-        && read_configured_maxmemory(container) == Some(0)
+    read_configured_maxmemory(container) == Some(0)
         && measurement.highest_maxmemory_set(&container.name) == server.answers.info.number(MAXMEMORY)
 }
 

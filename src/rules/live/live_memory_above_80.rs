@@ -64,7 +64,7 @@ const MAX_USED_PERCENT: u64 = 80;
 
 impl ModelRule for LiveMemoryAbove80 {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let is_queue = scene.purpose_unless_ruleset_too_old().is_some_and(|purpose| purpose.value == Purpose::Queue);
+        let is_queue = scene.purpose().is_some_and(|purpose| purpose.value == Purpose::Queue);
         let mut violations = Vec::new();
         self.check(scene.context(), &mut violations, scene.workload());
         findings.extend(violations.into_iter().map(|violation| violation.waived_if(is_queue)));

@@ -2,7 +2,6 @@
 
 use crate::rules::context::Context;
 use crate::rules::maxmemory::size;
-use crate::rules::ruleset::{should_bound_adopted_servers, should_use_default_memory_as_floor};
 use crate::rules::scene::Scene;
 use crate::rules::{Lifecycle, Measurement};
 use crate::workload::Container;
@@ -38,9 +37,6 @@ pub(crate) fn choose_default_memory_limit(scene: &Scene, server: &Container) -> 
 
 /// Returns the limit that `plimsoll adopt` chose for a server, in bytes.
 pub(crate) fn find_adopted_limit(scene: &Scene, server: &Container) -> Option<u64> {
-    if !should_bound_adopted_servers(scene.ruleset()) {
-        return None;
-    }
     let owned = &scene.context().owned;
     let is_owned = |path: &str| owned.contains(&server.name, path);
     if let Some(limit) = memory_limit_before_update(scene.context(), server) {
@@ -64,9 +60,6 @@ pub(crate) fn memory_limit_before_update(context: &Context, server: &Container) 
 pub(crate) fn choose_floor(scene: &Scene, server: &Container, rule_default: Option<u64>) -> u64 {
     let context = scene.context();
     let default = rule_default.or(scene.default_memory_limit()).unwrap_or(0);
-    if !should_use_default_memory_as_floor(scene.ruleset()) {
-        return 0;
-    }
     if context.lifecycle == Lifecycle::Creating {
         // The API server refuses a Pod whose limit is below the request that a LimitRange gives it.
         return default.max(server.memory.default_request.unwrap_or(0));

@@ -12,7 +12,6 @@ use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{BusProtectionCause, Scene, StartVariant};
 use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 use crate::workload::{Config, ConfigProblem, Container, Workload, WrongStart};
@@ -31,10 +30,9 @@ rule! {
     /// What is denied depends on how much the image tells. Any other doubtful line gets a warning.
     ///
     /// - On any image: a mistake that no release accepts, such as `maxmemory 1Gi`, `appendonly true` or a missing argument.
-    /// - On a public image: also a misspelt directive, such as `maxmemory-polcy`, and from ruleset 0.8 on a misspelt choice, such
-    ///   as `allkeys_lru`.
-    /// - On a release line that a newer one has superseded, such as `redis:7.4`: also a value of the wrong form, such as
-    ///   `appendonly yse` or `timeout 300s`, and from ruleset 0.8 on any wrong value.
+    /// - On a public image: also a misspelt directive, such as `maxmemory-polcy`, and a misspelt choice, such as `allkeys_lru`.
+    /// - On a release line that a newer one has superseded, such as `redis:7.4`: also any wrong value, such as `appendonly yse`
+    ///   or `timeout 300s`.
     /// - On an exact release whose directives Plimsoll knows: also any unknown name or value.
     ///
     /// The rule also reports directives that stop the server in combination:
@@ -46,7 +44,7 @@ rule! {
     /// A newer release may allow a missing CA, `user` with `aclfile`, or `replicaof`. These get only a warning if the image may be
     /// such a release.
     ///
-    /// From ruleset 0.11 on, it also reports a start that a hardened image can't run:
+    /// It also reports a start that a hardened image can't run:
     /// - On `dhi.io/redis`, `args` that begin with an option or a file need a `-compat` tag. A shell needs `-compat` or `-dev`.
     /// - On Chainguard's images, `args` must not begin with a program, because the entrypoint is the server.
     ///
@@ -157,7 +155,7 @@ fn report_wrong_values(workload: &Workload, redis: &Container) -> Vec<Violation>
     for problem in &config.problems {
         if !reported.contains(&&problem.directive) && config.exits_at(problem, RefusalKind::WrongValue) {
             reported.push(&problem.directive);
-            findings.push(report_refused_line(workload, redis, config, problem).since_ruleset(Ruleset::V0_8));
+            findings.push(report_refused_line(workload, redis, config, problem));
         }
     }
     findings
@@ -183,12 +181,7 @@ fn report_misspelt_directives(workload: &Workload, redis: &Container) -> Vec<Vio
             format!("redis-server refuses {name}: not a directive (did you mean `{meant}`?)"),
         );
         let finding = ConfigNotAccepted::finding(workload, &subject, problem.place.clone(), message);
-        findings.push(
-            finding
-                .since_ruleset(Ruleset::V0_6)
-                .with_quoted_text_to_redact(problem.quoted())
-                .with_fix(Fix::display(CORRECT_LINE)),
-        );
+        findings.push(finding.with_quoted_text_to_redact(problem.quoted()).with_fix(Fix::display(CORRECT_LINE)));
     }
     findings
 }
@@ -211,7 +204,7 @@ fn report_wrong_start_of_hardened_image(scene: &Scene, redis: &Container) -> Opt
     let (workload, message) = (scene.workload(), ViolationMessage::with_container_label(&redis.name, sentence));
     let subject = format!("{}/entrypoint", redis.name);
     let finding = ConfigNotAccepted::finding(workload, &subject, workload.place(redis.at.join(field)), message);
-    Some(finding.since_ruleset(Ruleset::V0_11).with_fix(Fix::display(advice)))
+    Some(finding.with_fix(Fix::display(advice)))
 }
 
 fn report_missing_tls_variable(scene: &Scene, redis: &Container) -> Option<Violation> {
@@ -222,9 +215,7 @@ fn report_missing_tls_variable(scene: &Scene, redis: &Container) -> Option<Viola
     );
     let subject = format!("{}{CONFLICT_MARKER}tls-port", redis.name);
     let finding = ConfigNotAccepted::finding(workload, &subject, workload.place(redis.at.join("env")), message);
-    Some(
-        finding.since_ruleset(Ruleset::V0_3).with_fix(Fix::display("set the variable to the path of the mounted file")),
-    )
+    Some(finding.with_fix(Fix::display("set the variable to the path of the mounted file")))
 }
 
 /// Reports conflicting directives if every execution path that starts the server has a conflict, and no script may
@@ -249,7 +240,7 @@ fn report_conflicting_directives(scene: &Scene, redis: &Container) -> Option<Vio
     let message = ViolationMessage::with_container_label(&redis.name, sentence);
     let subject = format!("{}{CONFLICT_MARKER}{directive}", redis.name);
     let finding = ConfigNotAccepted::finding(scene.workload(), &subject, variant.place_of_line(conflict.line), message);
-    let finding = finding.since_ruleset(Ruleset::V0_3).with_fix(Fix::display(conflict.advice));
+    let finding = finding.with_fix(Fix::display(conflict.advice));
     Some(if is_in_doubt { downgrade_to_warning(finding) } else { finding })
 }
 
@@ -277,9 +268,8 @@ fn report_cluster_bus_without_tls(scene: &Scene, redis: &Container) -> Option<Vi
     };
     let subject = format!("{}{CONFLICT_MARKER}cluster-enabled", redis.name);
     let message = ViolationMessage::with_container_label(&redis.name, sentence);
-    let finding = ConfigNotAccepted::finding(scene.workload(), &subject, bus.place, message)
-        .since_ruleset(Ruleset::V0_7)
-        .with_fix(Fix::display(&advice));
+    let finding =
+        ConfigNotAccepted::finding(scene.workload(), &subject, bus.place, message).with_fix(Fix::display(&advice));
     Some(if is_in_doubt { downgrade_to_warning(finding) } else { finding })
 }
 

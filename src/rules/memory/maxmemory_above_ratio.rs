@@ -15,11 +15,6 @@ use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::{Described, ModelRule};
-use crate::rules::ruleset::{
-    should_admit_maxmemory_within_limit_ratio, should_check_maxmemory_against_resilient_threshold,
-    should_rate_allowed_maxmemory_finding_low,
-};
-use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
@@ -81,46 +76,11 @@ rule! {
     }
 }
 
-impl ModelRule for MaxmemoryAboveRatio {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        Self::report_maxmemory_above_threshold(context, findings, workload, MaxmemoryThreshold::Ratio);
-    }
-
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let is_resilient = scene.context().derivation.is_resilient()
-            && should_check_maxmemory_against_resilient_threshold(scene.ruleset());
-        let threshold = match (is_resilient, should_admit_maxmemory_within_limit_ratio(scene.ruleset())) {
-            (false, _) => MaxmemoryThreshold::Ratio,
-            (true, false) => MaxmemoryThreshold::Resilient,
-            (true, true) if should_rate_allowed_maxmemory_finding_low(scene.ruleset()) => {
-                MaxmemoryThreshold::ResilientAdvised(Severity::Low)
-            }
-            (true, true) => MaxmemoryThreshold::ResilientAdvised(Severity::Medium),
-        };
-        Self::report_maxmemory_above_threshold(scene.context(), findings, scene.workload(), threshold);
-    }
-}
-
 const KILLED: &str = "a full server can be OOMKilled";
 const KILLED_UNDER_LOAD: &str = "a full server can be OOMKilled under heavy writes or slow clients";
 
-/// The method that determines the highest maxmemory which passes the rule.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum MaxmemoryThreshold {
-    Ratio,
-    Resilient,
-    /// The maxmemory of `derive: resilient` is advised, but only the ratio is enforced. A maxmemory between the two
-    /// gets this severity.
-    ResilientAdvised(Severity),
-}
-
-impl MaxmemoryAboveRatio {
-    fn report_maxmemory_above_threshold(
-        context: &Context,
-        findings: &mut Vec<Violation>,
-        workload: &Workload,
-        threshold: MaxmemoryThreshold,
-    ) {
+impl ModelRule for MaxmemoryAboveRatio {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
             let limits = server.memory.most_bytes().zip(server.memory.limit_text());
@@ -130,8 +90,8 @@ impl MaxmemoryAboveRatio {
             let by_ratio = context.derivation.ratio.of(limit);
             // Plimsoll never lowers an owned maxmemory while the memory limit stays the same.
             let is_owned = context.owned.contains(&server.name, size::MAXMEMORY);
-            let is_stricter = threshold != MaxmemoryThreshold::Ratio && !is_owned;
-            let resilient = if is_stricter {
+            // The maxmemory of `derive: resilient` is advised, but only the ratio is enforced.
+            let resilient = if context.derivation.is_resilient() && !is_owned {
                 context.derivation.without_asked_percent().maxmemory_for(workload, server, limit)
             } else {
                 None
@@ -142,28 +102,25 @@ impl MaxmemoryAboveRatio {
                 continue;
             }
             let limit_owner = if is_limited_by_pod_level_limit(server) { " of the Pod" } else { "" };
-            let is_advised = matches!(threshold, MaxmemoryThreshold::ResilientAdvised(_));
-            let is_allowed = is_advised && maxmemory <= by_ratio;
+            let is_allowed = maxmemory <= by_ratio;
             let fault = match resilient {
-                Some(bytes) if is_advised => format!(
+                Some(bytes) => format!(
                     "{} for the limit {text}{limit_owner}: the profile advises {}, and allows {}",
                     if is_allowed { "more than advised" } else { "too high" },
                     size::format_redis_size(bytes),
                     size::format_redis_size(by_ratio)
-                ),
-                Some(bytes) => format!(
-                    "too high for the limit {text}{limit_owner}: resilient allows {}, production 75%",
-                    size::format_redis_size(bytes)
                 ),
                 None => format!("above {} of the memory limit {text}{limit_owner}", context.derivation.ratio),
             };
             let maxmemory_text = size::format_maxmemory_as_configured(server, maxmemory);
             let message =
                 ViolationMessage::with_container_label(&server.name, format!("maxmemory {maxmemory_text} is {fault}"));
-            let (severity, effect) = match threshold {
-                _ if memory_needed_without_fork(maxmemory) > limit => (Severity::High, KILLED),
-                MaxmemoryThreshold::ResilientAdvised(severity) if is_allowed => (severity, KILLED_UNDER_LOAD),
-                _ => (Severity::Medium, KILLED),
+            let (severity, effect) = if memory_needed_without_fork(maxmemory) > limit {
+                (Severity::High, KILLED)
+            } else if is_allowed {
+                (Severity::Low, KILLED_UNDER_LOAD)
+            } else {
+                (Severity::Medium, KILLED)
             };
             let mut finding = Self::finding(workload, &server.name, setting.origin.clone(), message)
                 .with_consequence(effect)
@@ -171,7 +128,7 @@ impl MaxmemoryAboveRatio {
                 .with_gap_to_allowed_value(fraction_of(maxmemory - allowed, allowed))
                 .with_fix(advise_lower_maxmemory(context, workload, server, maxmemory));
             finding.when_loaded = (maxmemory >= limit).then_some(ConfigLoadEffect::OutgrowsLimit);
-            finding.is_worse_because_of_replicas = maxmemory <= by_ratio;
+            finding.is_worse_because_of_replicas = is_allowed;
             finding.is_never_denied = is_allowed;
             if let Some(limit) = server.memory.limit_written() {
                 finding = finding.with_related_place(workload.place(limit.at.clone()), "the limit");

@@ -18,7 +18,6 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::{Decision, Suggestion};
 use crate::rules::rule::{Described, ModelRule};
-use crate::rules::ruleset::{should_demand_room_beside_reserved_memory, should_write_args_before_later_flags};
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
@@ -158,7 +157,6 @@ impl MaxmemoryMissing {
         server.memory.limit_bytes()?;
         if context.door != Door::Admission
             || context.lifecycle != Lifecycle::Creating
-            || !should_write_args_before_later_flags(scene.ruleset())
             || !server.has_place_beside_unread_maxmemory()
         {
             return None;
@@ -259,8 +257,7 @@ fn suggest_derived_maxmemory(
     let needed_limit =
         context.derivation.limit_that_derives(workload, server, lowest).max(context.derivation.limit_for(lowest));
     let is_refused = scene.is_some_and(|scene| {
-        should_demand_room_beside_reserved_memory(scene.ruleset())
-            && context.lifecycle == Lifecycle::Creating
+        context.lifecycle == Lifecycle::Creating
             && !context.owned.contains(&server.name, size::MAXMEMORY)
             && (has_replicas(scene) || reserved.without_backlog().lowest_maxmemory() > bytes)
     });

@@ -126,7 +126,7 @@ impl ModelRule for MaxmemoryPolicyMissing {
         self.check(scene.context(), &mut violations, scene.workload());
         for violation in violations {
             let server = scene.workload().servers().find(|server| server.name == violation.subject);
-            findings.push(match server.zip(scene.purpose_unless_ruleset_too_old()) {
+            findings.push(match server.zip(scene.purpose()) {
                 Some((server, purpose)) => self.adjust_fix_to_purpose(violation, scene, server, purpose),
                 None => violation,
             });

@@ -85,7 +85,7 @@ rule! {
 impl SceneRule for MaxmemoryPolicyUnfit {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let known = scene.purpose_unless_ruleset_too_old();
+        let known = scene.purpose();
         let purpose = match known.filter(|known| known.is_declared()) {
             Some(declared) if declared.is_queue_or_store() => Some(DefaultPurpose::Store),
             Some(_) => Some(DefaultPurpose::Cache),

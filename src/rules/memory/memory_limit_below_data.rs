@@ -15,9 +15,6 @@ use crate::rules::measurement::Measurement;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::{
-    should_deny_by_record_alone, should_deny_rollback_below_data, should_report_low_first_memory_limit,
-};
 use crate::rules::scene::{Scene, StartupRole};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Memory, Needs, VolumeSource};
@@ -35,11 +32,11 @@ rule! {
     /// - The server had no maxmemory, neither in its configuration nor from `plimsoll adopt --now`.
     /// - A rollout is unfinished or a Pod is not ready, so that a rollback can always free a stuck workload.
     /// - The workload is created again, and a Pod or revision still shows what it ran with.
-    /// - The old ConfigMap is gone. From ruleset 0.11 on, the update is still denied if the mark records the old maxmemory, and the
-    ///   data is on a claim template.
+    /// - The old ConfigMap is gone. The update is still denied if the mark records the old maxmemory, and the data is on a
+    ///   claim template.
     ///
     /// For an operator's resource, the workloads of its servers show whether a Pod is unready or missing. If the webhook finds none
-    /// of them, or the ruleset is older than 0.11, it denies only the first change of the resource's limits.
+    /// of them, it denies only the first change of the resource's limits.
     ///
     /// `check --before` also reports the first limit of a server that had no maxmemory, if that limit is below 256Mi or below the
     /// old request. This is medium, because files don't show the size of the data.
@@ -144,7 +141,6 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
     // A plain workload's own status shows whether a rollback is needed.
     if let Some(before) = scene.scene_before_change()
         && scene.custom_resource_kind().is_none()
-        && should_deny_rollback_below_data(scene.ruleset())
     {
         may_go_back = false;
         maxmemory =
@@ -160,7 +156,7 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
         _ if loads_data_at_startup(scene, old_server, server) => true,
         // A claim template can't change, so the old server had the same volume.
         Some(source) => {
-            matches!(source, VolumeSource::ClaimTemplate(_)) && should_deny_by_record_alone(scene.ruleset())
+            matches!(source, VolumeSource::ClaimTemplate(_))
         }
         None => return None,
     };
@@ -199,7 +195,7 @@ fn check_newly_added_memory_limit(
     server: &Container,
     limit: u64,
 ) -> Option<Violation> {
-    if scene.context().door != Door::Files || !should_report_low_first_memory_limit(scene.ruleset()) {
+    if scene.context().door != Door::Files {
         return None;
     }
     let doubt = match &old_server.memory.request {
@@ -230,8 +226,7 @@ fn check_newly_added_memory_limit(
 /// Returns true if `check --before` would report `limit` as too small for a server that has no memory limit yet.
 pub(super) fn may_new_limit_be_too_small_for_data(scene: &Scene, server: &Container, limit: u64) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
-    should_report_low_first_memory_limit(scene.ruleset())
-        && limit < SMALLEST_FIRST_LIMIT
+    limit < SMALLEST_FIRST_LIMIT
         && maxmemory.is_none_or(|setting| setting.value == 0)
         && (replicates_from_master(scene) || scene.may_have_durable_volume())
 }

@@ -27,7 +27,6 @@ use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
 use crate::rules::resize::list_resize_edits;
 use crate::rules::rule::{ConfiguredRule, ModelRule};
-use crate::rules::ruleset::should_demand_limit_beside_unread_mount;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::traits::{GivenMemory, SettingGroup};
@@ -86,7 +85,7 @@ rule! {
     /// ## Parameters
     /// `default`: the limit for a server that has no request either, such as `512Mi`. Where it is unset, a new server gets the
     /// installation's `--default-memory`, and keeps that limit if the option changes. Without either, the fix is manual.
-    /// From ruleset 0.8 on, a server with a smaller request gets this limit too.
+    /// A server with a smaller request gets this limit too.
     ///
     /// ## Fix safety
     /// The fix sets the limit to the request, or else to `default`. It never sets less than the server's own maxmemory requires,
@@ -177,12 +176,6 @@ impl MemoryLimitMissing {
                     "a server whose used_memory is above its first limit is killed at every start",
                 );
             }
-            finding.is_never_denied = server.config.as_ref().is_some_and(|config| {
-                config.has_unread_mount
-                    && config.maxmemory.is_unknown()
-                    && scene.is_some_and(|scene| !should_demand_limit_beside_unread_mount(scene.ruleset()))
-                    && rule.choose_limit_from_request_or_default(server, default_limit).is_some()
-            });
             findings.push(finding);
         }
     }

@@ -13,7 +13,6 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::{Described, ModelRule};
-use crate::rules::ruleset::should_rate_minor_cpu_and_memory_findings_low;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
@@ -140,7 +139,7 @@ impl ModelRule for MemoryRequestBelowLimit {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let earlier_count = findings.len();
         self.check(scene.context(), findings, scene.workload());
-        if !should_rate_minor_cpu_and_memory_findings_low(scene.ruleset()) || !scene.workload().pod_memory.is_unset() {
+        if !scene.workload().pod_memory.is_unset() {
             return;
         }
         for redis in scene.workload().redis_containers().filter(|redis| scene.find_memory_autoscaler(redis).is_some()) {

@@ -11,7 +11,6 @@ use crate::rules::profile::{OFF, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::should_shorten_webhook_messages;
 use crate::rules::scene::Scene;
 use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -106,10 +105,7 @@ impl SceneRule for ReplicaBufferNotSized {
 /// Estimates the write rate that fills the replica buffer during a full sync, while the master saves a full data set
 /// and the replica loads it.
 fn estimate_write_rate_that_restarts_sync(scene: &Scene, server: &Container) -> Option<FixSideEffect> {
-    if should_shorten_webhook_messages(scene.ruleset())
-        && scene.workload().topology == Topology::Standalone
-        && !scene.has_replicas_now_or_after_failover()
-    {
+    if scene.workload().topology == Topology::Standalone && !scene.has_replicas_now_or_after_failover() {
         return None;
     }
     let buffer = server.memory.limit_bytes()? / OutputBufferClass::Replica.memory_limit_divisor();

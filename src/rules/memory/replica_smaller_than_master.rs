@@ -28,8 +28,8 @@ rule! {
     /// The buffer for writes during a full sync is added where the replica sets one: `replica-full-sync-buffer-limit`,
     /// or the replica output buffer with Valkey's `dual-channel-replication-enabled`.
     ///
-    /// From ruleset 0.8 on, the webhook warns when such a replica rolls out, and when an update gives its master more memory. It
-    /// never denies, since the same release may raise both.
+    /// The webhook warns when such a replica rolls out, and when an update gives its master more memory. It never denies, since
+    /// the same release may raise both.
     ///
     /// ## Why it matters
     /// A replica ignores its own maxmemory and keeps all that the master has. Once that exceeds its limit it is

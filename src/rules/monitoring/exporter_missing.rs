@@ -12,7 +12,6 @@ use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::{Ruleset, should_print_exporter_fix_without_applying, should_rate_missing_exporter_low};
 use crate::rules::scene::{Auth, EnvValue, HostKind, Scene, Tristate};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
@@ -111,23 +110,17 @@ impl SceneRule for ExporterMissing {
         }
         let message =
             "no redis_exporter publishes its metrics: nothing alerts you when it fills up, evicts or lags".to_owned();
-        let is_left_to_user = should_print_exporter_fix_without_applying(scene.ruleset());
         let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it")
             .with_step(AdviceStep::Exporter {
                 is_image_gone: is_retired_bitnami_image(&server.image),
                 has_monitors: should_enable_chart_service_monitor(scene, &server.name),
-                fields: if is_left_to_user {
-                    lines::derive_exporter_resources_and_security_context(scene, server)
-                } else {
-                    Value::Null
-                },
+                fields: lines::derive_exporter_resources_and_security_context(scene, server),
             });
-        let severity = if should_rate_missing_exporter_low(scene.ruleset()) { Severity::Low } else { Severity::Medium };
         let mut finding = Self::finding(workload, "exporter", workload.place(server.at.clone()), message);
-        finding.needs_user_decision = is_left_to_user;
+        finding.needs_user_decision = true;
         findings.push(
             finding
-                .with_severity(severity)
+                .with_severity(Severity::Low)
                 .with_fix(fix)
                 .with_example_lines(lines::build_exporter_snippets(scene, server)),
         );
@@ -159,12 +152,7 @@ fn check_exporter_has_password(scene: &Scene, server: &Container) -> Option<Viol
     let lines = lines::build_exporter_password_snippets(scene, exporter, &source);
     let fix = Fix::display("set the exporter's REDIS_PASSWORD from the Secret of the server's password");
     let finding = ExporterMissing::finding(workload, "exporter/password", workload.place(exporter.at.clone()), message);
-    Some(
-        finding
-            .since_ruleset(Ruleset::V0_6)
-            .with_fix(fix.with_step(AdviceStep::ExporterPassword(source)))
-            .with_example_lines(lines),
-    )
+    Some(finding.with_fix(fix.with_step(AdviceStep::ExporterPassword(source))).with_example_lines(lines))
 }
 
 fn exporter_scrapes_server_in_own_pod<'a>(scene: &Scene<'a>, exporter: &'a Value, auth: Auth) -> bool {

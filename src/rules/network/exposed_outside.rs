@@ -10,7 +10,6 @@ use crate::rules::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN}
 use crate::rules::registry::rule;
 use crate::rules::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Auth, Scene, Tristate, is_internal_load_balancer};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, guess_public_image_behind_private_copy};
@@ -123,12 +122,7 @@ impl SceneRule for ExposedOutside {
                     let fix = format!("keep the port inside (a ClusterIP Service), or {password}serve only TLS");
                     // The ratchet compares gaps, so the larger gap lets it detect an update that removes the password.
                     let gap = if severity == Severity::High { 1.0 } else { 0.0 };
-                    let mut finding = Self::finding(workload, "exposure", exposure.place, message);
-                    if scene.is_component_of_resource_kind("ValkeyCluster")
-                        || is_exposed_by_opstree_resource_field(scene, &finding.at)
-                    {
-                        finding = finding.since_ruleset(Ruleset::V0_3);
-                    }
+                    let finding = Self::finding(workload, "exposure", exposure.place, message);
                     worst = Some(
                         finding
                             .with_severity(severity)
@@ -164,13 +158,8 @@ fn check_exposed_copies_of_redis_images(scene: &Scene, services: &[&Value]) -> O
                    plimsoll.toml, or `images` in a policy";
         let mut finding = ExposedOutside::finding(workload, "exposure", exposure.place, message);
         finding.is_never_denied = true;
-        Some(finding.since_ruleset(Ruleset::V0_6).with_gap_to_allowed_value(1.0).with_fix(Fix::display(fix)))
+        Some(finding.with_gap_to_allowed_value(1.0).with_fix(Fix::display(fix)))
     })
-}
-
-fn is_exposed_by_opstree_resource_field(scene: &Scene, exposure_place: &Place) -> bool {
-    let Some(field) = scene.find_resource_field_for_place(exposure_place) else { return false };
-    field.as_str() == "/spec/hostPort" || field.as_str().starts_with("/spec/kubernetesConfig/")
 }
 
 fn classify_missing_password_or_tls(

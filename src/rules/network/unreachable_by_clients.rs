@@ -9,7 +9,6 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Auth, IpFamily, LocalOnlyReason, Port, Scene, is_headless};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -99,7 +98,7 @@ fn report_service_that_selects_no_pod(scene: &Scene) -> Option<Violation> {
         Severity::Medium
     };
     let finding = UnreachableByClients::finding(scene.workload(), "selector", place, message).with_severity(severity);
-    Some(finding.since_ruleset(Ruleset::V0_4).with_fix(Fix::display("select only labels that the Pod template has")))
+    Some(finding.with_fix(Fix::display("select only labels that the Pod template has")))
 }
 
 fn report_redis_service_port_that_targets_exporter(scene: &Scene) -> Option<Violation> {
@@ -125,7 +124,7 @@ fn report_redis_service_port_that_targets_exporter(scene: &Scene) -> Option<Viol
             let message = format!("port {} of Service {name} leads to the exporter, not to the server", entry["port"]);
             let finding =
                 UnreachableByClients::finding(workload, &format!("{}/targetPort", exporter.name), place, message);
-            return Some(finding.since_ruleset(Ruleset::V0_4).with_fix(fix));
+            return Some(finding.with_fix(fix));
         }
     }
     None
@@ -148,14 +147,13 @@ fn report_bind_missing_service_ip_family(scene: &Scene, redis: &Container) -> Op
             &redis.name,
             format!("binds no {family} address, but Service {name} is {family} only: its clients are refused"),
         );
-        let since = if scene.rests_on_hardened_image(redis, &place) { Ruleset::V0_11 } else { Ruleset::V0_3 };
         let finding = UnreachableByClients::finding(
             scene.workload(),
             &format!("{}{IP_FAMILY_SUFFIX}", redis.name),
             place,
             message,
         );
-        return Some(finding.since_ruleset(since).with_fix(AdviceStep::set_directive("bind", "* -::*")));
+        return Some(finding.with_fix(AdviceStep::set_directive("bind", "* -::*")));
     }
     None
 }
@@ -182,10 +180,7 @@ fn report_server_that_refuses_remote_clients(scene: &Scene, redis: &Container) -
         &redis.name,
         format!("{cause}: it refuses every client outside its Pod"),
     );
-    let is_of_hardened_image = scene.rests_on_hardened_image(redis, &place);
-    let finding =
-        UnreachableByClients::finding(scene.workload(), &redis.name, place, message).with_fix(Fix::display(fix));
-    Some(if is_of_hardened_image { finding.since_ruleset(Ruleset::V0_11) } else { finding })
+    Some(UnreachableByClients::finding(scene.workload(), &redis.name, place, message).with_fix(Fix::display(fix)))
 }
 
 /// Returns true if clients may reach Redis over loopback: from another container of the Pod or, under `hostNetwork`,

@@ -6,7 +6,6 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::{Described, SceneRule};
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 
@@ -83,9 +82,7 @@ impl SceneRule for OperatorFieldIgnored {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for finding in scene.violations_from_operator_notes(&Self::INFO, NoteKind::Ignored) {
             if finding.subject == TLS_SUBJECT {
-                findings.push(finding.with_severity(Severity::High).since_ruleset(Ruleset::V0_3));
-            } else if finding.at.at.segments().last().is_some_and(|field| field == "shutdown-on-sigterm") {
-                findings.push(finding.since_ruleset(Ruleset::V0_3));
+                findings.push(finding.with_severity(Severity::High));
             } else {
                 findings.push(finding);
             }

@@ -7,7 +7,6 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::{Described, SceneRule};
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 
@@ -74,9 +73,7 @@ rule! {
 
 impl SceneRule for OperatorRefusesResource {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for finding in scene.violations_from_operator_notes(&Self::INFO, NoteKind::Refused) {
-            findings.push(if scene.workload().is_dragonfly() { finding.since_ruleset(Ruleset::V0_4) } else { finding });
-        }
+        findings.extend(scene.violations_from_operator_notes(&Self::INFO, NoteKind::Refused));
     }
 }
 

@@ -16,7 +16,6 @@ use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::{Ruleset, should_judge_startup_probe_first, should_probes_wait_for_aof_load};
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -106,11 +105,8 @@ impl SceneRule for LivenessFailsWhileLoading {
         let workload = scene.workload();
         for server in workload.servers() {
             let liveness = server.probes.liveness.as_ref().filter(|probe| !probe.is_open);
-            let of_liveness =
-                liveness.and_then(|liveness| report_liveness_failure_during_load(scene, server, liveness));
             let of_startup = report_startup_failure_during_load(scene, server);
-            let is_startup_first = should_judge_startup_probe_first(scene.ruleset());
-            findings.extend(if is_startup_first { of_startup.or(of_liveness) } else { of_liveness.or(of_startup) });
+            findings.extend(of_startup.or_else(|| report_liveness_failure_during_load(scene, server, liveness?)));
         }
     }
 }
@@ -122,7 +118,6 @@ fn report_startup_failure_during_load(scene: &Scene, server: &Container) -> Opti
     let (bytes, speed) = (scene.max_data_set_bytes(server).unwrap_or(0), scene.estimate_load_and_save_speed(server));
     let (load_seconds, allowed_seconds) = (speed.seconds_to_save_or_load(bytes), seconds_until_probe_fails(startup));
     let has_aof = matches!(Scene::intended_persistence(server), Some(Persistence::Aof | Persistence::Both));
-    let has_aof = has_aof && should_probes_wait_for_aof_load(scene.ruleset());
     if load_seconds.max(if has_aof { MIN_AOF_SECONDS } else { 0 }) <= allowed_seconds
         || !may_load_data_at_startup(scene, server)
         || compute_startup_probe_delay(scene, server).is_none()
@@ -157,7 +152,7 @@ fn report_startup_failure_during_load(scene: &Scene, server: &Container) -> Opti
     let finding =
         LivenessFailsWhileLoading::finding(workload, &server.name, workload.place(startup.at.clone()), message);
     let gap = fraction_of(load_seconds.saturating_sub(allowed_seconds), load_seconds.max(1));
-    Some(finding.since_ruleset(Ruleset::V0_9).with_gap_to_allowed_value(gap).with_fix(fix))
+    Some(finding.with_gap_to_allowed_value(gap).with_fix(fix))
 }
 
 fn report_liveness_failure_during_load(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Violation> {
@@ -187,20 +182,13 @@ fn report_liveness_failure_during_load(scene: &Scene, server: &Container, livene
         let (workload, message) = (scene.workload(), ViolationMessage::with_container_label(&server.name, text));
         LivenessFailsWhileLoading::finding(workload, &server.name, workload.place(liveness.at.clone()), message)
     };
-    let wait_seconds = load_seconds.saturating_mul(3);
+    let wait_seconds = load_seconds.saturating_mul(3).max(replay_seconds);
     if load_seconds <= allowed_seconds {
-        let finding = new_finding(SLOW_AOF_CAUSE);
+        let fix = propose_probe_that_waits_for_load(scene, server, liveness, wait_seconds);
         // The gap (the distance from the allowed value) is 0, so that the ratchet does not let this finding excuse a
         // probe that is too short for the size of the data set.
-        return Some(
-            finding
-                .since_ruleset(Ruleset::V0_7)
-                .with_gap_to_allowed_value(0.0)
-                .with_fix(propose_probe_that_waits_for_load(scene, server, liveness, wait_seconds.max(replay_seconds))),
-        );
+        return Some(new_finding(SLOW_AOF_CAUSE).with_gap_to_allowed_value(0.0).with_fix(fix));
     }
-    let wait_seconds =
-        if should_probes_wait_for_aof_load(scene.ruleset()) { wait_seconds.max(replay_seconds) } else { wait_seconds };
     let cause = format!(
         "loading {} takes about {load_seconds} s{}: a full server",
         size::format_mb_rounded_up(bytes),
@@ -220,11 +208,8 @@ fn required_aof_replay_seconds(scene: &Scene, server: &Container, startup: &Star
     if !has_deliberate_timing {
         return AOF_SECONDS;
     }
-    // Under an older ruleset Plimsoll itself writes shorter `startupProbe`s, and an owned `startupProbe` is rewritten
-    // at the next rollout, so neither case is reported.
-    let is_judged = should_probes_wait_for_aof_load(scene.ruleset())
-        && !scene.context().owned.contains(&server.name, STARTUP_PROBE_FIELD);
-    if is_judged { MIN_AOF_SECONDS } else { 0 }
+    // An owned `startupProbe` is rewritten at the next rollout.
+    if scene.context().owned.contains(&server.name, STARTUP_PROBE_FIELD) { 0 } else { MIN_AOF_SECONDS }
 }
 
 fn may_load_data_at_startup(scene: &Scene, server: &Container) -> bool {
@@ -314,7 +299,10 @@ mod tests {
             "startupProbe: {{exec: {{command: [sh, -c, '{PONG}']}}, timeoutSeconds: 5, periodSeconds: 10, \
              successThreshold: 1, failureThreshold: 20}}"
         );
-        fixes::<Rule>(&server_with_liveness(PONG, ""), &server_with_liveness(PONG, &startup));
+        let [before, after] = ["", &startup].map(|more| server_with_liveness(PONG, more));
+        let with_snapshots = |server: &str| server.replace("--appendonly, 'yes'", "--save, '60 1'");
+        fixes::<Rule>(&with_snapshots(&before), &with_snapshots(&after));
+        fixes::<Rule>(&before, &after.replace("failureThreshold: 20", "failureThreshold: 180"));
     }
 
     #[test]

@@ -10,7 +10,6 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{
     CommandScope, EnvValue, HostKind, LoginRefusal, Port, ProbeScript, RedisCliCall, Scene, Tristate,
     runs_bitnami_probe_script,
@@ -117,8 +116,7 @@ impl SceneRule for ProbeCannotPass {
             for (name, probe) in redis.probes.declared() {
                 failing.extend(find_probe_fault(scene, redis, probe).map(|fault| FailingProbe { name, probe, fault }));
             }
-            // Login faults sort last. The other faults belong to an older ruleset and may be denied, so they must not
-            // be hidden.
+            // Login faults sort last, since their findings have another subject and must not hide the others.
             failing.sort_by_key(|failure| failure.fault.is_certificate_or_acl_user_fault());
             let Some(&FailingProbe { probe, fault, .. }) = failing.first() else { continue };
             let names: Vec<&str> =
@@ -136,15 +134,8 @@ impl SceneRule for ProbeCannotPass {
                 if fault.is_certificate_or_acl_user_fault() { LOGIN_SUBJECT_SUFFIX } else { "" }
             );
             let mut finding = Self::finding(workload, &subject, workload.place(probe.at.clone()), message);
-            if fault.is_certificate_or_acl_user_fault() {
-                finding = finding.since_ruleset(Ruleset::V0_3);
-            }
-            if matches!(fault, ProbeFault::ClosedPort(_))
-                && workload.redis_containers().any(|container| scene.ports_and_auth(container).port == Port::Unknown)
-            {
-                finding = finding.since_ruleset(Ruleset::V0_7);
-                finding.is_never_denied = true;
-            }
+            finding.is_never_denied = matches!(fault, ProbeFault::ClosedPort(_))
+                && workload.redis_containers().any(|container| scene.ports_and_auth(container).port == Port::Unknown);
             findings.push(
                 finding.with_fix(
                     suggest_server_port_for_tcp_probes(scene, redis, &failing)

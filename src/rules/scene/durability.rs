@@ -15,10 +15,6 @@ use crate::rules::maxmemory::size;
 use crate::rules::precaution::Precaution;
 use crate::rules::proposal::ProposedFix;
 use crate::rules::remedy::{AdviceOption, Suggestion};
-use crate::rules::ruleset::{
-    should_exempt_caches_from_data_loss_denials, should_infer_and_respect_server_purpose,
-    should_size_claim_for_chart_snapshots,
-};
 use crate::rules::step::AdviceStep;
 use crate::workload::{ChartRelease, Container, Persistence, Strategy, Topology, VolumeSource};
 
@@ -41,7 +37,7 @@ impl Scene<'_> {
         keep_data_advice: AdviceOption,
     ) -> ProposedFix {
         let Some(stop_saving) = self.suggest_disabling_persistence(server) else { return keep_data_advice.into() };
-        ProposedFix::manual_from_options(match self.purpose_unless_ruleset_too_old() {
+        ProposedFix::manual_from_options(match self.purpose() {
             Some(purpose) if purpose.is_cache_by_declaration_or_labels() => vec![stop_saving.into()],
             _ if Self::has_disposable_data(self.workload(), server) && self.loses_files_with_pod(server) => {
                 vec![stop_saving.into(), keep_data_advice]
@@ -88,9 +84,8 @@ impl Scene<'_> {
         let config = server.config.as_ref();
         let configured = configured_persistence(server);
         let has_aof = enables_aof || configured == Some(Persistence::Aof);
-        let gets_snapshots = should_size_claim_for_chart_snapshots(self.ruleset())
-            && ChartRelease::recognise_from_workload(self.object(), &server.name)
-                .is_some_and(|release| release.chart.claim_enables_snapshots);
+        let gets_snapshots = ChartRelease::recognise_from_workload(self.object(), &server.name)
+            .is_some_and(|release| release.chart.claim_enables_snapshots);
         let persistence = match (configured, enables_aof) {
             (Some(_), _) if gets_snapshots && has_aof => Persistence::Both,
             (Some(Persistence::None), true) => Persistence::Aof,
@@ -123,12 +118,7 @@ impl Scene<'_> {
         }
         match self.find_purpose_requiring_durability() {
             Some(purpose) if purpose.only_copy_of.is_none() => Some(Precaution::DrainQueue),
-            None if self
-                .purpose_unless_ruleset_too_old()
-                .is_some_and(KnownPurpose::is_cache_by_declaration_or_labels) =>
-            {
-                None
-            }
+            None if self.purpose().is_some_and(KnownPurpose::is_cache_by_declaration_or_labels) => None,
             _ if self.is_watched_by_sentinels() => Some(Precaution::AcceptKeyLoss),
             _ => Some(Precaution::CopyKeysToSpareServer),
         }
@@ -162,28 +152,22 @@ impl Scene<'_> {
     fn suggest_disabling_persistence(&self, server: &Container) -> Option<Suggestion> {
         let may_be_followed = self.has_replicas_in_other_workloads()
             || (!self.can_list_other_workloads() && self.has_role_or_shard_in_name());
-        let keeps_keys =
-            self.must_keep_persistence(server) || self.purpose().is_some_and(KnownPurpose::is_queue_or_store);
+        let keeps_keys = self.must_keep_persistence(server);
         // The server is declared a cache but sets `noeviction`. Only the user knows which of the two is intended.
         let is_disputed = keeps_keys
             && self
-                .purpose_unless_ruleset_too_old()
+                .purpose()
                 .is_some_and(|purpose| purpose.is_declared() && purpose.is_cache_by_declaration_or_labels());
         if (keeps_keys && !is_disputed) || self.workload().topology != Topology::Standalone || may_be_followed {
             return None;
         }
         let persistence = configured_persistence(server)?;
         let mut steps = Vec::new();
-        if should_infer_and_respect_server_purpose(self.ruleset())
-            && !self.purpose().is_some_and(KnownPurpose::is_declared)
-        {
+        if !self.purpose().is_some_and(KnownPurpose::is_declared) {
             steps.push(AdviceStep::Purpose(Purpose::Cache));
             // The webhook adds the directives to a new cache automatically, so the purpose annotation is enough.
             let Context { door, lifecycle, .. } = self.context();
-            if *door == Door::Admission
-                && *lifecycle == Lifecycle::Creating
-                && should_exempt_caches_from_data_loss_denials(self.ruleset())
-            {
+            if *door == Door::Admission && *lifecycle == Lifecycle::Creating {
                 return Some(Suggestion::new(steps));
             }
             if server.config.as_ref()?.directive(MAXMEMORY_POLICY).is_unset() && self.purpose().is_none() {

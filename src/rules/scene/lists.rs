@@ -150,11 +150,6 @@ impl<'a> Scene<'a> {
         Self { ruleset, ..self }
     }
 
-    /// Returns the version of the rules that the policy pins. Rules use it to enable behaviour that was added later.
-    pub(crate) fn ruleset(&self) -> Option<Ruleset> {
-        self.ruleset
-    }
-
     pub(crate) fn context(&self) -> &'a Context<'a> {
         self.context
     }

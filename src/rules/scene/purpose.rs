@@ -15,7 +15,6 @@ use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::existing_data::has_no_maxmemory;
 use crate::rules::info::Door;
 use crate::rules::proposal::ProposedFix;
-use crate::rules::ruleset::{should_infer_and_respect_server_purpose, should_keep_snapshots_under_noeviction};
 use crate::workload::{Container, Setting};
 
 const HIDDEN_CLIENT: &str = "a client in another namespace";
@@ -30,19 +29,10 @@ impl Scene<'_> {
         self.purpose.as_ref()
     }
 
-    /// Returns the workload's purpose, for rules that were released before purposes existed. Returns `None` if the
-    /// policy pins a version of the rules from before that time.
-    pub(crate) fn purpose_unless_ruleset_too_old(&self) -> Option<&KnownPurpose> {
-        if should_infer_and_respect_server_purpose(self.ruleset()) { self.purpose() } else { None }
-    }
-
     /// Returns true if advice must not suggest `save ""`: the server is a queue or a store, or the user set
     /// `noeviction`.
     pub(crate) fn must_keep_persistence(&self, server: &Container) -> bool {
-        match self.purpose_unless_ruleset_too_old() {
-            Some(purpose) if purpose.is_queue_or_store() => true,
-            _ => should_keep_snapshots_under_noeviction(self.ruleset()) && sets_noeviction_explicitly(server),
-        }
+        self.purpose().is_some_and(KnownPurpose::is_queue_or_store) || sets_noeviction_explicitly(server)
     }
 
     /// Returns the fix that sets a server's `maxmemory-policy`. A user who declares the server a cache consents to this

@@ -100,15 +100,6 @@ impl Scene<'_> {
         (variant.hardened_image().is_some() || !variant.is_started_by_image_script(self.container_json(redis)))
             .then_some(reason)
     }
-
-    /// Returns true if a finding on the directive at `place` depends on the files, defaults or entrypoint of a hardened
-    /// image.
-    pub(crate) fn rests_on_hardened_image(&self, redis: &Container, place: &Place) -> bool {
-        StartVariant::list_for_container(redis).any(|variant| {
-            variant.hardened_image().is_some()
-                && (place.at == redis.at || variant.is_started_by_image_script(self.container_json(redis)))
-        })
-    }
 }
 
 /// Returns true if other Pods may reach a `bind` address over `family`. Redis' IPv6 sockets accept only IPv6, and `*`

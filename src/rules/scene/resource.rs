@@ -1,7 +1,7 @@
 //! Reads the custom resource from which an operator makes the workload.
 
 use super::lists::Scene;
-use crate::kubernetes::{Place, Pointer};
+use crate::kubernetes::Place;
 use crate::operators::{NoteKind, OperatorFeature, find_operator_of_resource};
 use crate::rules::finding::{Fix, Identity};
 use crate::rules::info::RuleInfo;
@@ -11,16 +11,6 @@ impl Scene<'_> {
     /// Returns the kind of the resource that an operator makes the workload from.
     pub(crate) fn custom_resource_kind(&self) -> Option<&str> {
         self.component.map(|component| component.resource.kind.as_str()).or(self.workload().operator.as_deref())
-    }
-
-    /// Returns true if the workload is a component of an operator's resource of this kind.
-    pub(crate) fn is_component_of_resource_kind(&self, kind: &str) -> bool {
-        self.component.is_some_and(|component| component.resource.kind == kind)
-    }
-
-    /// Returns the pointer to the custom resource's field that determines `place` in the generated workload.
-    pub(crate) fn find_resource_field_for_place(&self, place: &Place) -> Option<Pointer> {
-        Some(self.component?.translate_place_to_resource(place).at)
     }
 
     /// Returns true if the custom resource leaves an optional feature of its operator, such as a claim, turned off.

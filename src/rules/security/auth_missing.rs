@@ -9,7 +9,6 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{ConfiguredValue, EnvValue, Port, Scene, StartVariant, Tristate};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -112,10 +111,7 @@ impl SceneRule for AuthMissing {
                 &server.name,
                 format!("requires no password{detail}: anyone who can connect can read and delete all data"),
             );
-            let mut finding = Self::finding(workload, &server.name, variant.place_of_directive(directive), message);
-            if scene.is_component_of_resource_kind("ValkeyCluster") {
-                finding = finding.since_ruleset(Ruleset::V0_3);
-            }
+            let finding = Self::finding(workload, &server.name, variant.place_of_directive(directive), message);
             let fix = Fix::display(&fix).with_step(AdviceStep::Password(None));
             findings.push(add_password_rollout_risks(
                 scene,

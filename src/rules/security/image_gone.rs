@@ -9,7 +9,6 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::split_repository_and_tag;
@@ -69,7 +68,7 @@ impl SceneRule for ImageGone {
         for field in ["containers", "initContainers"] {
             for (index, container) in array_at(scene.pod_spec(), &format!("/{field}")).iter().enumerate() {
                 let image = text_at(container, "/image");
-                let Some(GoneFolder { registry, when, since, .. }) = find_discontinued_registry_folder(image) else {
+                let Some(GoneFolder { registry, when, .. }) = find_discontinued_registry_folder(image) else {
                     continue;
                 };
                 if text_at(container, "/imagePullPolicy") == "Never" {
@@ -82,9 +81,7 @@ impl SceneRule for ImageGone {
                     let message =
                         format!("{registry} stopped serving {image} in {when}: a Pod on a new node can't start");
                     let fix = "move to a maintained image; until then bitnamilegacy has the same tags, without updates";
-                    let mut first = Self::finding(workload, "image", place, message);
-                    first.since = since.as_deref().map(Ruleset::parse_or_default_to_current);
-                    first
+                    Self::finding(workload, "image", place, message)
                         .with_fix(Fix::display(fix))
                         .with_risk_of_advice("another image may keep its data in another folder, and start empty")
                 });

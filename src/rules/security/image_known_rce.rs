@@ -10,7 +10,6 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, Tristate};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Topology, split_repository_and_tag};
@@ -82,8 +81,6 @@ struct ImageVulnerabilities {
     affected_releases: String,
     /// The names of the vulnerabilities, oldest first.
     flaws: Vec<&'static str>,
-    /// The first version of the rules that reports this image; `None` if the rule has always reported it.
-    since: Option<Ruleset>,
     remark: String,
     fix: String,
 }
@@ -99,7 +96,7 @@ impl SceneRule for ImageKnownRce {
                 [first, second] => format!("{first}, {second}"),
                 [first, later @ ..] => format!("{first} and {} later flaws", later.len()),
             };
-            let ImageVulnerabilities { affected_releases, remark, fix, since, .. } = exposure;
+            let ImageVulnerabilities { affected_releases, remark, fix, .. } = exposure;
             let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("{affected_releases} lets a client run code on the server: {flaws}{remark}"),
@@ -107,8 +104,7 @@ impl SceneRule for ImageKnownRce {
             let severity =
                 if has_password_and_restricted_ingress(scene, server) { Severity::Info } else { Severity::Medium };
             let place = workload.place(server.at.join("image"));
-            let mut finding = Self::finding(workload, &server.name, place, message);
-            finding.since = since;
+            let finding = Self::finding(workload, &server.name, place, message);
             findings.push(finding.with_severity(severity).with_fix(Fix::display(&fix)));
         }
     }
@@ -143,7 +139,7 @@ fn find_bitnami_image_vulnerabilities(image: &str, topology: Topology) -> Option
     } else {
         find_release_vulnerabilities(image, product, numbers, topology)?
     };
-    Some(ImageVulnerabilities { since: Some(Ruleset::V0_7), fix: MOVE_TO_MAINTAINED_IMAGE.to_owned(), ..exposure })
+    Some(ImageVulnerabilities { fix: MOVE_TO_MAINTAINED_IMAGE.to_owned(), ..exposure })
 }
 
 fn find_release_vulnerabilities(
@@ -152,17 +148,15 @@ fn find_release_vulnerabilities(
     numbers: TagVersion,
     topology: Topology,
 ) -> Option<ImageVulnerabilities> {
-    let mut unfixed = Vec::new();
+    let mut flaws = Vec::new();
     let mut first_safe = None;
     for flaw in DATED_FACTS.flaws.iter().filter(|flaw| !flaw.cluster_only || topology == Topology::Cluster) {
         if let Some(fixed_in) = flaw.find_fixed_release_if_tag_is_vulnerable(product, numbers) {
-            unfixed.push(flaw);
+            flaws.push(flaw.name.as_str());
             first_safe = first_safe.max(Some(fixed_in));
         }
     }
     let [major, minor, patch] = DATED_FACTS.newest_advised_patch_or_first_fixed(product, first_safe?);
-    let flaws = unfixed.iter().map(|flaw| flaw.name.as_str()).collect();
-    let mut since = unfixed.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::parse_or_default_to_current)).min()?;
     let release = [numbers.major, numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)];
     let remark = if release < [major, minor, 0] {
         "; its release line gets no more fixes"
@@ -172,9 +166,6 @@ fn find_release_vulnerabilities(
         ""
     };
     let is_candidate = split_repository_and_tag(image).1.is_some_and(|tag| tag.contains("-rc"));
-    if is_candidate || numbers.patch.is_none() {
-        since = since.max(Some(Ruleset::V0_3));
-    }
     let affected_releases = if is_candidate {
         format!("every candidate for {} {numbers}", product.display_name())
     } else if numbers.patch.is_none() {
@@ -183,7 +174,7 @@ fn find_release_vulnerabilities(
         format!("{} {numbers}", product.display_name())
     };
     let fix = format!("update to the latest patch of {major}.{minor}, at least {major}.{minor}.{patch}");
-    Some(ImageVulnerabilities { affected_releases, flaws, since, remark: remark.to_owned(), fix })
+    Some(ImageVulnerabilities { affected_releases, flaws, remark: remark.to_owned(), fix })
 }
 
 fn find_archived_image_vulnerabilities(image: &str) -> Option<ImageVulnerabilities> {
@@ -200,7 +191,6 @@ fn find_archived_image_vulnerabilities(image: &str) -> Option<ImageVulnerabiliti
     Some(ImageVulnerabilities {
         affected_releases: format!("every {} in {}", product.display_name(), archive.folder),
         flaws: flaws.map(|flaw| flaw.name.as_str()).collect(),
-        since: Some(Ruleset::V0_3),
         remark: format!("; it has had no updates since {}", archive.when),
         fix: MOVE_TO_MAINTAINED_IMAGE.to_owned(),
     })

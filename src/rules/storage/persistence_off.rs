@@ -76,7 +76,7 @@ impl SceneRule for PersistenceOff {
                 .next()
                 .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of_directive("save"));
             let fix = scene.advise_keeping_data_or_not_saving(server, scene.suggest_durable_storage(server));
-            let is_queue = scene.purpose_unless_ruleset_too_old().is_some_and(KnownPurpose::is_declared_queue);
+            let is_queue = scene.purpose().is_some_and(KnownPurpose::is_declared_queue);
             findings.push(Self::finding(workload, &server.name, at, message).with_fix(fix).waived_if(is_queue));
         }
     }

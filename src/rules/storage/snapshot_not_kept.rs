@@ -101,8 +101,7 @@ impl SceneRule for SnapshotNotKept {
             };
             let message = ViolationMessage::with_container_label(&server.name, fault);
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            let is_queue =
-                scene.purpose_unless_ruleset_too_old().is_some_and(|purpose| purpose.value == Purpose::Queue);
+            let is_queue = scene.purpose().is_some_and(|purpose| purpose.value == Purpose::Queue);
             findings.push(finding.with_severity(severity).with_fix(fix).waived_if(is_queue));
         }
     }

@@ -13,7 +13,6 @@ use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::should_infer_and_respect_server_purpose;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, FactName, Persistence, Storage, VolumeSource, Workload};
@@ -128,19 +127,12 @@ impl ModelRule for StorageEphemeral {
             scene.workload(),
             has_chart_label && scene.custom_resource_kind().is_none(),
         );
-        let is_queue = scene.purpose_unless_ruleset_too_old().is_some_and(KnownPurpose::is_declared_queue);
+        let is_queue = scene.purpose().is_some_and(KnownPurpose::is_declared_queue);
         for mut violation in violations {
             let server = scene.workload().servers().find(|server| server.name == violation.subject);
             if let Some(server) = server {
                 let keep_data_advice = scene.suggest_durable_storage(server);
-                // With `evenByDefault`, the policy also reports a server whose persistence is off, unless the ruleset
-                // takes purposes into account. So the advice must not offer to turn persistence off.
-                let must_keep = self.even_by_default && !should_infer_and_respect_server_purpose(scene.ruleset());
-                violation.set_fix(if must_keep {
-                    keep_data_advice.into()
-                } else {
-                    scene.advise_keeping_data_or_not_saving(server, keep_data_advice)
-                });
+                violation.set_fix(scene.advise_keeping_data_or_not_saving(server, keep_data_advice));
             }
             findings.push(violation.waived_if(is_queue));
         }

@@ -14,7 +14,6 @@ use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::{Described, ModelRule};
-use crate::rules::ruleset::Ruleset;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
@@ -128,9 +127,6 @@ impl ModelRule for VolumeTooSmall {
                 .with_consequence("a save can fill the volume and fail")
                 .with_gap_to_allowed_value(fraction_of(required_bytes - storage.bytes, required_bytes))
                 .with_fix(suggest_larger_claim(&volume.source, place, required_bytes));
-            if storage.bytes >= data_set.bytes.saturating_mul(2) {
-                finding = finding.since_ruleset(Ruleset::V0_7);
-            }
             if let Some(origin) = data_set.origin {
                 finding = finding.with_related_place(origin, "the most that the data set can grow to");
             }

@@ -7,7 +7,6 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{CommandScope, ConfiguredValue, NodesConfFile, Scene, ScriptText, StartVariant};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Container;
@@ -99,12 +98,7 @@ impl SceneRule for ClusterLosesPeers {
         {
             let message = ViolationMessage::with_container_label(&server.name, NODES_FILE_LOST_MESSAGE);
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            findings.push(
-                finding
-                    .since_ruleset(Ruleset::V0_3)
-                    .with_fix(Fix::display("keep nodes.conf on a claim"))
-                    .with_risk_of_advice(RISK),
-            );
+            findings.push(finding.with_fix(Fix::display("keep nodes.conf on a claim")).with_risk_of_advice(RISK));
         }
         let Some(NodesConfFile { server, start_variant: variant, is_lost_with_pod: is_lost }) =
             scene.find_nodes_conf_without_rejoin()

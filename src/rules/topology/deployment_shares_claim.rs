@@ -8,7 +8,6 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::find_volume_shared_during_rollout;
 use crate::rules::step::AdviceStep;
 use crate::rules::topology::servers_share_claim::find_data_claim_shared_by_all_pods;
@@ -140,7 +139,7 @@ fn check_host_path_shared_during_rollout(workload: &Workload, has_max_surge: boo
         format!("volume {}: RollingUpdate starts a Pod on a hostPath while the old one {consequence}", volume.name);
     let finding =
         DeploymentSharesClaim::finding(workload, &volume.name, workload.place(Pointer::new("/spec/strategy")), message);
-    Some(finding.with_severity(severity).with_fix(suggest_recreate_strategy(workload)).since_ruleset(Ruleset::V0_6))
+    Some(finding.with_severity(severity).with_fix(suggest_recreate_strategy(workload)))
 }
 
 fn suggest_recreate_strategy(workload: &Workload) -> AdviceOption {

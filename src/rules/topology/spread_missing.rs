@@ -12,7 +12,6 @@ use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
 use crate::rules::step::{ANTI_AFFINITY, AdviceStep, preferred_anti_affinity_term};
 use crate::rules::violation::Violation;
@@ -119,10 +118,7 @@ impl SceneRule for SpreadMissing {
             ),
         };
         let place = workload.place(scene.pointer_in_pod_template("spec"));
-        let mut finding = Self::finding(workload, "replicas", place, message);
-        if scene.is_component_of_resource_kind("ValkeyCluster") {
-            finding = finding.since_ruleset(Ruleset::V0_3);
-        }
+        let finding = Self::finding(workload, "replicas", place, message);
         findings.push(finding.with_fix(suggest_anti_affinity(scene, workload_to_avoid)));
     }
 }

@@ -12,7 +12,6 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{DragonflyServer, DragonflyThreadCount, EffectiveMaxmemory, Scene, Tristate};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -114,12 +113,7 @@ fn report_startup_errors(findings: &mut Vec<Violation>, scene: &Scene, server: &
         let finding = build_startup_finding(scene, server, exit.topic, exit.at, &message);
         // A Redis option is also an unknown flag, so skip a place that already has a finding.
         if !findings.iter().any(|other| other.rule == finding.rule && other.at == finding.at) {
-            findings.push(
-                finding
-                    .with_severity(severity)
-                    .with_fix(server.build_manual_fix(&exit.advice))
-                    .since_ruleset(Ruleset::V0_4),
-            );
+            findings.push(finding.with_severity(severity).with_fix(server.build_manual_fix(&exit.advice)));
         }
     }
 }

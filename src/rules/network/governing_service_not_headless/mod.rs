@@ -17,7 +17,6 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::{Ruleset, should_fix_hold_back_harmful_restarts};
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
@@ -165,7 +164,6 @@ impl ModelRule for GoverningServiceNotHeadless {
         let (workload, mut context) = (scene.workload(), Cow::Borrowed(scene.context()));
         // A Service in a file may be deployed, and replacing it gains a single Pod nothing.
         if context.door == Door::Files
-            && should_fix_hold_back_harmful_restarts(scene.ruleset())
             && workload
                 .governing
                 .as_ref()
@@ -200,7 +198,7 @@ impl ModelRule for GoverningServiceNotHeadless {
                 .with_step(AdviceStep::set_workload_field(at.clone(), "None"))
                 .with_remark(ViolationRemark::Cost(FixSideEffect::NoClusterIp));
             let message = format!("Service {name} has the Redis Cluster's bus port 16379, but would get a cluster IP");
-            findings.push(new_finding(message).since_ruleset(Ruleset::V0_7).with_fix(fix));
+            findings.push(new_finding(message).with_fix(fix));
         }
         if let Some(evidence) = before_set::find_evidence_of_peer_discovery(service) {
             let fix = Fix::display("if a StatefulSet is to name it, write clusterIP: None: it can't be changed later");

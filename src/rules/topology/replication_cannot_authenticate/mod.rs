@@ -11,7 +11,6 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{CommandScope, ConfiguredValue, LoginRefusal, Scene, StartVariant, StartupRole, Tristate};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Config, Container, Role, Topology};
@@ -141,7 +140,7 @@ fn check_tls_and_acl_of_master_login<'a>(scene: &Scene<'a>, redis: &'a Container
     let subject = format!("{}{LOGIN_SUBJECT_SUFFIX}", redis.name);
     let message = ViolationMessage::with_container_label(&redis.name, format!("{why}: {harm}"));
     let finding = ReplicationCannotAuthenticate::finding(scene.workload(), &subject, link.at.clone(), message);
-    Some(finding.since_ruleset(Ruleset::V0_3).with_fix(Fix::display(&fix)))
+    Some(finding.with_fix(Fix::display(&fix)))
 }
 
 /// Returns the message and the advice for a refused login. Neither quotes the user name, which may come from another
