@@ -14,7 +14,6 @@ use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, ParsedMark
 use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{DeliveryMode, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Ratio, has_no_maxmemory, may_load_data_at_startup};
 use crate::workload::{Container, Workload};
 
@@ -47,8 +46,7 @@ pub(super) fn restore_adoption(
 /// Returns the measurement of a workload whose new Pods get their maxmemory from it.
 pub(super) fn read_enforced_adoption(policies: &Policies, policy: &Policy, workload: &Value) -> Option<Measurement> {
     let measurement = Measurement::read_if_adopted(workload)?;
-    (should_bound_adopted_servers(policy.ruleset) && may_give_pods_maxmemory(policies, policy, workload))
-        .then_some(measurement)
+    may_give_pods_maxmemory(policies, policy, workload).then_some(measurement)
 }
 
 /// Returns true if the policy lets the webhook add a maxmemory to the Pods of `workload`.

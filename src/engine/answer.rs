@@ -18,7 +18,6 @@ use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark};
 use crate::patch::resource::{copies_mark_to_pod_templates, exclude_mark_from_pod_templates};
 use crate::patch::{self, plan};
 use crate::policy::Policies;
-use crate::rules::ruleset;
 use crate::workload::Surroundings;
 
 /// Decides a review. Every patch of a workload that has a mark passes through this function, which adds the receipt.
@@ -35,17 +34,14 @@ pub(super) fn decide_review_and_add_receipt(
     let runs_redis = !review.new.is_empty();
     let operator = review.operator;
     let stored = review.prior.object.clone().zip(review.prior_mark.clone());
-    let denies_without_warnings =
-        ruleset::should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset);
-    let validation = (denies_without_warnings && review.kind == RequestKind::Workload)
-        .then(|| UpcomingValidation::for_mutation(&review));
+    let validation = (review.kind == RequestKind::Workload).then(|| UpcomingValidation::for_mutation(&review));
     let mut verdict = planned::decide_mutation_and_store_plan(policies, review, object_as_sent);
     if let Some(validation) = validation
         && !verdict.warnings.is_empty()
     {
         validation.adjust_warnings(policies, object_as_sent, &mut verdict);
     }
-    if denies_without_warnings && (!verdict.audit_annotations.contains_key(FIXED_RULES_ANNOTATION) || !runs_redis) {
+    if !verdict.audit_annotations.contains_key(FIXED_RULES_ANNOTATION) || !runs_redis {
         message::prefix_with_plimsoll_name(&mut verdict.warnings); // Otherwise the list of fixes already names Plimsoll.
     }
     let Some(stored) = stored.as_ref().map(|(object, mark)| mark.with_object(object)) else { return verdict.into() };

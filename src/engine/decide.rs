@@ -30,9 +30,7 @@ impl Review<'_> {
         }
         let made_by = if self.new.is_empty() || self.operator.is_some() { None } else { self.maker };
         let mut answer: Answer = match self.hook {
-            Hook::Mutate if self.must_stay_as_sent(self.policy_of_workload_or_namespace(policies)) => {
-                mutate(&policies.without_new_fixes(), self).into()
-            }
+            Hook::Mutate if self.must_stay_as_sent() => mutate(&policies.without_new_fixes(), self).into(),
             Hook::Mutate => mutate(policies, self).into(),
             Hook::Validate => validate(policies, &self),
         };

@@ -10,7 +10,6 @@ use crate::patch::start_file::StartFilePlan;
 use crate::policy::{Policies, Policy};
 use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::should_bound_operators_servers;
 use crate::workload::{CustomResourceOwner, Workload};
 
 /// What can give the Pods of such a workload a maxmemory.
@@ -53,7 +52,7 @@ impl LateStart {
         };
         Some(Self {
             delivery: Some(delivery),
-            reaches_new_pods: has_place && may_give_start_value(policies, policy, resource),
+            reaches_new_pods: has_place && may_give_pods_maxmemory(policies, policy, resource),
             is_sent_later: operator.resends_live_fields(resource) && !model.servers().any(has_no_maxmemory),
         })
     }
@@ -64,11 +63,7 @@ impl LateStart {
         if find_owning_operator_resource(object).is_some() || !model.servers().any(has_no_maxmemory) {
             return None;
         }
-        let reaches_new_pods = may_give_start_value(policies, policy, object);
+        let reaches_new_pods = may_give_pods_maxmemory(policies, policy, object);
         Some(Self { delivery: None, reaches_new_pods, is_sent_later: false })
     }
-}
-
-fn may_give_start_value(policies: &Policies, policy: &Policy, object: &Value) -> bool {
-    should_bound_operators_servers(policy.ruleset) && may_give_pods_maxmemory(policies, policy, object)
 }

@@ -22,7 +22,6 @@ use crate::patch::plan::{self, PLAN, expand_plan_if_present, has_expanded_plan, 
 use crate::patch::{self, Mark};
 use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::should_bound_adopted_servers;
 
 const NO_PLAN_WARNING: &str =
     "no plan can hold Plimsoll's values for this workload, so they are written into its Pod template";
@@ -94,7 +93,6 @@ pub(super) fn read_intent(
 /// Returns the verdict for a Pod whose plan applies unchanged; `None` for any other request. The Pod webhook fails
 /// open, so no look-up may delay this answer.
 pub(super) fn decide_planned_pod_without_lookups(
-    policies: &Policies,
     request_as_sent: &Request,
     expanded_request: &Request,
 ) -> Option<Verdict> {
@@ -103,8 +101,7 @@ pub(super) fn decide_planned_pod_without_lookups(
         return None;
     }
     // Only its owner tells whether a server whose plan has no maxmemory was adopted since.
-    if should_bound_adopted_servers(policies.newest_ruleset_named_by_any_policy())
-        && RequestKind::from_request(expanded_request) == RequestKind::Child
+    if RequestKind::from_request(expanded_request) == RequestKind::Child
         && !Mark::of(pod).entries.keys().any(|key| key.path == MAXMEMORY)
     {
         return None;

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::kubernetes::{Inventory, json};
 use crate::policy::{Policies, Policy, Target};
 use crate::purpose::KnownPurpose;
-use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, ruleset};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
 use crate::workload::Workload;
 
 /// Returns the declared purpose, or else the inferred purpose; `None` for a workload that runs only Sentinels.
@@ -15,11 +15,7 @@ pub(super) fn find_purpose(policies: &Policies, policy: &Policy, scene: &Scene) 
     }
     // `check` simulates admission, and must not use evidence from the repository that the webhook would lack.
     let repository = if scene.context().door == Door::Admission { None } else { policies.evidence.as_deref() };
-    let declared = scene.find_declared_purpose(policy.purpose, repository);
-    if declared.is_some() || !ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
-        return declared;
-    }
-    scene.infer_purpose(repository)
+    scene.find_declared_purpose(policy.purpose, repository).or_else(|| scene.infer_purpose(repository))
 }
 
 /// Returns the purpose of a manifest or a stored object. `workload` must be the model of `object`.

@@ -180,7 +180,7 @@ impl Resolution {
         }
         self.cache_workloads_referring_to_object();
         let sent = self.sent.as_ref().unwrap_or(&self.request);
-        if let Some(verdict) = planned::decide_planned_pod_without_lookups(&self.policies, sent, &self.request) {
+        if let Some(verdict) = planned::decide_planned_pod_without_lookups(sent, &self.request) {
             return Progress::Done(Box::new(verdict.into()));
         }
         let surroundings =

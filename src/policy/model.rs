@@ -193,6 +193,11 @@ impl Policy {
             .filter(|setting| !setting.is_off_for_all_severities())
     }
 
+    /// Returns the values that tell this policy from an edited one. Marks store a digest of them, so their form is fixed.
+    pub(crate) fn identity(&self) -> [serde_json::Value; 3] {
+        [serde_json::json!(self.name), serde_json::json!(self.checksum), serde_json::json!(self.ruleset)]
+    }
+
     /// Returns true if the policy exempts this user, whose requests are then neither patched nor denied.
     #[must_use]
     pub fn exempts(&self, user: &str) -> bool {

@@ -73,6 +73,8 @@ pub(crate) struct RuleTraits {
     /// The ruleset from which admission denies the findings that one request proves, for a rule that finds more in files.
     /// Under every older ruleset the profiles warn, and that warning counts for no `--fail-on`.
     pub(crate) denies_proved_part_since: Option<Ruleset>,
+    /// True if the rule has no safe fix, but that of another rule, such as `save ""`, can resolve its findings.
+    pub(crate) is_fixed_by_other_rules: bool,
     /// True if the rule needs admission to list the namespace's Services whenever a server has no password.
     pub(crate) lists_services: bool,
     /// True if the rule's advice is about the container's requests and limits, or is derived from them.
@@ -110,6 +112,7 @@ impl RuleTraits {
         with_first_limit: None,
         is_essential: false,
         denies_proved_part_since: None,
+        is_fixed_by_other_rules: false,
         lists_services: false,
         follows_resources: false,
         follows_data_size: false,

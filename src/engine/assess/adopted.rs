@@ -8,7 +8,6 @@ use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, find_maxmemory_and_
 use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::quote_for_shell;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::{should_bound_adopted_servers, should_bound_operators_servers};
 use crate::rules::{self, Measurement, has_no_maxmemory, may_load_data_at_startup};
 use crate::workload::Container;
 
@@ -28,13 +27,6 @@ impl Assessor<'_, '_> {
     ) -> Vec<AdoptedServer<'c>> {
         let Some(measurement) = Measurement::read_if_adopted(resource) else { return Vec::new() };
         let policy = self.policy_for_component(resource, component);
-        let gate = match component.expanded {
-            Some(_) => should_bound_operators_servers,
-            None => should_bound_adopted_servers,
-        };
-        if !gate(policy.ruleset) {
-            return Vec::new();
-        }
         let Some(old) = find_component(self.old_components, component.name()).map(|old| &*old.model) else {
             return Vec::new();
         };

@@ -15,7 +15,7 @@ use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, 
 use crate::patch::resource::{FieldEntries, FieldMark};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
-use crate::rules::{Context, Door, Lifecycle, OwnedValues, WorkloadBeforeChange, ruleset};
+use crate::rules::{Context, Door, Lifecycle, OwnedValues, WorkloadBeforeChange};
 use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
 
 /// The inputs of an assessment other than the resource. Callers start from [`Assessor::new`] and override the fields
@@ -141,21 +141,18 @@ impl<'p, 'a> Assessor<'p, 'a> {
     /// Returns true if a request may restore an earlier state: the request rolls back to a revision or creates the
     /// object again, or the object has earlier changes that the mark doesn't record. An operator's resource whose servers
     /// are all ready needs no such request.
-    pub(crate) fn may_be_rollback_or_recreate(&self, policy: &Policy) -> bool {
+    pub(crate) fn may_be_rollback_or_recreate(&self) -> bool {
         let Some(stored) = self.stored else { return false };
         if self.capacity_check == CapacityCheck::ForNewPods {
             return true;
         }
-        if ruleset::should_deny_resource_below_data_while_ready(policy.ruleset)
-            && let Some(is_ready) = self.are_all_servers_of_resource_ready()
-        {
+        if let Some(is_ready) = self.are_all_servers_of_resource_ready() {
             return !is_ready;
         }
         let was_changed = json::at(stored.object, "/metadata/generation").and_then(Value::as_u64) > Some(1);
         let has_first_limits = || {
-            ruleset::should_record_initial_memory_limits(policy.ruleset)
-                && InitialLimits::from_mark(&stored.mark.content)
-                    .is_some_and(|limits| limits.are_unchanged_since_creation(stored.object))
+            InitialLimits::from_mark(&stored.mark.content)
+                .is_some_and(|limits| limits.are_unchanged_since_creation(stored.object))
         };
         self.rollback_revision.is_some()
             || (was_changed && Record::from_mark(&stored.mark.content).is_none() && !has_first_limits())

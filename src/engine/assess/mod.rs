@@ -140,7 +140,7 @@ impl<'p> Assessor<'p, '_> {
             .with_repository_evidence(self.policies.evidence.as_deref())
             .with_state_before_change(self.find_component_before_change(component_model))
             .with_deleted_workload(self.find_model_before_deletion(component_model))
-            .with_may_restore_earlier_state(self.may_be_rollback_or_recreate(policy));
+            .with_may_restore_earlier_state(self.may_be_rollback_or_recreate());
         let mut assessments = evaluate_rules(policy, &scene, self.scope);
         adapt_costs_to_purpose(&mut assessments, &scene);
         drop_inapplicable_cache_only_findings(&mut assessments, policy, purpose.as_ref());

@@ -12,15 +12,12 @@ use crate::policy::Policy;
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::rules::maxmemory::size;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::should_bound_servers_over_old_volumes;
 use crate::rules::{Edit, Existing, FixSideEffect, ViolationRemark};
 
 impl Assessor<'_, '_> {
     /// Returns true if the servers of `resource` get a maxmemory for their limit without being adopted.
     pub(crate) fn may_bound_old_data(&self, policy: &Policy, resource: &Value) -> bool {
-        self.has_only_volume
-            && should_bound_servers_over_old_volumes(policy.ruleset)
-            && effective_maxmemory_derivation(policy, resource).existing == Existing::Raise
+        self.has_only_volume && effective_maxmemory_derivation(policy, resource).existing == Existing::Raise
     }
 }
 
@@ -37,7 +34,6 @@ pub(super) fn withhold_eviction_without_consent(assessment: &mut Assessment, pur
 pub(super) fn add_cost_for_old_data(assessment: &mut Assessment) {
     if let [Edit::Directive { name, value, .. }] = assessment.fix_edits()
         && name == MAXMEMORY
-        && should_bound_servers_over_old_volumes(assessment.policy.ruleset)
         && let Some(maxmemory) = size::parse_redis_size(value)
     {
         assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::StartsFull { maxmemory }));

@@ -12,7 +12,7 @@ use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
     self, Context, Edit, FixSideEffect, MAXMEMORY_POLICY, Scene, ViolationRemark, find_evicting_maxmemory_policy,
-    has_no_maxmemory, ruleset,
+    has_no_maxmemory,
 };
 use crate::workload::Container;
 
@@ -59,7 +59,7 @@ impl Assessor<'_, '_> {
         let Some(server) = component.model.servers().find(|server| server.name == assessment.violation.subject) else {
             return;
         };
-        if !would_maxmemory_start_eviction(assessment.policy, purpose, server)
+        if !would_maxmemory_start_eviction(purpose, server)
             || !assessment.fix_edits().iter().any(|edit| sets_maxmemory_or_first_limit(edit, context, server))
             || self.has_prior_or_owned_maxmemory(context, component, server)
         {
@@ -85,11 +85,8 @@ impl Assessor<'_, '_> {
 }
 
 /// Returns true if a maxmemory would make a queue or store begin to evict keys.
-pub(crate) fn would_maxmemory_start_eviction(policy: &Policy, purpose: &KnownPurpose, server: &Container) -> bool {
-    ruleset::should_infer_and_respect_server_purpose(policy.ruleset)
-        && purpose.is_queue_or_store()
-        && has_no_maxmemory(server)
-        && find_evicting_maxmemory_policy(server).is_some()
+pub(crate) fn would_maxmemory_start_eviction(purpose: &KnownPurpose, server: &Container) -> bool {
+    purpose.is_queue_or_store() && has_no_maxmemory(server) && find_evicting_maxmemory_policy(server).is_some()
 }
 
 /// Adapts the costs of fixes to what the server is used for. A fix that makes a known application lose keys still
@@ -123,10 +120,7 @@ pub(super) fn withhold_lossy_fix_if_purpose_misspelt(assessment: &mut Assessment
                 | FixSideEffect::NoSnapshots
         )
     });
-    if !drops_data
-        || context.owned.contains(container, name)
-        || !ruleset::should_infer_and_respect_server_purpose(assessment.policy.ruleset)
-    {
+    if !drops_data || context.owned.contains(container, name) {
         return;
     }
     for annotations in ["/metadata/annotations", "/spec/template/metadata/annotations"] {
@@ -173,9 +167,7 @@ pub(super) fn drop_findings_waived_by_purpose(
     policy: &Policy,
     purpose: &KnownPurpose,
 ) {
-    let is_cache =
-        purpose.is_cache_by_declaration_or_labels() && ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
-    let lifts_denials = ruleset::should_exempt_caches_from_data_loss_denials(policy.ruleset);
+    let is_cache = purpose.is_cache_by_declaration_or_labels();
     let has_denial_from_purpose = assessments.iter().any(|Assessment { violation, .. }| {
         violation.purpose_source.is_some() && policy.denies_violation_if_unfixed(violation)
     });
@@ -185,7 +177,7 @@ pub(super) fn drop_findings_waived_by_purpose(
         if !violation.is_waived && !is_needless {
             return true;
         }
-        let is_lifted = lifts_denials && (is_needless || (is_about_durability && has_denial_from_purpose));
+        let is_lifted = is_needless || (is_about_durability && has_denial_from_purpose);
         policy.denies_violation_if_unfixed(violation) && !is_lifted
     });
     // An eviction policy that Plimsoll's policy explicitly adds overrides the default eviction policy for a cache.

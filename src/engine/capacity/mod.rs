@@ -23,7 +23,6 @@ use crate::kubernetes::ObjectRef;
 use crate::patch;
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, Rollout};
 use crate::rules::SettingGroup;
-use crate::rules::ruleset::should_consider_other_workloads;
 use crate::rules::{Edit, setting_group_of_rule};
 use crate::workload::Workload;
 
@@ -52,10 +51,7 @@ impl Assessor<'_, '_> {
                 continue;
             }
             let mut objection = namespace.find_quota_or_limit_range_objection(&patched, &fixed);
-            if objection.is_none()
-                && setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request)
-                && should_consider_other_workloads(assessment.policy.ruleset)
-            {
+            if objection.is_none() && setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request) {
                 objection = namespace.find_blocked_rollout(&patched, &fixed);
             }
             if let Some(reason) = objection {

@@ -18,7 +18,6 @@ use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, scalar_to_string, te
 use crate::patch;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::should_protect_autoscaled_pods;
 use crate::rules::{Edit, Existing, MemoryAutoscaler, SettingGroup, ViolationRemark, setting_group_of_rule};
 
 pub(crate) fn vertical_pod_autoscalers_lookup(namespace: &str) -> Lookup {
@@ -131,11 +130,7 @@ impl<'a> Assessor<'_, 'a> {
         let scaler = self.find_vertical_autoscaler_of_component(component, &assessment.violation.subject)?;
         let sets_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit);
         // Each Pod keeps the limit that its maxmemory needs, whatever the autoscaler sets.
-        if sets_limit
-            && component.expanded.is_none()
-            && should_protect_autoscaled_pods(assessment.policy.ruleset)
-            && assessment.fix_edits().len() == 1
-        {
+        if sets_limit && component.expanded.is_none() && assessment.fix_edits().len() == 1 {
             return None;
         }
         let name = text_at(scaler.autoscaler, "/metadata/name");

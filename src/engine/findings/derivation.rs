@@ -6,7 +6,6 @@ use serde_json::Value;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::operators::find_operator_of_resource;
 use crate::policy::Policy;
-use crate::rules::ruleset::should_write_share_of_resource;
 use crate::rules::{ADOPT, Derivation, Existing};
 
 /// Returns the policy's settings for deriving maxmemory, with `existing` set to `AtRollout` if `object` has the adopt
@@ -17,7 +16,7 @@ pub(crate) fn effective_maxmemory_derivation(policy: &Policy, object: &Value) ->
     let derivation = Derivation { existing, ..policy.derivation };
     let operator = find_operator_of_resource(&ObjectRef::of(object));
     match operator.and_then(|operator| operator.read_maxmemory_percent(object)) {
-        Some(percent) if should_write_share_of_resource(policy.ruleset) => derivation.with_asked_percent(percent),
-        _ => derivation,
+        Some(percent) => derivation.with_asked_percent(percent),
+        None => derivation,
     }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::assumed::run_check_with_ruleset_compatibility;
+use super::assumed::run_check_and_flag_unproven_findings;
 use super::causes::group_unknown_facts_by_cause;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::withhold_reason::WithholdReason;
@@ -11,8 +11,8 @@ use crate::kubernetes::{Place, text_at};
 use crate::policy::{Action, CustomRuleInput, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
-    Door, Edit, Harm, Identity, OwnedValues, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation,
-    ViolationMessage, ViolationRemark, ruleset,
+    Door, Edit, Harm, Identity, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation, ViolationMessage,
+    ViolationRemark,
 };
 use crate::workload::{Container, FactName, Needs, Workload};
 
@@ -81,10 +81,8 @@ impl Scope<'_> {
 pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> Vec<Assessment<'p>> {
     let model_with_followers = scene.model_with_external_replicas();
     let (workload, door) = (model_with_followers.as_ref().unwrap_or(scene.workload()), scene.context().door);
-    let owned = &scene.context().owned;
-    let mut assessments = run_check_with_ruleset_compatibility(policy, workload, owned, |workload| {
-        let scene =
-            scene.with_workload_model(workload).with_expected_writes(policy.writes).with_ruleset(policy.ruleset);
+    let mut assessments = run_check_and_flag_unproven_findings(policy, workload, |workload| {
+        let scene = scene.with_workload_model(workload).with_expected_writes(policy.writes);
         let scene = scene.with_default_memory_limit(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
         if scope == Scope::Changes {
@@ -101,9 +99,6 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
     for assessment in &mut assessments {
         assessment.has_replicas_in_other_workload = model_with_followers.is_some();
         withhold_fix_if_downward_api_reads_request(assessment, workload);
-        if !ruleset::should_write_args_before_later_flags(policy.ruleset) {
-            withhold_new_directive_before_later_flags(assessment, workload, owned);
-        }
         // Only the cluster audit uses data from running servers. Admission has no such data, so a simulation of
         // admission must not use it.
         if door == Door::Cluster {
@@ -111,7 +106,7 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
         }
     }
     if scope.gives_findings_an_action() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
-        assessments.extend(run_check_with_ruleset_compatibility(policy, workload, owned, |workload| {
+        assessments.extend(run_check_and_flag_unproven_findings(policy, workload, |workload| {
             run_custom_rules_guarding_inferred_purpose(policy, workload, scene)
         }));
     }
@@ -175,18 +170,6 @@ fn withhold_fix_if_downward_api_reads_request(assessment: &mut Assessment, workl
     }
 }
 
-fn withhold_new_directive_before_later_flags(assessment: &mut Assessment, workload: &Workload, owned: &OwnedValues) {
-    let is_new = |edit: &Edit| {
-        let Edit::Directive { container, name, .. } = edit else { return false };
-        let config =
-            workload.servers().find(|server| server.name == *container).and_then(|server| server.config.as_ref());
-        config.is_some_and(|config| config.later_flags.is_some()) && !owned.contains(container, name)
-    };
-    if assessment.fix_edits().iter().any(is_new) {
-        assessment.violation.make_fix_manual();
-    }
-}
-
 /// Returns the findings of the built-in rules for a new object, such as a Service, that no workload refers to yet.
 pub(crate) fn findings_for_unreferenced_object<'p>(
     policies: &'p Policies,
@@ -238,12 +221,7 @@ fn findings_for_unknown_facts(
         for problem in problems.filter(|problem| !problem.certain) {
             let directive = problem.directive.as_deref().unwrap_or("configuration");
             let subject = format!("{}/{directive}", redis.name);
-            // Under an older ruleset the rule's finding for this line does not count, so the unknown fact is still
-            // reported.
-            let is_reported = assessments
-                .iter()
-                .any(|Assessment { violation, .. }| violation.subject == subject && violation.since <= policy.ruleset);
-            if is_reported && ruleset::should_deny_config_maps_that_crash_servers(policy.ruleset) {
+            if assessments.iter().any(|assessment| assessment.violation.subject == subject) {
                 continue;
             }
             let message = ViolationMessage::with_container_label(

@@ -12,7 +12,7 @@ use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::Inventory;
 use crate::policy::{Action, Policies, Policy};
-use crate::rules::{self, Door, Lifecycle, Ruleset, Severity, ViolationRemark, WorkloadBeforeChange};
+use crate::rules::{self, Door, Lifecycle, Severity, ViolationRemark, WorkloadBeforeChange};
 use crate::workload::Surroundings;
 
 /// Lists the findings that a change to a component causes. `inventory` contains the other objects after the change.
@@ -26,10 +26,9 @@ pub(crate) fn judge_manifest_change(
         Some(component) => ComponentModel::from_component(component.clone(), changed.workload.clone(), Vec::new()),
         None => ComponentModel::from_plain_workload(Arc::new(changed.workload.clone())),
     };
-    let webhook_policy = component_model.policy(policies, changed.resource);
-    let policy = webhook_policy.with_ruleset_raised_to(Ruleset::FOR_CHECK_BEFORE);
+    let policy = component_model.policy(policies, changed.resource);
     let assessor = Assessor {
-        policy: Some(&policy),
+        policy: Some(policy),
         door: Door::Files,
         scope: Scope::Changes,
         lifecycle: Lifecycle::MayHoldData,
@@ -39,7 +38,7 @@ pub(crate) fn judge_manifest_change(
     let is_update = !before.is_removed && before.workload.object == changed.workload.object;
     let mut findings = Vec::new();
     for mut assessment in assessor.assess(Resource { object: changed.resource, components: &[component_model] }) {
-        let mut action = find_strongest_action_on_update(policies, webhook_policy, &assessment);
+        let mut action = find_strongest_action_on_update(policies, policy, &assessment);
         if action == Action::Off {
             continue;
         }

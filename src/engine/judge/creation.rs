@@ -18,7 +18,7 @@ use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::json;
 use crate::policy::Action;
-use crate::rules::{self, Finding, RuleInfo, Ruleset, Strongest};
+use crate::rules::{self, Finding, Strongest};
 use crate::workload::{Surroundings, Workload};
 
 /// The verdicts of the mutating and the validating webhook on a simulated create.
@@ -70,7 +70,6 @@ impl SimulatedCreate {
                 &component_model.model.object,
                 component_model.object(object),
                 surroundings.inventory,
-                None,
             );
         }
         let options = simulation_options(&ids, PriorSource::Simulated(prior));
@@ -90,12 +89,12 @@ impl SimulatedCreate {
         }
         let action =
             if violation.needs.is_some() { Action::Audit } else { policy.action_and_fallback_for(violation).0 };
-        let is_checked =
-            rules::entry(&violation.rule).is_none_or(|entry| admission_detects_all_findings_of(entry.info));
         // A finding that is gone after the mutation was fixed, perhaps by another finding's fix: a derived limit, for
         // example, also leads to a maxmemory.
-        let is_fixed =
-            is_checked && action > Action::Off && violation.needs.is_none() && !self.mutated.patch.is_empty();
+        let is_fixed = can_be_fixed_at_admission(&violation.rule)
+            && action > Action::Off
+            && violation.needs.is_none()
+            && !self.mutated.patch.is_empty();
         let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != violation.rule);
         // Admission does not see replicas in another workload and so estimates a lower memory peak. The finding may
         // therefore be gone without having been fixed.
@@ -117,10 +116,13 @@ fn simulation_options<'a>(extra_rule_ids: &'a [&'a str], prior: PriorSource) -> 
     ReviewOptions { scope: Scope::Outcome(extra_rule_ids), now: None, is_dry_run: false, client: Client::Other, prior }
 }
 
-/// Returns true if admission detects every finding of `rule` that a check of files detects. Rules added after 0.1 may
-/// also depend on objects that admission does not look up.
-fn admission_detects_all_findings_of(rule: &RuleInfo) -> bool {
-    rule.doors.admission > Strongest::Never && (rule.since == Ruleset::FIRST.0 || rule.fix.is_ever_safe())
+/// Returns true if a patch can resolve the findings of a rule. Any other finding that admission lacks depends on
+/// something that admission does not see.
+fn can_be_fixed_at_admission(rule_id: &str) -> bool {
+    rules::entry(rule_id).is_none_or(|entry| {
+        entry.info.doors.admission > Strongest::Never
+            && (entry.info.fix.is_ever_safe() || entry.traits.is_fixed_by_other_rules)
+    })
 }
 
 fn find_strongest_action_for_finding(judged: &[Judged], finding: &Finding) -> Option<Action> {

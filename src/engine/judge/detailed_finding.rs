@@ -1,11 +1,9 @@
 //! The engine's complete result for a finding on a manifest or a stored object.
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::request::related::is_in_non_governing_service;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Policies};
-use crate::rules::{BriefText, Ruleset, Violation, ViolationRemark, ruleset};
-use crate::workload::Workload;
+use crate::rules::{BriefText, Ruleset, Violation, ViolationRemark};
 
 /// A judged finding, with the details for which the public [`Judged`] has no field.
 #[derive(Debug, Clone)]
@@ -13,7 +11,7 @@ pub(crate) struct DetailedFinding {
     pub(crate) judged: Judged,
     pub(crate) fail_adjustments: FailAdjustments,
     pub(crate) assumed: Option<MessageWithAssumptions>,
-    /// The short form of the finding's text; empty if the policy's ruleset does not print short forms.
+    /// The short form of the finding's text.
     pub(crate) brief: BriefText,
 }
 
@@ -78,41 +76,15 @@ pub(crate) struct FailAdjustments {
 }
 
 impl FailAdjustments {
-    /// Computes the adjustments for a finding on `workload`, for which the webhook takes `action`.
-    pub(super) fn for_finding(
-        policies: &Policies,
-        assessment: &Assessment,
-        workload: &Workload,
-        action: Action,
-    ) -> Self {
+    /// Computes the adjustments for a finding for which the webhook takes `action`.
+    pub(super) fn for_finding(policies: &Policies, assessment: &Assessment, action: Action) -> Self {
         let Assessment { policy, violation, .. } = assessment;
-        let mut weight = Self {
-            counted_action: None,
-            ruleset_to_count: policy.find_ruleset_needed_to_affect_exit_code(violation),
-            ruleset_to_raise: policy.find_newer_ruleset_with_stricter_action(violation),
-        };
         let is_proven = violation.needs.is_none() && assessment.assumed_fact.is_none();
         let is_denied = policy.action_and_fallback_for(violation).0 == Action::Deny
             && policies.effective_mode_of_policy(policy).cap() == Action::Deny;
-        let is_warning_of_later_denial = action == Action::Warn
-            && crate::rules::entry(&violation.rule)
-                .is_some_and(|entry| entry.traits.denies_proved_part_since > policy.ruleset);
-        if ruleset::should_fail_on_denials_found_only_in_files(policy.ruleset)
-            && is_denied
-            && is_proven
-            && action != Action::Mutate
-        {
-            weight.counted_action = Some(Action::Deny);
-        } else if is_warning_of_later_denial
-            || (!ruleset::should_fail_on_non_governing_service_findings(policy.ruleset)
-                && is_in_non_governing_service(violation, workload))
-        {
-            weight.counted_action = Some(Action::Audit);
+        Self {
+            counted_action: (is_denied && is_proven && action != Action::Mutate).then_some(Action::Deny),
+            ..Self::default()
         }
-        let gate = ruleset::should_fail_on_unknown_facts_of_non_redis_servers;
-        if violation.needs.is_some() && workload.is_dragonfly() && !gate(policy.ruleset) {
-            weight.ruleset_to_count = Some(Ruleset::oldest_that_enables(gate));
-        }
-        weight
     }
 }

@@ -52,8 +52,7 @@ impl FixableFinding {
     }
 
     fn new(mut assessment: Assessment, mut alternatives: Vec<Alternative>) -> Self {
-        let can_fail = assessment.policy.find_ruleset_needed_to_affect_exit_code(&assessment.violation).is_none()
-            && assessment.violation.needs.is_none();
+        let can_fail = assessment.violation.needs.is_none();
         let costs = assessment.violation.take_cost_remarks();
         for alternative in &mut alternatives {
             alternative.costs.clone_from(&costs);
@@ -173,7 +172,6 @@ fn to_fixable_if_automatic_fix(
 
 fn is_enabled_and_not_suppressed(policies: &Policies, assessment: &Assessment, object: &Value) -> bool {
     assessment.policy.action_and_fallback_for(&assessment.violation).0 != Action::Off
-        && assessment.policy.find_unselected_ruleset_that_added_check(&assessment.violation).is_none()
         && !is_ignored_by_annotation(object, &assessment.violation.rule)
         && assessment.find_exception_title(policies).is_none()
 }

@@ -20,7 +20,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::with_fields_written;
 use crate::policy::{Action, Policies, ShownAdvice, Target};
-use crate::rules::{Applicability, BriefText, Edit, Fix, ruleset};
+use crate::rules::{Applicability, Edit, Fix};
 use crate::workload::Workload;
 
 /// Judges a workload outside admission. A manifest is judged as if it were being created. An object that a cluster has
@@ -98,13 +98,9 @@ pub(super) fn judge_first_component(
         let suppressed_by = assessment.find_exception_title(policies);
         let action = provenance.cap_action_if_unserved_or_assumed(action);
         let assumed = MessageWithAssumptions::add_rendering_assumption(&mut assessment.violation, provenance.assuming);
-        let mut weight = FailAdjustments::for_finding(policies, &assessment, &component_model.model, action);
-        if provenance.minimum_ruleset > assessment.policy.ruleset {
-            weight.ruleset_to_count = weight.ruleset_to_count.max(provenance.minimum_ruleset);
-        }
-        let is_brief = ruleset::should_print_brief_findings(assessment.policy.ruleset);
+        let weight = FailAdjustments::for_finding(policies, &assessment, action);
         let violation = assessment.into_violation();
-        let brief = if is_brief { violation.format_brief_text() } else { BriefText::default() };
+        let brief = violation.format_brief_text();
         let judged = Judged { patches, unapplied, ..Judged::new(violation.into_finding(), action, suppressed_by) };
         findings.push(DetailedFinding {
             judged: judged.mark_fix_unsafe_if_over_capacity(),

@@ -1,4 +1,4 @@
-//! The brief style of mutation warnings: one warning lists the changes, and another lists their costs.
+//! A mutation's warnings: one lists the changes, and another lists their costs.
 
 use serde_json::Value;
 
@@ -19,7 +19,6 @@ struct Change<'a> {
 /// Summarises the applied fixes and their costs as warnings. `gitops_tool` is the GitOps tool that tracks the object,
 /// and `quota` names a quota on its memory requests.
 pub(crate) fn format_fix_summary(
-    warning_prefix: &str,
     fixed: &[Violation],
     target: &ObjectRef,
     gitops_tool: Option<&str>,
@@ -37,7 +36,7 @@ pub(crate) fn format_fix_summary(
         costs.push(format!("{tool} may see drift until Git has what `plimsoll generate values` prints"));
     }
     let name = object_name_or_kind(target);
-    let mut warnings = pack_items_into_warnings(&format!("{warning_prefix} {name}"), items, ", ", "");
+    let mut warnings = pack_items_into_warnings(&format!("Plimsoll changed {name}"), items, ", ", "");
     warnings.extend(pack_items_into_warnings(&format!("cost: {name}"), costs, "; ", ""));
     warnings
 }

@@ -9,23 +9,14 @@ pub(super) mod redactor;
 pub(super) mod snippet;
 pub(super) mod warning;
 
-use self::clauses::list_problem_and_fix_clauses;
 pub(super) use self::clauses::{format_fix_advice, format_problem_with_location};
 use self::warning::MAX_WARNING_LENGTH;
-use crate::kubernetes::{ObjectRef, to_printable_line};
+use crate::kubernetes::to_printable_line;
 use crate::rules::Finding;
 use crate::workload::{FactName, Needs};
 
 /// The maximum total length of the warnings that the API server passes on.
 const MAX_TOTAL_WARNING_LENGTH: usize = 4096;
-
-/// Formats a finding as one line of a denial: the rule id, the problem and its location, the fix, and the command that
-/// explains the rule.
-pub(crate) fn format_denial_line(finding: &Finding, target: &ObjectRef) -> String {
-    // A custom rule has no page for `plimsoll explain`; its author provides only the message.
-    let more = if finding.rule.is_custom() { String::new() } else { format!(" (plimsoll explain {})", finding.rule) };
-    to_printable_line(&format!("{}: {}{more}", finding.rule, list_problem_and_fix_clauses(finding, target).join("; ")))
-}
 
 /// A finding, or a group of unknown facts, as it is reported to the user.
 pub enum ReportedFinding<'f> {

@@ -1,11 +1,9 @@
-//! Turns a decided mutation of a workload into its verdict, with the warnings in the style of the policy's ruleset.
+//! Turns a decided mutation of a workload into its verdict and warnings.
 
 use super::changes::format_fix_summary;
 use super::fit_warnings_to_api_limits;
 use super::overridden::warn_of_overridden_user_changes;
-use super::warning::{
-    AppliedFixContext, format_brief_violation_warnings, warn_of_fixed_violation, warn_of_unfixed_violation,
-};
+use super::warning::format_brief_violation_warnings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::capacity::namespace::find_quota_on_requests;
 use crate::engine::mutate::patched::{Mutation, verdict_from_patch};
@@ -14,41 +12,28 @@ use crate::engine::verdict::{Judged, Verdict};
 use crate::patch;
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::{self, Edit, FixSideEffect, MAXMEMORY_POLICY, Violation, ViolationRemark};
-
-/// The warnings of a mutation about its findings.
-struct FindingWarnings {
-    fixed: Vec<String>,
-    unfixed: Vec<String>,
-}
 
 /// Returns the verdict for a mutation. A simulation gets no warnings, because no user reads them.
 pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, mutation: Mutation) -> Verdict {
     let Mutation { object, mut fixed, mut unfixed, warnings: side_effects } = mutation;
     let Some(object) = object else { return Verdict::default() };
-    let is_brief = review.uses_brief_messages(policies);
-    if is_brief {
-        // In the brief style, the validating webhook lists the other unfixed findings only by their rule ids.
-        unfixed.retain(|assessment| should_warn_of_finding_made_relevant_by_fix(policies, assessment, &fixed));
-    }
-    drop_duplicate_refuses_writes_cost(policies, &mut fixed, &unfixed, is_brief);
+    // The validating webhook reports the other unfixed findings.
+    unfixed.retain(|assessment| should_warn_of_finding_made_relevant_by_fix(policies, assessment, &fixed));
+    drop_duplicate_refuses_writes_cost(&mut fixed, &unfixed);
     update_maxmemory_in_default_limit_cost(&mut fixed);
-    let mut reported = Vec::new();
-    for assessment in &unfixed {
-        if should_warn_of_finding_made_relevant_by_fix(policies, assessment, &fixed) {
-            reported.push(assessment.clone().into_violation());
-        }
-    }
+    let reported: Vec<Violation> = unfixed.into_iter().map(Assessment::into_violation).collect();
 
     let mut verdict = verdict_from_patch(patch::diff(&review.request.object, &object), &fixed);
     if !review.is_simulation() {
-        let finding_warnings = if is_brief {
-            format_brief_warnings(policies, review, &fixed, &reported)
-        } else {
-            format_detailed_warnings(policies, review, &fixed, &unfixed, &reported)
-        };
-        let mut warnings = [finding_warnings.fixed, side_effects, finding_warnings.unfixed].concat();
+        let target = &review.request.target;
+        let gitops = find_gitops_tool_that_may_see_drift(policies, review);
+        let quota = find_quota_on_requests(&review.request.object, &target.namespace, review.surroundings.inventory);
+        let mut warnings = format_fix_summary(&fixed, target, gitops, quota.as_deref());
+        warnings.extend(side_effects);
+        for violation in &reported {
+            warnings.extend(format_brief_violation_warnings(violation, target, &|_| {}));
+        }
         if review.policy(policies).is_some_and(|policy| policies.effective_mode_of_policy(policy) != Mode::Observe) {
             warnings.extend(warn_of_overridden_user_changes(review, &object, &fixed));
         }
@@ -60,61 +45,6 @@ pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, m
     verdict
 }
 
-/// Formats one list of all changes, one of their costs, and a short warning for each reported finding.
-fn format_brief_warnings(
-    policies: &Policies,
-    review: &Review,
-    fixed: &[Violation],
-    unfixed_to_report: &[Violation],
-) -> FindingWarnings {
-    let target = &review.request.target;
-    let opening = if should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset) {
-        "Plimsoll changed"
-    } else {
-        "changed:"
-    };
-    let mut unfixed = Vec::new();
-    for violation in unfixed_to_report {
-        unfixed.extend(format_brief_violation_warnings(violation, target, None, &|_| {}));
-    }
-    let quota = find_quota_on_requests(&review.request.object, &target.namespace, review.surroundings.inventory);
-    FindingWarnings {
-        fixed: format_fix_summary(
-            opening,
-            fixed,
-            target,
-            find_gitops_tool_that_may_see_drift(policies, review),
-            quota.as_deref(),
-        ),
-        unfixed,
-    }
-}
-
-/// Formats full warnings for each fix and each reported finding.
-fn format_detailed_warnings(
-    policies: &Policies,
-    review: &Review,
-    fixed: &[Violation],
-    unfixed: &[Assessment],
-    unfixed_to_report: &[Violation],
-) -> FindingWarnings {
-    let gitops = find_gitops_tool_that_may_see_drift(policies, review);
-    let mut warnings = FindingWarnings { fixed: Vec::new(), unfixed: Vec::new() };
-    for violation in fixed {
-        let leaves_finding = unfixed
-            .iter()
-            .any(|other| other.missing_directive().is_none() && is_made_relevant_by_fix(other, violation));
-        warnings.fixed.extend(warn_of_fixed_violation(
-            violation,
-            AppliedFixContext { gitops, leaves_related_finding: leaves_finding },
-        ));
-    }
-    for violation in unfixed_to_report {
-        warnings.unfixed.extend(warn_of_unfixed_violation(violation, &review.request.target, &|_| {}));
-    }
-    warnings
-}
-
 /// Returns the GitOps tool that tracks the workload and may see the patch as drift. A plan causes no drift.
 fn find_gitops_tool_that_may_see_drift(policies: &Policies, review: &Review) -> Option<&'static str> {
     if review.should_write_plan(policies) { None } else { review.new.first()?.model.gitops }
@@ -122,23 +52,16 @@ fn find_gitops_tool_that_may_see_drift(policies: &Policies, review: &Review) -> 
 
 /// Removes the cost "refuses writes when full" from a fix if the message on the server's missing eviction policy
 /// already mentions it.
-fn drop_duplicate_refuses_writes_cost(
-    policies: &Policies,
-    fixed: &mut [Violation],
-    unfixed: &[Assessment],
-    is_brief: bool,
-) {
+fn drop_duplicate_refuses_writes_cost(fixed: &mut [Violation], unfixed: &[Assessment]) {
     let mut covered_containers = Vec::new();
     for assessment in unfixed {
-        if assessment.missing_directive() == Some(MAXMEMORY_POLICY)
-            && assessment.find_exception_title(policies).is_none()
-        {
+        if assessment.missing_directive() == Some(MAXMEMORY_POLICY) {
             covered_containers.push(assessment.violation.subject.clone());
         }
     }
     for violation in fixed.iter().filter(|violation| is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)) {
-        // The brief list of changes doesn't explain what `noeviction` does, so the cost must stay there.
-        if !is_brief || !violation.remarks.iter().any(is_refuses_writes_cost) {
+        // The list of changes doesn't explain what `noeviction` does, so the cost must stay there.
+        if !violation.remarks.iter().any(is_refuses_writes_cost) {
             covered_containers.push(violation.subject.clone());
         }
     }

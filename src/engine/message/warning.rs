@@ -11,15 +11,6 @@ use crate::rules::{Finding, Violation, ViolationRemark};
 /// The API server never truncates a warning of up to 256 characters, regardless of the total length of all warnings.
 pub(super) const MAX_WARNING_LENGTH: usize = 256;
 
-/// The facts about an applied fix that change the text of its warning.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct AppliedFixContext<'a> {
-    /// The GitOps tool that tracks the object.
-    pub(crate) gitops: Option<&'a str>,
-    /// True if a finding that the fix makes relevant stays unfixed. The warning then uses "changed" instead of "fixed".
-    pub(crate) leaves_related_finding: bool,
-}
-
 /// Formats the warnings for an unfixed violation. `redact` removes the text that the user is not allowed to read.
 pub(crate) fn warn_of_unfixed_violation(
     violation: &Violation,
@@ -40,18 +31,11 @@ pub(crate) fn warn_of_unfixed_finding_unshortened(finding: &Finding, target: &Ob
 }
 
 /// Formats the warnings for a violation that was fixed.
-pub(crate) fn warn_of_fixed_violation(violation: &Violation, applied: AppliedFixContext) -> Vec<String> {
-    let verb = if applied.leaves_related_finding { "changed" } else { "fixed" };
-    let tracked = match applied.gitops {
-        // For an operator's resource, the description of the fix already names the field.
-        Some(tool) if find_operator_of_resource(&violation.workload).is_some() => format!(" ({tool}: write it there)"),
-        Some(tool) => format!(" ({tool}: write it at {})", violation.at.at),
-        None => String::new(),
-    };
+pub(crate) fn warn_of_fixed_violation(violation: &Violation) -> Vec<String> {
     let mut shown = violation.clone();
     let mut warnings = format_shortened_warnings(&mut shown, &|finding| {
         let change = finding.fix.map(|fix| fix.description).unwrap_or_default();
-        vec![finding.message, format!("{verb}: {change}{tracked}")]
+        vec![finding.message, format!("fixed: {change}")]
     });
     for remark in &violation.remarks {
         if matches!(remark, ViolationRemark::WriteRate(_)) && !shown.remarks.contains(remark) {
@@ -117,12 +101,11 @@ pub(crate) fn object_name_or_kind(object: &ObjectRef) -> &str {
     if object.name.is_empty() { &object.kind } else { &object.name }
 }
 
-/// Formats the warnings for a violation in the brief style. If the advice doesn't fit, the warning refers to `command_showing_fix`
-/// instead. Without a command, the advice gets its own warning.
+/// Formats the warnings for a violation in the brief style. Advice that doesn't fit gets its own warning.
 pub(crate) fn format_brief_violation_warnings(
     violation: &Violation,
     target: &ObjectRef,
-    command_showing_fix: Option<&str>,
+
     redact: &dyn Fn(&mut Finding),
 ) -> Vec<String> {
     let mut violation = violation.clone();
@@ -149,12 +132,6 @@ pub(crate) fn format_brief_violation_warnings(
         }
     }
     let fault = clauses.remove(0);
-    if let Some(command) = command_showing_fix {
-        let with_command = format!("{opening}: {fault}; for the fix, run `{command}`");
-        if with_command.len() <= MAX_WARNING_LENGTH {
-            return vec![with_command];
-        }
-    }
     let mut warnings = vec![format!("{opening}: {fault}")];
     warnings.extend(pack_clauses_into_warnings(&format!("{}: to fix {name}", finding.rule), clauses));
     warnings

@@ -10,7 +10,6 @@ use crate::patch::start_file::record_start_lines;
 use crate::patch::{self, Entry, Key, Mark, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::should_bound_operators_servers;
 use crate::rules::{Ratio, may_load_data_at_startup};
 use crate::workload::{CustomResourceOwner, Workload, is_known_server_or_sentinel_image};
 
@@ -25,8 +24,7 @@ pub(super) fn add_adopted_maxmemory(
     let policy = policies.of(&Target::workload(pod, owner));
     let Some(measurement) = read_enforced_adoption(policies, policy, owner) else { return false };
     let ratio = policy.derivation.ratio;
-    let is_operators = should_bound_operators_servers(policy.ruleset)
-        && CustomResourceOwner::find_in_owner_references(owner).is_some();
+    let is_operators = CustomResourceOwner::find_in_owner_references(owner).is_some();
     let written = ownership::still_owned(owner);
     let mut mark = Mark::of(object);
     let mut is_changed = false;

@@ -146,7 +146,7 @@ fn would_start_evicting_queue_or_store(
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
     let scene = Scene::new(&context, workload, &related.object, review.surroundings.inventory);
     let Some(purpose) = find_purpose(policies, policy, &scene) else { return false };
-    workload.servers().any(|server| would_maxmemory_start_eviction(policy, &purpose, server))
+    workload.servers().any(|server| would_maxmemory_start_eviction(&purpose, server))
 }
 
 fn is_directive_unset_in_all_servers(workload: &Workload, directive: &str) -> bool {

@@ -12,7 +12,6 @@ use crate::patch::start_file::{StartFilePlan, record_start_lines};
 use crate::patch::{self, Key, Mark};
 use crate::policy::{Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::should_bound_operators_servers;
 use crate::rules::{Measurement, OutputBufferClass, has_no_maxmemory};
 use crate::workload::{Role, Workload};
 
@@ -44,7 +43,7 @@ pub(super) fn with_start_value(
     let components = expand_components(resource, review.surroundings);
     let component = find_component(&components, text_at(child, "/metadata/name"))?;
     let policy = component.policy(policies, resource);
-    if !should_bound_operators_servers(policy.ruleset) || !may_give_pods_maxmemory(policies, policy, resource) {
+    if !may_give_pods_maxmemory(policies, policy, resource) {
         return None;
     }
     let server = &component.operator_generated_redis_server()?.name;

@@ -20,7 +20,6 @@ use crate::operators::find_owning_operator_resource;
 use crate::patch::{self, Entry, Key, Mark, ownership, plan};
 use crate::policy::{Mode, Policies, Target};
 use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
-use crate::rules::ruleset::{should_bound_operators_servers, should_protect_autoscaled_pods};
 use crate::rules::{self, OutputBufferClass, maxmemory::size, may_load_data_at_startup};
 use crate::workload::{Container, Workload};
 
@@ -31,10 +30,10 @@ const AUTOSCALER_MINIMUM: u64 = 250 << 20;
 pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
     let Some(new_pod) = read_new_pod(policies, review) else { return Verdict::default() };
-    let NewPod { policy, model: pod, owner, ref mark, .. } = new_pod;
+    let NewPod { model: pod, owner, ref mark, .. } = new_pod;
     let mut object = (*request.object).clone();
     let mut with_restored_limits = None;
-    if should_protect_autoscaled_pods(policy.ruleset) && new_pod.raise_autoscaled_limits(&mut object) {
+    if new_pod.raise_autoscaled_limits(&mut object) {
         with_restored_limits = review.surroundings.read_draft(&object);
     }
     let pod = with_restored_limits.as_deref().unwrap_or(pod);
@@ -51,11 +50,11 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
         choose_maxmemory_for_changed_limit(&new_pod, pod, server, mark.entries.get(key)?).map(size::format_redis_size)
     });
     let is_bounded = match find_owning_operator_resource(owner) {
-        Some(resource) if should_bound_operators_servers(policies.newest_ruleset_named_by_any_policy()) => {
+        Some(resource) => {
             let started = with_start_value(policies, review, owner, &resource, &object);
             started.is_some_and(|started| std::mem::replace(&mut object, started) != object)
         }
-        _ => add_adopted_maxmemory(policies, review, pod, owner, &mut object),
+        None => add_adopted_maxmemory(policies, review, pod, owner, &mut object),
     };
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
     if is_adjusted || is_bounded {
@@ -73,9 +72,7 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
 pub(crate) fn new_pod_lookups(policies: &Policies, review: &Review) -> Vec<Lookup> {
     let Some(new_pod) = read_new_pod(policies, review) else { return Vec::new() };
     let mut lookups = resized_pod_lookups(&new_pod);
-    if should_bound_operators_servers(policies.newest_ruleset_named_by_any_policy())
-        && policies.effective_mode_of_policy(new_pod.policy) == Mode::Enforce
-    {
+    if policies.effective_mode_of_policy(new_pod.policy) == Mode::Enforce {
         lookups.extend(start_value_lookup(new_pod.model, new_pod.owner));
     }
     lookups
@@ -83,12 +80,12 @@ pub(crate) fn new_pod_lookups(policies: &Policies, review: &Review) -> Vec<Looku
 
 /// Lists the look-ups for a Pod whose memory limit is not that of its template.
 fn resized_pod_lookups(new_pod: &NewPod) -> Vec<Lookup> {
-    let NewPod { policy, review, model: pod, ref mark, .. } = *new_pod;
+    let NewPod { review, model: pod, ref mark, .. } = *new_pod;
     let namespace = &review.request.target.namespace;
     let may_get_higher_limit = |redis: &Container| {
         redis.memory.limit_bytes() < new_pod.find_template_limit(redis) || !new_pod.list_higher_limits(redis).is_empty()
     };
-    if should_protect_autoscaled_pods(policy.ruleset) && pod.redis_containers().any(may_get_higher_limit) {
+    if pod.redis_containers().any(may_get_higher_limit) {
         let kinds = [&Kind::VERTICAL_POD_AUTOSCALER, &Kind::LIMIT_RANGE, &Kind::RESOURCE_QUOTA];
         return kinds.map(|kind| Lookup::All(kind, namespace.clone())).into();
     }
@@ -148,14 +145,11 @@ fn choose_maxmemory_for_changed_limit(
         }
         None => 0,
     };
-    if should_protect_autoscaled_pods(policy.ruleset) {
-        let highest = policy.derivation.ratio.of(limit) >> 20 << 20;
-        let written = new_pod.find_owned_maxmemory(server).and_then(|entry| entry.maxmemory_bytes());
-        let kept = derived.max(owned_maxmemory).max(written.unwrap_or(0));
-        // Under the template's limit, only a request that a full server can't explain points to more data.
-        let when_full = (memory_needed_without_fork(kept) / 100).saturating_mul(100 + AUTOSCALER_MARGIN_PERCENT);
-        let may_hold_more = Some(limit) > owned.limit_bytes() || used > when_full.max(AUTOSCALER_MINIMUM);
-        return Some(if may_hold_more { kept.max(used) } else { kept }.min(highest));
-    }
-    Some(derived.max(used)).filter(|bytes| *bytes > owned_maxmemory)
+    let highest = policy.derivation.ratio.of(limit) >> 20 << 20;
+    let written = new_pod.find_owned_maxmemory(server).and_then(|entry| entry.maxmemory_bytes());
+    let kept = derived.max(owned_maxmemory).max(written.unwrap_or(0));
+    // Under the template's limit, only a request that a full server can't explain points to more data.
+    let when_full = (memory_needed_without_fork(kept) / 100).saturating_mul(100 + AUTOSCALER_MARGIN_PERCENT);
+    let may_hold_more = Some(limit) > owned.limit_bytes() || used > when_full.max(AUTOSCALER_MINIMUM);
+    Some(if may_hold_more { kept.max(used) } else { kept }.min(highest))
 }

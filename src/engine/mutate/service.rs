@@ -6,7 +6,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
 use crate::engine::message::fit_warnings_to_api_limits;
-use crate::engine::message::warning::{AppliedFixContext, warn_of_fixed_violation};
+use crate::engine::message::warning::warn_of_fixed_violation;
 use crate::engine::request::copy_origin::has_backup_restore_metadata;
 use crate::engine::request::related::workload_lookups;
 use crate::engine::request::review::Review;
@@ -48,7 +48,7 @@ pub(crate) fn patch_new_service(policies: &Policies, review: &Review) -> Verdict
     if patch::apply_fix(&mut object, None, &finding).is_err() {
         return Verdict::default();
     }
-    let warnings = fit_warnings_to_api_limits(warn_of_fixed_violation(&finding, AppliedFixContext::default()));
+    let warnings = fit_warnings_to_api_limits(warn_of_fixed_violation(&finding));
     Verdict { warnings, ..verdict_from_patch(patch::diff(&request.object, &object), &[finding]) }
 }
 

@@ -167,7 +167,7 @@ fn restore_owned_values_before_fixes(
     }
     if !is_opted_out {
         restore_directives_if_config_unreadable(prior, rollout, &objects, review.surroundings);
-        if !review.must_stay_as_sent(policy) {
+        if !review.must_stay_as_sent() {
             write_adoption_if_config_unreadable(policies, prior, rollout, review.surroundings);
         }
         restore_limits_if_maxmemory_unknown(prior, rollout, review.surroundings);

@@ -14,7 +14,6 @@ use crate::operators::{ResourceOperator, find_operator_of_resource};
 use crate::patch::resource::{exclude_annotation_from_pod_templates, read_annotation_if_copied_to_pods};
 use crate::policy::Mode;
 use crate::purpose::PURPOSE;
-use crate::rules::ruleset::{self, RulesetGate};
 use crate::rules::{ADOPT, MEASURED_ANNOTATION};
 
 /// Plimsoll's annotations that take effect without a Pod restart. The opt-out annotation is not among them, because a
@@ -22,27 +21,19 @@ use crate::rules::{ADOPT, MEASURED_ANNOTATION};
 const ANNOTATIONS_NEEDING_NO_RESTART: [&str; 5] = [PURPOSE, IGNORE, IGNORE_REASON, ADOPT, MEASURED_ANNOTATION];
 
 impl Assessor<'_, '_> {
-    /// Returns true if the resource has not opted out, its policy is in `enforce` mode, and the policy's ruleset
-    /// enables the feature that `gate` tests.
-    pub(super) fn is_patch_feature_enabled(
-        &self,
-        resource: &Value,
-        components: &[ComponentModel],
-        gate: RulesetGate,
-    ) -> bool {
+    /// Returns true if the resource has not opted out, and its policy is in `enforce` mode.
+    pub(super) fn may_patch_resource(&self, resource: &Value, components: &[ComponentModel]) -> bool {
         let policy = components.first().map(|component| self.policy_for_component(resource, component));
         !is_opted_out(resource)
-            && policy.is_some_and(|policy| {
-                gate(policy.ruleset) && self.policies.effective_mode_of_policy(policy) == Mode::Enforce
-            })
+            && policy.is_some_and(|policy| self.policies.effective_mode_of_policy(policy) == Mode::Enforce)
     }
 
     /// Returns a copy of `received` with Plimsoll's annotations added to the operator's ignore list, which keeps them
     /// out of the Pod templates; `None` if no annotation needs to be listed.
     ///
     /// An annotation that a Pod template already has is not listed, because that would remove it from the template. An
-    /// annotation that the stored resource lists stays listed in any mode and ruleset, because it would otherwise be
-    /// added to the template.
+    /// annotation that the stored resource lists stays listed in any mode, because it would otherwise be added to the
+    /// template.
     pub(super) fn with_annotations_excluded_from_pods(
         &self,
         operator: &dyn ResourceOperator,
@@ -55,8 +46,7 @@ impl Assessor<'_, '_> {
             return None;
         }
         let components = expand_components(received, self.surroundings);
-        let may_list =
-            self.is_patch_feature_enabled(received, &components, ruleset::should_keep_annotations_out_of_operator_pods);
+        let may_list = self.may_patch_resource(received, &components);
         let listed = self.prior_object().map_or(&[][..], |stored| array_at(stored, at));
         let mut hidden = None;
         for name in names {

@@ -16,7 +16,6 @@ use crate::patch::resource::FieldMark;
 use crate::policy::{Action, Policy};
 use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::should_bound_operators_servers;
 use crate::rules::{self, Derivation, Derived, Edit, Measurement, OutputBufferClass};
 
 impl Assessor<'_, '_> {
@@ -174,9 +173,7 @@ impl Assessor<'_, '_> {
             let server = &component.operator_generated_redis_server()?.name;
             let bytes = match (find_maxmemory_and_limit(Some(&component.model), server), &adoption) {
                 (Some((bytes, _)), _) => bytes,
-                (None, Some(adoption))
-                    if should_bound_operators_servers(policy.ruleset) && adoption.data.contains_key(server) =>
-                {
+                (None, Some(adoption)) if adoption.data.contains_key(server) => {
                     adoption.highest_maxmemory_set(server).unwrap_or(wanted)
                 }
                 // A component without Pods has no data to measure.

@@ -12,7 +12,6 @@ use crate::kubernetes::{Place, Pointer, json, scalar_to_string};
 use crate::operators::{Component, FeatureSwitch, ResourceField, format_field_path};
 use crate::patch::start_file::StartFilePlan;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::should_bound_operators_servers;
 use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, FixSideEffect, ResourceFix, Violation, ViolationRemark};
 
 impl Assessor<'_, '_> {
@@ -88,7 +87,7 @@ impl Assessor<'_, '_> {
                 assessment.violation.remarks.push(ViolationRemark::Caveat(caveat));
             }
         }
-        if let Some(gap) = self.explain_gap_at_start(assessment, field, resource, component_model) {
+        if let Some(gap) = self.explain_gap_at_start(field, component_model) {
             assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::AppliedAfterStart(gap)));
         }
         if let Some(condition) = operator.describe_unverifiable_precondition_of_field(resource.object, field) {
@@ -98,17 +97,8 @@ impl Assessor<'_, '_> {
     }
 
     /// Explains when a server would start without the maxmemory in `field`; `None` if the webhook sees to that.
-    fn explain_gap_at_start(
-        &self,
-        assessment: &Assessment,
-        field: &ResourceField,
-        resource: Resource,
-        component_model: &ComponentModel,
-    ) -> Option<&'static str> {
+    fn explain_gap_at_start(&self, field: &ResourceField, component_model: &ComponentModel) -> Option<&'static str> {
         let OperatorComponent { operator, component, .. } = component_model.expanded.as_deref()?;
-        if !should_bound_operators_servers(assessment.policy.ruleset) {
-            return operator.explain_if_restarted_server_may_lack_maxmemory(resource.object, field);
-        }
         let file = operator.late_delivery()?.file.as_ref()?;
         let template = json::at(&component.object, "/spec/template")?;
         if field.directive_name_or_path_in_block() != MAXMEMORY {

@@ -26,7 +26,7 @@ use crate::patch::resource::{
     has_marked_value, restore_order_of_excluded_annotations,
 };
 use crate::patch::stages::{group_by_stage, repeat_until_unchanged, stage_of_finding};
-use crate::rules::{SettingGroup, ruleset, setting_group_of_rule};
+use crate::rules::{SettingGroup, setting_group_of_rule};
 
 /// The result of mutating an operator's resource.
 pub(crate) struct FieldChanges<'p> {
@@ -138,9 +138,7 @@ fn compute_initial_limits_record(assessor: &Assessor, object: &Value, is_patched
         // limit.
         let components =
             if assessor.is_new_workload() { expand_components(object, assessor.surroundings) } else { Vec::new() };
-        return assessor
-            .is_patch_feature_enabled(object, &components, ruleset::should_record_initial_memory_limits)
-            .then(|| InitialLimits::for_new_resource(object));
+        return assessor.may_patch_resource(object, &components).then(|| InitialLimits::for_new_resource(object));
     };
     let limits = InitialLimits::from_mark(&stored.mark.content).filter(|_| !is_opted_out(object))?;
     if is_patched { limits.advance_generation_if_limits_unchanged(stored.object, object) } else { Some(limits) }

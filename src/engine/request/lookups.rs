@@ -24,9 +24,8 @@ use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, has_cluster_bus_port};
 use crate::patch::ownership::Update;
 use crate::patch::resource::{FieldMark, remove_values_not_owned_in_stored};
-use crate::policy::{Mode, Policies, Policy, Target};
-use crate::rules::ruleset::{should_consider_other_workloads, should_deny_resource_below_data_while_ready};
-use crate::rules::{Context, Derivation, Door, Existing, Lifecycle, Scene};
+use crate::policy::{Mode, Policies, Target};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
 
 impl Review<'_> {
     /// Lists the look-ups that are still needed to decide this review; they may run concurrently. Only objects that can
@@ -107,9 +106,7 @@ impl Review<'_> {
             }
             return;
         }
-        let is_judged = self.hook == Hook::Validate || needs::runs_denying_rules_at_mutation(policy);
-        let reads_old = is_judged || self.patch_depends_on_stored_config(policy, &needs);
-        let old = if reads_old { find_component(&self.old, component.name()) } else { None };
+        let old = find_component(&self.old, component.name());
         for component in old.into_iter().chain([component]) {
             wanted.extend(component.list_lookups(inventory, |lookup| needs.includes_lookup(lookup)));
         }
@@ -121,7 +118,7 @@ impl Review<'_> {
         if needs.services && self.has_server_without_password(component) {
             wanted.insert(Lookup::All(&Kind::SERVICE, request.target.namespace.clone()));
         }
-        if self.hook == Hook::Mutate && is_judged && component.model.has_sentinels_but_too_few_to_survive_losing_one() {
+        if self.hook == Hook::Mutate && component.model.has_sentinels_but_too_few_to_survive_losing_one() {
             wanted.extend(OtherWorkloads::read(&component.model.object, self.surroundings).unseen);
         }
         if self.may_need_limit_range_default() {
@@ -141,7 +138,7 @@ impl Review<'_> {
         if !matches!(self.update, Some(Update::Unchanged(_))) && needs::fixes_requests_or_limits(policy) {
             let lookups = namespace_capacity_lookups(self, &request, &component.model);
             let lists_workloads = lookups.iter().filter_map(Lookup::kind).any(|kind| kind.template.is_some());
-            if lists_workloads && should_consider_other_workloads(policy.ruleset) {
+            if lists_workloads {
                 wanted.insert(Lookup::All(&Kind::ALL_DEPLOYMENTS, request.target.namespace.clone()));
             }
             wanted.extend(lookups);
@@ -179,16 +176,9 @@ impl Review<'_> {
         }
         if self.hook == Hook::Mutate {
             wanted.extend(self.assessor(policies).list_lookups_for_live_maxmemory(&marked));
-        } else if should_deny_resource_below_data_while_ready(self.policy_of_workload_or_namespace(policies).ruleset) {
+        } else {
             wanted.extend(self.assessor(policies).list_lookups_for_lowered_limit(&self.new));
         }
-    }
-
-    /// Returns true if the patch depends on the stored workload's configuration: an awaited directive is written only
-    /// once the old setting is gone, and a new directive must not lower the old value.
-    fn patch_depends_on_stored_config(&self, policy: &Policy, needs: &LookupNeeds) -> bool {
-        let waits = matches!(&self.update, Some(Update::Rollout(rollout)) if !rollout.waiting.entries.is_empty());
-        waits || self.operator.is_some() || (needs.claims && policy.derivation.existing != Existing::Keep)
     }
 
     fn add_related_workload_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {

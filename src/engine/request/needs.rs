@@ -7,7 +7,7 @@ use crate::kubernetes::{Kind, KindRole, Lookup};
 use crate::patch;
 use crate::patch::ownership::MarkedObject;
 use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
-use crate::rules::{Door, FixSafety, SettingGroup, ruleset};
+use crate::rules::{Door, FixSafety, SettingGroup};
 use crate::workload;
 
 /// The objects that a policy's active rules need, in addition to the workload and its configuration.
@@ -38,9 +38,8 @@ impl LookupNeeds {
         match hook {
             Hook::Mutate => {
                 let mut needs = Self::for_mutation(policy, received);
-                if runs_denying_rules_at_mutation(policy) {
-                    needs.add_needs_of_denying_rules(policy);
-                }
+                // A mutation records the denied findings in the mark, and gives no warnings if a denial follows.
+                needs.add_needs_of_denying_rules(policy);
                 needs
             }
             Hook::Validate => {
@@ -127,13 +126,6 @@ impl LookupNeeds {
         let is_read_by_custom_rules = self.custom_rules && custom_rules::can_custom_rules_read_objects_of_kind(kind);
         is_read_by_custom_rules || kind.role == KindRole::Configuration || self.kinds.contains(&kind.name)
     }
-}
-
-/// Returns true if the mutation also runs the rules that may deny, to record their findings in the mark and to omit
-/// warnings for a request that will be denied.
-pub(crate) fn runs_denying_rules_at_mutation(policy: &Policy) -> bool {
-    ruleset::should_record_denied_findings_in_mark(policy.ruleset)
-        || ruleset::should_use_self_contained_answers(policy.ruleset)
 }
 
 /// Returns true if the mutation may change the object under review. Otherwise the mutation needs no look-ups.

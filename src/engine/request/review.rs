@@ -12,7 +12,7 @@ use super::maker::{Maker, with_operator_settings_unknown};
 use super::marks::RequestMarks;
 use super::options::{CachedReads, PriorSource, ReviewOptions};
 use super::prior::{
-    PriorState, Recovery, find_last_pod_or_revision, has_orphaned_workload, last_pod_or_revision_lookups,
+    PriorState, find_last_pod_or_revision, has_orphaned_workload, last_pod_or_revision_lookups,
     may_have_unscheduled_pod, request_for_component,
 };
 use super::related::{self, RelatedWorkload};
@@ -29,7 +29,7 @@ use crate::operators::{
 use crate::patch::ownership::{MarkedObject, ParsedMark, Update};
 use crate::patch::resource::FieldMark;
 use crate::policy::{FixDestination, Policies, Policy, Target};
-use crate::rules::{Lifecycle, ruleset};
+use crate::rules::Lifecycle;
 use crate::workload::{Reading, Surroundings, Workload};
 
 /// An admission request with the objects that it affects, as far as the inventory contains them.
@@ -200,11 +200,6 @@ impl<'a> Review<'a> {
         self.scope != Scope::All
     }
 
-    /// Returns true if the policy's ruleset selects the brief style of warnings and denials.
-    pub(crate) fn uses_brief_messages(&self, policies: &Policies) -> bool {
-        ruleset::should_shorten_webhook_messages(self.policy_of_workload_or_namespace(policies).ruleset)
-    }
-
     /// Returns the workload's policy, or the namespace's if the object runs no Redis.
     pub(crate) fn policy_of_workload_or_namespace<'p>(&self, policies: &'p Policies) -> &'p Policy {
         self.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&self.request.target.namespace)))
@@ -212,8 +207,8 @@ impl<'a> Review<'a> {
 
     /// Returns true if the object gets no new fix. Terraform fails if it gets back other values than it sent, and then
     /// destroys a new object at its next apply.
-    pub(crate) fn must_stay_as_sent(&self, policy: &Policy) -> bool {
-        self.client == Client::Terraform && ruleset::should_leave_terraform_unpatched(policy.ruleset)
+    pub(crate) fn must_stay_as_sent(&self) -> bool {
+        self.client == Client::Terraform
     }
 
     /// Returns true if more look-ups are needed to determine whether the objects run Redis.
@@ -336,7 +331,7 @@ impl<'a> Review<'a> {
             self.last_runs.extend(model.map(|model| LeftoverModel { component: component.name().to_owned(), model }));
         }
         if !self.last_runs.is_empty() {
-            self.prior.recovery = Some(Recovery::Proved("it ran before".to_owned()));
+            self.prior.recovery = Some("it ran before".to_owned());
             self.prior.has_only_volume = false;
         }
     }

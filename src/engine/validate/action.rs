@@ -1,8 +1,7 @@
 //! Decides the action for a finding: the policy's action, limited by the kind of request and then by the ratchet.
 
 use super::bad_config_map::{
-    can_deny_config_map, is_config_map_edit_that_prevents_start, is_in_reviewed_config_map_and_deniable,
-    may_come_with_newer_image,
+    can_deny_config_map, is_config_map_edit_that_prevents_start, is_in_reviewed_config_map, may_come_with_newer_image,
 };
 use super::caps::strongest_allowed_action;
 use super::ratchet::PriorFindings;
@@ -25,15 +24,13 @@ pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prio
     if existed_before && review.kind.is_judged_by_effect_on_workloads() {
         return Action::Off;
     }
-    if assessment.violation.needs.is_some()
-        && (is_new_workload || is_in_reviewed_config_map_and_deniable(review, assessment))
-    {
+    if assessment.violation.needs.is_some() && (is_new_workload || is_in_reviewed_config_map(review, assessment)) {
         return Action::Warn;
     }
     let action = action_if_workload_had_never_run(review, assessment);
-    let lacks_only_patch = review.must_stay_as_sent(assessment.policy) && assessment.is_policy_action_mutate();
-    let is_exempt_as_recovery = (assessment.policy.on_recovery == OnRecovery::Warn || lacks_only_patch)
-        && review.prior.recovery_under(assessment.policy.ruleset).is_some();
+    let lacks_only_patch = review.must_stay_as_sent() && assessment.is_policy_action_mutate();
+    let is_exempt_as_recovery =
+        (assessment.policy.on_recovery == OnRecovery::Warn || lacks_only_patch) && review.prior.recovery.is_some();
     let may_have_run = existed_before
         || is_exempt_as_recovery
         || review.prior.may_have_unknown_pods
@@ -89,36 +86,4 @@ fn policy_action_or_fallback(assessment: &Assessment) -> Action {
     }
     let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces) && assessment.has_safe_fix();
     if replaces && policy.replaces == Replaces::Deny { Action::Deny } else { otherwise }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::kubernetes::{ObjectRef, Place, Pointer};
-    use crate::policy::{Policies, Target};
-    use crate::rules::{Identity, Ruleset, Severity, Violation};
-
-    #[test]
-    fn finding_of_later_ruleset_only_warns_until_policy_selects_that_ruleset() {
-        let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
-        let at = Place::new(workload.clone(), Pointer::root());
-        let identity = Identity { rule: "config-not-accepted".into(), workload, subject: "redis".to_owned() };
-        let violation = Violation::new(identity, Severity::High, at, String::new().into());
-        for (since, named, action, waits_for) in [
-            (Ruleset::V0_4, None, Action::Warn, Some(Ruleset::V0_4)),
-            (Ruleset::V0_4, Some(Ruleset::V0_3), Action::Warn, Some(Ruleset::V0_4)),
-            (Ruleset::V0_4, Some(Ruleset::V0_4), Action::Deny, None),
-            (Ruleset::V0_3, Some(Ruleset::V0_3), Action::Deny, None),
-        ] {
-            let policies = Policies::load_profile_with_ruleset("baseline", named).unwrap();
-            let policy = policies.of(&Target::namespace("shop"));
-            let assessment = Assessment::new(policy, violation.clone().since_ruleset(since));
-            assert_eq!(action_for_unfixed_finding(&assessment), action, "{since} under {named:?}");
-            assert_eq!(
-                policy.find_ruleset_needed_to_affect_exit_code(&assessment.violation),
-                waits_for,
-                "{since} under {named:?}"
-            );
-        }
-    }
 }

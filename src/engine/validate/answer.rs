@@ -17,7 +17,6 @@ use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
 
 /// The maximum number of findings that a denial lists.
@@ -32,27 +31,23 @@ pub(super) fn build_verdict(
     policies: &Policies,
 ) -> Verdict {
     let review = denial.review;
-    let is_brief = review.uses_brief_messages(policies);
-    let is_self_contained = should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset);
     let denied = select_findings_with_action(&judged, Action::Deny, review);
     let unapplied =
         if denied.is_empty() { UnappliedFixes::default() } else { UnappliedFixes::for_review(policies, review) };
-    let mut lines = format_denied_findings(&denied, is_brief, &|finding, suffix| {
+    let mut lines = format_denied_findings(&denied, &|finding, suffix| {
         if unapplied.has_fix_for(finding) {
             denial.format_finding_lines(&Finding { fix: None, ..finding.clone() }, None, suffix).join("\n")
-        } else if is_self_contained {
-            denial.format_finding_lines(finding, find_violation(violations, finding), suffix).join("\n")
         } else {
-            message::format_denial_line(finding, &review.request.target) + suffix
+            denial.format_finding_lines(finding, find_violation(violations, finding), suffix).join("\n")
         }
     });
-    if is_self_contained && !lines.is_empty() {
+    if lines.is_empty() {
+        if list_newly_owned_values(review.request, &review.marks).entries.is_empty() {
+            message::prefix_with_plimsoll_name(&mut warnings); // Otherwise the mutation's first warning names Plimsoll.
+        }
+    } else {
         lines.insert(0, denial.format_first_line());
         warnings.clear();
-    } else if is_self_contained && list_newly_owned_values(review.request, &review.marks).entries.is_empty() {
-        message::prefix_with_plimsoll_name(&mut warnings); // Otherwise the mutation's first warning names Plimsoll.
-    }
-    if !lines.is_empty() {
         lines.extend(unapplied.lines.iter().map(|line| to_printable_line(line)));
         for clauses in describe_unknown_images(policies, review) {
             lines.push(to_printable_line(&format!("Note: {}", clauses.join("; "))));
@@ -60,12 +55,8 @@ pub(super) fn build_verdict(
         lines.extend(explain_config_map_denial(review, &denied));
         let stored_config = explain_denial_after_pruning(review)
             .or_else(|| explain_config_map_changed_since_rollout(policies, review, &judged));
-        if is_brief {
-            lines.extend(stored_config.or_else(|| explain_half_applied_helm_release(review, &judged)));
-            lines.extend(format_exception_command(&judged, review, policies));
-        } else {
-            lines.extend(stored_config);
-        }
+        lines.extend(stored_config.or_else(|| explain_half_applied_helm_release(review, &judged)));
+        lines.extend(format_exception_command(&judged, review, policies));
     }
     Verdict {
         denial: if lines.is_empty() { None } else { Some(lines.join("\n")) },
@@ -161,24 +152,18 @@ fn is_duplicate_finding(first: &Finding, second: &Finding) -> bool {
 
 /// Formats the denied findings, merging duplicates. `format_finding` gets a finding and a suffix that counts the other
 /// workloads with that finding.
-fn format_denied_findings(
-    denied: &[&Finding],
-    is_brief: bool,
-    format_finding: &dyn Fn(&Finding, &str) -> String,
-) -> Vec<String> {
+fn format_denied_findings(denied: &[&Finding], format_finding: &dyn Fn(&Finding, &str) -> String) -> Vec<String> {
     let mut lines = Vec::new();
     let mut remaining = denied.to_vec();
-    // A brief denial omits findings that another denied finding causes. The suggested exception still lists their
-    // rules.
-    remaining.retain(|finding| !is_brief || !denied.iter().any(|cause| is_caused_by(finding, cause)));
+    // Findings that another denied finding causes are omitted. The suggested exception still lists their rules.
+    remaining.retain(|finding| !denied.iter().any(|cause| is_caused_by(finding, cause)));
     while let Some(&first) = remaining.first()
         && lines.len() < MAX_FINDINGS_IN_DENIAL
     {
         remaining.remove(0);
         let count_before = remaining.len();
         remaining.retain(|other| {
-            !(is_same_finding_in_another_workload(first, other)
-                || (is_brief && is_same_fix_in_another_component(first, other)))
+            !(is_same_finding_in_another_workload(first, other) || is_same_fix_in_another_component(first, other))
         });
         let suffix = match count_before - remaining.len() {
             0 => String::new(),

@@ -9,7 +9,7 @@ use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::request::sender::Client;
 use crate::kubernetes::{ObjectRef, json, to_printable_line};
-use crate::rules::{self, ConfigLoadEffect, Finding, Harm, SettingGroup, Severity, ruleset, setting_group_of_rule};
+use crate::rules::{self, ConfigLoadEffect, Finding, Harm, SettingGroup, Severity, setting_group_of_rule};
 
 /// Words in the names of the annotations by which charts restart Pods when a ConfigMap changes.
 const CHECKSUM_WORDS: [&str; 4] = ["checksum", "hash", "sha", "digest"];
@@ -22,11 +22,8 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
     if review.kind != RequestKind::ConfigMap || is_sent_by_redis_operator(review.request) {
         return false;
     }
-    let when_loaded = if is_in_reviewed_config_map_and_deniable(review, assessment) {
-        assessment.violation.when_loaded
-    } else {
-        None
-    };
+    let when_loaded =
+        if is_in_reviewed_config_map(review, assessment) { assessment.violation.when_loaded } else { None };
     if when_loaded == Some(ConfigLoadEffect::Exits) {
         return true;
     }
@@ -37,8 +34,8 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
         return false;
     }
     when_loaded == Some(ConfigLoadEffect::OutgrowsLimit)
-        || (ruleset::should_deny_all_harmful_config_map_edits(assessment.policy.ruleset)
-            && (is_maxmemory_finding(&assessment.violation) || prevents_server_start(&assessment.violation)))
+        || is_maxmemory_finding(&assessment.violation)
+        || prevents_server_start(&assessment.violation)
 }
 
 /// Returns true if an edit of the ConfigMap is proved to keep a server from starting. For a workload, a profile may only
@@ -57,7 +54,6 @@ pub(super) fn may_come_with_newer_image(review: &Review, assessment: &Assessment
     review.kind == RequestKind::ConfigMap
         && review.client != Client::LoneEdit
         && assessment.violation.when_loaded == Some(ConfigLoadEffect::ExitsUntilUpgrade)
-        && ruleset::should_admit_config_map_for_newer_image(assessment.policy.ruleset)
 }
 
 fn is_maxmemory_finding(finding: &Finding) -> bool {
@@ -72,13 +68,10 @@ fn prevents_server_start(finding: &Finding) -> bool {
     harm == Some(Harm::FailedStart) && finding.severity == Severity::High
 }
 
-/// Returns true if the finding is in the ConfigMap under review, and the ruleset denies bad ConfigMaps.
-pub(super) fn is_in_reviewed_config_map_and_deniable(review: &Review, assessment: &Assessment) -> bool {
+/// Returns true if the finding is in the ConfigMap under review.
+pub(super) fn is_in_reviewed_config_map(review: &Review, assessment: &Assessment) -> bool {
     let object = &assessment.violation.at.object;
-    review.kind == RequestKind::ConfigMap
-        && ruleset::should_deny_config_maps_that_crash_servers(assessment.policy.ruleset)
-        && object.kind == "ConfigMap"
-        && object.name == review.request.target.name
+    review.kind == RequestKind::ConfigMap && object.kind == "ConfigMap" && object.name == review.request.target.name
 }
 
 fn find_related_workload<'r>(review: &'r Review, finding: &Finding) -> Option<&'r RelatedWorkload> {

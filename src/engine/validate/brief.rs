@@ -16,7 +16,6 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::policy::{Action, Policies};
 use crate::purpose::PURPOSE;
-use crate::rules::ruleset::should_use_self_contained_answers;
 use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
 
 /// The usual maximum number of warnings for a request, from both webhooks together.
@@ -36,14 +35,11 @@ pub(super) fn format_brief_finding_warnings(
 ) -> Vec<String> {
     let target = &review.request.target;
     let denied = select_findings_with_action(judged, Action::Deny, review);
-    // Most users don't have the `plimsoll` command, so newer rulesets put the whole advice into the warning.
-    let shows_full_advice = should_use_self_contained_answers(review.policy_of_workload_or_namespace(policies).ruleset);
     let mut warned = select_findings_with_action(judged, Action::Warn, review);
     warned.sort_by_key(|finding| {
-        let is_urgent = shows_full_advice && may_prevent_server_start(finding);
         Reverse((
             is_only_reported_at_admission(finding),
-            is_urgent,
+            may_prevent_server_start(finding),
             finding.severity,
             can_cause_outage_or_data_loss(finding),
         ))
@@ -81,12 +77,11 @@ pub(super) fn format_brief_finding_warnings(
             others.push(finding);
             continue;
         }
-        let command = if must_show || shows_full_advice { None } else { Some(command.as_str()) };
         warnings.extend(match find_violation(violations, finding) {
             Some(violation) => {
-                format_brief_violation_warnings(violation, target, command, &|finding| redactor.redact_finding(finding))
+                format_brief_violation_warnings(violation, target, &|finding| redactor.redact_finding(finding))
             }
-            None => format_brief_violation_warnings(&finding.clone().into(), target, command, &|_| {}),
+            None => format_brief_violation_warnings(&finding.clone().into(), target, &|_| {}),
         });
     }
     warnings.extend(unseen);

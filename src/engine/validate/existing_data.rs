@@ -12,7 +12,7 @@ use crate::engine::request::review::Review;
 use crate::engine::request::sender::Client;
 use crate::engine::verdict::Operation;
 use crate::policy::{Action, Policies};
-use crate::rules::{Lifecycle, ruleset};
+use crate::rules::Lifecycle;
 
 /// Adds `WithholdReason::ExistingData` to each finding that would have been fixed if the workload were entirely new.
 pub(super) fn add_withhold_reasons_for_existing_data(
@@ -22,17 +22,12 @@ pub(super) fn add_withhold_reasons_for_existing_data(
 ) {
     let is_over_old_data = review.kind == RequestKind::Workload
         && review.request.operation == Operation::Create
-        && review.prior.lifecycle == Lifecycle::MayHoldData;
+        && review.prior.lifecycle == Lifecycle::MayHoldData
+        && review.prior.recovery.is_some();
     if !is_over_old_data
         || !assessments.iter().any(|assessment| {
             assessment.is_policy_action_mutate() && action_for_unfixed_finding(assessment) == Action::Deny
         })
-    {
-        return;
-    }
-    let ruleset = review.policy_of_workload_or_namespace(policies).ruleset;
-    if review.prior.recovery_under(ruleset).is_none()
-        && ruleset::should_deny_new_server_if_maxmemory_cannot_be_set(ruleset)
     {
         return;
     }

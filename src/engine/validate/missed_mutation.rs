@@ -26,7 +26,7 @@ pub(super) fn add_withhold_reasons_for_missed_mutation(
     review: &Review,
     assessments: &mut [Assessment],
 ) {
-    if review.must_stay_as_sent(review.policy_of_workload_or_namespace(policies)) {
+    if review.must_stay_as_sent() {
         return;
     }
     let request = review.request;

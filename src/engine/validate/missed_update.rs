@@ -16,7 +16,7 @@ use crate::engine::request::review::Review;
 use crate::engine::verdict::Verdict;
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::ResourceOperator;
-use crate::patch::ownership::receipt::{has_legacy_receipt_without_uid, has_valid_receipt};
+use crate::patch::ownership::receipt::has_valid_receipt;
 use crate::patch::ownership::{self, MarkedObject, ParsedMark, Record, mark_text};
 use crate::patch::resource::{FieldMark, copies_mark_to_pod_templates, has_marked_value};
 use crate::patch::{self, plan};
@@ -156,8 +156,8 @@ fn may_have_missed_mutation(stored: MarkedObject, new: MarkedObject) -> bool {
 /// happens during an upgrade. A mark that was copied from another object may look the same, but then the object lacks
 /// the marked values.
 fn is_mutated_by_older_plimsoll_version(stored: MarkedObject, new: MarkedObject) -> bool {
-    let is_marked = has_legacy_receipt_without_uid(stored.object, new.mark)
-        || Record::from_mark(&new.mark.content).is_some_and(|record| record.was_written_for_rollout(stored, new));
+    let is_marked =
+        Record::from_mark(&new.mark.content).is_some_and(|record| record.was_written_for_rollout(stored, new));
     let mark = new.all_mark_entries();
     is_marked
         && mark

@@ -11,7 +11,7 @@ use crate::engine::verdict::Operation;
 use crate::kubernetes::{Place, Pointer};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Fix, Identity, Violation, ruleset};
+use crate::rules::{self, Fix, Identity, Violation};
 use crate::workload::FactName;
 
 /// Lists a finding for each component whose maxmemory depends on a missing ConfigMap, if the policy requires a
@@ -21,16 +21,13 @@ pub(super) fn list_findings_for_missing_config_maps<'p>(
     review: &Review,
 ) -> Vec<Assessment<'p>> {
     let mut assessments = Vec::new();
-    let recovery = review.prior.recovery_under(review.policy_of_workload_or_namespace(policies).ruleset);
-    let is_new = review.request.operation == Operation::Create && recovery.is_none();
+    let is_new = review.request.operation == Operation::Create && review.prior.recovery.is_none();
     if !is_new || review.kind != RequestKind::Workload {
         return assessments;
     }
     for (index, component) in review.new.iter().enumerate() {
         let policy = component.policy(policies, &review.request.object);
-        if !ruleset::should_deny_new_server_if_maxmemory_cannot_be_set(policy.ruleset)
-            || !has_unknown_maxmemory(component)
-        {
+        if !has_unknown_maxmemory(component) {
             continue;
         }
         let Some(violation) = build_missing_config_map_violation(review, component) else { continue };

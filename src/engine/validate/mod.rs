@@ -110,7 +110,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         warnings.extend(warn_of_small_replicas(policies, review));
         let mut trailing_warnings = warn_of_side_effects(policies, review, &judged);
         trailing_warnings.extend(waiver_warning.into_iter().chain(dry_run_warning));
-        let finding_warnings = if review.uses_brief_messages(policies) && review.kind == RequestKind::Workload {
+        let finding_warnings = if review.kind == RequestKind::Workload {
             if Notices::is_request_from_service_account(review.request) {
                 let full_warnings = format_finding_warnings(review, &quotes, &judged, &violations);
                 all_warnings = Some([warnings.as_slice(), &full_warnings, &trailing_warnings].concat());
@@ -177,8 +177,7 @@ fn warn_of_denial_waived_by_old_pods_or_claims(
     review: &Review,
     findings: &RequestFindings,
 ) -> Option<String> {
-    let recovery = review.prior.recovery_under(review.policy_of_workload_or_namespace(policies).ruleset);
-    let leftover = review.prior.leftover.as_deref().or(recovery)?;
+    let leftover = review.prior.leftover.as_ref().or(review.prior.recovery.as_ref())?;
     let is_waived = findings.current.iter().any(|assessment| {
         policies.effective_mode_of_policy(assessment.policy).cap() == Action::Deny
             && action_if_workload_had_never_run(review, assessment) == Action::Deny
@@ -282,7 +281,7 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
     let denied: Vec<&Assessment> =
         assessments.iter().filter(|assessment| action_for_unfixed_finding(assessment) == Action::Deny).collect();
     // Prior findings only downgrade denials and shorten warnings.
-    if (denied.is_empty() && !may_shorten_warnings(policies, review, assessments)) || review.prior.is_forgeable {
+    if (denied.is_empty() && !may_shorten_warnings(review, assessments)) || review.prior.is_forgeable {
         return PriorFindings::default();
     }
     let purpose_from = Some(review.resource());
@@ -342,9 +341,8 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
     prior_findings
 }
 
-fn may_shorten_warnings(policies: &Policies, review: &Review, assessments: &[Assessment]) -> bool {
+fn may_shorten_warnings(review: &Review, assessments: &[Assessment]) -> bool {
     review.kind == RequestKind::Workload
-        && review.uses_brief_messages(policies)
         && !review.is_simulation()
         && !is_update_without_change(review)
         && assessments.iter().any(|assessment| action_for_unfixed_finding(assessment) == Action::Warn)

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::bad_config_map::is_in_reviewed_config_map_and_deniable;
+use super::bad_config_map::is_in_reviewed_config_map;
 use super::ratchet::RequestFindings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
@@ -61,7 +61,7 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
         // The ConfigMap's author should learn of a line that redis-server may reject. Other unknown facts are dropped.
         assessments.retain(|assessment| {
             assessment.violation.needs.is_none()
-                || (assessment.violation.fact.is_none() && is_in_reviewed_config_map_and_deniable(review, assessment))
+                || (assessment.violation.fact.is_none() && is_in_reviewed_config_map(review, assessment))
         });
         if review.kind == RequestKind::ConfigMap
             && let Some(without_owned_values) = strip_owned_values(object)
@@ -122,7 +122,7 @@ fn add_findings_of_resources_behind_service<'a>(
 /// Replaces each fix that would add maxmemory as an argument, which a request for a ConfigMap can't do.
 fn replace_maxmemory_fixes_with_advice(review: &Review, findings: &mut [Assessment]) {
     for assessment in findings.iter_mut().filter(|assessment| assessment.missing_directive() == Some(MAXMEMORY)) {
-        if is_in_reviewed_config_map_and_deniable(review, assessment) && assessment.violation.when_loaded.is_some() {
+        if is_in_reviewed_config_map(review, assessment) && assessment.violation.when_loaded.is_some() {
             assessment.replace_fix(Fix::display("correct the line").into());
         } else if review.kind == RequestKind::ConfigMap && review.client == Client::LoneEdit {
             assessment.replace_fix(Fix::display("keep the maxmemory line").into());

@@ -12,9 +12,9 @@ use crate::engine::simulate::simulate_admission;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Layered, ObjectRef, RESTARTED_AT_ANNOTATION, json};
 use crate::operators::find_operator_of_resource;
-use crate::policy::{Action, Policies, Target};
+use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Harm, SettingGroup, ruleset, setting_group_of_rule};
+use crate::rules::{self, Harm, SettingGroup, setting_group_of_rule};
 
 /// The maximum number of workloads whose rollout is simulated. A thousand workloads may read one ConfigMap.
 const MAX_SIMULATED_WORKLOADS: usize = 8;
@@ -47,9 +47,7 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
         let outcome = simulate_admission(policies, &Arc::new(restarted), Some(object), &after);
         let ObjectRef { kind, name, .. } = &workload.object;
         // A release applies its ConfigMaps first, so a later object may still raise the memory limit.
-        let ruleset = policies.of(&Target::workload(workload, object)).ruleset;
-        let may_fit = ruleset::should_deny_config_maps_that_crash_servers(ruleset)
-            && rules.iter().all(|rule| is_maxmemory_too_high_rule(rule) || !outcome.denied.contains(*rule));
+        let may_fit = rules.iter().all(|rule| is_maxmemory_too_high_rule(rule) || !outcome.denied.contains(*rule));
         let denied = if may_fit {
             "will be denied unless it raises the limit"
         } else if rules.iter().any(|rule| outcome.denied.contains(*rule) && predicts_failed_start(rule)) {

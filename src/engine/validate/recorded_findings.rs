@@ -16,7 +16,7 @@ use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, string_in_map};
 use crate::patch::ownership::{MarkedObject, Record, RolloutFindings, digest};
 use crate::policy::{Action, Policies, Policy, Target};
 use crate::purpose::PURPOSE;
-use crate::rules::{self, Finding, Lifecycle, may_expose_workload_externally, ruleset};
+use crate::rules::{self, Finding, Lifecycle, may_expose_workload_externally};
 use crate::workload::{FactName, Workload};
 
 /// The number of hex digits that are kept of the ConfigMaps' digest. So few digits can't confirm a guess at a password
@@ -33,9 +33,6 @@ pub(crate) fn list_denied_findings_for_record(
 ) -> Option<RolloutFindings> {
     let object = patched.object;
     let policy = policies.of(&Target::workload(model, object));
-    if !ruleset::should_record_denied_findings_in_mark(policy.ruleset) {
-        return None;
-    }
     let config_maps = digest_config_maps(review, model)?;
     let assessor = Assessor {
         policy: Some(policy),
@@ -127,7 +124,9 @@ fn digest_policy_replicas_and_purpose(
     let purposes = ["/metadata/annotations", "/spec/template/metadata/annotations"]
         .map(|at| string_in_map(object_with_purpose, at, PURPOSE));
     let replicas = object_with_replicas["spec"]["replicas"].as_u64().unwrap_or(1);
-    format!("{:.8}", digest(&json!([policy.name, policy.checksum, policy.ruleset, replicas, purposes])))
+    let mut inputs = Vec::from(policy.identity());
+    inputs.extend([json!(replicas), json!(purposes)]);
+    format!("{:.8}", digest(&Value::from(inputs)))
 }
 
 fn digest_governing_service(review: &Review, model: &Workload) -> String {

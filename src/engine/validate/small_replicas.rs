@@ -20,7 +20,6 @@ use crate::patch::ownership;
 use crate::policy::{Action, Policies, Policy};
 use crate::rules::Context;
 use crate::rules::Scene;
-use crate::rules::ruleset::should_consider_other_workloads;
 use crate::rules::{Door, Lifecycle, REPLICA_SIZE_RULE};
 use crate::workload::Workload;
 
@@ -45,12 +44,7 @@ pub(super) fn warn_of_small_replicas(policies: &Policies, review: &Review) -> Ve
     for assessment in find_small_replicas(policies, review, review.surroundings.inventory) {
         let action = assessment.policy.action_and_fallback_for(&assessment.violation).0;
         if action >= Action::Warn && assessment.find_exception_title(policies).is_none() {
-            warnings.extend(format_brief_violation_warnings(
-                &assessment.violation,
-                &review.request.target,
-                None,
-                &|_| {},
-            ));
+            warnings.extend(format_brief_violation_warnings(&assessment.violation, &review.request.target, &|_| {}));
         }
     }
     warnings
@@ -59,8 +53,7 @@ pub(super) fn warn_of_small_replicas(policies: &Policies, review: &Review) -> Ve
 fn find_small_replicas<'p>(policies: &'p Policies, review: &Review, inventory: &dyn Inventory) -> Vec<Assessment<'p>> {
     let (Some(policy), [own]) = (review.policy(policies), review.new.as_slice()) else { return Vec::new() };
     let object = &review.request.object;
-    let is_checked = should_consider_other_workloads(policy.ruleset)
-        && review.kind == RequestKind::Workload
+    let is_checked = review.kind == RequestKind::Workload
         && review.operator.is_none()
         && !review.is_simulation()
         && policies.effective_mode_of_policy(policy).cap() >= Action::Warn

@@ -22,8 +22,8 @@ pub(super) struct UnappliedFixes {
 impl UnappliedFixes {
     pub(super) fn for_review(policies: &Policies, review: &Review) -> Self {
         let mut fixes = Self::default();
-        let Some((policy, component)) = review.policy(policies).zip(review.new.first()) else { return fixes };
-        if review.kind != RequestKind::Workload || !review.must_stay_as_sent(policy) {
+        let Some(component) = review.new.first() else { return fixes };
+        if review.kind != RequestKind::Workload || !review.must_stay_as_sent() {
             return fixes;
         }
         let mutation =

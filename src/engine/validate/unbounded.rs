@@ -20,7 +20,7 @@ use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::patch::ownership::have_same_pod_template;
 use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, SettingGroup, has_no_maxmemory, ruleset, setting_group_of_rule};
+use crate::rules::{self, ADOPT, SettingGroup, has_no_maxmemory, setting_group_of_rule};
 
 pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     let policy = review.policy_of_workload_or_namespace(policies);
@@ -35,7 +35,7 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
     messages.extend(describe_bounds_lost_with_config_map(review));
     messages.extend(describe_new_server_without_limit(review, judged));
     if messages.is_empty() && !review.new.is_empty() && warns_of_missing_maxmemory(review, judged) {
-        messages.extend(describe_unbounded_data(policy, review));
+        messages.extend(describe_unbounded_data(review));
         messages.extend(describe_adoption_before_rollout(policies, policy, review));
     }
     messages.extend(describe_unknown_images(policies, review));
@@ -79,17 +79,14 @@ fn describe_new_server_without_limit(review: &Review, judged: &[Judged]) -> Opti
 }
 
 /// Describes a server that runs, or is created over existing data, and stays without a maxmemory.
-fn describe_unbounded_data(policy: &Policy, review: &Review) -> Option<Vec<String>> {
-    let is_recreated = review.prior.leftover.is_some() || review.prior.recovery_under(policy.ruleset).is_some();
+fn describe_unbounded_data(review: &Review) -> Option<Vec<String>> {
+    let is_recreated = review.prior.leftover.is_some() || review.prior.recovery.is_some();
     let request = review.request;
     let can_be_adopted = review.kind == RequestKind::Workload
         && request.old.is_some()
         && !is_opted_out(&request.object)
         && string_in_map(&request.object, "/metadata/annotations", ADOPT).is_none();
-    if !(is_recreated || can_be_adopted)
-        || (review.operator.is_some() && !ruleset::should_bound_operators_servers(policy.ruleset))
-        || !ruleset::should_bound_servers_over_old_volumes(policy.ruleset)
-    {
+    if !(is_recreated || can_be_adopted) {
         return None;
     }
     let target = &review.request.target;

@@ -14,7 +14,7 @@ use crate::patch::ownership::{Record, have_same_pod_template};
 use crate::patch::{self, Entry, Key};
 use crate::policy::{Mode, Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Fix, Identity, Violation, ViolationMessage, ruleset};
+use crate::rules::{self, Fix, Identity, Violation, ViolationMessage};
 use crate::workload::{Container, Needs};
 
 const OWN_VALUES: &str = "set a maxmemory and a memory limit of your own";
@@ -35,10 +35,7 @@ pub(super) fn list_findings_for_unplaced_maxmemory<'p>(
 ) -> Vec<Assessment<'p>> {
     let mut assessments = Vec::new();
     let object = &*review.request.object;
-    if !ruleset::should_deny_update_without_place_for_maxmemory(policy.ruleset)
-        || policies.effective_mode_of_policy(policy) != Mode::Enforce
-        || is_opted_out(object)
-    {
+    if policies.effective_mode_of_policy(policy) != Mode::Enforce || is_opted_out(object) {
         return assessments;
     }
     for unplaced in list_unplaced_maxmemory(policies, policy, review) {

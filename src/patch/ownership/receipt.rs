@@ -18,12 +18,6 @@ pub(crate) fn has_valid_receipt(stored: &Value, new: &ParsedMark) -> bool {
     new.content.receipt == Some(compute_receipt_for_update(stored))
 }
 
-/// Returns true if `new` has a receipt in the format of Plimsoll 0.5.0. That format omits the uid, so the receipt may
-/// have been copied from another object.
-pub(crate) fn has_legacy_receipt_without_uid(stored: &Value, new: &ParsedMark) -> bool {
-    new.content.receipt == Some(digest(&Value::from(read_mark_text_and_generation(stored))).into())
-}
-
 /// Returns true if an update changes neither the Pod template nor the entries and record of the mark. Such an update
 /// keeps the stored receipt, so that applying a manifest twice stores the same object.
 pub(crate) fn is_template_and_mark_unchanged(stored: MarkedObject, new: MarkedObject) -> bool {
@@ -34,13 +28,9 @@ pub(crate) fn is_template_and_mark_unchanged(stored: MarkedObject, new: MarkedOb
 
 /// Returns the receipt for an update of `stored`.
 pub(crate) fn compute_receipt_for_update(stored: &Value) -> Value {
-    let mut state = read_mark_text_and_generation(stored);
+    let mut state = vec![json!(mark_text(stored)), json!(json::at(stored, "/metadata/generation"))];
     state.extend(json::at(stored, "/metadata/uid").cloned());
     digest(&Value::from(state)).into()
-}
-
-fn read_mark_text_and_generation(stored: &Value) -> Vec<Value> {
-    vec![json!(mark_text(stored)), json!(json::at(stored, "/metadata/generation"))]
 }
 
 #[cfg(test)]
@@ -76,9 +66,6 @@ mod tests {
         let mut updated = stored.clone();
         issue_receipt(&stored, &mut updated);
         assert!(has_valid_receipt(&stored, &ParsedMark::read(&updated)));
-        assert!(
-            !has_valid_receipt(&other_object, &ParsedMark::read(&updated))
-                && !has_legacy_receipt_without_uid(&other_object, &ParsedMark::read(&updated))
-        );
+        assert!(!has_valid_receipt(&other_object, &ParsedMark::read(&updated)));
     }
 }

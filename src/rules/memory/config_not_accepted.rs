@@ -88,6 +88,7 @@ rule! {
         at_config_map: Strongest::Deny,
     }
     RuleTraits {
+        is_fixed_by_other_rules: true,
         explains: &[OutageCause::ConfigRefused],
         harm: Some(Harm::FailedStart),
         input: Some(RequiredRuleInput::Configuration),

@@ -56,6 +56,7 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY),
     }
     RuleTraits {
+        is_fixed_by_other_rules: true,
         harm: Some(Harm::FailedStart),
         chart_topic: Some(ChartTopic::Field),
         follows_resources: true,

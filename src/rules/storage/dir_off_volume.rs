@@ -76,6 +76,7 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY),
     }
     RuleTraits {
+        is_fixed_by_other_rules: true,
         is_about_durability: true,
         loses_data: Some(Severity::Medium),
     }

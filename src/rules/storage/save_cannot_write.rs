@@ -85,6 +85,7 @@ rule! {
         profiles: Profiles::all(WARN),
     }
     RuleTraits {
+        is_fixed_by_other_rules: true,
         explains: &[OutageCause::NotWritable],
         harm: Some(Harm::FailedStart),
     }

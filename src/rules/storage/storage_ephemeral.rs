@@ -105,6 +105,7 @@ rule! {
             .cache(OFF),
     }
     RuleTraits {
+        is_fixed_by_other_rules: true,
         input: Some(RequiredRuleInput::Fact(FactName::Persistence)),
         feature: Some(OperatorFeature::Claim),
         is_about_durability: true,

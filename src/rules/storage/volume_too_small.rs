@@ -94,6 +94,7 @@ rule! {
         needs: &["PersistentVolumeClaim"],
     }
     RuleTraits {
+        is_fixed_by_other_rules: true,
         explains: &[OutageCause::VolumeFull],
         in_values: Some(advise_claim_size_in_helm_values),
         replaces: &[StorageEphemeral::INFO.id],

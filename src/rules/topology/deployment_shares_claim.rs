@@ -87,6 +87,7 @@ rule! {
         needs: &["PersistentVolumeClaim"],
     }
     RuleTraits {
+        is_fixed_by_other_rules: true,
         loses_data: Some(Severity::Medium),
     }
 }

@@ -78,6 +78,7 @@ rule! {
         at_scale: Strongest::Deny,
     }
     RuleTraits {
+        is_fixed_by_other_rules: true,
         loses_data: Some(Severity::Medium),
     }
 }

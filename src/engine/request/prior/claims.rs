@@ -32,14 +32,6 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The kinds of volume whose content Kubernetes writes itself.
 const CONFIGURATION_VOLUME_KINDS: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
 
-/// Evidence that a workload ran before it was created again, as a clause for messages.
-#[derive(Debug, Clone)]
-pub(crate) enum Recovery {
-    Proved(String),
-    /// Only older rulesets accept this, since many storage classes bind a claim without a Pod.
-    ClaimIsBound(String),
-}
-
 /// Returns the look-ups for the claims of a workload's first Pod.
 pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {
     list_claims_of_first_pod(&request.target, &request.object).into_iter().map(Lookup::Object)
@@ -77,32 +69,26 @@ pub(crate) fn describe_claim_that_may_have_data(
 
 /// Returns what the claims show of an earlier run of the workload, such as that a Pod has used the claim, or it was filled
 /// with existing data. A new claim that only selects a volume proves nothing, because many first installations provide
-/// their own volume.
+/// their own volume. Nor does a bound claim, because many storage classes bind one without a Pod.
 pub(crate) fn describe_claim_proving_prior_run(
     target: &ObjectRef,
     object: &Value,
     inventory: &dyn Inventory,
-    now: Option<Timestamp>,
-) -> Option<Recovery> {
+) -> Option<String> {
     if list_claim_templates(target, object).any(has_data_source) {
-        return Some(Recovery::Proved("its claims have a dataSource".to_owned()));
+        return Some("its claims have a dataSource".to_owned());
     }
-    let mut presumed = None;
     let template_claim_names = list_templated_claim_names_of_first_pod(target, object);
     for name in list_claims_of_first_pod(target, object) {
         let Some(claim) = inventory.object(&name).found() else { continue };
         if is_being_deleted(claim) {
             continue;
         }
-        let reason = format!("it is created again over its claim {}", name.name);
         if template_claim_names.contains(&name.name) || was_claim_used_before(claim) {
-            return Some(Recovery::Proved(reason));
-        }
-        if text_at(claim, "/status/phase") == "Bound" && reason_claim_may_have_data(claim, now).is_some() {
-            presumed.get_or_insert(Recovery::ClaimIsBound(reason));
+            return Some(format!("it is created again over its claim {}", name.name));
         }
     }
-    presumed
+    None
 }
 
 fn was_claim_used_before(claim: &Value) -> bool {

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
-pub(crate) use self::claims::{Recovery, describe_claim_proving_prior_run, describe_claim_that_may_have_data};
 use self::claims::{claim_lookups, describe_data_volume_without_claim, describe_unreadable_claim};
+pub(crate) use self::claims::{describe_claim_proving_prior_run, describe_claim_that_may_have_data};
 use self::pods::{OrphanedPods, orphaned_pod_and_revision_lookups, read_orphaned_pods, uses_replica_sets_as_revisions};
 pub(crate) use self::recent_pods::{
     find_last_pod_or_revision, last_pod_or_revision_lookups, may_have_unscheduled_pod, unscheduled_pod_lookups,
@@ -23,8 +23,7 @@ use super::needs::LookupNeeds;
 use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::{Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, Seen, find_controller_owner, is_being_deleted};
-use crate::rules::ruleset::should_bound_servers_over_old_volumes;
-use crate::rules::{Lifecycle, Ruleset};
+use crate::rules::Lifecycle;
 
 /// The state of a workload before a request.
 #[derive(Debug, Clone)]
@@ -39,7 +38,7 @@ pub(crate) struct PriorState {
     pub(crate) leftover: Option<String>,
     /// On a CREATE, a message with the evidence that the workload ran before. A volume that only might contain data is
     /// no evidence.
-    pub(crate) recovery: Option<Recovery>,
+    pub(crate) recovery: Option<String>,
     /// True on a CREATE if a volume may hold data, and no Pod, revision or backup shows how the server ran.
     pub(crate) has_only_volume: bool,
     /// True if Pods with an unknown template may be running. No finding is denied then, because those Pods may already
@@ -67,17 +66,9 @@ impl PriorState {
     fn for_recreated_workload(reason: String) -> Self {
         Self {
             leftover: Some(reason.clone()),
-            recovery: Some(Recovery::Proved(reason)),
+            recovery: Some(reason),
             lifecycle: Lifecycle::MayHoldData,
             ..Self::for_new_workload()
-        }
-    }
-
-    /// Returns the evidence that the workload ran before, if the ruleset accepts it.
-    pub(crate) fn recovery_under(&self, ruleset: Option<Ruleset>) -> Option<&str> {
-        match self.recovery.as_ref()? {
-            Recovery::ClaimIsBound(_) if should_bound_servers_over_old_volumes(ruleset) => None,
-            Recovery::Proved(reason) | Recovery::ClaimIsBound(reason) => Some(reason),
         }
     }
 
@@ -88,7 +79,7 @@ impl PriorState {
         let reason = Some(origin.reason().to_owned());
         match origin {
             CopyOrigin::Restored => {
-                let recovery = reason.clone().map(Recovery::Proved);
+                let recovery = reason.clone();
                 Self { leftover: reason, recovery, has_only_volume: false, lifecycle: Lifecycle::MayHoldData, ..prior }
             }
             CopyOrigin::Synced => Self { leftover: prior.leftover.or(reason), ..prior },
@@ -177,8 +168,7 @@ impl PriorState {
     fn read_from_claims(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
         let Request { target, object, .. } = request;
         let unread = describe_unreadable_claim(request, inventory);
-        let recovery = describe_claim_proving_prior_run(target, object, inventory, now);
-        let recovery = unread.clone().map(Recovery::Proved).or(recovery);
+        let recovery = unread.clone().or_else(|| describe_claim_proving_prior_run(target, object, inventory));
         let leftover = describe_claim_that_may_have_data((target, object), inventory, now).or(unread);
         let lifecycle = if leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating };
         Self { has_only_volume: leftover.is_some(), leftover, recovery, lifecycle, ..Self::for_new_workload() }
