@@ -535,10 +535,8 @@ fn build_decision_to_add_or_raise_memory_limit(
     reason: &str,
 ) -> AdoptionDecision {
     let needed_limit = match subject.find_server_container(&server.container) {
-        Some(container) if subject.bounds_every_server() => {
-            FirstLimit::for_server(container, needed_limit, subject.default_memory).bytes()
-        }
-        _ => needed_limit,
+        Some(container) => FirstLimit::for_server(container, needed_limit, subject.default_memory).bytes(),
+        None => needed_limit,
     };
     // Somebody has raised the Pod's limit, and its data may be about to grow into that.
     let needed_limit = needed_limit.max(server.resizer.and(server.limit).unwrap_or(0));

@@ -10,7 +10,7 @@ use crate::workload::Container;
 /// Returns the limit in bytes of each container that lacks one.
 pub(super) fn choose_first_limits(subject: &AdoptionCandidate, servers: &[QueriedServer]) -> BTreeMap<String, u64> {
     let mut limits = BTreeMap::new();
-    if !subject.bounds_every_server() || subject.obstacle.is_some() {
+    if subject.obstacle.is_some() {
         return limits;
     }
     for container in subject.workload.servers().filter(|container| container.memory.most_bytes().is_none()) {

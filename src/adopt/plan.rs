@@ -277,7 +277,7 @@ impl WorkloadAdoptionPlan {
         let mut limit = subject.lower_of_running_and_template_memory_limit(server);
         match self.decision.needed_limit {
             // Replicas in the same workload are resized with it.
-            Some(raised) if subject.bounds_every_server() && limit.is_some() && self.servers.len() == 1 => {
+            Some(raised) if limit.is_some() && self.servers.len() == 1 => {
                 limit = Some(raised);
                 maxmemory = subject.derivation.maxmemory(raised).unwrap_or(0);
             }

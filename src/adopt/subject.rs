@@ -21,7 +21,7 @@ use crate::purpose::KnownPurpose;
 use crate::report::TemplateOwner;
 use crate::report::{RedisChange, ResizeCommand, StartStep};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, Measurement, Ruleset, SetMaxmemory};
+use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory};
 use crate::workload::{Container, Workload};
 
 /// A workload with Redis servers that `adopt` considers.
@@ -53,9 +53,8 @@ pub(super) struct AdoptionCandidate {
     pub(super) masters: KnownMasters,
     /// True if `--allow-eviction` was given, so that this run may activate the workload's eviction policy.
     pub(super) allows_eviction: bool,
-    /// The workload's purpose, such as cache or queue; `None` if it is unknown, or the ruleset ignores purposes.
+    /// The workload's purpose, such as cache or queue; `None` if it is unknown.
     pub(super) purpose: Option<KnownPurpose>,
-    pub(super) ruleset: Option<Ruleset>,
     pub(super) default_memory: Option<u64>,
     /// The bytes of `--memory`.
     pub(super) given_memory: Option<u64>,
@@ -94,7 +93,6 @@ impl AdoptionCandidate {
             masters: KnownMasters::default(),
             allows_eviction: false,
             purpose: None,
-            ruleset: None,
             default_memory: None,
             given_memory: None,
             first_limits: BTreeMap::new(),
@@ -112,14 +110,11 @@ impl AdoptionCandidate {
         let mut subject =
             Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.written_object()), policy.derivation);
         subject.masters = KnownMasters::from_manifest(manifest, policy.derivation);
-        subject.ruleset = policy.ruleset;
         subject.default_memory = policy.default_memory.map(MemorySize::bytes);
         subject.resize_command = ResizeCommand::new(manifest.name(), policy)
             .map(|command| command.with_release_of(manifest.written_object(), subject.template_owner.as_ref()));
         subject.restart = predict_restart(manifest, policies);
-        if rules::ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
-            subject.purpose = manifest.find_purpose(policies);
-        }
+        subject.purpose = manifest.find_purpose(policies);
         subject.read_operator(policies, manifest, is_enforced);
         let Some(rule) = rules::entries().find(|entry| entry.info.adds_directive == Some(MAXMEMORY)) else {
             return subject;
@@ -141,18 +136,12 @@ impl AdoptionCandidate {
     fn read_operator(&mut self, policies: &Policies, manifest: &ManifestWorkload, is_enforced: bool) {
         let late_start = manifest.read_late_start(policies);
         self.start_step = late_start.map(|late_start| StartStep::new(manifest, late_start, is_enforced));
-        let may_adopt = rules::ruleset::should_bound_operators_servers(self.ruleset);
-        match manifest.component() {
-            Some(component) if may_adopt => {
-                self.obstacle = find_obstacle(&self.stored, component);
-                self.lasting_field = find_lasting_live_field(&self.stored, component);
-            }
-            Some(_) => self.obstacle = Some(format!("{} decides its settings", manifest.name())),
-            None if may_adopt && late_start.is_some() => self.obstacle = None,
-            None => {}
-        }
-        if manifest.component().is_some() {
+        if let Some(component) = manifest.component() {
+            self.obstacle = find_obstacle(&self.stored, component);
+            self.lasting_field = find_lasting_live_field(&self.stored, component);
             self.resource = Some(manifest.name().to_string());
+        } else if late_start.is_some() {
+            self.obstacle = None;
         }
     }
 
@@ -189,10 +178,6 @@ impl AdoptionCandidate {
             }
         }
         pods
-    }
-
-    pub(super) fn bounds_every_server(&self) -> bool {
-        rules::ruleset::should_bound_adopted_servers(self.ruleset)
     }
 
     pub(super) fn recorded_limit(&self, container_name: &str) -> Option<u64> {
@@ -284,8 +269,7 @@ impl AdoptionCandidate {
     /// Returns a record of the adopted maxmemory if a server has it from the webhook, as a replacement Pod does. A server
     /// that did not answer may have it.
     pub(super) fn find_maxmemory_of_replacement_pod(&self, server: &QueriedServer) -> Option<SetMaxmemory> {
-        let measurement =
-            self.measurement.as_ref().filter(|_| self.bounds_every_server() && self.takes_adopted_maxmemory(server))?;
+        let measurement = self.measurement.as_ref().filter(|_| self.takes_adopted_maxmemory(server))?;
         let (pod, container) = (server.pod.clone(), server.container.clone());
         let given = measurement.maxmemory_for_next_pod(&container, server.limit, self.derivation.ratio);
         let bytes = server.start_maxmemory.or(given).or(measurement.highest_maxmemory_set(&container))?;

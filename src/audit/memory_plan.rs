@@ -14,7 +14,6 @@ use crate::report::{BoundedServer, LoweredLimit, MemoryShortage, StartStep, Temp
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::rules::{
     ADOPT, Context, Derivation, Door, Lifecycle, Measurement, OutageCause, Ratio, Scene, Tristate, has_no_maxmemory,
 };
@@ -94,7 +93,6 @@ pub(super) fn plan_memory(
         may_need_secrets: may_need_secrets(workload),
         template_owner: TemplateOwner::find(&workload.workload, workload.written_object()),
         is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
-        bounds_every_server: should_bound_adopted_servers(policy.ruleset),
         start_step: late_start.map(|late_start| StartStep::new(workload, late_start, is_enforced != Some(false))),
         shortage: find_shortage(workload, policy),
         ..MemoryPlan::default()

@@ -2,7 +2,7 @@
 
 use crate::engine::{DetailedFinding, Judged};
 use crate::policy::Action;
-use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Ruleset, Severity, Urgency, is_made_worse};
+use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Severity, Urgency, is_made_worse};
 use crate::workload::{Fact, Obstacle, Storage, Workload};
 
 /// The UID that the official images run the server as.
@@ -108,8 +108,7 @@ fn find_harm_of_rule(finding: &Finding) -> Option<Harm> {
     rules::entry(&finding.rule)?.traits.harm
 }
 
-/// Adds `harms`, the findings about the change itself, ahead of the other findings of the same urgency. Findings of the
-/// rulesets up to `Ruleset::FOR_CHECK_BEFORE` then always count for the exit code.
+/// Adds `harms`, the findings about the change itself, ahead of the other findings of the same urgency.
 pub(super) fn merge_harms_into_findings(decisions: &mut Vec<DetailedFinding>, harms: Vec<DetailedFinding>) {
     decisions.retain(|DetailedFinding { judged, .. }| {
         judged.finding.rule != IGNORE_UNUSED
@@ -128,7 +127,4 @@ pub(super) fn merge_harms_into_findings(decisions: &mut Vec<DetailedFinding>, ha
     decisions.sort_by_key(|DetailedFinding { judged, .. }| {
         Urgency::from_rule_and_severity(&judged.finding.rule, judged.finding.severity)
     });
-    for decision in decisions {
-        decision.fail_adjustments.ruleset_to_count.take_if(|ruleset| *ruleset <= Ruleset::FOR_CHECK_BEFORE);
-    }
 }

@@ -7,7 +7,6 @@ mod edits;
 mod excerpts;
 mod findings;
 mod fix_preview;
-mod ignores;
 mod newer_ruleset;
 mod project;
 mod rehearsal;
@@ -16,6 +15,5 @@ pub(crate) use self::findings::{
     SourceDetail, add_workloads_to_report, into_model_with_detected_topology, judge_server_without_object,
     list_findings_on_exceptions,
 };
-pub(crate) use self::ignores::warn_about_ineffective_ignores;
 pub(crate) use self::project::{ProjectCheck, list_located_findings_on_exceptions};
 pub(crate) use self::rehearsal::{can_dry_run_fix, count_fixes_by_dry_run};

@@ -8,7 +8,6 @@ use crate::fix::{FixSelection, SuggestionOptions, fix_project};
 use crate::manifests::{ManifestSet, Project};
 use crate::policy::Policies;
 use crate::report::{FixDryRun, Gate, RunReport};
-use crate::rules::ruleset::should_fix_hold_back_harmful_restarts;
 
 /// The most rendered charts and overlays for which `fix` is dry-run, because a dry run renders each several times.
 const MAX_RENDERINGS: usize = 6;
@@ -33,9 +32,12 @@ pub(crate) fn count_fixes_by_dry_run(
     policies: &Policies,
     gate: Gate,
 ) -> FixDryRun {
-    let mut selection = FixSelection { edits_files: true, only_counts_fixes: true, ..FixSelection::default() };
-    selection.holds_harmful_restarts =
-        should_fix_hold_back_harmful_restarts(policies.newest_ruleset_named_by_any_policy());
+    let mut selection = FixSelection {
+        edits_files: true,
+        only_counts_fixes: true,
+        holds_harmful_restarts: true,
+        ..FixSelection::default()
+    };
     let mut outcome = fix_project(project, editable_files, policies, &selection);
     let unwritten = outcome.list_fingerprints_of_manual_fixes();
     let needs_suggested_flag = outcome.applied.is_empty();

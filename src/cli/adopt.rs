@@ -23,7 +23,6 @@ use crate::live::{ConnectionSettings, ServerCredentials, ServerQuerier, ServerSu
 use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Mode};
 use crate::report::{Format, Page};
-use crate::rules::ruleset::{should_bound_adopted_servers, should_keep_variable_password_to_named_workload};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -52,7 +51,7 @@ pub(crate) struct Adopt {
     /// Also adopt servers whose eviction policy a maxmemory wakes: they delete keys when full. --yes does not imply it.
     #[arg(long)]
     allow_eviction: bool,
-    /// Size the servers without a memory limit for this limit, such as 1Gi (from ruleset 0.8).
+    /// Size the servers without a memory limit for this limit, such as 1Gi.
     ///
     /// A server gets more if its data, its request or its master needs it.
     #[arg(long, value_name = "SIZE", conflicts_with = "undo")]
@@ -69,7 +68,7 @@ pub(crate) struct Adopt {
     #[command(flatten)]
     policies: PolicyArgs,
     /// Read a server's password and certificates from the Secrets that its Pod names, and use them for that Pod alone.
-    /// `$REDISCLI_AUTH` is tried last; from ruleset 0.11 on, only if you name the workload.
+    /// `$REDISCLI_AUTH` is tried last, and only if you name the workload.
     #[arg(long, help_heading = "Running servers")]
     live_secrets: bool,
     #[command(flatten)]
@@ -149,14 +148,8 @@ impl Adopt {
             });
             printed?;
         }
-        let ruleset = policies.newest_ruleset_named_by_any_policy();
-        if self.target.is_none() && should_keep_variable_password_to_named_workload(ruleset) {
+        if self.target.is_none() {
             access.last_login = None;
-        }
-        if self.memory.is_some() && !should_bound_adopted_servers(ruleset) {
-            return Err(CliError::Usage(
-                "--memory needs ruleset 0.8 or later; name it here and in the webhook".to_owned(),
-            ));
         }
         progress::start_stage("Reading workloads");
         let mut workloads = set.redis_workloads_with_image_aliases(Some(&policies));

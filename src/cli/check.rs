@@ -12,15 +12,14 @@ use super::args::merged_notes::merge_duplicate_notes;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
 use super::args::project::{FileAccess, LoadedProject, ProjectArgs, ProjectInput};
-use super::args::ruleset_notes::print_note_if_newer_ruleset_exists;
 use super::args::settings::Settings;
 use super::args::threshold::ThresholdArgs;
 use super::baseline::read_baseline;
 use super::before::{EarlierProject, EarlierState, PresentState};
 use super::failure::CliError;
 use super::progress::{self, ProgressGuard};
-use super::purposes::{warn_of_unmatched_purpose_entries, warn_that_purposes_need_newer_ruleset};
-use crate::check::{ProjectCheck, list_located_findings_on_exceptions, warn_about_ineffective_ignores};
+use super::purposes::warn_of_unmatched_purpose_entries;
+use crate::check::{ProjectCheck, list_located_findings_on_exceptions};
 use crate::check::{can_dry_run_fix, count_fixes_by_dry_run};
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{
@@ -68,7 +67,7 @@ impl CheckArgs {
         let mut settings =
             if self.changed { self.input.load_settings_of_working_directory()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_defaults_from_settings(&settings)?;
-        let mut policies = policy_args.load_policies()?.with_ignored_rules_from_plimsoll_toml(&settings.file.ignored);
+        let mut policies = policy_args.load_policies()?.with_ignored_rules(&settings.file.ignored);
         policies.shown_advice = if outputs.shows_advice() { ShownAdvice::All } else { ShownAdvice::None };
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
         let baseline = self.read_baseline(baseline_file, &settings)?;
@@ -110,12 +109,10 @@ impl CheckArgs {
         if let Some(baseline) = &baseline {
             baseline.suppress_accepted_findings(&mut report);
         }
-        print_diagnostics(&warn_about_ineffective_ignores(&report, &settings.file.ignored));
         report.sort_workloads_with_fatal_findings_first();
         report.settings = Some(settings.run_settings_with_their_sources(&policies));
         threshold.store_threshold_in_report(&mut report);
         outputs.write_findings(&report, threshold.failure_threshold())?;
-        print_note_if_newer_ruleset_exists(report.settings.as_ref());
         let code = threshold.exit_code_for_report(&report, is_whole);
         std::mem::forget(report); // The process is about to exit, and a large report is slow to free.
         Ok(ExitCode::from(code))
@@ -147,9 +144,6 @@ impl CheckArgs {
             Some(earlier) => earlier.report_change_to_present(present, workloads),
             None => check.judge_and_build_report(workloads, input.paths()),
         };
-        if report.has_ignored_purpose {
-            warn_that_purposes_need_newer_ruleset();
-        }
         report.add_unreadable_inputs(&refused, 0);
         report.fix_arguments = self.fix_arguments.format_for_shell(input.paths());
         if check.project.unjudged.has_redis_input_that_needs_download()

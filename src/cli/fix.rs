@@ -12,16 +12,14 @@ use super::args::gate::GateArgs;
 use super::args::manifests::print_manifest_diagnostics;
 use super::args::policies::PolicyArgs;
 use super::args::project::{FileAccess, LoadedProject, ProjectArgs, ProjectInput};
-use super::args::ruleset_notes::print_note_if_newer_ruleset_exists;
 use super::args::settings::Settings;
 use super::failure::CliError;
 use super::fix_names::{resolve_names_in_project, resolve_names_in_stream};
 use super::output::{print_bytes, print_to_stdout};
 use super::progress::{self, ProgressGuard};
-use super::purposes::warn_if_ruleset_ignores_purposes;
 use crate::fix::{
-    Caution, FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit,
-    fix_manifests, fix_project, write_redacted_diff, write_short_summary, write_summary,
+    FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
+    fix_project, write_redacted_diff, write_short_summary, write_summary,
 };
 use crate::manifests::{
     ManifestSet, MessageLevel, STDIN, add_namespaces_purposes_and_clients_to_policies, read_stdin_unless_too_large,
@@ -31,7 +29,6 @@ use crate::policy::Policies;
 use crate::report::Page;
 use crate::report::RunSettings;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::{should_fix_hold_back_harmful_restarts, should_fix_resize_named_workloads};
 use crate::rules::{self, GivenMemory, Stage};
 use crate::yaml;
 
@@ -73,7 +70,7 @@ pub(crate) struct FixCommand {
     /// Give each server without a memory limit this limit, such as 512Mi, with the same request and a maxmemory.
     ///
     /// A server gets more if its own request or maxmemory needs it. In files, it also allows any request to grow up to
-    /// this size. With --workload, it also raises a lower limit, and the maxmemory with it (from ruleset 0.8).
+    /// this size. With --workload, it also raises a lower limit, and the maxmemory with it.
     #[arg(long, value_name = "SIZE")]
     memory: Option<MemorySize>,
     #[command(flatten)]
@@ -112,10 +109,10 @@ impl FixCommand {
             .policies
             .with_defaults_from_settings(&settings)?
             .load_policies()?
-            .with_ignored_rules_from_plimsoll_toml(&settings.file.ignored);
+            .with_ignored_rules(&settings.file.ignored);
         let ruleset = policies.newest_ruleset_named_by_any_policy();
         match selection.memory {
-            Some(bytes) if !self.workload.is_empty() && should_fix_resize_named_workloads(ruleset) => {
+            Some(bytes) if !self.workload.is_empty() => {
                 policies = policies.with_given_memory(GivenMemory::Resize(bytes));
                 if selection.rules.is_empty() && !self.suggested {
                     selection.select_only_resize();
@@ -134,10 +131,9 @@ impl FixCommand {
             if !self.arguments.names_current_ruleset() {
                 return Err(CliError::Usage(explain_ruleset_of_stream()));
             }
-            let selection = FixSelection { caution: Caution::for_stdin(ruleset), ..selection };
             fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?
         } else {
-            selection.holds_harmful_restarts = !self.new && should_fix_hold_back_harmful_restarts(ruleset);
+            selection.holds_harmful_restarts = !self.new;
             self.compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
         };
         if self.suggested {
@@ -146,7 +142,6 @@ impl FixCommand {
         outcome.command = self.format_rerun_command(&input);
         outcome.assumes_nothing_is_deployed = self.new;
         self.output_fixes_and_summary(&mut outcome, stdin.as_deref(), &run_settings)?;
-        print_note_if_newer_ruleset_exists(Some(&run_settings));
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
     }
@@ -178,7 +173,6 @@ impl FixCommand {
         if project.plain.has_missing_path {
             return Err(CliError::Usage("nothing was fixed, since a path can't be read".to_owned()));
         }
-        warn_if_ruleset_ignores_purposes(project.manifest_sets(), &policies);
         let selection =
             &resolve_names_in_project(&project, selection, &policies, &|path| self.format_command_for(path))?;
         let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
@@ -286,7 +280,6 @@ fn fix_stdin_manifests(
         &input.options.boundary,
     );
     print_diagnostics(&mistakes);
-    warn_if_ruleset_ignores_purposes([&set], &policies);
     let selection = &resolve_names_in_stream(&set, selection, &policies)?;
     let waiting = find_servers_awaiting_memory_limit([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);

@@ -3,14 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::args::diagnostics::print_diagnostics;
 use super::failure::CliError;
 use crate::fix::{FixSelection, format_workload_argument};
 use crate::kubernetes::{ObjectRef, quote_for_shell, to_printable_line};
 use crate::manifests::{ManifestSet, Project};
 use crate::policy::Policies;
-use crate::rules::ruleset::{should_fix_refuse_ambiguous_workload, should_fix_resize_named_workloads};
-use crate::yaml::Diagnostic;
 
 /// A Redis workload that a name may mean.
 struct NamedServer<'p> {
@@ -31,7 +28,7 @@ pub(super) fn resolve_names_in_stream(
 ) -> Result<FixSelection, CliError> {
     let mut workloads = BTreeSet::new();
     for wanted in &selection.workloads {
-        workloads.extend(find_spellings(&[set], &list_servers(&[set], policies), wanted, policies)?);
+        workloads.extend(find_spellings(&[set], &list_servers(&[set], policies), wanted)?);
     }
     Ok(FixSelection { workloads, ..selection.clone() })
 }
@@ -48,13 +45,11 @@ pub(super) fn resolve_names_in_project(
     }
     let sets: Vec<&ManifestSet> = project.manifest_sets().collect();
     let servers = list_servers(&sets, policies);
-    let refuses_doubt = should_fix_refuse_ambiguous_workload(policies.newest_ruleset_named_by_any_policy());
     let mut workloads = BTreeSet::new();
     for wanted in &selection.workloads {
-        let spellings = find_spellings(&sets, &servers, wanted, policies);
+        let spellings = find_spellings(&sets, &servers, wanted);
         // A server that merely has the same name must not stand in for the one in that chart.
-        let is_guess =
-            refuses_doubt && wanted.contains('/') && spellings.as_ref().is_ok_and(|found| !found.contains(wanted));
+        let is_guess = wanted.contains('/') && spellings.as_ref().is_ok_and(|found| !found.contains(wanted));
         if (spellings.is_err() || is_guess) && project.unjudged.has_redis_input_that_needs_download() {
             let advice =
                 "may be in a chart that is not downloaded; add --allow-download, or give the name that the files use";
@@ -63,17 +58,11 @@ pub(super) fn resolve_names_in_project(
         let spellings = spellings?;
         let fitting = list_distinct_servers(&servers, &spellings);
         let count: usize = fitting.iter().map(|server| server.list_deployers(project).len().max(1)).sum();
-        if count > 1 && refuses_doubt {
+        if count > 1 {
             let choices = describe_choices(project, &fitting, format_command);
             return Err(CliError::Usage(format!(
                 "--workload: `{wanted}` fits {count} servers, so nothing is written{choices}"
             )));
-        }
-        if count > 1 {
-            let files: Vec<&str> = fitting.iter().map(|server| server.file.as_str()).collect();
-            let message =
-                format!("--workload: `{wanted}` fits {count} servers, and all are changed: {}", files.join(", "));
-            print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
         }
         workloads.extend(spellings);
     }
@@ -109,20 +98,13 @@ fn list_distinct_servers<'s, 'p>(servers: &'s [NamedServer<'p>], names: &BTreeSe
 }
 
 /// Returns the names in the files that `wanted` stands for.
-fn find_spellings(
-    sets: &[&ManifestSet],
-    servers: &[NamedServer],
-    wanted: &str,
-    policies: &Policies,
-) -> Result<BTreeSet<String>, CliError> {
-    let takes_cluster_names = should_fix_resize_named_workloads(policies.newest_ruleset_named_by_any_policy());
+fn find_spellings(sets: &[&ManifestSet], servers: &[NamedServer], wanted: &str) -> Result<BTreeSet<String>, CliError> {
     // `adopt` and the audit print the cluster's namespace, which a manifest may leave to `kubectl apply -n`.
-    let bare = wanted.rsplit('/').next().filter(|_| takes_cluster_names).unwrap_or(wanted);
+    let bare = wanted.rsplit('/').next().unwrap_or(wanted);
     let mut names: BTreeSet<String> = servers.iter().map(|server| server.name.clone()).collect();
     // A chart that no release installs is rendered under its own name in `default`.
-    let is_guessed = |server: &&NamedServer| {
-        takes_cluster_names && server.set.rendering_source_file().is_some() && server.name.starts_with("default/")
-    };
+    let is_guessed =
+        |server: &&NamedServer| server.set.rendering_source_file().is_some() && server.name.starts_with("default/");
     let guessed = servers.iter().filter(is_guessed).find(|server| server.name == format!("default/{bare}"));
     for spelling in [wanted, bare].into_iter().chain(guessed.map(|server| server.name.as_str())) {
         if names.contains(spelling) {

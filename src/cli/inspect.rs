@@ -15,7 +15,7 @@ use crate::manifests::{
 };
 use crate::policy::Policies;
 use crate::report::{Format, Inspection, Model, ModelFacts};
-use crate::rules::{Context, Derivation, Door, Lifecycle, Ruleset, Scene, ruleset};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
 use crate::yaml::Diagnostic;
 
 /// The exit code if no Kubernetes object could be read.
@@ -35,9 +35,7 @@ impl InspectCommand {
     pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
         let settings = self.input.load_settings()?;
         let input = self.input.resolve_input(&settings)?;
-        let ruleset = Ruleset::oldest_that_enables(ruleset::should_infer_and_respect_server_purpose);
-        let policies = Policies::load_profile_with_ruleset("baseline", Some(ruleset))
-            .map_err(|error| CliError::Run(error.to_string()))?;
+        let policies = Policies::profile("baseline").map_err(|error| CliError::Run(error.to_string()))?;
         let LoadedProject { project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
         let models = build_models_with_origins(
             project.manifest_sets().flat_map(ManifestSet::redis_workloads).collect(),

@@ -11,7 +11,7 @@ use crate::yaml::Diagnostic;
 pub(super) fn warn_if_webhook_settings_differ(policies: &Policies, installed: Option<&InstalledWebhookSettings>) {
     let Some(InstalledWebhookSettings { defaults, .. }) = installed else { return };
     let own = policies.installation_defaults();
-    if own == *defaults {
+    if own.acts_as(defaults) {
         return;
     }
     let message = format!(

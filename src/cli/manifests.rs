@@ -9,8 +9,8 @@ use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::args::diagnostics::warn_of_unknown_rulesets;
 use super::args::policies::ModeArg;
-use super::args::ruleset_notes::warn_of_unknown_rulesets;
 use super::args::text_file;
 use super::failure::CliError;
 use crate::kubernetes::{is_dns_label, text_at};
@@ -75,10 +75,8 @@ pub(crate) struct InstallationArgs {
     /// The profile for workloads that no RedisPolicy matches; without it baseline.
     #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
     profile: Option<String>,
-    /// The version whose rules the profile enforces, such as 0.11; `latest` is written as its number.
-    ///
-    /// Without it, rules newer than 0.1 warn at most.
-    #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_number_or_latest)]
+    /// Pin the rules to this version; `latest` is written as its number. Without it, the newest rules apply.
+    #[arg(long, value_name = "VERSION")]
     ruleset: Option<Ruleset>,
     /// Where the profile writes its fixes; without it, into the workload.
     #[arg(long, value_name = "PLACE", value_parser = ["workload", "pods"])]
@@ -191,7 +189,7 @@ impl InstallationArgs {
     fn build_objects_from_yaml(&self, manifests: &[&str]) -> Result<Vec<Value>, CliError> {
         warn_of_unknown_rulesets(self.ruleset);
         // An invalid profile fails here, rather than later when the Pods start.
-        Policies::load_profile_with_ruleset(self.profile.as_deref().unwrap_or("baseline"), self.ruleset)
+        Policies::profile(self.profile.as_deref().unwrap_or("baseline"))
             .map_err(|error| CliError::Usage(error.to_string()))?;
         let mut objects = self.build_namespace_if_needed()?;
         for manifest in manifests {

@@ -10,7 +10,6 @@ use super::output::print_report;
 use crate::policy::{ALL_PROFILE_NAMES, Policies};
 use crate::report::{Format, RuleTable};
 use crate::rules;
-use crate::rules::Ruleset;
 
 #[derive(Debug, Args)]
 pub(crate) struct RulesCommand {
@@ -39,7 +38,7 @@ fn build_rule_group_parser() -> PossibleValuesParser {
     PossibleValuesParser::new(groups)
 }
 
-/// Returns the shipped profiles with their names, under the current ruleset, so that no rule's action is capped.
+/// Returns the shipped profiles with their names.
 pub(crate) fn load_shipped_profiles() -> Result<Vec<(&'static str, Policies)>, CliError> {
     let mut profiles = Vec::new();
     for name in ALL_PROFILE_NAMES {
@@ -49,5 +48,5 @@ pub(crate) fn load_shipped_profiles() -> Result<Vec<(&'static str, Policies)>, C
 }
 
 pub(super) fn load_profile(name: &str) -> Result<Policies, CliError> {
-    Policies::load_profile_with_ruleset(name, Some(Ruleset::CURRENT)).map_err(|error| CliError::Run(error.to_string()))
+    Policies::profile(name).map_err(|error| CliError::Run(error.to_string()))
 }

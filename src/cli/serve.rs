@@ -22,7 +22,6 @@ use crate::admission::{Certificate, CertificateLeader, CertificateWatch, Config,
 use crate::cluster::{ClusterLookups, Connection, NodeWatch, PolicyWatch, QuotaWatch, WorkloadIndex};
 use crate::kubernetes::Quantity;
 use crate::policy::{EnforceLabel, Policies};
-use crate::rules::Ruleset;
 
 /// The number of threads that review large objects and read certificates. Each may keep one large object in memory.
 const BLOCKING_THREADS: usize = 8;
@@ -33,7 +32,6 @@ const MIN_MEMORY_BUDGET: usize = 8 << 20;
 /// Every flag has an environment variable; the flag wins.
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[command(mut_arg("ruleset", disallow_latest_ruleset))]
 pub(crate) struct ServeCommand {
     /// Where the API server sends reviews, over TLS. `[::]` is IPv6 and IPv4, or IPv4 alone on a machine without IPv6.
     #[arg(long, env = "PLIMSOLL_LISTEN", value_name = "ADDRESS", default_value = "[::]:9443")]
@@ -79,11 +77,6 @@ pub(crate) struct ServeCommand {
     #[arg(long)]
     #[serde(skip)]
     print_config: bool,
-}
-
-fn disallow_latest_ruleset(ruleset_option: clap::Arg) -> clap::Arg {
-    let help = "The version whose rules the profile enforces, such as 0.11; without it, rules after 0.1 warn at most";
-    ruleset_option.value_parser(str::parse::<Ruleset>).help(help).long_help(None)
 }
 
 impl ServeCommand {

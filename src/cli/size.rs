@@ -16,7 +16,6 @@ use crate::kubernetes::is_dns_label;
 use crate::policy::{ALL_PROFILE_NAMES, MemorySize};
 use crate::purpose::Purpose;
 use crate::rules::maxmemory::first_limit::FirstLimit;
-use crate::rules::ruleset::should_bound_adopted_servers;
 use crate::sizing::{
     self, CommentedDocument, Load, LoadInput, PersistenceKind, RecommendedSizes, SizingProfile, TopologyKind,
 };
@@ -198,14 +197,13 @@ impl SizeCommand {
     }
 }
 
-/// Returns the floors of a first limit if the settings ask for them. `size` has no `--ruleset`, so without
-/// plimsoll.toml the profile of `init` does.
+/// Returns the floors of a first limit, which apply with a plimsoll.toml or under the profile of `init`.
 fn find_floors(profile: Option<SizingProfile>, settings: Option<&Settings>) -> Option<FirstLimit> {
     let Some(Settings { file, .. }) = settings else {
         return (profile == Some(SizingProfile::Bounded)).then(FirstLimit::default);
     };
     let default_memory = file.default_memory.map(MemorySize::bytes);
-    should_bound_adopted_servers(file.ruleset).then(|| FirstLimit { default_memory, ..FirstLimit::default() })
+    Some(FirstLimit { default_memory, ..FirstLimit::default() })
 }
 
 fn print_document_with_comments(document: &CommentedDocument) -> Result<(), CliError> {

@@ -76,7 +76,7 @@ impl PlannedFixes {
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !resolved.contains(danger));
         }
-        flag_sentinels_restarting_with_servers(&mut verdicts, selection);
+        flag_sentinels_restarting_with_servers(&mut verdicts);
         for verdict in &mut verdicts {
             let Some(danger) = verdict.dangers.iter().find(|danger| danger.is_caused_by_restart()).cloned() else {
                 continue;

@@ -65,6 +65,6 @@ pub(crate) use self::owned_values::{OwnedValuesForHelm, convert_owned_values_to_
 pub(crate) use self::project::fix_project;
 pub(crate) use self::run::{FixRunOutcome, fix_manifests};
 pub(crate) use self::sealed::has_generated_header;
-pub(crate) use self::selection::{Caution, FixSelection, SuggestionOptions, format_workload_argument};
+pub(crate) use self::selection::{FixSelection, SuggestionOptions, format_workload_argument};
 pub(crate) use self::summary::{SummaryTense, write_short_summary, write_summary};
 pub(crate) use self::waiting::find_servers_awaiting_memory_limit;

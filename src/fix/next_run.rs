@@ -18,12 +18,8 @@ use crate::patch::stages::stage_of_finding;
 use crate::policy::{MemorySize, Policies};
 use crate::report::Page;
 use crate::rules::maxmemory::first_limit::FirstLimit;
-use crate::rules::ruleset::{should_bound_adopted_servers, should_fix_refuse_ambiguous_workload};
 use crate::rules::{GivenMemory, Stage};
 use crate::yaml::Diagnostic;
-
-/// The memory limit that rulesets before 0.8 propose for a server that has none.
-const OLDER_FIRST_LIMIT: u64 = 1 << 30;
 
 const HEADING: &str = "These commands write what waits. Deploy the earlier changes. Then, for each workload, take its \
                        steps above and below, and run its command. If you skip a step, leave its rule out of the command:";
@@ -55,9 +51,6 @@ pub(crate) struct FollowUpRuns(BTreeMap<ObjectRef, FollowUpRun>);
 
 /// Returns the limit for a server whose data was not measured. The printed check says when to choose another.
 fn propose_first_limit(policies: &Policies) -> u64 {
-    if !should_bound_adopted_servers(policies.newest_ruleset_named_by_any_policy()) {
-        return OLDER_FIRST_LIMIT;
-    }
     let default_memory = policies.installation_defaults().default_memory.map(MemorySize::bytes);
     FirstLimit { default_memory, ..FirstLimit::default() }.bytes()
 }
@@ -192,9 +185,7 @@ impl PlannedFixes {
 }
 
 fn flag_small_limits(runs: &mut BTreeMap<ObjectRef, SimulatedRun>, fixed: &ManifestSet, policies: &Policies) {
-    if !should_bound_adopted_servers(policies.newest_ruleset_named_by_any_policy())
-        || !runs.values().any(|run| run.sets_limit)
-    {
+    if !runs.values().any(|run| run.sets_limit) {
         return;
     }
     let smallest = propose_first_limit(policies);
@@ -208,9 +199,6 @@ fn flag_small_limits(runs: &mut BTreeMap<ObjectRef, SimulatedRun>, fixed: &Manif
 
 /// Withholds the command for a server if `--workload` can't tell it from one of another kind in the same file.
 fn refuse_shared_names(runs: &mut BTreeMap<ObjectRef, SimulatedRun>, set: &ManifestSet, policies: &Policies) {
-    if !should_fix_refuse_ambiguous_workload(policies.newest_ruleset_named_by_any_policy()) {
-        return;
-    }
     let mut by_name: BTreeMap<(String, String), BTreeSet<ObjectRef>> = BTreeMap::new();
     for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
         let file = set.rendering_source_file().unwrap_or(workload.file()).to_owned();

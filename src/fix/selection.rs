@@ -11,8 +11,7 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::report::Gate;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::{should_fix_hold_back_harmful_restarts, should_withhold_restarting_fixes_on_stdin};
-use crate::rules::{self, Applicability, Finding, OutputBufferClass, Ruleset, Severity, Stage};
+use crate::rules::{self, Applicability, Finding, OutputBufferClass, Severity, Stage};
 
 /// The options of `--suggested`.
 #[derive(Debug, Clone, Copy)]
@@ -21,28 +20,6 @@ pub(crate) struct SuggestionOptions {
     pub(crate) gate: Gate,
     /// True if nothing is deployed yet (`--new`), so that the precautions of suggestions don't apply.
     pub(crate) is_new: bool,
-}
-
-/// The changes that `--suggested` withholds. On standard input they depend on the ruleset, because a change that an
-/// earlier version wrote may already be deployed.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Caution {
-    AsIn06,
-    AsIn07,
-    #[default]
-    Full,
-}
-
-impl Caution {
-    pub(crate) fn for_stdin(ruleset: Option<Ruleset>) -> Self {
-        if should_fix_hold_back_harmful_restarts(ruleset) {
-            Self::Full
-        } else if should_withhold_restarting_fixes_on_stdin(ruleset) {
-            Self::AsIn07
-        } else {
-            Self::AsIn06
-        }
-    }
 }
 
 /// The options of a `fix` run that select the fixes to apply.
@@ -55,7 +32,6 @@ pub(crate) struct FixSelection {
     pub(crate) workloads: BTreeSet<String>,
     /// The pairs of workload and rule whose manual precautions count as done, so that their fixes are not withheld.
     pub(crate) precautions_done: BTreeSet<(ObjectRef, String)>,
-    pub(crate) caution: Caution,
     /// True if the restarts that lose writes or a master are withheld even without `--suggested`.
     pub(crate) holds_harmful_restarts: bool,
     pub(crate) allows_unsafe: bool,
@@ -227,14 +203,13 @@ mod tests {
     use super::*;
     use crate::manifests::ManifestSet;
     use crate::policy::{Action, Policies};
-    use crate::rules::Ruleset;
 
     const QUEUE: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: jobs, namespace: shop, annotations: \
         {plimsoll.dev/purpose: queue}}, spec: {template: {spec: {containers: [{name: redis, image: 'redis:8.2.9', \
         resources: {limits: {memory: 1Gi, cpu: 200m}}}]}}}}";
 
     fn find_fixable_finding(rule: &str, least: FixTrust) -> Option<FixableFinding> {
-        let policies = Policies::load_profile_with_ruleset("resilient", Some(Ruleset::V0_4)).unwrap();
+        let policies = Policies::profile("resilient").unwrap();
         let set = ManifestSet::from_text("jobs.yaml", QUEUE, None);
         set.redis_workloads()[0]
             .list_fixable_findings(&policies, least)

@@ -6,7 +6,7 @@ use super::danger::Danger;
 use super::finding_id::FindingId;
 use super::measure::{MemoryCeiling, MemoryUsageCheck};
 use super::restart::{adds_eviction_policy_without_maxmemory, causes_needless_restart, may_sentinels_monitor};
-use super::selection::{Caution, FixSelection};
+use super::selection::FixSelection;
 use crate::change::{JudgedEdit, RandomFieldDetector, judge_edit, list_new_findings};
 use crate::engine::{DetailedFinding, FixTrust};
 use crate::kubernetes::ObjectRef;
@@ -15,7 +15,7 @@ use crate::policy::{Policies, ShownAdvice};
 use crate::purpose::KnownPurpose;
 use crate::report::DataOutcome;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, ChangeHarm, Precaution, Scene, SettingGroup, Severity, setting_group_of_rule};
+use crate::rules::{self, ChangeHarm, Precaution, SettingGroup, Severity, setting_group_of_rule};
 use crate::workload::{Container, Workload};
 
 /// The effect of deploying a workload's fixes on its running servers. A more severe effect compares as greater.
@@ -105,10 +105,7 @@ pub(super) fn judge_changed_workloads(
 
 /// Adds a danger to each Sentinel workload that restarts together with its servers. Workloads that already have a
 /// danger are ignored, because their changes are about to be planned again.
-pub(super) fn flag_sentinels_restarting_with_servers(verdicts: &mut [EditVerdict], selection: &FixSelection) {
-    if selection.caution == Caution::AsIn06 {
-        return;
-    }
+pub(super) fn flag_sentinels_restarting_with_servers(verdicts: &mut [EditVerdict]) {
     let mut restarted = Vec::new();
     for (index, verdict) in verdicts.iter().enumerate().filter(|(_, verdict)| verdict.dangers.is_empty()) {
         restarted.extend(verdict.restarted.as_deref().map(|workload| (index, workload)));
@@ -143,7 +140,7 @@ impl EditedWorkload<'_> {
             return dangers;
         }
         dangers.extend(self.list_new_failing_findings(selection));
-        if change.may_leave_no_master && selection.caution == Caution::Full {
+        if change.may_leave_no_master {
             dangers.push(Danger::MayLeaveNoMaster);
         } else if change.restarts && self.waits_for_maxmemory(selection) {
             dangers.push(Danger::WaitsForMaxmemory);
@@ -173,16 +170,15 @@ impl EditedWorkload<'_> {
         {
             dangers.push(Danger::DataMayNotFit);
         }
-        if selection.caution != Caution::AsIn06
-            && self
-                .pair_old_and_new_servers()
-                .any(|(old_server, new_server)| adds_eviction_policy_without_maxmemory(old_server, new_server))
+        if self
+            .pair_old_and_new_servers()
+            .any(|(old_server, new_server)| adds_eviction_policy_without_maxmemory(old_server, new_server))
         {
             dangers.push(Danger::EvictionPolicyWithoutMaxmemory);
         }
         let was_known_cache =
             self.old.find_purpose(self.policies).is_some_and(|purpose| purpose.is_cache_by_declaration_or_labels());
-        if selection.caution != Caution::AsIn06 && self.is_known_cache() && !was_known_cache {
+        if self.is_known_cache() && !was_known_cache {
             dangers.push(Danger::DeclaresCache);
         }
         dangers
@@ -202,7 +198,7 @@ impl EditedWorkload<'_> {
         if self.edit.overlaps_on_data_directory {
             return Some(Danger::SharesFolder);
         }
-        if self.edit.dissolves_cluster && selection.caution != Caution::AsIn06 {
+        if self.edit.dissolves_cluster {
             return Some(Danger::LosesCluster);
         }
         let purpose = self.new.find_purpose(self.policies);
@@ -211,8 +207,7 @@ impl EditedWorkload<'_> {
             change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
         let key_keeping_purpose =
             purpose.as_ref().filter(|purpose| purpose.is_queue_or_store()).map(|purpose| purpose.value);
-        let may_be_emptied = selection.caution == Caution::AsIn06
-            || purpose.as_ref().is_some_and(KnownPurpose::is_cache_by_declaration_or_labels);
+        let may_be_emptied = purpose.as_ref().is_some_and(KnownPurpose::is_cache_by_declaration_or_labels);
         if (key_keeping_purpose.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
             return Some(Danger::LosesData {
                 purpose: key_keeping_purpose,
@@ -221,9 +216,6 @@ impl EditedWorkload<'_> {
         }
         if has_pending_aof_precaution(self.new, self.policies, selection) {
             return Some(Danger::UndoesAofPrecaution);
-        }
-        if selection.caution == Caution::AsIn06 {
-            return None;
         }
         // An eviction policy without a maxmemory is withheld separately: it waits for the maxmemory, not for any
         // restart.
@@ -256,12 +248,6 @@ impl EditedWorkload<'_> {
     }
 
     fn needs_memory_check(&self, old: &Container, new: &Container, selection: &FixSelection) -> bool {
-        if selection.caution == Caution::AsIn06 {
-            let keeps_keys = self.new.find_purpose(self.policies).is_some_and(|purpose| purpose.is_queue_or_store());
-            let may_evict =
-                self.is_known_cache() || (!keeps_keys && Scene::has_disposable_data(&self.new.workload, new));
-            return MemoryCeiling::find_new_or_lowered(old, new, may_evict).is_some();
-        }
         match MemoryCeiling::find_new_or_lowered(old, new, self.is_known_cache()) {
             // With `--memory`, the user has chosen the size.
             Some(MemoryCeiling::Both { .. }) => selection.memory.is_none(),
@@ -285,14 +271,7 @@ impl EditedWorkload<'_> {
                 rules::entry(&fixable.finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY));
             let can_be_written =
                 lacks_limit || fixable.automatic_fix().is_some() || fixable.suggestions().next().is_some();
-            let waits = match selection.caution {
-                Caution::AsIn06 => false,
-                Caution::AsIn07 => is_missing && empties,
-                Caution::Full => {
-                    (can_be_written || empties) && (is_missing || group == Some(SettingGroup::MaxmemoryValue))
-                }
-            };
-            if waits {
+            if (can_be_written || empties) && (is_missing || group == Some(SettingGroup::MaxmemoryValue)) {
                 return true;
             }
         }

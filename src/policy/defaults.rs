@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::api::images::ImageAlias;
 use super::api::schema::FixDestination;
 use super::memory_size::MemorySize;
-use crate::rules::ruleset::{Ruleset, should_policies_inherit_install_defaults};
+use crate::rules::ruleset::Ruleset;
 use crate::yaml::{Diagnostic, Path};
 
 const BASELINE: &str = "baseline";
@@ -55,6 +55,15 @@ struct LessStrictField {
 }
 
 impl InstallationDefaults {
+    pub(crate) fn ruleset_in_force(&self) -> Ruleset {
+        Ruleset::in_force(self.ruleset)
+    }
+
+    /// Returns true if both give the same answers, however each names its ruleset.
+    pub(crate) fn acts_as(&self, other: &Self) -> bool {
+        self.ruleset_in_force() == other.ruleset_in_force() && *self == Self { ruleset: self.ruleset, ..other.clone() }
+    }
+
     /// Formats these settings as command-line flags, such as `--profile baseline`.
     pub(crate) fn format_as_cli_flags(&self) -> String {
         let mut options = vec![format!("--profile {}", self.profile)];
@@ -73,7 +82,7 @@ impl InstallationDefaults {
     /// Returns the `RedisPolicy` with unset `extends`, `ruleset` and `writeTo` inherited from these defaults.
     pub(super) fn fill_unset_policy_fields_from_defaults<'a>(&self, policy: &'a Value) -> Cow<'a, Value> {
         // A policy's `spec` that is not a mapping is left unchanged, so that parsing the policy reports the error.
-        if !should_policies_inherit_install_defaults(self.ruleset) || !policy["spec"].is_object() {
+        if !policy["spec"].is_object() {
             return Cow::Borrowed(policy);
         }
         let mut policy = policy.clone();
@@ -126,16 +135,6 @@ impl InstallationDefaults {
             lowered.push(LessStrictField {
                 field: "extends",
                 installation_value: self.profile.clone(),
-                policy_value: instead,
-            });
-        }
-        let ruleset = Ruleset::in_force(spec["ruleset"].as_str().and_then(|text| text.parse().ok()));
-        let installed = Ruleset::in_force(self.ruleset);
-        if self.ruleset.is_some() && ruleset < installed {
-            let instead = format!("the rules of {ruleset}");
-            lowered.push(LessStrictField {
-                field: "ruleset",
-                installation_value: format!("\"{installed}\""),
                 policy_value: instead,
             });
         }

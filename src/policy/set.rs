@@ -85,18 +85,6 @@ impl Policies {
         self
     }
 
-    /// Adds the `[[ignore]]` entries of plimsoll.toml. The newest ruleset in use decides whether their paths also match
-    /// the file that a finding points at, besides the file of its workload.
-    pub(crate) fn with_ignored_rules_from_plimsoll_toml(self, entries: &[IgnoredRule]) -> Self {
-        let mut entries = entries.to_vec();
-        for entry in &mut entries {
-            entry.matches_finding_files = rules::ruleset::should_match_ignore_paths_against_finding_file(
-                self.newest_ruleset_named_by_any_policy(),
-            );
-        }
-        self.with_ignored_rules(&entries)
-    }
-
     /// Sets the evidence from a repository's files, such as declarations and clients, about the purposes of its Redis
     /// servers.
     pub(crate) fn with_repository_purposes(self, repository: RepositoryPurposes) -> Self {
@@ -192,7 +180,7 @@ impl Policies {
         self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset).max()
     }
 
-    pub(crate) fn list_rulesets_named_by_policies(&self) -> impl Iterator<Item = Ruleset> {
+    pub(crate) fn list_pins(&self) -> impl Iterator<Item = Ruleset> {
         self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.pin)
     }
 

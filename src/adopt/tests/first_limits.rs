@@ -1,4 +1,4 @@
-//! Adoption under the newest ruleset, which needs no memory limit.
+//! Adoption of servers without a memory limit.
 
 use serde_json::{Value, json};
 
@@ -12,10 +12,10 @@ use crate::adopt::subject::AdoptionCandidate;
 use crate::change::{RandomFieldDetector, judge_edit};
 use crate::manifests::ManifestSet;
 use crate::policy::{ALL_PROFILE_NAMES, Policies};
-use crate::rules::{Ruleset, Severity};
+use crate::rules::Severity;
 
 pub(super) fn policies(profile: &str) -> Policies {
-    Policies::load_profile_with_ruleset(profile, Some(Ruleset::CURRENT)).unwrap()
+    Policies::profile(profile).unwrap()
 }
 
 fn read_set(object: &Value) -> ManifestSet {
@@ -110,8 +110,7 @@ fn a_replica_in_another_workload_gets_room_for_its_master() {
 #[test]
 fn a_small_limit_gets_the_whole_command_and_the_cost_of_its_restart() {
     let entry = plan_under(&policies("bounded"), &super::stateful_set(1), server(0, 60));
-    let settings = format!("--profile bounded --ruleset {}", Ruleset::CURRENT);
-    assert_eq!(resize_command(&entry), format!("plimsoll fix . --workload shop/a --memory 256Mi {settings}"));
+    assert_eq!(resize_command(&entry), "plimsoll fix . --workload shop/a --memory 256Mi --profile bounded");
     assert!(entry.describe_restart().unwrap().contains("its data is lost"));
 }
 

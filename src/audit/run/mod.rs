@@ -16,7 +16,6 @@ use self::forecast::list_namespace_modes;
 use crate::check::{judge_server_without_object, list_findings_on_exceptions};
 use crate::cluster::ReadError;
 use crate::manifests::{ManifestSet, ManifestWorkload, report_namespace_labels_missing_for_workloads};
-use crate::policy::Policies;
 use crate::report::{RunReport, WorkloadHistory};
 use crate::yaml::Diagnostic;
 
@@ -29,11 +28,7 @@ pub(crate) trait AuditCommand {
     fn retain_selected_workloads(&self, workloads: &mut Vec<ManifestWorkload>) -> Result<(), Self::Error>;
 
     /// Queries the running Redis servers, if the user asked for that, and adds their replies to the workloads.
-    fn query_running_servers(
-        &self,
-        workloads: &mut [ManifestWorkload],
-        policies: &Policies,
-    ) -> Result<LiveQueryResults, Self::Error>;
+    fn query_running_servers(&self, workloads: &mut [ManifestWorkload]) -> Result<LiveQueryResults, Self::Error>;
 
     fn print_diagnostics(&self, notes: &[Diagnostic]);
 }
@@ -99,7 +94,7 @@ impl AuditRun<'_> {
         for batch in &batches {
             let mut workloads = set.parse_redis_workloads_of_batch(batch, self.policies);
             command.retain_selected_workloads(&mut workloads)?;
-            let queried = command.query_running_servers(&mut workloads, self.policies)?;
+            let queried = command.query_running_servers(&mut workloads)?;
             audited.add_incident_histories(self, &set, &workloads, queried);
             let unknown: Vec<Diagnostic> =
                 workloads.iter().flat_map(ManifestWorkload::report_unknown_rules_in_ignore_annotation).collect();

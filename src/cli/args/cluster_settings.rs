@@ -13,7 +13,6 @@ use crate::cli::installed::warn_if_webhook_settings_differ;
 use crate::manifests::ManifestSet;
 use crate::policy::{InstallationDefaults, InstalledWebhookSettings, Policies};
 use crate::report::RunSettings;
-use crate::rules::ruleset::{should_cli_default_to_webhook_settings, should_use_settings_file_in_try_audit_and_adopt};
 
 const WEBHOOK_SOURCE_NAME: &str = "the cluster's webhook";
 
@@ -22,7 +21,7 @@ const WEBHOOK_SOURCE_NAME: &str = "the cluster's webhook";
 pub(crate) struct ClusterSettingsArgs {
     #[command(flatten)]
     pub(crate) given: ExplicitArguments,
-    /// Ignore plimsoll.toml, whose ruleset and profile are used if it names ruleset 0.4 or later.
+    /// Ignore plimsoll.toml.
     #[arg(long, hide_short_help = true)]
     no_config: bool,
 }
@@ -48,7 +47,7 @@ impl ClusterSettingsArgs {
             source = settings.display_path_of_settings_file().unwrap_or_default();
             let file = settings.file;
             defaults.profile = file.profile.unwrap_or(defaults.profile);
-            defaults.ruleset = file.ruleset;
+            defaults.ruleset = file.ruleset.or(defaults.ruleset);
             defaults.default_memory = file.default_memory.or(defaults.default_memory);
             if !file.images.is_empty() {
                 defaults.images = file.images;
@@ -79,9 +78,8 @@ impl ClusterSettingsArgs {
             return None;
         }
         match Settings::load_only_webhook_settings(&self.given) {
-            Ok(settings) if should_use_settings_file_in_try_audit_and_adopt(settings.file.ruleset) => Some(settings),
-            Ok(_) => None,
-            // An invalid file is only a note: it may name an older ruleset, under which audits don't read the file.
+            Ok(settings) => settings.path.is_some().then_some(settings),
+            // A mistake in the repository must not stop the audit of a cluster that is down.
             Err(failure) => {
                 print_note(format!("{failure}; this run ignores the file"));
                 None
@@ -101,9 +99,7 @@ impl LocalPolicies {
         let Self { mut policies, settings } = self;
         let (local, has_policy_files) =
             (settings.run_settings_with_their_sources(&policies), settings.is_any_argument_given(&["policy"]));
-        let inherits_from_webhook = installed
-            .is_some_and(|installed| should_cli_default_to_webhook_settings(installed.defaults.ruleset))
-            && !has_policy_files;
+        let inherits_from_webhook = installed.is_some() && !has_policy_files;
         if let Some(InstalledWebhookSettings { defaults: webhook, .. }) = installed {
             let mut used = policies.installation_defaults();
             if inherits_from_webhook {

@@ -2,8 +2,8 @@
 
 use clap::Args;
 
+use super::diagnostics::warn_of_unknown_rulesets;
 use super::policies::WriteToArg;
-use super::ruleset_notes::warn_of_unknown_rulesets;
 use crate::policy::{ALL_PROFILE_NAMES, InstallationDefaults, MemorySize};
 use crate::rules::Ruleset;
 
@@ -13,8 +13,8 @@ pub(crate) struct DefaultsArgs {
     /// The profile of the installation that the policies are for.
     #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
     profile: Option<String>,
-    /// The ruleset of that installation. From 0.4 on, a policy inherits the settings that it leaves out.
-    #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_number_or_latest)]
+    /// The ruleset of that installation.
+    #[arg(long, value_name = "VERSION")]
     ruleset: Option<Ruleset>,
     /// Where that installation writes its fixes.
     #[arg(long, value_name = "PLACE", value_enum)]

@@ -1,9 +1,11 @@
 //! Prints errors and notes about input files to standard error.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write as _};
 
 use crate::cli::progress;
 use crate::kubernetes::to_printable_line;
+use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// The most diagnostics printed from one list. A folder of templates can produce many that are alike.
@@ -31,5 +33,12 @@ fn write_diagnostics(diagnostics: &[Diagnostic], max_printed: usize) {
     }
     if diagnostics.len() > max_printed {
         let _ = writeln!(stderr, "plimsoll: and {} more like these", diagnostics.len() - max_printed);
+    }
+}
+
+/// Prints one warning for each pin that acts as another ruleset.
+pub(crate) fn warn_of_unknown_rulesets(pins: impl IntoIterator<Item = Ruleset>) {
+    for warning in BTreeSet::from_iter(pins).into_iter().filter_map(Ruleset::format_warning_if_unknown) {
+        print_note(warning);
     }
 }

@@ -17,7 +17,6 @@ pub(super) mod merged_notes;
 pub(crate) mod outputs;
 pub(crate) mod policies;
 pub(crate) mod project;
-pub(crate) mod ruleset_notes;
 pub(crate) mod running;
 pub(crate) mod settings;
 pub(crate) mod settings_file;

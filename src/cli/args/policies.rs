@@ -6,15 +6,14 @@ use clap::{Args, ValueEnum};
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::diagnostics::warn_of_unknown_rulesets;
 use super::links::reject_symlinks_leaving_repository;
-use super::ruleset_notes::warn_of_unknown_rulesets;
 use super::settings::{ExplicitArguments, Settings};
 use super::text_file::{self, POLICY_FILE_DESCRIPTION};
 use crate::cli::failure::CliError;
 use crate::kubernetes::{is_dns_label, quote_for_shell};
 use crate::policy::{self, EnforceLabel, ImageAlias, InstallationDefaults, MemorySize, Policies};
 use crate::rules::Ruleset;
-use crate::rules::ruleset::should_policies_inherit_install_defaults;
 
 /// The profile that `init` chooses.
 pub(crate) const RECOMMENDED_PROFILE: &str = "bounded";
@@ -33,11 +32,10 @@ pub(crate) struct PolicyArgs {
     /// Several may also be given at once, separated by commas. Where none of them matches a workload, the profile holds.
     #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',')]
     policy: Vec<PathBuf>,
-    /// The version whose rules the profile enforces, such as 0.11 or latest.
+    /// Pin the rules to a version, such as 0.12; without it, the newest apply.
     ///
-    /// Use the one in plimsoll.toml. Rules of a later version only audit, and without a version those after 0.1 warn at most.
-    /// From 0.4 on, a RedisPolicy inherits the profile, the ruleset and --write-to unless it names its own.
-    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION", value_parser = Ruleset::parse_number_or_latest)]
+    /// A RedisPolicy inherits the profile, the ruleset and --write-to unless it names its own.
+    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION")]
     #[serde(skip_serializing_if = "Option::is_none")]
     ruleset: Option<Ruleset>,
     /// Where the profile writes its fixes; without it, into the workload.
@@ -153,25 +151,17 @@ impl PolicyArgs {
         options
     }
 
-    /// Returns these flags with defaults from plimsoll.toml. A `--profile` or `--ruleset` flag disables the file's
-    /// policies, and `--policy` disables the file's profile and ruleset, unless policies inherit under the file's
-    /// ruleset.
+    /// Returns these flags with defaults from plimsoll.toml.
     pub(crate) fn with_defaults_from_settings(&self, settings: &Settings) -> Result<Self, CliError> {
         let mut merged = self.clone();
-        let inherits = should_policies_inherit_install_defaults(settings.file.ruleset);
-        if !settings.is_any_argument_given(&["policy"])
-            && (inherits || !settings.is_any_argument_given(&["profile", "ruleset"]))
-        {
+        if !settings.is_any_argument_given(&["policy"]) {
             merged.policy.clone_from(&settings.file.policy);
         }
-        if inherits || !settings.is_any_argument_given(&["policy"]) {
-            if let Some(profile) =
-                settings.file.profile.as_ref().filter(|_| !settings.is_any_argument_given(&["profile"]))
-            {
-                merged.profile.clone_from(profile);
-            }
-            merged.ruleset = self.ruleset.or(settings.file.ruleset);
+        if let Some(profile) = settings.file.profile.as_ref().filter(|_| !settings.is_any_argument_given(&["profile"]))
+        {
+            merged.profile.clone_from(profile);
         }
+        merged.ruleset = self.ruleset.or(settings.file.ruleset);
         merged.default_memory = self.default_memory.or(settings.file.default_memory);
         merged.image_like = self.merge_image_aliases(&settings.file.images);
         merged.policy = merged.policy.iter().map(|file| settings.redirect_to_base_checkout(file)).collect();
@@ -216,7 +206,7 @@ impl PolicyArgs {
             Policies::parse_files_with_defaults(&defaults, &files)
         };
         let policies = policies.map_err(|error| CliError::Usage(error.to_string()))?;
-        warn_of_unknown_rulesets(policies.list_rulesets_named_by_policies());
+        warn_of_unknown_rulesets(policies.list_pins());
         Ok(policies.capped(self.mode.into()).at(Timestamp::now()))
     }
 

@@ -33,7 +33,7 @@ pub(crate) struct RunningArgs {
     #[arg(long, conflicts_with = "from_dump")]
     live: bool,
     /// Read a server's password from the Secret that its Pod names, and send it to that Pod alone. `$REDISCLI_AUTH` is tried
-    /// last; from ruleset 0.11 on, only if you name one workload.
+    /// last, and only if you name one workload.
     #[arg(long, requires = "live", conflicts_with = "watch")]
     live_secrets: bool,
     /// Query the server at this address; may be repeated. `shop/cart=localhost:6379` names its workload.

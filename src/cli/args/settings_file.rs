@@ -18,7 +18,6 @@ use crate::policy::{IgnoredRule, ImageAlias, InstallationDefaults, MemorySize, P
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
 use crate::rules::Ruleset;
-use crate::rules::ruleset::should_policies_inherit_install_defaults;
 use crate::yaml::Position;
 
 /// The validated contents of plimsoll.toml. Paths are relative to the working directory.
@@ -60,7 +59,7 @@ pub(crate) enum SeverityArg {
 #[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum FailOn {
-    /// Findings that the webhook denies; under ruleset 0.3, all that the policy denies.
+    /// Findings that the policy denies.
     Deny,
     /// Everything that is refused, patched or warned about.
     Warn,
@@ -197,20 +196,9 @@ impl SettingsFile {
         if let Some(fail_on) = written.fail_on.as_ref().filter(|_| written.threshold.is_some()) {
             return Err((fail_on.span(), "set either `fail-on` or `threshold`".to_owned()));
         }
-        let profile_span = written.profile.as_ref().map(Spanned::span).or(written.ruleset.as_ref().map(Spanned::span));
         let ruleset = written.ruleset.as_ref().map(|ruleset| parse_ruleset(ruleset, file_text)).transpose()?;
-        if let Some(span) = profile_span
-            && !written.policy.is_empty()
-            && !should_policies_inherit_install_defaults(ruleset)
-        {
-            return Err((
-                span,
-                format!("to combine `profile` or `ruleset` with `policy`, name ruleset {}", Ruleset::CURRENT),
-            ));
-        }
         if let Some(profile) = &written.profile {
-            Policies::load_profile_with_ruleset(profile.get_ref(), None)
-                .map_err(|error| (profile.span(), error.to_string()))?;
+            Policies::profile(profile.get_ref()).map_err(|error| (profile.span(), error.to_string()))?;
         }
         let mut patterns = Vec::new();
         for pattern in &written.exclude {
@@ -352,7 +340,7 @@ fn validate_ignore_entry(
         rule: rule.to_owned(),
         origin_and_reason: format!("plimsoll.toml: {reason}"),
         paths,
-        matches_finding_files: false,
+        matches_finding_files: true,
     })
 }
 
@@ -428,7 +416,7 @@ fn validate_helm_capabilities(
 fn parse_ruleset(ruleset: &Spanned<toml::Value>, file_text: &str) -> Result<Ruleset, SpannedSettingsError> {
     // An unquoted version is taken from the file's text, because 0.10 and 0.1 are equal as floats.
     let written = ruleset.get_ref().as_str().or(file_text.get(ruleset.span())).unwrap_or_default();
-    Ruleset::parse_number_or_latest(written).map_err(|error| (ruleset.span(), error.to_string()))
+    written.parse::<Ruleset>().map_err(|error| (ruleset.span(), error.to_string()))
 }
 
 impl SettingsPathResolver<'_> {

@@ -18,14 +18,12 @@ use super::args::live::{
 };
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
-use super::args::ruleset_notes::print_note_if_newer_ruleset_exists;
 use super::args::running::RunningArgs;
 use super::args::threshold::ThresholdArgs;
 use super::args::workload::WorkloadName;
 use super::failure::CliError;
 use super::installed::warn_of_ineffective_mode_labels;
 use super::progress::{self, ProgressGuard};
-use super::purposes::warn_that_purposes_need_newer_ruleset;
 use super::watch::{ContinuousAuditConfig, WatchArgs};
 use crate::audit::{
     AuditRun, RedisPodIndex, Shard, dry_run_fixes, find_webhook_settings_in_dump, measure_node_memory_in_dump,
@@ -117,7 +115,6 @@ impl Audit {
         {
             print_note(format!("{unknown}; the verdict `unknown` passes --fail-on outage"));
         }
-        print_note_if_newer_ruleset_exists(report.settings.as_ref());
         Ok(ExitCode::from(self.threshold.exit_code_for_report(&report, is_whole)))
     }
 
@@ -164,9 +161,6 @@ impl Audit {
         let unread_redis = set.unread_redis_count;
         progress::start_stage("Checking workloads");
         let (mut report, histories) = run.run_and_build_report(set, &selection)?;
-        if report.has_ignored_purpose {
-            warn_that_purposes_need_newer_ruleset();
-        }
         selection.remove_unselected_from_report(&mut report);
         selection.print_hint_if_selector_matches_namespaces(&policies);
         // With a single namespace no note is needed, because the summary names that namespace.
@@ -182,7 +176,7 @@ impl Audit {
         report.has_named_workloads = !self.names.is_empty();
         report.namespace = namespace;
         let (used, forecast) = (policies.installation_defaults(), enforced.installation_defaults());
-        if used.profile != forecast.profile || used.ruleset != forecast.ruleset {
+        if used.profile != forecast.profile || used.ruleset_in_force() != forecast.ruleset_in_force() {
             settings.forecast_options = Some(forecast.format_as_cli_flags());
         }
         report.settings = Some(settings);

@@ -15,7 +15,6 @@ use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
 use crate::report::RunReport;
-use crate::rules::ruleset::should_keep_variable_password_to_named_workload;
 use crate::yaml::Diagnostic;
 
 pub(super) struct AuditSelection<'a> {
@@ -88,17 +87,12 @@ impl AuditCommand for AuditSelection<'_> {
         retain_named_workloads(workloads, &self.names, self.searched)
     }
 
-    fn query_running_servers(
-        &self,
-        workloads: &mut [ManifestWorkload],
-        policies: &Policies,
-    ) -> Result<LiveQueryResults, CliError> {
+    fn query_running_servers(&self, workloads: &mut [ManifestWorkload]) -> Result<LiveQueryResults, CliError> {
         if !self.running.should_query_servers() {
             return Ok(LiveQueryResults::default());
         }
         progress::start_stage("Querying servers");
-        let may_send_variable = self.names.len() == 1
-            || !should_keep_variable_password_to_named_workload(policies.newest_ruleset_named_by_any_policy());
+        let may_send_variable = self.names.len() == 1;
         let queried = self.running.query_running_servers(self.cluster, workloads, may_send_variable)?;
         progress::start_stage("Checking workloads");
         Ok(queried)

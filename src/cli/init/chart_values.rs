@@ -7,11 +7,12 @@ use regex::Regex;
 use super::new_file::NewFile;
 use super::questions::OFFERED_MEMORY;
 use super::questions::print_indented;
-use crate::cli::args::ruleset_notes::warn_of_unknown_rulesets;
+use crate::cli::args::diagnostics::warn_of_unknown_rulesets;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;
 use crate::manifests::{PathBoundary, find_all_as_plain_files, quote_toml_string, read_file_unless_too_large};
 use crate::report::format_count_with_noun;
+use crate::rules::Ruleset;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
 
@@ -21,9 +22,7 @@ const APPLICATION_KIND: &str = r#"(?m)^[^#\n]*\bkind["']?: *["']?Application(Set
 pub(super) fn write_helm_values(file: &NewFile, settings: &Settings, repository_root: &Path) -> Result<(), CliError> {
     let profile = settings.file.to_webhook_defaults().profile;
     warn_of_unknown_rulesets(settings.file.ruleset);
-    // The chart accepts only known rulesets. The chart's default differs from the CLI's, so an unset ruleset is written
-    // as "".
-    let ruleset = settings.file.ruleset.map(|ruleset| crate::rules::Ruleset::in_force(Some(ruleset)).to_string());
+    let ruleset = settings.file.ruleset.map(|pin| Ruleset::in_force(Some(pin)).to_string());
     let application = find_argo_application_file(settings, repository_root);
     let write_to = if application.is_some() { "pods" } else { "workload" };
     let default_memory = match settings.file.default_memory {

@@ -25,20 +25,17 @@ use self::images::PrivateImages;
 use self::new_file::NewFile;
 use self::questions::{Prompter, print_indented, print_paragraph};
 use self::servers::{DiscoveredServer, PurposeFlag, describe_profile_memory_cost, scan_repository};
+use super::args::diagnostics::warn_of_unknown_rulesets;
 use super::args::policies::RECOMMENDED_PROFILE;
 use super::args::project::ProjectArgs;
 use super::args::settings::{SETTINGS_FILE_NAME, Settings};
 use super::args::text_file;
 use super::failure::CliError;
 use super::output::print_to_stdout;
-use super::purposes::warn_that_purposes_need_newer_ruleset;
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{find_repository_root, parent_folder};
-use crate::policy::{ALL_PROFILE_NAMES, ImageAlias, InstallationDefaults, MemorySize};
-use crate::rules::ruleset::{
-    Ruleset, RulesetParseError, should_infer_and_respect_server_purpose,
-    should_use_settings_file_in_try_audit_and_adopt,
-};
+use crate::policy::{ALL_PROFILE_NAMES, ImageAlias, MemorySize};
+use crate::rules::Ruleset;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -68,7 +65,7 @@ pub(crate) struct InitCommand {
     #[arg(long, value_name = "IMAGE=PUBLIC", value_delimiter = ',')]
     image_like: Vec<ImageAlias>,
     /// The ruleset to write; by default the newest.
-    #[arg(long, value_name = "VERSION", value_parser = parse_known_ruleset)]
+    #[arg(long, value_name = "VERSION")]
     ruleset: Option<Ruleset>,
     /// Ask nothing, even at a terminal.
     #[arg(short, long)]
@@ -79,11 +76,6 @@ pub(crate) struct InitCommand {
     /// Download remote bases and charts, as `check` can.
     #[arg(long)]
     allow_download: bool,
-}
-
-fn parse_known_ruleset(text: &str) -> Result<Ruleset, RulesetParseError> {
-    let ruleset = Ruleset::parse_number_or_latest(text)?;
-    if ruleset.format_warning_if_unknown().is_some() { Err(RulesetParseError::Unknown) } else { Ok(ruleset) }
 }
 
 impl InitCommand {
@@ -197,9 +189,10 @@ impl InitCommand {
         chart_folders: &[&Path],
         next_steps: &mut Vec<String>,
     ) -> Result<ComparisonCoverage, CliError> {
-        let ruleset = self.ruleset.unwrap_or(Ruleset::CURRENT);
+        let ruleset = Ruleset::in_force(self.ruleset);
+        warn_of_unknown_rulesets(self.ruleset);
         let mut questions = if self.yes { Prompter::non_interactive() } else { Prompter::interactive_if_terminal() };
-        let mut survey = scan_repository(input, ruleset, Vec::new(), &[])?;
+        let mut survey = scan_repository(input, Vec::new(), &[])?;
         let mut pairing =
             ChartPairing { entries: std::mem::take(&mut survey.guessed_charts), ..ChartPairing::default() };
         let guessed_count = pairing.entries.len();
@@ -209,16 +202,12 @@ impl InitCommand {
         let exclusions = PathExclusions::ask_which_to_exclude(&survey, &mut pairing.entries, &mut questions)?;
         let excluded = exclusions.list_chosen_patterns();
         if pairing.entries.len() > guessed_count || !excluded.is_empty() {
-            survey = scan_repository(input, ruleset, pairing.list_chart_folders_with_values(), &excluded)?;
+            survey = scan_repository(input, pairing.list_chart_folders_with_values(), &excluded)?;
         }
         survey.apply_purpose_flags(&self.purpose)?;
         print_to_stdout(|page| survey.write_server_list(page))?;
         let images = PrivateImages::ask_to_confirm_guesses(&self.image_like, &survey.guessed_aliases, &mut questions)?;
-        if should_infer_and_respect_server_purpose(Some(ruleset)) {
-            questions.ask_purposes(&mut survey.servers)?;
-        } else if !self.purpose.is_empty() {
-            warn_that_purposes_need_newer_ruleset();
-        }
+        questions.ask_purposes(&mut survey.servers)?;
         let offered = self.profile.as_deref().unwrap_or(RECOMMENDED_PROFILE);
         if [RECOMMENDED_PROFILE, "resilient"].contains(&offered) {
             print_paragraph("")?;
@@ -288,17 +277,10 @@ fn ask_for_prune_last(coverage: &ComparisonCoverage) -> Result<(), CliError> {
     ))
 }
 
-/// Returns the commands that audit a cluster and install the webhook, under the same ruleset and profile.
+/// Returns the commands that audit a cluster and install the webhook.
 fn list_steps_for_cluster(settings: &Settings) -> Vec<String> {
     let file = &settings.file;
-    let mut steps = Vec::new();
-    if should_use_settings_file_in_try_audit_and_adopt(file.ruleset)
-        || file.to_webhook_defaults() == InstallationDefaults::default()
-    {
-        steps.push("plimsoll audit -A".to_owned());
-    } else {
-        steps.push(format!("plimsoll audit -A {}", file.to_webhook_defaults().format_as_cli_flags()));
-    }
+    let mut steps = vec!["plimsoll audit -A".to_owned()];
     if Path::new(VALUES).exists() {
         steps.push(format!(
             "helm install plimsoll CHART -n plimsoll-system --create-namespace -f {VALUES} --set image.repository=IMAGE"

@@ -13,8 +13,8 @@ use crate::manifests::{
 use crate::policy::{ImageAlias, Policies};
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::report::{Page, format_count_with_noun};
+use crate::rules::Derivation;
 use crate::rules::maxmemory::size;
-use crate::rules::{Derivation, Ruleset};
 use crate::workload::{Workload, guess_public_image_behind_private_copy, split_repository_and_tag};
 
 const EXAMPLE_LIMIT: u64 = 1 << 30;
@@ -68,7 +68,6 @@ pub(super) struct PurposeFlag {
 /// error.
 pub(super) fn scan_repository(
     args: &ProjectArgs,
-    ruleset: Ruleset,
     charts: Vec<(PathBuf, UserChartValues)>,
     excluded_patterns: &[String],
 ) -> Result<RepositoryScan, CliError> {
@@ -78,9 +77,7 @@ pub(super) fn scan_repository(
     let mut input = args.resolve_input(&settings)?;
     input.options.charts = charts;
     input.may_be_empty = true;
-    input.set_ruleset(Some(ruleset));
-    let policies = Policies::load_profile_with_ruleset("baseline", Some(ruleset))
-        .map_err(|error| CliError::Run(error.to_string()))?;
+    let policies = Policies::profile("baseline").map_err(|error| CliError::Run(error.to_string()))?;
     let LoadedProject { mut project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
     let (mut servers, mut copies) = (Vec::new(), Vec::new());
     for manifest in project.manifest_sets().flat_map(ManifestSet::redis_workloads) {

@@ -1,4 +1,4 @@
-//! The GitHub workflow that checks pull requests. It names no ruleset or profile: the action reads plimsoll.toml.
+//! The GitHub workflow that checks pull requests. It names no setting: the action reads plimsoll.toml.
 
 use std::path::{Path, PathBuf};
 

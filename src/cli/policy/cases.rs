@@ -36,7 +36,6 @@ const CASE_FOLDER_DESCRIPTION: &str = "a folder with `expect.yaml` and manifests
 pub(crate) struct PolicyTestCase {
     name: String,
     expected: Vec<Expected>,
-    ruleset: Ruleset,
     objects: Vec<Arc<Value>>,
     before: Vec<Arc<Value>>,
     /// The objects of the manifests and of `before.yaml` together, for the engine's look-ups.
@@ -46,7 +45,7 @@ pub(crate) struct PolicyTestCase {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Expect {
-    /// The version whose rules are compared, such as "0.2"; 0.1 where unset. Rules that a workload names always are.
+    /// The version of the rules that the case was written for, such as "0.12".
     ruleset: Option<String>,
     workloads: Vec<Expected>,
 }
@@ -94,7 +93,7 @@ impl PolicyTestCase {
             }
         }
         let usage = |message: &str| CliError::Usage(format!("{}: {message}", folder.display()));
-        let (expected, ruleset) = match expect.as_slice() {
+        let expected = match expect.as_slice() {
             [path] => read_expect_file(path, policies)?,
             [] => return Err(usage("holds no `expect.yaml`, which lists the workloads and what is expected of them")),
             _ => return Err(usage("holds both `expect.yaml` and `expect.yml`; one is expected")),
@@ -103,7 +102,6 @@ impl PolicyTestCase {
         Ok(Self {
             name: folder.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default(),
             expected,
-            ruleset,
             snapshot: Snapshot::complete(objects.iter().chain(&before)),
             objects,
             before,
@@ -130,8 +128,9 @@ impl PolicyTestCase {
             .collect();
         for expected in &self.expected {
             match workloads.iter().find(|object| expected.refers_to(&ObjectRef::of(object))) {
-                Some(object) => mismatches
-                    .extend(expected.list_mismatches(&self.simulate_admission_of(policies, object), self.ruleset)),
+                Some(object) => {
+                    mismatches.extend(expected.list_mismatches(&self.simulate_admission_of(policies, object)))
+                }
                 None => mismatches
                     .push(format!("{}: is not a Redis workload among the manifests", expected.format_workload_name())),
             }
@@ -170,16 +169,14 @@ impl PolicyTestCase {
     }
 }
 
-/// Reads and validates an `expect.yaml`. Returns its expectations and the ruleset whose rules are compared.
-fn read_expect_file(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, Ruleset), CliError> {
+/// Reads and validates an `expect.yaml`.
+fn read_expect_file(path: &Path, policies: &Policies) -> Result<Vec<Expected>, CliError> {
     let (name, text) = text_file::read_text_file(path, "what is expected of the workloads")?;
     let read = Typed::<Expect>::read(&name, &text).map_err(|errors| join_into_usage_error(&errors.0))?;
     let mut errors = Vec::new();
-    let ruleset = read.value.ruleset.as_deref().map(Ruleset::parse_number_or_latest).transpose().map(Ruleset::in_force);
-    let ruleset = ruleset.unwrap_or_else(|error| {
+    if let Some(Err(error)) = read.value.ruleset.as_deref().map(str::parse::<Ruleset>) {
         errors.push(Diagnostic::new(YamlPath::root("ruleset"), error.to_string()));
-        Ruleset::FIRST
-    });
+    }
     for (index, expected) in read.value.workloads.iter().enumerate() {
         let at = YamlPath::root("workloads").index(index);
         if read
@@ -202,11 +199,7 @@ fn read_expect_file(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, 
             }
         }
     }
-    if errors.is_empty() {
-        Ok((read.value.workloads, ruleset))
-    } else {
-        Err(join_into_usage_error(&read.with_spans(errors)))
-    }
+    if errors.is_empty() { Ok(read.value.workloads) } else { Err(join_into_usage_error(&read.with_spans(errors))) }
 }
 
 fn read_manifest_objects(paths: &[PathBuf]) -> Result<Vec<Arc<Value>>, CliError> {
@@ -241,14 +234,7 @@ impl Expected {
         lists.into_iter().filter_map(|(field, rules)| Some((field, rules?.as_slice())))
     }
 
-    /// Returns false for a rule that is newer than `ruleset` and that the expectation does not name, so that upgrading
-    /// Plimsoll fails no test case.
-    fn should_compare_rule(&self, rule_id: &str, ruleset: Ruleset) -> bool {
-        crate::rules::entry(rule_id).is_none_or(|entry| entry.info.since <= ruleset.0)
-            || self.list_rule_ids_by_field().any(|(_, named)| named.iter().any(|named| named == rule_id))
-    }
-
-    fn list_mismatches(&self, outcome: &Outcome, ruleset: Ruleset) -> Vec<String> {
+    fn list_mismatches(&self, outcome: &Outcome) -> Vec<String> {
         let mut mismatches = Vec::new();
         for (field, rules) in self.list_rule_ids_by_field() {
             let actual = match field {
@@ -257,8 +243,7 @@ impl Expected {
                 _ => &outcome.patched,
             };
             let expected: BTreeSet<String> = rules.iter().cloned().collect();
-            let actual: BTreeSet<String> =
-                actual.iter().filter(|id| self.should_compare_rule(id, ruleset)).cloned().collect();
+            let actual: BTreeSet<String> = actual.iter().cloned().collect();
             if expected != actual {
                 let (expected, actual) = (format_rule_id_list(&expected), format_rule_id_list(&actual));
                 mismatches

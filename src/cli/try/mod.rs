@@ -17,7 +17,6 @@ use super::args::project::ProjectArgs;
 use super::failure::CliError;
 use super::output::print_text;
 use crate::report::{Trial, TrialWithSettings};
-use crate::rules::ruleset::should_use_settings_file_in_try_audit_and_adopt;
 
 /// The exit code if the input contains no Kubernetes object.
 const EXIT_NO_OBJECTS: u8 = 3;
@@ -42,10 +41,8 @@ impl TryCommand {
         let settings = if is_demo { self.input.settings_without_file() } else { self.input.load_settings()? };
         let policy_args = if is_demo {
             self.policies.with_defaults_of_init(&settings.given)
-        } else if should_use_settings_file_in_try_audit_and_adopt(settings.file.ruleset) {
-            self.policies.with_defaults_from_settings(&settings)?
         } else {
-            self.policies.clone()
+            self.policies.with_defaults_from_settings(&settings)?
         };
         let policies = policy_args.load_policies()?;
         let run_settings = settings.run_settings_with_their_sources(&policies);

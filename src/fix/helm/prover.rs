@@ -118,7 +118,7 @@ impl<'a> EditVerifier<'a> {
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !next.contains(danger));
         }
-        flag_sentinels_restarting_with_servers(&mut verdicts, selection);
+        flag_sentinels_restarting_with_servers(&mut verdicts);
         verdicts.into_iter().flat_map(|verdict| verdict.dangers).next()
     }
 

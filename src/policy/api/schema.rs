@@ -37,7 +37,7 @@ pub const MAX_EXCEPTION_DAYS: u16 = 3650;
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub(crate) struct RawSpec {
     /// The shipped profile that this policy starts from. What is written here goes over it, rule by rule. Unset: the
-    /// installation's if that names ruleset 0.4 or later and is not cache, and otherwise baseline.
+    /// installation's profile, or baseline if that is cache.
     pub(crate) extends: Option<ProfileName>,
     /// Of all policies that match a workload the one with the highest priority holds, alone. No two policies may have the
     /// same.
@@ -49,21 +49,18 @@ pub(crate) struct RawSpec {
     pub(crate) mode: Option<Mode>,
     /// How maxmemory is derived from the memory limit.
     pub(crate) maxmemory: RawMaxmemory,
-    /// The version of Plimsoll, such as 0.1, whose rules this policy was written for: newer rules only audit, so that an
-    /// upgrade never starts to deny. Unset: the installation's if that is 0.4 or later. Otherwise rules after 0.1 warn
-    /// at most, unless `rules` names them.
+    /// The version, such as 0.12, to which the rules are pinned: a newer rule only warns. Unset: the installation's.
     #[schemars(length(max = 32), extend("x-kubernetes-validations" = [
-        {"rule": r"self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')",
-         "message": "write a number such as 0.11; with latest, an upgrade would start to deny workloads"}
+        {"rule": r"self.matches('^([0-9]{1,4}[.][0-9]{1,4}|latest)?$')", "message": "write a number, such as 0.12, or latest"}
     ]))]
     pub(crate) ruleset: Option<String>,
-    /// The purpose of the servers, from ruleset 0.4 on. A workload's annotation `plimsoll.dev/purpose` can only make it
+    /// The purpose of the servers. A workload's annotation `plimsoll.dev/purpose` can only make it
     /// stricter.
     pub(crate) purpose: Option<Purpose>,
     /// How a derived maxmemory gets to the server.
     pub(crate) delivery: Option<DeliveryMode>,
     /// Where the fixes of a workload are written: into the `workload`, or into its `pods`, which Argo CD does not take for
-    /// drift. Unset: the installation's if that names ruleset 0.4 or later, and otherwise `workload`.
+    /// drift. Unset: the installation's.
     pub(crate) write_to: Option<FixDestination>,
     /// What happens where a Safe fix would replace a value that the user wrote.
     pub(crate) replaces: Option<Replaces>,

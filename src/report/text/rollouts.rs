@@ -165,7 +165,7 @@ impl Page<'_> {
         let mut needs_no_limit = BTreeSet::new();
         for (checked, assessment) in report.list_workloads_with_risk() {
             let plan = &assessment.memory_plan;
-            if plan.bounds_every_server && (checked.workload.operator.is_none() || plan.start_step.is_some()) {
+            if checked.workload.operator.is_none() || plan.start_step.is_some() {
                 needs_no_limit.insert(&checked.workload.object);
             }
         }

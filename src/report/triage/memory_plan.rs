@@ -15,8 +15,6 @@ pub(crate) struct MemoryPlan {
     pub(crate) is_enforced: Option<bool>,
     /// True unless the servers are known to have neither a password nor TLS.
     pub(crate) may_need_secrets: bool,
-    /// True under a ruleset whose adoption needs no memory limit, and reaches replacement Pods.
-    pub(crate) bounds_every_server: bool,
     /// The maxmemory that `adopt` set, for each container whose template has none.
     pub(crate) adopted_maxmemory: BTreeMap<String, u64>,
     /// The limit from which that maxmemory was derived.

@@ -56,9 +56,7 @@ impl RunReport {
             if matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
                 checked.adopted_maxmemory.clone_from(&assessment.memory_plan.adopted_maxmemory);
             }
-            if let Some(rollout) =
-                rollout.filter(|_| assessment.is_adopted && assessment.memory_plan.bounds_every_server)
-            {
+            if let Some(rollout) = rollout.filter(|_| assessment.is_adopted) {
                 suppress_findings_settled_by_adoption(&mut checked, rollout);
             }
             for incident in &mut assessment.incidents {

@@ -65,7 +65,6 @@ impl RiskAssessment {
         // The deploys of these tools may get no patch, but their Pods do.
         let reaches_pods = (memory_plan.template_owner.is_some()
             || memory_plan.start_step.as_ref().is_some_and(|step| step.late_start.reaches_new_pods))
-            && memory_plan.bounds_every_server
             && memory_plan.is_enforced == Some(true);
         let is_adopted =
             is_bounded && (rollout_adds_maxmemory || reaches_pods) && !memory_plan.adopted_maxmemory.is_empty();
@@ -98,7 +97,7 @@ impl RiskAssessment {
         if is_bounded && memory_plan.start_step.is_some() && memory_plan.adopted_maxmemory.is_empty() {
             "only the running servers have a maxmemory; a server that restarts runs without, until its operator sends one"
                 .clone_into(&mut memory);
-        } else if is_adopted && memory_plan.bounds_every_server {
+        } else if is_adopted {
             memory.push_str("; a new Pod gets it too, but a container that restarts in an older Pod loses it");
         } else {
             memory.push_str(describe_effect_of_restart_on_maxmemory(growth, adoption, rollout_adds_maxmemory));
