@@ -11,11 +11,10 @@ enforceLabel: ""
 profile: baseline
 # The memory limit of a new server that names no memory, such as 512Mi. Without it, bounded refuses such a server.
 defaultMemory: ""
-# The version whose rules the profile enforces; newer rules only audit. The newest is "0.11", which suits a new installation.
-# With "", rules newer than 0.1 warn at most. `latest` is refused, since an upgrade would then start to deny.
-ruleset: "0.2"
+# Pins the rules to a version, such as "0.12", so that a newer rule only warns. Without a pin, the newest rules apply.
+ruleset: ""
 # Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/tools.md).
-# From ruleset 0.4 on, a RedisPolicy inherits the profile, the ruleset and writeTo unless it names its own.
+# A RedisPolicy inherits the profile, the ruleset and writeTo unless it names its own.
 writeTo: workload
 # Images in your own registry that are copies of public ones. Without an entry, such a server may get no maxmemory.
 #   - {match: registry.example.com/docker/redis, like: redis}

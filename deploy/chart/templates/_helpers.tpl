@@ -4,8 +4,8 @@
 {{- ternary $name (print "plimsoll-" $name) (hasPrefix "plimsoll" $name) | trunc 48 | trimAll "-" -}}
 {{- end -}}
 
-{{/* The rulesets, oldest first. Not every version brings one. */}}
-{{- define "plimsoll.rulesets" -}}0.1 0.2 0.3 0.4 0.6 0.7 0.8 0.9 0.11{{- end -}}
+{{/* The newest ruleset. */}}
+{{- define "plimsoll.ruleset" -}}0.12{{- end -}}
 
 {{/* The standard labels. Takes (list $ APP). Selectors use only APP, as the plain manifests do: they are immutable. */}}
 {{- define "plimsoll.labels" -}}

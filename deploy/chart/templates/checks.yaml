@@ -1,16 +1,6 @@
 {{- /* Mistakes that involve several values or need a reason; values.schema.json finds the others. */ -}}
-{{- $rulesets := include "plimsoll.rulesets" . | splitList " " -}}
-{{- $whyNotLatest := printf "with `latest`, an upgrade would start to deny workloads; write the number, which is %s" (last $rulesets) -}}
-{{- $ruleset := toString .Values.ruleset -}}
-{{- if eq $ruleset "latest" -}}
-  {{- fail (printf "ruleset: %s" $whyNotLatest) -}}
-{{- else if and $ruleset (not (has $ruleset $rulesets)) -}}
-  {{- fail (printf "ruleset: the rulesets are %s; a new installation should use %s" (join ", " $rulesets) (last $rulesets)) -}}
-{{- end -}}
-{{- range $name, $spec := .Values.policies -}}
-  {{- if and (kindIs "map" $spec) (eq (toString $spec.ruleset) "latest") -}}
-    {{- fail (printf "policies.%s.ruleset: %s" $name $whyNotLatest) -}}
-  {{- end -}}
+{{- if not (regexMatch "^([0-9]{1,4}[.][0-9]{1,4}|latest)?$" (toString .Values.ruleset)) -}}
+  {{- fail (printf "ruleset: write a number, such as %s, or leave it empty" (include "plimsoll.ruleset" .)) -}}
 {{- end -}}
 {{- $certificates := .Values.certificates -}}
 {{- if eq $certificates.source "secret" -}}

@@ -131,7 +131,7 @@ fn notes_name_the_next_step_and_uninstall_cleans_up_a_failed_helm_test() {
         let release = ChartRelease::usual(&cluster, helm);
         let values = "--set=networkPolicy.enabled=true,networkPolicy.egress.enabled=true";
         let notes = release.run("install", &[CHART, "--create-namespace", values]).done();
-        assert!(notes.contains("--set mode=enforce") && notes.contains("--set ruleset=0.11"), "{notes}");
+        assert!(notes.contains("--set mode=enforce") && !notes.contains("ruleset"), "{notes}");
         std::thread::scope(|scope| {
             let test = scope.spawn(|| release.run("test", &["--timeout=80s"]));
             let pod = wait_until("the test's Pod", PATIENCE, || {

@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use serde_json::Value;
+use plimsoll::policy::Policies;
+use serde_json::{Value, json};
 
 use crate::released::{
-    RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, file_of, read, read_json,
+    RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11,
+    RELEASED_RULESETS, file_of, read, read_json,
 };
 use crate::support::chart::{CHART, helms};
+use crate::support::command::plimsoll;
 use crate::support::control_plane::{run, tool};
 use crate::support::releases::documents;
 
@@ -139,7 +142,9 @@ fn the_templates_render_with_the_released_defaults() {
     let chart = folder.path().join("chart");
     run(Command::new("cp").args(["-RL", CHART]).arg(&chart), "").done();
     for helm in helms("the_templates_render_with_the_released_defaults") {
-        for installed in [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9] {
+        for installed in
+            [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11]
+        {
             fs::write(chart.join("values.yaml"), read(file_of(installed, "chart/values.yaml"))).unwrap();
             let rendered = render(helm, CHART, &read_values(installed, "values")).unwrap();
             assert!(rendered.contains("--ruleset=0.2"), "{helm}: {rendered}");
@@ -148,5 +153,23 @@ fn the_templates_render_with_the_released_defaults() {
                 assert!(rendered.unwrap().contains("kind: Deployment"), "{helm}: {name}.yaml over {installed}");
             }
         }
+    }
+}
+
+#[test]
+fn a_release_with_each_old_pin_renders_arguments_that_the_webhook_accepts() {
+    let Some(helm) = helms("a_release_with_each_old_pin_renders_arguments_that_the_webhook_accepts").pop() else {
+        return;
+    };
+    for pin in RELEASED_RULESETS.into_iter().chain([""]) {
+        let values = json!({"ruleset": pin, "policies": {"all": {"ruleset": pin}}});
+        let objects = documents(&render(helm, CHART, &values).unwrap());
+        let find = |kind: &str| objects.iter().find(|object| object["kind"] == kind).unwrap();
+        let arguments = find("Deployment")["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
+        let arguments: Vec<&str> = arguments.iter().filter_map(Value::as_str).chain(["--print-config"]).collect();
+        assert_eq!(arguments.contains(&&*format!("--ruleset={pin}")), !pin.is_empty(), "{arguments:?}");
+        let started = plimsoll(&arguments);
+        assert_eq!(started.code, 0, "{pin}: {}", started.err);
+        assert_eq!(Policies::profile("baseline").unwrap().review(find("RedisPolicy")).diagnostics, [], "{pin}");
     }
 }

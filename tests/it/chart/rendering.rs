@@ -64,7 +64,7 @@ fn assert_same(mut chart: Objects, plain: &str) {
 
 #[track_caller]
 fn generate(what: &str, more: &[&str]) -> String {
-    let options = ["generate", what, "--namespace=guard", "--profile=cache", "--ruleset=0.2", "--image=r.example/p:1"];
+    let options = ["generate", what, "--namespace=guard", "--profile=cache", "--image=r.example/p:1"];
     let answer = plimsoll(&[&options[..], more].concat());
     assert_eq!(answer.code, 0, "{}", answer.err);
     answer.out
@@ -129,7 +129,9 @@ fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
     let (chart, schema) = (read("Chart.yaml"), read("values.schema.json"));
     let version = env!("CARGO_PKG_VERSION");
     assert_eq!([&chart["version"], &chart["appVersion"]], [version, version]);
-    assert_eq!(read("values.yaml")["ruleset"], "0.2", "a newer default would make an upgrade deny more");
+    assert_eq!(read("values.yaml")["ruleset"], "");
+    let helpers = fs::read_to_string(format!("{CHART}/templates/_helpers.tpl")).unwrap();
+    assert!(helpers.contains(&format!("}}}}{NEWEST_RULESET}{{{{")), "the chart names another newest ruleset");
     assert_eq!(
         schema["properties"]["profile"]["enum"],
         json!([&PROFILE_NAMES[..], &["resilient", "bounded"]].concat())
@@ -153,13 +155,25 @@ fn notes_print_an_audit_command_with_the_installed_settings() {
     for helm in helms(TEST) {
         for label in ["--set=enforceLabel=", "--set=enforceLabel=a=b"] {
             let values = "--set=profile=resilient,writeTo=pods,crds.install=false";
-            let options = [CHART, "--dry-run=client", values, "--set-json=ruleset=0.3", label];
+            let options = [CHART, "--dry-run=client", values, "--set-json=ruleset=0.11", label];
             let notes = ChartRelease::usual(&cluster, helm).run("install", &options).done();
             assert!(
-                notes.contains("  plimsoll audit -A --profile=resilient --ruleset=0.3 --write-to=pods\n"),
+                notes.contains("  plimsoll audit -A --profile=resilient --ruleset=0.11 --write-to=pods\n"),
                 "{helm}"
             );
         }
+    }
+}
+
+#[test]
+fn notes_print_one_warning_for_a_pin_that_acts_as_another() {
+    const TEST: &str = "notes_print_one_warning_for_a_pin_that_acts_as_another";
+    let Some(cluster) = exclusive(TEST) else { return };
+    let Some(helm) = helms(TEST).pop() else { return };
+    for (pin, warnings) in [("0.2", 1), ("0.9", 1), ("0.11", 0), ("latest", 0), ("", 0)] {
+        let options = [CHART, "--dry-run=client", "--set=crds.install=false", &format!("--set=ruleset={pin}")];
+        let notes = ChartRelease::usual(&cluster, helm).run("install", &options).done();
+        assert_eq!(notes.matches("acts as 0.11").count(), warnings, "{pin}");
     }
 }
 
@@ -182,10 +196,8 @@ fn invalid_values_are_rejected_with_the_key_name() {
         for (values, named) in [
             ("mode=enforced", "mode"),
             ("profile=prod", "profile"),
-            ("ruleset=9.9", "ruleset: the rulesets are 0.1, 0.2"),
-            ("ruleset=0", "ruleset: the rulesets are"),
-            ("ruleset=latest", "ruleset: with `latest`, an upgrade would start to deny"),
-            ("policies.all.ruleset=latest", "policies.all.ruleset: with `latest`"),
+            ("ruleset=v0.12", "ruleset: write a number"),
+            ("ruleset=0", "ruleset: write a number"),
             ("replicaCount=3", "replicaCount"),
             ("replicas=0", "replicas"),
             ("image.repository=r.example/plimsoll:1", "repository"),

@@ -99,7 +99,7 @@ fn profile_pages_match_the_actions_of_check() {
         assert!(overview.contains(&format!("## {profile}\n")), "{overview}");
         let page = plimsoll(&["explain", profile]).out;
         let maxmemory = page.split_once("1Gi gets a maxmemory of ").unwrap().1.split('.').next().unwrap();
-        let checked = piped(&["check", "-", "--profile", profile, "--ruleset", "0.4", "-o", "json"], server.as_str());
+        let checked = piped(&["check", "-", "--profile", profile, "-o", "json"], server.as_str());
         assert!(checked.out.contains(&format!("--maxmemory {maxmemory}`")), "{profile}: {}", checked.out);
         let (fixed, refused) = page.split_once("## May be refused").unwrap();
         for finding in checked.json()["findings"].as_array().unwrap() {
@@ -113,21 +113,11 @@ fn profile_pages_match_the_actions_of_check() {
 }
 
 #[test]
-fn a_ruleset_lists_the_rules_that_it_adds() {
-    let overview = plimsoll(&["explain", "rulesets"]).out;
-    let newest: u16 = NEWEST_RULESET.strip_prefix("0.").unwrap().parse().unwrap();
-    for minor in (1..=newest).filter(|minor| ![5, 10].contains(minor)) {
-        assert!(overview.contains(&format!("## 0.{minor}\n")), "{overview}");
-        let page = plimsoll(&["explain", &format!("0.{minor}")]).out;
-        let listed: Vec<&str> = page.lines().last().unwrap().split(", ").collect();
-        for rule in plimsoll::rules::all() {
-            assert_eq!(listed.contains(&rule.id), rule.since == (0, minor), "{}: {page}", rule.id);
-        }
-    }
-    assert!(plimsoll(&["explain", "latest"]).out.starts_with(&format!("## Ruleset 0.{newest}\n")));
-    for number in ["0.5", "0.10", "9.9"] {
-        let unknown = plimsoll(&["explain", number]);
-        assert!(unknown.code == 2 && unknown.err.contains(&format!("there is no ruleset {number}")), "{}", unknown.err);
+fn each_name_of_a_ruleset_explains_the_pin() {
+    let page = plimsoll(&["explain", "rulesets"]).out;
+    assert!(page.contains(NEWEST_RULESET) && page.contains("plimsoll audit -A"), "{page}");
+    for name in ["latest", "0.2", NEWEST_RULESET] {
+        assert_eq!(plimsoll(&["explain", name]).out, page, "{name}");
     }
 }
 

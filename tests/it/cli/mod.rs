@@ -58,7 +58,7 @@ mod report;
 mod report_clusters;
 mod report_settings;
 mod report_teams;
-mod ruleset_names;
+mod rule_settings;
 mod rulesets;
 mod said_once;
 mod serve;

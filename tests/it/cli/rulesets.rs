@@ -1,179 +1,182 @@
-//! Rules of ruleset 0.2 as users meet them: capped until asked for, folded in text, and left out of older policy tests.
+//! A pin has one behaviour behind it, wherever it is written, and `fix -` demands the newest.
 
-use std::fs;
+use std::process::Command;
 
-use crate::support::command::{Answer, piped, plimsoll, root};
-use crate::support::policy::{file_with_only, only, policy_file};
-use crate::support::repository::Repository;
-use crate::support::settings::TestSettings;
+use plimsoll::policy::Policies;
+use serde_json::{Value, json};
 
-const OPEN: &str = "{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: shop, labels: {team: web}}, spec: {containers: \
-                    [{name: redis, image: 'redis:5.0.14', args: [--appendfsync, 'no', --requirepass, '']}]}}";
+use crate::released::RELEASED_RULESETS;
+use crate::support::command::{fix_stream, piped, plimsoll, root};
+use crate::support::control_plane::run;
+use crate::support::fixtures::list_manifests;
+use crate::support::namespace::{Namespace, without_record};
+use crate::support::releases::documents;
+use crate::support::repository::{REDIS, Repository};
+use crate::support::settings::{NEWEST_RULESET, TestSettings};
 
-fn action_of(rule: &str, answer: &Answer) -> Option<String> {
-    let report = answer.json();
-    let finding = report["findings"].as_array()?.iter().find(|finding| finding["rule"] == rule)?;
-    Some(finding["action"].as_str()?.to_owned())
+/// Inputs on which the released rulesets differed.
+const CASES: &str = "tests/fixtures/rule-cases";
+
+fn list_pins() -> impl Iterator<Item = &'static str> {
+    RELEASED_RULESETS.into_iter().chain([NEWEST_RULESET, "latest", ""])
+}
+
+fn policy(pin: &str) -> Value {
+    let spec = json!({"extends": "production", "ruleset": pin});
+    json!({"apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "a"}, "spec": spec})
 }
 
 #[test]
-fn a_new_rule_denies_only_under_its_ruleset() {
-    for (options, action) in [(&[][..], "warn"), (&["--ruleset", "0.1"], "audit"), (&["--ruleset", "0.2"], "deny")] {
-        let answer = piped(&[&["check", "-", "-o", "json", "--profile", "production"], options].concat(), OPEN);
-        assert_eq!(action_of("auth-missing", &answer).as_deref(), Some(action), "{options:?}");
+fn check_answers_alike_under_each_pin_and_without_one() {
+    for profile in ["--profile=baseline", "--profile=bounded"] {
+        let check = |options: &[&str]| {
+            let answer = plimsoll(&[&["check", CASES, profile, "--fail-on=deny", "-o", "json"], options].concat());
+            (answer.code, answer.json()["findings"].take())
+        };
+        let unpinned = check(&[]);
+        assert!(unpinned.1.as_array().unwrap().len() > 200, "{}", unpinned.1);
+        for pin in list_pins() {
+            assert!(check(&["--ruleset", pin]) == unpinned, "{profile} under `{pin}`");
+        }
     }
 }
 
-#[test]
-fn minor_audit_findings_are_collapsed_unless_requested_or_failing() {
-    let policy = file_with_only("baseline", &["cpu-request-low"]);
-    let folded = piped(&["check", "-", "--policy", &policy, "--threshold", "medium"], OPEN).out;
-    assert!(folded.contains("cpu-request-low (1)") && !folded.contains("has no CPU request"), "{folded}");
-    let all = piped(&["check", "-", "--policy", &policy, "--threshold", "medium", "--all"], OPEN).out;
-    let failing = piped(&["check", "-", "--policy", &policy], OPEN).out;
-    assert!(all.contains("has no CPU request") && failing.contains("has no CPU request"), "{all}{failing}");
-}
-
-#[test]
-fn a_policy_test_compares_new_rules_only_where_it_names_them() {
-    let folder = tempfile::tempdir().unwrap();
-    let case = folder.path().join("cases/open");
-    fs::create_dir_all(&case).unwrap();
-    fs::write(folder.path().join("policy.yaml"), only("production", &["cpu-request-low"], "")).unwrap();
-    fs::write(case.join("pod.yaml"), OPEN).unwrap();
-    let workload = "workloads: [{kind: Pod, namespace: shop, name: a, warned: [RULES]}]";
-    for (ruleset, rules, code) in [("", "", 0), ("", "cpu-request-low", 0), ("ruleset: '0.2'\n", "", 1)] {
-        fs::write(case.join("expect.yaml"), format!("{ruleset}{}", workload.replace("RULES", rules))).unwrap();
-        let answer = plimsoll(&["policy", "test", folder.path().to_str().unwrap()]);
-        assert_eq!(answer.code, code, "{ruleset}{rules}: {}{}", answer.out, answer.err);
+/// Creates every case under these options of `serve`, and returns each stored object with its denial and its warnings.
+fn admit_cases(options: &[&str]) -> Vec<(Value, Option<String>, Vec<String>)> {
+    let container = json!({"command": ["plimsoll", "serve"], "args": options});
+    let webhook = json!({"spec": {"template": {"spec": {"containers": [container]}}}});
+    let policies = Policies::parse(&[("webhook.json".to_owned(), webhook.to_string())]).unwrap();
+    let mut answers = Vec::new();
+    for file in list_manifests(&root().join(CASES)) {
+        let mut namespace = Namespace { policies: policies.clone(), ..Namespace::new(TestSettings::recommended()) };
+        let mut objects = documents(&std::fs::read_to_string(file).unwrap());
+        objects.sort_by_key(|object| object["kind"] != "ConfigMap");
+        for object in objects.iter().filter(|object| object.is_object()) {
+            let (stored, verdict) = namespace.apply(object, None);
+            // The record has a digest of the settings, and so of the pin.
+            answers.push((without_record(&stored), verdict.denial, verdict.warnings));
+        }
     }
+    answers
 }
 
 #[test]
-fn custom_rules_read_images_labels_and_directives_but_no_password() {
-    let manifest = OPEN.replace("''", "hunter2");
-    for (index, (expression, holds)) in [
-        ("workload.containers.all(c, c.image.startsWith('redis:7'))", false),
-        ("workload.labels['team'] == 'web' && !('tier' in workload.pod_labels)", true),
-        ("workload.directives['appendfsync'] != 'no'", false),
-        ("workload.directives.maxclients == null", true),
-        ("has(workload.directives.requirepass) && !workload.directives.requirepass.contains('hunter')", true),
-    ]
-    .into_iter()
-    .enumerate()
-    {
-        let policy = format!(
-            "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: p}}, \
-             spec: {{customRules: [{{name: own, message: m, expression: \"{expression}\"}}]}}}}"
-        );
-        let policy = policy_file(&format!("maps-{index}"), &policy);
-        let answer = piped(&["check", "-", "-o", "json", "--policy", &policy], manifest.as_str());
-        assert_eq!(action_of("custom/p/own", &answer).is_none(), holds, "{expression}");
-        assert!(!answer.out.contains("could not be answered"), "{expression}: {}", answer.out);
-    }
-}
-
-#[test]
-fn rules_list_filters_by_group_and_shows_profile_actions() {
-    let listed = plimsoll(&["rules", "--group", "cpu"]).out;
-    assert!(listed.contains("cpu-request-low  low, unsafe fix\n"), "{listed}");
-    assert!(
-        listed.contains("baseline: audit; production: warn; cache: audit; resilient: warn; bounded: warn"),
-        "{listed}"
-    );
-    assert!(!listed.contains("maxmemory-missing"), "{listed}");
-    assert_eq!(plimsoll(&["rules", "--group", "cpus"]).code, 2);
-}
-
-/// A server that leaves its container at once. Only ruleset 0.2 denies that.
-const DAEMONIZED: &str = "tests/fixtures/rulesets/daemonized.yaml";
-
-#[test]
-fn fail_on_deny_says_what_the_helm_chart_would_deny() {
-    let values = fs::read_to_string(root().join("deploy/chart/values.yaml")).unwrap();
-    let values: serde_json::Value = serde_saphyr::from_str(&values).unwrap();
-    let ruleset = values["ruleset"].as_str().unwrap();
-    for format in ["text", "json", "github"] {
-        let unnamed = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "-o", format]);
-        assert_eq!(unnamed.code, 0);
-        let note = format!("ruleset {ruleset}, as the Helm chart installs it, would deny: server-leaves-container.");
-        assert!(unnamed.err.contains(&note), "{}", unnamed.err);
-        assert!(unnamed.err.contains("webhook's ruleset with `--ruleset`; the newest is 0.11"), "{}", unnamed.err);
-    }
-    let named = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "--ruleset", ruleset]);
-    assert_eq!((named.code, named.err.as_str()), (14, ""));
-    for options in [&["--fail-on", "deny", "--ruleset", "0.1"][..], &["--fail-on", "warn"], &[]] {
-        assert_eq!(plimsoll(&[&["check", DAEMONIZED], options].concat()).err, "", "{options:?}");
-    }
-}
-
-#[test]
-fn fail_on_deny_suggests_a_policy_only_for_unmatched_workloads() {
-    for (namespace, is_told) in [("shop", false), ("other", true)] {
-        let policy = policy_for(namespace);
-        let answer = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "--policy", &policy]);
-        assert_eq!((answer.code, answer.err.contains("add a RedisPolicy")), (0, is_told), "{}", answer.err);
-    }
-}
-
-fn policy_for(namespace: &str) -> String {
-    let text = format!(
-        "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: p}}, \
-         spec: {{match: {{namespaces: [{namespace}]}}}}}}"
-    );
-    policy_file(&format!("no-ruleset-{namespace}"), &text)
-}
-
-#[test]
-fn finding_shows_its_action_under_a_newer_ruleset() {
-    let policy = policy_for("shop");
-    for (options, action) in [
-        (&[][..], "warns; denies with --ruleset latest"),
-        (&["--ruleset", "0.1"], "allows; denies with --ruleset latest"),
-        (&["--ruleset", "0.2"], "denies"),
-        (&["--policy", &policy], "warns; denies with spec.ruleset 0.11"),
-        (&["--mode", "warn"], "warns"),
-    ] {
-        let text = plimsoll(&[&["check", DAEMONIZED], options].concat()).out;
-        let line = text.lines().find(|line| line.contains("  server-leaves-container  ")).unwrap();
-        assert!(line.ends_with(&format!("webhook: {action}")), "{options:?}: {line}");
-    }
-}
-
-#[test]
-fn rules_shows_the_actions_of_the_newest_ruleset_and_names_no_other() {
-    let listed = plimsoll(&["rules"]).out;
-    let actions = listed.lines().skip_while(|line| !line.starts_with("  auth-missing ")).nth(2).unwrap();
-    assert_eq!(actions.trim(), "baseline: warn; production: deny; cache: warn; resilient: deny; bounded: warn");
-    assert!(listed.contains("under `--ruleset latest`") && !listed.contains("ruleset 0."), "{listed}");
-}
-
-#[test]
-fn the_name_of_a_resource_does_not_change_its_verdict() {
-    let file = "tests/fixtures/rulesets/named-conflict.yaml";
-    for ruleset in ["0.1", "0.2", "0.3", "0.4", "0.6", "0.7", "0.8", "0.9", "0.11"] {
-        let report = plimsoll(&["check", file, "--ruleset", ruleset, "-o", "json"]).json();
-        let mut denied = Vec::new();
-        for finding in report["findings"].as_array().unwrap() {
-            if finding["rule"] == "config-not-accepted" && finding["action"] == "deny" {
-                denied.push(finding["workload"]["name"].as_str().unwrap());
+fn the_webhook_answers_alike_under_each_pin_and_without_one() {
+    for profile in ["--profile=baseline", "--profile=bounded"] {
+        let unpinned = admit_cases(&[profile]);
+        assert!(unpinned.iter().any(|(_, denial, _)| denial.is_some()));
+        assert!(unpinned.iter().any(|(stored, ..)| stored.to_string().contains("plimsoll.dev/applied")));
+        for pin in list_pins() {
+            for (pinned, unpinned) in admit_cases(&[profile, &format!("--ruleset={pin}")]).iter().zip(&unpinned) {
+                assert_eq!(pinned, unpinned, "{profile} under `{pin}`");
             }
         }
-        denied.sort_unstable();
-        denied.dedup();
-        assert_eq!(denied, ["cart", "conflict"], "ruleset {ruleset}");
     }
 }
 
 #[test]
-fn test_settings_are_those_of_init_and_of_the_chart() {
-    let repository = Repository::new(&[("redis.yaml", crate::support::repository::REDIS)]);
+fn a_settings_file_and_a_policy_load_with_each_pin() {
+    let repository = Repository::new(&[("redis.yaml", REDIS)]);
+    let findings = |options: &str| repository.check(&format!("redis.yaml -o json {options}")).json()["findings"].take();
+    let unpinned = findings("--profile production");
+    assert_ne!(unpinned, findings(""));
+    for pin in list_pins() {
+        repository.write("plimsoll.toml", &format!("profile = 'production'\nruleset = '{pin}'\n"));
+        repository.write("policy.yaml", &policy(pin).to_string());
+        assert_eq!(findings(""), unpinned, "plimsoll.toml with `{pin}`");
+        assert_eq!(findings("--no-config --policy policy.yaml"), unpinned, "a policy with `{pin}`");
+    }
+}
+
+#[test]
+fn a_bare_number_in_the_settings_file_is_read_as_it_is_written() {
+    let repository = Repository::new(&[("redis.yaml", REDIS), ("plimsoll.toml", "ruleset = 0.10 # pinned\n")]);
+    assert!(repository.check(".").err.contains("ruleset 0.10 acts as 0.11"));
+}
+
+#[test]
+fn a_pin_that_acts_as_another_warns_once_and_fails_nothing() {
+    for (pin, warnings) in [("9.9", 1), ("0.0", 1), ("0.2", 1), ("0.9", 1), ("0.11", 0), (NEWEST_RULESET, 0)] {
+        let settings = format!("ruleset = '{pin}'\n");
+        let files = [("redis.yaml", REDIS), ("policy.yaml", &policy(pin).to_string()), ("plimsoll.toml", &settings)];
+        let repository = Repository::new(&files);
+        for command in [
+            "check redis.yaml --no-exit-codes",
+            "check redis.yaml --no-exit-codes --policy policy.yaml",
+            "audit --from-dump redis.yaml --no-exit-codes",
+            "policy check policy.yaml",
+            "generate audit --ruleset PIN",
+            "serve --print-config --ruleset PIN",
+        ] {
+            let ran = repository.plimsoll(&command.replace("PIN", pin));
+            let text = ran.out + &ran.err;
+            assert_eq!((ran.code, text.matches("acts as").count()), (0, warnings), "{command} under {pin}: {text}");
+        }
+        let reviewed = Policies::profile("baseline").unwrap().review(&policy(pin));
+        assert_eq!((reviewed.diagnostics.len(), reviewed.warnings.len()), (0, warnings));
+    }
+}
+
+#[test]
+fn an_invalid_pin_is_refused_with_an_example() {
+    let repository = Repository::new(&[("redis.yaml", REDIS)]);
+    for written in ["'v0.3'", "'0.3.0'", "3", "[0.3]"] {
+        repository.write("plimsoll.toml", &format!("ruleset = {written}\n"));
+        for options in [String::new(), format!("--no-config --ruleset {}", written.trim_matches('\''))] {
+            let refused = repository.check(&format!(". {options}"));
+            assert!(refused.code == 2 && refused.err.contains(&format!("such as {NEWEST_RULESET}")), "{}", refused.err);
+        }
+    }
+}
+
+#[test]
+fn generators_write_the_number_of_latest_and_no_pin_by_default() {
+    for what in ["manifests --mode observe", "audit"] {
+        let generate = |options: &str| Repository::new(&[]).plimsoll(&format!("generate {what} {options}")).out;
+        assert!(generate("--ruleset latest").contains(&format!("--ruleset={NEWEST_RULESET}")));
+        assert!(generate("").contains("kind: Deployment") && !generate("").contains("--ruleset"));
+    }
+}
+
+#[test]
+fn a_stream_is_fixed_only_if_the_command_line_has_the_newest_number() {
+    assert_eq!(fix_stream(&[], REDIS).code, 0);
+    let step = format!("`--ruleset {NEWEST_RULESET}`");
+    for options in [&[][..], &["--ruleset=0.11"], &["--ruleset=latest"], &["--ruleset="], &["--ruleset=9.9"]] {
+        let stopped = piped(&[&["fix", "-"], options].concat(), REDIS);
+        assert_eq!((stopped.code, stopped.out.as_str()), (2, ""), "{options:?}");
+        for words in [&step, "helm get manifest", "used_memory"] {
+            assert!(stopped.err.contains(words), "{options:?}: {}", stopped.err);
+        }
+    }
+
+    // Somebody raises these for `check`, without a look at the deploy.
+    let repository = Repository::new(&[("plimsoll.toml", &format!("ruleset = '{NEWEST_RULESET}'\n"))]);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
+    command.args(["fix", "-"]).current_dir(repository.root()).env("PLIMSOLL_RULESET", NEWEST_RULESET);
+    let stopped = run(&mut command, REDIS);
+    assert!(!stopped.ok && stopped.stdout.is_empty() && stopped.stderr.contains(&step), "{}", stopped.stderr);
+}
+
+#[test]
+fn the_command_that_check_prints_for_a_stream_runs() {
+    let unbounded = REDIS.replace(", --maxmemory, 192mb", "");
+    for options in [&[][..], &["--ruleset=0.11"]] {
+        let printed = piped(&[&["check", "-"], options].concat(), unbounded.as_str()).out;
+        let command = printed.split('`').find_map(|part| part.strip_prefix("plimsoll fix -")).unwrap();
+        let words: Vec<&str> = ["fix", "-"].into_iter().chain(command.split_whitespace()).collect();
+        let ran = piped(&words, unbounded.as_str());
+        assert!(ran.out.contains("--maxmemory"), "{command}: {}", ran.err);
+    }
+}
+
+#[test]
+fn test_settings_are_those_of_init() {
+    let repository = Repository::new(&[("redis.yaml", REDIS)]);
     repository.plimsoll("init");
     let written = std::fs::read_to_string(repository.root().join("plimsoll.toml")).unwrap();
     let mut written: toml::Table = written.parse().unwrap();
     written.remove("threshold"); // It changes only the exit code.
+    assert_eq!(written.remove("ruleset"), Some(NEWEST_RULESET.into()));
     assert_eq!(written, TestSettings::recommended().toml().parse().unwrap());
-    let values = crate::support::releases::documents(include_str!("../../../deploy/chart/values.yaml")).remove(0);
-    let TestSettings { profile, ruleset, .. } = TestSettings::chart_default();
-    assert_eq!((values["profile"].as_str(), values["ruleset"].as_str()), (Some(profile), ruleset));
 }

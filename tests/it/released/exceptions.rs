@@ -10,7 +10,7 @@ use crate::support::settings::TestSettings;
 
 #[test]
 fn exception_given_in_hours_expires_at_the_exact_second() {
-    let policy = only("production", &["auth-missing"], "ruleset: '0.4'\nexceptions: {namespaces: [shop]}");
+    let policy = only("production", &["auth-missing"], "exceptions: {namespaces: [shop]}");
     let exception =
         read(file_of(RELEASE_0_5, "exception.yaml")).replace("metadata:\n", "metadata:\n  namespace: shop\n");
     let policies =

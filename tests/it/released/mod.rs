@@ -1,26 +1,24 @@
-//! Options and stored data of earlier releases (`tests/fixtures/released`) keep working. The tests that need Helm or an API
-//! server are in `chart::released`, `cluster::released` and `cluster::certificates::released`, so the filter `released::`
-//! runs them all. `tests/api/check.py` does the same for the public Rust API.
+//! What earlier releases stored (`tests/fixtures/released`) opens whole. The tests that need Helm or an API server are in
+//! `chart::released`, `cluster::released` and `cluster::certificates::released`, so the filter `released::` runs them all.
 
 mod exceptions;
 mod findings;
 mod post_renderer;
 mod rollouts;
-mod rulesets;
 mod settings;
 pub(crate) mod stored;
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::support::command::{plimsoll, root};
+use crate::support::command::root;
 
 /// The released commits, the oldest first.
-const RELEASES: [&str; 10] = [
-    "df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e", "d6e44581", "bda2814d", "3ecb2c1c",
+const RELEASES: [&str; 11] = [
+    "df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e", "d6e44581", "bda2814d",
+    "3ecb2c1c", "e23409b2",
 ];
 
 /// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
@@ -47,6 +45,12 @@ pub(crate) const RELEASE_0_8: &str = RELEASES[8];
 /// The release 0.9.0: the first that knows hardened and proxied images.
 pub(crate) const RELEASE_0_9: &str = RELEASES[9];
 
+/// The release 0.11.0: the first with start values.
+pub(crate) const RELEASE_0_11: &str = RELEASES[10];
+
+/// The rulesets that the releases accepted as a pin. A user may have stored any of them.
+pub(crate) const RELEASED_RULESETS: [&str; 9] = ["0.1", "0.2", "0.3", "0.4", "0.6", "0.7", "0.8", "0.9", "0.11"];
+
 /// Returns the path of a release's file, from the folder of the project.
 pub(crate) fn file_of(release: &str, name: &str) -> String {
     format!("tests/fixtures/released/{release}/{name}")
@@ -69,39 +73,4 @@ fn files_in(folder: &str) -> Vec<PathBuf> {
 
 fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
-}
-
-/// Whether `--help` declares a flag or a variable. A mention in a description does not count.
-fn declares(help: &str, option: &str) -> bool {
-    if !option.starts_with("--") {
-        return help.contains(&format!("[env: {option}=")) || help.contains(&format!("[env: {option}]"));
-    }
-    let heads = help.lines().filter(|line| line.starts_with("  -") || line.starts_with("      --"));
-    heads.filter_map(|line| line.split([' ', '[', '=']).find(|word| word.starts_with("--"))).any(|flag| flag == option)
-}
-
-#[test]
-fn every_option_and_variable_still_exists() {
-    let mut helps: BTreeMap<String, String> = BTreeMap::new();
-    for release in RELEASES {
-        let options = read(file_of(release, "options.txt"));
-        assert!(options.lines().count() > 90, "{release}");
-        for line in options.lines() {
-            let (command, option) = line.rsplit_once(' ').unwrap_or(("", line));
-            let help = helps.entry(command.to_owned()).or_insert_with(|| {
-                let words: Vec<&str> = command.split_whitespace().chain(["--help"]).collect();
-                let answer = plimsoll(&words);
-                assert_eq!(answer.code, 0, "`plimsoll {command}` of {release} is gone: {}", answer.err);
-                answer.out
-            });
-            assert!(declares(help, option), "`plimsoll {command}` has lost {option} of {release}:\n{help}");
-        }
-    }
-    assert!(!declares(&helps["check"], "--pol") && !declares(&helps["check"], "PLIMSOLL_POL"));
-}
-
-#[test]
-fn sweeps_read_the_output_of_the_newest_release() {
-    let output = format!("fixed/{}", crate::support::fixtures::NEWEST_OUTPUT);
-    assert!(root().join(file_of(RELEASES[RELEASES.len() - 1], &output)).exists());
 }

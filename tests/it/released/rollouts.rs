@@ -1,11 +1,11 @@
-//! A stored plan gives new Pods the same values, and a stored adoption still decides the next rollout.
+//! A stored plan gives new Pods the same values, a stored adoption decides the next rollout, and a start value counts.
 
 use std::sync::Arc;
 
 use serde_json::{Value, json};
 
 use super::stored::own_objects;
-use super::{RELEASE_0_3, file_of, read, read_json};
+use super::{RELEASE_0_3, RELEASE_0_11, file_of, read, read_json};
 use crate::support::command::piped;
 use crate::support::namespace::Namespace;
 use crate::support::plans::{admit, child_of, plan_of};
@@ -52,4 +52,21 @@ fn roll_out_adopted(limit: &str) -> Value {
 fn adopted_workload_gets_maxmemory_only_if_its_measured_data_fits() {
     assert_eq!(roll_out_adopted("128Mi"), json!(["redis-server", "--maxmemory", "96mb"]));
     assert_eq!(roll_out_adopted("64Mi"), json!(["redis-server"]));
+}
+
+#[test]
+fn a_stored_start_value_bounds_its_pod() {
+    let audit = |dump: &Value| piped(&["audit", "--from-dump", "-"], dump.to_string()).out;
+    let mut dump = read_json(file_of(RELEASE_0_11, "start-values.json"));
+    let stored = audit(&dump);
+    assert!(stored.contains("redis/carts") && !stored.contains("without maxmemory"), "{stored}");
+
+    // Each Pod follows its StatefulSet in the list.
+    let objects = dump["items"].as_array_mut().unwrap();
+    for pod in [2, 5, 8] {
+        objects[pod]["spec"] = objects[pod - 1]["spec"]["template"]["spec"].clone();
+        objects[pod]["metadata"]["annotations"] = json!({});
+    }
+    let without = audit(&dump);
+    assert_eq!(without.matches("-0 starts without maxmemory").count(), 3, "{without}");
 }

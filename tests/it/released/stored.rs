@@ -2,20 +2,23 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use plimsoll::kubernetes::ObjectRef;
 use plimsoll::patch::ownership::{Record, still_owned};
 use plimsoll::patch::{MARK_ANNOTATION, Mark};
+use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
-use super::{RELEASE_0_3, RELEASE_0_5, RELEASE_0_8, RELEASE_0_9, RELEASES, file_of, files_in, read, read_json};
-use crate::support::command::{piped, root};
+use super::{
+    RELEASE_0_3, RELEASE_0_5, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11, RELEASES, file_of, files_in, read, read_json,
+};
+use crate::support::command::{fix_stream, piped, root};
 use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
-use crate::support::plans::plan_of;
+use crate::support::plans::{plan_of, writing_to};
 use crate::support::releases::documents;
-use crate::support::settings::{LAW_SETTINGS, NEWEST_RULESET, PROFILES, TestSettings};
+use crate::support::settings::{PROFILES, TestSettings};
 
 const SHARED: &str = "../shared";
 
@@ -80,7 +83,7 @@ pub(crate) fn own_objects() -> Vec<Stored> {
             all.push(Stored::read(release, &path));
         }
     }
-    assert_eq!(all.len(), 146);
+    assert_eq!(all.len(), 151);
     all
 }
 
@@ -99,7 +102,7 @@ fn shared_objects(test: &str) -> Option<Vec<Stored>> {
             }
         }
     }
-    for release in [RELEASE_0_8, RELEASE_0_9] {
+    for release in [RELEASE_0_8, RELEASE_0_9, RELEASE_0_11] {
         for settings in ["bounded-workload", "bounded-pods"] {
             for path in files_in(&format!("{SHARED}/released/{release}/{settings}/stored")) {
                 all.push(Stored::read(release, &path));
@@ -117,21 +120,29 @@ fn distinct(mut all: Vec<Stored>) -> Vec<Stored> {
     all
 }
 
-/// Applies `manifest` over a stored object under each profile, without a ruleset and with the newest: it is admitted,
-/// and its spec and mark stay.
+/// The policies of each profile and of the recommended settings, under both values of `writeTo`.
+static INSTALLATIONS: LazyLock<Vec<(String, Policies)>> = LazyLock::new(|| {
+    let mut all = Vec::new();
+    for settings in PROFILES.map(TestSettings::profile).into_iter().chain([TestSettings::recommended()]) {
+        for place in ["workload", "pods"] {
+            all.push((format!("{settings:?}, writeTo {place}"), writing_to(settings, place)));
+        }
+    }
+    all
+});
+
+/// Applies `manifest` over a stored object under each installation: it is admitted, and its spec and mark stay.
 #[track_caller]
 fn assert_restarts_nothing(stored: &Stored, manifest: &Value, neighbours: &[Value]) {
     let mut namespace = Namespace::new(TestSettings::recommended());
     for neighbour in neighbours {
         namespace.snapshot.insert_object(Arc::new(neighbour.clone()));
     }
-    for settings in
-        PROFILES.map(TestSettings::profile).into_iter().chain(LAW_SETTINGS).chain([TestSettings::profile("resilient")])
-    {
-        namespace.policies = settings.policies();
+    for (settings, policies) in &*INSTALLATIONS {
+        namespace.policies = policies.clone();
         namespace.snapshot.insert_object(Arc::clone(&stored.object));
         let (after, verdict) = namespace.apply(manifest, Some(&stored.object));
-        let title = format!("{} under {settings:?}", stored.title);
+        let title = format!("{} under {settings}", stored.title);
         assert!(verdict.denial.is_none(), "{title}: {:?}", verdict.denial);
         assert_eq!(without_empty(&after["spec"]), without_empty(&stored.object["spec"]), "{title}");
         assert_eq!(mark_of(&after), mark_of(&stored.object), "{title}");
@@ -236,8 +247,7 @@ fn an_adopted_workload_applied_again_restarts_nothing() {
 fn the_output_of_fix_restarts_no_server_that_0_5_adopted() {
     let stored = Stored::read(RELEASE_0_5, Path::new(&file_of(RELEASE_0_5, "stored/receipts--rates--adopted.json")));
     let manifest = stored.read_manifests().workload.to_string();
-    let fix = ["fix", "-", "--no-config", "--profile", "resilient", "--ruleset", NEWEST_RULESET];
-    let fixed = documents(&piped(&fix, manifest).out).remove(0);
+    let fixed = documents(&fix_stream(&["--no-config", "--profile", "resilient"], manifest).out).remove(0);
     assert_ne!(fixed["spec"], stored.object["spec"], "the order of the buffer limits differs");
     assert_restarts_nothing(&stored, &fixed, &[]);
 }

@@ -10,6 +10,7 @@ mod generated;
 mod lines;
 mod logins;
 pub(crate) mod outages;
+mod recorded;
 mod releases;
 mod replication;
 mod security;

@@ -8,14 +8,10 @@ pub(crate) fn list_manifests(folder: &Path) -> Vec<PathBuf> {
     list_files(folder, &["yaml"])
 }
 
-/// Lists the files with these extensions, in order. The recorded outputs of `fix` repeat the same manifests, so only the
-/// newest for `bounded` is listed.
+/// Lists the files with these extensions, in order.
 pub(crate) fn list_files(folder: &Path, extensions: &[&str]) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
-    if folder.ends_with("fixed") && folder.ancestors().any(|above| above.ends_with("fixtures/released")) {
-        paths.retain(|path| path.ends_with(NEWEST_OUTPUT));
-    }
     let mut files = Vec::new();
     for path in paths {
         // Bombs take their time wherever they go off.
@@ -27,5 +23,3 @@ pub(crate) fn list_files(folder: &Path, extensions: &[&str]) -> Vec<PathBuf> {
     }
     files
 }
-
-pub(crate) const NEWEST_OUTPUT: &str = "bounded--0.9.yaml";
