@@ -36,8 +36,6 @@ pub struct Meter {
     ran_out_with_cache: Cell<bool>,
     /// The work that has not yet been charged to the review's shared budget.
     work_not_charged_to_review: Cell<usize>,
-    /// The units of work that the shell interpreter's shortcuts have avoided, and that were therefore not charged.
-    skipped: Cell<usize>,
     state: Cell<State>,
 }
 
@@ -50,7 +48,6 @@ pub struct Cost {
     kept: usize,
     /// The most bytes that were allocated at any time during the measured call.
     peak: usize,
-    skipped: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,7 +81,6 @@ impl Meter {
             has_tried_cache: Cell::new(false),
             ran_out_with_cache: Cell::new(false),
             work_not_charged_to_review: Cell::new(0),
-            skipped: Cell::new(0),
             state: Cell::new(if is_over { State::CutShort } else { State::Open }),
         }
     }
@@ -105,17 +101,12 @@ impl Meter {
     /// Calls `run`, and returns its result with the work and memory that it used.
     pub fn measure<T>(&self, run: impl FnOnce() -> T) -> (T, Cost) {
         let (work, memory) = (self.work.get(), self.memory.get());
-        let skipped_before = self.skipped.get();
         let least_before = self.least_memory.replace(memory);
         let result = run();
         let peak = memory.saturating_sub(self.least_memory.get());
         self.least_memory.update(|least| least.min(least_before));
-        let cost = Cost {
-            work: work.saturating_sub(self.work.get()),
-            kept: memory.saturating_sub(self.memory.get()),
-            peak,
-            skipped: self.skipped.get().saturating_sub(skipped_before),
-        };
+        let cost =
+            Cost { work: work.saturating_sub(self.work.get()), kept: memory.saturating_sub(self.memory.get()), peak };
         (result, cost)
     }
 
@@ -129,9 +120,6 @@ impl Meter {
         }
         self.has_tried_cache.set(true);
         let (is_valid, check) = self.measure(is_valid);
-        if is_valid {
-            self.record_work_saved_by_shortcut(cost.skipped);
-        }
         is_valid
             && self.subtract_or_mark_spent(&self.work, cost.work.saturating_sub(check.work))
             && self.subtract_or_mark_spent(&self.memory, cost.kept.saturating_sub(check.kept))
@@ -141,16 +129,6 @@ impl Meter {
     /// Without the cache, the budget might have been enough.
     pub fn ran_out_with_cache(&self) -> bool {
         self.ran_out_with_cache.get()
-    }
-
-    /// Records work that a shortcut of the shell interpreter has avoided. The work is not charged to the budget.
-    pub(crate) fn record_work_saved_by_shortcut(&self, work: usize) {
-        self.skipped.update(|skipped| skipped.saturating_add(work));
-    }
-
-    /// Returns true if the budget has not run out, but would have if the work saved by shortcuts had been charged.
-    pub(crate) fn would_be_spent_without_interpreter_shortcuts(&self) -> bool {
-        !self.is_spent() && self.skipped.get() > self.work.get()
     }
 
     /// Marks the budget as spent, so that every later charge fails.
@@ -352,18 +330,6 @@ mod tests {
         assert!(meter.work(1));
         budget.end();
         assert!(!meter.work(WORK_BATCH_SIZE) && meter.is_cut_short());
-    }
-
-    #[test]
-    fn a_reused_result_needs_the_same_shortcuts() {
-        let first = Meter::default();
-        let ((), cost) = first.measure(|| first.record_work_saved_by_shortcut(MAX_WORK));
-        assert!(!first.would_be_spent_without_interpreter_shortcuts());
-        let second = Meter::default();
-        assert!(
-            second.work(1) && !second.reuse(cost, || false) && !second.would_be_spent_without_interpreter_shortcuts()
-        );
-        assert!(second.reuse(cost, || true) && second.would_be_spent_without_interpreter_shortcuts());
     }
 
     #[test]

@@ -12,8 +12,7 @@ use super::round::{FixRound, ObjectAfterFix, PendingFileFix, list_referenced_con
 use super::words::{append_line, are_directive_values_equivalent, replace_directive_value};
 use crate::kubernetes::{Inventory, Layered, ObjectRef, Place, Pointer, array_at, scalar_to_string};
 use crate::manifests::{DocumentId, ManifestWorkload};
-use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, has_no_maxmemory};
+use crate::rules::Edit;
 use crate::workload::{Container, Delivery, Fact, Setting, Surroundings, Workload};
 
 /// The maximum number of edits that are tried for one directive. Each attempt parses the workload again.
@@ -50,15 +49,8 @@ pub(super) fn write_directive(
     if let Some(edited) = attempt.find_config_map_already_fixed() {
         return Some(edited);
     }
-    // `fix` as a Helm post-renderer has so far appended the first maxmemory of such a server as an argument. Moving the
-    // value elsewhere would restart the server.
-    let appends = config.fits_budget_only_with_shortcuts
-        && name == MAXMEMORY
-        && has_no_maxmemory(server)
-        && !selected.chosen.needs_config_map;
-    if !appends
-        && let Some(edited) =
-            config.directive(name).value().and_then(|setting| attempt.replace_effective_value(server, setting))
+    if let Some(edited) =
+        config.directive(name).value().and_then(|setting| attempt.replace_effective_value(server, setting))
     {
         return Some(edited);
     }

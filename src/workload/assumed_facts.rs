@@ -11,15 +11,13 @@ use super::role::Role;
 use super::topology::Topology;
 use super::unknown::{list_unknown_container_facts, list_unknown_facts};
 use super::unknown_fact::{FactName, UnknownFact};
-use crate::needs::Needs;
 
 /// The name that reports list in place of a model field, such as `persistence`, if an assumption concerns a server's
 /// delivery.
 const DELIVERY: &str = "delivery";
 
 /// The assumptions that affect a whole redis.conf: if one of them is false, any line of the file may differ.
-const WHOLE_FILE_ASSUMPTIONS: [ModelAssumption; 3] =
-    [ModelAssumption::FirstStart, ModelAssumption::SymlinkIsCopy, ModelAssumption::LongGrepPatternOnlyFilters];
+const WHOLE_FILE_ASSUMPTIONS: [ModelAssumption; 2] = [ModelAssumption::FirstStart, ModelAssumption::SymlinkIsCopy];
 
 impl Workload {
     /// Lists the facts of all containers that depend on assumptions.
@@ -126,37 +124,6 @@ impl Workload {
             model.sentinels = None;
         }
         Some(model)
-    }
-
-    /// Marks the facts of each Redis configuration as assumed. This is for a start script that fits the work budget
-    /// only because of the shell interpreter's optimisations: these must not prove more facts, or a released ruleset
-    /// would deny more workloads.
-    pub(super) fn mark_all_config_facts_as_assumed(&mut self) {
-        use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Storage};
-        let assumed: Vec<FactName> = self.list_assumed_facts().map(|assumed| assumed.unknown.fact).collect();
-        for container in &mut self.containers {
-            let mut facts = match container.role {
-                Role::Sentinel => vec![Quorum],
-                _ => vec![MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage],
-            };
-            if self.sentinels.is_none() {
-                facts.push(FactName::Topology);
-            }
-            // If the server rejects its configuration, every fact is unknown already. Mark the facts as assumed anyway,
-            // so that the rejection does not count as proved.
-            if !has_certain_config_error(container) {
-                facts
-                    .retain(|fact| !assumed.contains(fact) && self.unknown.iter().all(|unknown| unknown.fact != *fact));
-            }
-            let Some(config) = &mut container.config else { continue };
-            config.fits_budget_only_with_shortcuts = true;
-            for fact in facts {
-                let unknown = UnknownFact { fact, needs: Needs::Budget, at: container.at.clone() };
-                config
-                    .assumed
-                    .push(AssumedFact { unknown, assumptions: vec![ModelAssumption::LongGrepPatternOnlyFilters] });
-            }
-        }
     }
 
     /// Compares `self`, a model built with `assumptions`, with `model_without_assumptions`, the model built without

@@ -18,7 +18,6 @@ pub(crate) enum ModelAssumption {
     FirstStart,
     RestoreKeepsConfig,
     SymlinkIsCopy,
-    LongGrepPatternOnlyFilters,
 }
 
 impl ModelAssumption {
@@ -33,7 +32,6 @@ impl ModelAssumption {
             Self::FirstStart => "the volume holds no older configuration",
             Self::RestoreKeepsConfig => "a restore changes no configuration",
             Self::SymlinkIsCopy => "a link reads like a copy of its file",
-            Self::LongGrepPatternOnlyFilters => "a long pattern of grep only picks lines",
         }
     }
 }

@@ -120,11 +120,6 @@ pub(super) fn build_model_with_assumptions_and_text_search(pod: &PodContext, sta
         workload.references = pod.inventory.list_lookups_worth_fetching();
     }
     if let Reading::Workload(workload) = &mut reading
-        && pod.meter.would_be_spent_without_interpreter_shortcuts()
-    {
-        Arc::make_mut(workload).mark_all_config_facts_as_assumed();
-    }
-    if let Reading::Workload(workload) = &mut reading
         && let Some(hidden) = pod.clone_so_projected_secrets_hide_earlier_sources()
     {
         let hidden = build_model_with_assumptions_and_text_search(&hidden, simulate_container_startups(&hidden));

@@ -99,12 +99,8 @@ impl Interpreter<'_> {
 
     /// Charges the budget for compiling the regexes in a program's arguments. Returns false if the budget is exhausted.
     pub(super) fn try_charge_budget_for_compiling_regexes(&self, arguments: &[PartialText]) -> bool {
-        self.world.budget_meter().work(estimate_regex_compile_work(arguments))
-    }
-
-    /// Records the work that was saved by not compiling the regexes in `arguments`.
-    pub(super) fn record_work_saved_by_not_compiling_regexes(&self, arguments: &[PartialText]) {
-        self.world.budget_meter().record_work_saved_by_shortcut(estimate_regex_compile_work(arguments));
+        let bytes: usize = arguments.iter().map(PartialText::size_in_bytes).sum();
+        self.world.budget_meter().work(WORK_OF_COMPILING_REGEX * estimate_regex_count(arguments) + WORK_OF_STEP * bytes)
     }
 
     /// Clones `state` for a second execution path, and charges the budget for the clone.
@@ -128,11 +124,6 @@ impl Interpreter<'_> {
     pub(super) fn join_all_states(&self, states: Vec<ShellState>) -> Option<ShellState> {
         states.into_iter().rev().fold(None, |joined, state| self.join_states(Some(state), joined))
     }
-}
-
-fn estimate_regex_compile_work(arguments: &[PartialText]) -> usize {
-    let bytes: usize = arguments.iter().map(PartialText::size_in_bytes).sum();
-    WORK_OF_COMPILING_REGEX * estimate_regex_count(arguments) + WORK_OF_STEP * bytes
 }
 
 /// Returns true if a regex has alternatives, groups or counted repetitions, for which matching tracks many states at

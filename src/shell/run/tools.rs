@@ -407,7 +407,6 @@ impl Interpreter<'_> {
         } else if self.world.assumes_grep_of_redis_cli_reply_is_one_address() {
             TextShape::Ended
         } else {
-            self.record_work_saved_by_not_compiling_regexes(call.arguments());
             TextShape::Any
         };
         Some(UnknownPiece::new(shape, unknown.needs.clone()).into())

@@ -71,8 +71,6 @@ pub struct Config {
     /// True if another workload runs Redis replicas of this server. It stays false unless the rule context includes the
     /// other workloads.
     pub(crate) has_replicas_elsewhere: bool,
-    /// True if simulating the start script fits the work budget only because of the shell interpreter's optimisations.
-    pub(crate) fits_budget_only_with_shortcuts: bool,
     /// The configuration as rulesets before 0.7 read it, for which a Secret makes its whole projected volume unknown;
     /// `None` if the Pod projects no Secret.
     pub(crate) with_secret_volumes_unknown: Option<Arc<ConfigWithSecretVolumesUnknown>>,

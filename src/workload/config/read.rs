@@ -99,7 +99,6 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
         has_unread_mount: start.pod.has_unread_mount.get(),
         cpu_limit: read_cpu_limit_millicores(start.container),
         has_replicas_elsewhere: false,
-        fits_budget_only_with_shortcuts: false,
         with_secret_volumes_unknown: None,
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(ModelAssumption::NewestVersion)),
     };

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::support::command::{piped, root};
+use crate::support::command::{fix_stream, piped, root};
 use crate::support::left_out::left_out;
 use crate::support::repository::{Repository, answer};
 
@@ -146,12 +146,13 @@ fn long_regexes_on_sentinel_replies_fit_the_analysis_budget() {
 }
 
 #[test]
-fn approximated_script_only_warns_and_is_fixed_through_args() {
-    for (size, rule) in [("4gb", "maxmemory-above-ratio"), ("512Mi", "config-not-accepted")] {
-        assert_eq!(asking_for_master("", &["--maxmemory", size]).finding(rule)["action"], "warn");
-    }
-    let fixed = piped(&["fix", "-"], asking_for_master("maxmemory 0\n", &[]).text());
-    assert!(fixed.out.contains("--maxmemory") && fixed.out.contains("maxmemory 0"), "{}{}", fixed.out, fixed.err);
+fn a_long_regex_on_sentinel_replies_weakens_no_proof() {
+    let refused = asking_for_master("", &["--maxmemory", "512Mi"]).finding("config-not-accepted");
+    assert_eq!(refused["action"], "deny", "{refused}");
+    let above = asking_for_master("", &["--maxmemory", "4gb"]).finding("maxmemory-above-ratio");
+    assert!(!above["message"].as_str().unwrap().contains("assuming"), "{above}");
+    let fixed = fix_stream(&[], asking_for_master("maxmemory 0\n", &[]).text());
+    assert!(fixed.out.contains("maxmemory 384mb") && !fixed.out.contains("--maxmemory"), "{}{}", fixed.out, fixed.err);
 }
 
 #[test]
