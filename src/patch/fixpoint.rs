@@ -218,7 +218,7 @@ impl FixWriter<'_> {
         let Some(added) = add_directive_to_server(object, workload, requested.container, requested.directive)? else {
             return Ok(false);
         };
-        let via = added.path.to_mark_text();
+        let via = added.path.name();
         // If the environment variable has another owned directive, that directive's entry has the user's original
         // value.
         let was =

@@ -63,14 +63,13 @@ pub(super) fn restore_directives_if_config_unreadable(
 
 /// Returns true if the server reads the place of an owned directive, however else its start has changed.
 fn is_place_still_read(entry: &Entry, server: &Container) -> bool {
-    match entry.via.as_deref() {
-        Some("script") => {
+    match entry.via.as_deref().and_then(DeliveryPath::parse) {
+        Some(DeliveryPath::Script) => {
             server.config.as_ref().is_some_and(|config| config.option_append_target == Some(OptionAppendTarget::Script))
         }
         // If `entry.was` is set, Plimsoll wrote out the image's default command, which may not start a different image.
-        via => {
-            via.and_then(DeliveryPath::parse) == Some(DeliveryPath::Args) && server.hands_on_args && entry.was.is_none()
-        }
+        Some(DeliveryPath::Args) => server.hands_on_args && entry.was.is_none(),
+        _ => false,
     }
 }
 

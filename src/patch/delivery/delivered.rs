@@ -7,7 +7,7 @@ use super::args;
 use super::directive::Directive;
 use super::env::EnvVariable;
 use super::overlay::{OverlayMount, StoredContainer};
-use super::path::{DeliveryPath, Via};
+use super::path::DeliveryPath;
 use super::script::Script;
 use crate::kubernetes::Pointer;
 use crate::patch::container_path;
@@ -17,7 +17,7 @@ use crate::patch::edit::TreeError;
 #[derive(Debug, Clone)]
 pub(crate) struct DeliveredDirectives<'a> {
     pub(crate) container: &'a str,
-    pub(crate) path: Via,
+    pub(crate) path: DeliveryPath,
     pub(crate) directives: Vec<Directive<'a>>,
     /// The image's default command, if Plimsoll wrote that command before the directives in `args`.
     pub(crate) image_command: Option<&'a Value>,
@@ -133,7 +133,7 @@ impl DeliveredDirectives<'_> {
                 variable.append_directive_unless_value_from(object, index, directive)
             }
             DirectiveLocation::Overlay(mounted) => {
-                let Via::Path(DeliveryPath::Overlay { key, .. }) = &self.path else { return Ok(()) };
+                let DeliveryPath::Overlay { key, .. } = &self.path else { return Ok(()) };
                 let stored = StoredContainer { object: stored, container: stored_container };
                 mounted.restore_directive_from_stored(object, &stored, key, directive)
             }
@@ -164,7 +164,7 @@ impl DeliveredDirectives<'_> {
             (DirectiveLocation::Env(variable), _) => {
                 variable.append_directive_unless_value_from(object, None, directive)
             }
-            (DirectiveLocation::Overlay(mounted), Via::Path(DeliveryPath::Overlay { key, .. })) => {
+            (DirectiveLocation::Overlay(mounted), DeliveryPath::Overlay { key, .. }) => {
                 mounted.add_directive(object, key, directive)
             }
             (DirectiveLocation::Overlay(_), _) => Ok(()),
@@ -188,12 +188,10 @@ impl DeliveredDirectives<'_> {
 
     fn location_in_container<'a>(&'a self, container: &'a Pointer) -> DirectiveLocation<'a> {
         match &self.path {
-            Via::Script => DirectiveLocation::Script(Script { container, owned: &self.directives }),
-            Via::Path(DeliveryPath::Args) => DirectiveLocation::Args(container),
-            Via::Path(DeliveryPath::Env(name)) => {
-                DirectiveLocation::Env(EnvVariable { container, name, owned: &self.directives })
-            }
-            Via::Path(DeliveryPath::Overlay { mount_path, .. }) => {
+            DeliveryPath::Script => DirectiveLocation::Script(Script { container, owned: &self.directives }),
+            DeliveryPath::Args => DirectiveLocation::Args(container),
+            DeliveryPath::Env(name) => DirectiveLocation::Env(EnvVariable { container, name, owned: &self.directives }),
+            DeliveryPath::Overlay { mount_path, .. } => {
                 DirectiveLocation::Overlay(OverlayMount { container, mount_path, owned: &self.directives })
             }
         }

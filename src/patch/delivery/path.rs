@@ -5,6 +5,8 @@
 pub enum DeliveryPath {
     /// The container's `args`. The mark writes this path as `args`.
     Args,
+    /// The commands that start the server in an inline script. The mark writes this path as `script`.
+    Script,
     /// An environment variable that the entrypoint passes to Redis. The mark writes this path as `env:NAME`.
     Env(String),
     /// A configuration file that Plimsoll mounts in place of the user's file, and that includes the user's file. The
@@ -24,6 +26,9 @@ impl DeliveryPath {
         if text == "args" {
             return Some(Self::Args);
         }
+        if text == "script" {
+            return Some(Self::Script);
+        }
         let (path, rest) = text.split_once(':')?;
         match path {
             "env" => Some(Self::Env(rest.to_owned())),
@@ -40,32 +45,9 @@ impl DeliveryPath {
     pub fn name(&self) -> String {
         match self {
             Self::Args => "args".to_owned(),
+            Self::Script => "script".to_owned(),
             Self::Env(name) => format!("env:{name}"),
             Self::Overlay { mount_path, key } => format!("overlay:{mount_path}:{key}"),
-        }
-    }
-}
-
-/// Any delivery path into a workload: a [`DeliveryPath`], or an inline script, for which that public enum has no
-/// variant.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Via {
-    Path(DeliveryPath),
-    /// The commands that start the server in an inline script. The mark writes this path as `script`.
-    Script,
-}
-
-impl Via {
-    /// Parses the `via` field of an entry in the mark; `None` if the text names no variant of this type.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
-        if text == "script" { Some(Self::Script) } else { DeliveryPath::parse(text).map(Self::Path) }
-    }
-
-    /// Returns the text for the `via` field of an entry in the mark.
-    pub(crate) fn to_mark_text(&self) -> String {
-        match self {
-            Self::Path(path) => path.name(),
-            Self::Script => "script".to_owned(),
         }
     }
 }
@@ -77,7 +59,7 @@ mod tests {
     #[test]
     fn path_names_round_trip() {
         for name in ["args", "script", "env:REDIS_ARGS", "overlay:/opt/conf:master.conf"] {
-            assert_eq!(Via::parse(name).unwrap().to_mark_text(), name);
+            assert_eq!(DeliveryPath::parse(name).unwrap().name(), name);
         }
         assert_eq!(DeliveryPath::parse("elsewhere"), None);
     }

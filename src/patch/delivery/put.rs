@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::directive::Directive;
 use super::env::EnvVariable;
-use super::path::{DeliveryPath, Via};
+use super::path::DeliveryPath;
 use super::script::Script;
 use super::{args, overlay};
 use crate::patch::edit::TreeError;
@@ -13,7 +13,7 @@ use crate::workload::{Delivery, Workload};
 /// The result of adding a directive to a workload.
 #[derive(Debug)]
 pub(crate) struct AddedDirective {
-    pub(crate) path: Via,
+    pub(crate) path: DeliveryPath,
     /// The previous value of the environment variable, if any. For `args`, the image's default command that Plimsoll
     /// wrote before the directive.
     pub(crate) was: Option<Value>,
@@ -36,24 +36,24 @@ pub(crate) fn add_directive_to_server(
     Ok(match &*server.delivery_of(directive.name) {
         _ if server.delivers_directive_in_inline_script(directive.name) => {
             Script { container: &server.at, owned: &[] }.append_directive(object, directive)?;
-            Some(AddedDirective { path: Via::Script, was: None, is_changed: true })
+            Some(AddedDirective { path: DeliveryPath::Script, was: None, is_changed: true })
         }
         Delivery::Args => {
             let command = server.config.as_ref().and_then(|config| config.image_command).map(Value::from);
             args::write_image_command_to_args_if_unset(object, &server.at, command.as_ref())?;
             args::append_directive(object, &server.at, directive)?;
-            Some(AddedDirective { path: Via::Path(DeliveryPath::Args), was: command, is_changed: true })
+            Some(AddedDirective { path: DeliveryPath::Args, was: command, is_changed: true })
         }
         Delivery::Env(name) => {
             let variable = EnvVariable { container: &server.at, name, owned: &[] };
             let was = variable.read_value_without_owned_directives(object);
             variable.append_directive(object, directive)?;
-            Some(AddedDirective { path: Via::Path(DeliveryPath::Env(name.clone())), was, is_changed: true })
+            Some(AddedDirective { path: DeliveryPath::Env(name.clone()), was, is_changed: true })
         }
         Delivery::Overlay(target) => {
             let is_change = overlay::add_directive_to_overlay(object, workload, target, directive)?;
             let path = DeliveryPath::Overlay { mount_path: target.mount_path.clone(), key: target.key.clone() };
-            Some(AddedDirective { path: Via::Path(path), was: None, is_changed: is_change })
+            Some(AddedDirective { path, was: None, is_changed: is_change })
         }
         Delivery::Display(_) | Delivery::Unknown(_) => None,
     })

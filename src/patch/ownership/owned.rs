@@ -6,7 +6,7 @@ use super::mark::{Entry, Key, Mark, are_equal_values_or_quantities};
 use crate::patch::container_path;
 use crate::patch::delivery::delivered::DeliveredDirectives;
 use crate::patch::delivery::directive::Directive;
-use crate::patch::delivery::path::Via;
+use crate::patch::delivery::path::DeliveryPath;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{OwnedValue, OwnedValues};
 
@@ -48,7 +48,7 @@ pub(crate) fn directives_with_same_delivery<'m>(mark: &'m Mark, key: &'m Key) ->
         }
     }
     let image_command = mark.entries.get(key)?.was.as_ref().filter(|was| was.is_array());
-    Some(DeliveredDirectives { container: &key.container, path: Via::parse(via)?, directives, image_command })
+    Some(DeliveredDirectives { container: &key.container, path: DeliveryPath::parse(via)?, directives, image_command })
 }
 
 /// Returns an entry's name and value as a directive; `None` if the value is not a string.

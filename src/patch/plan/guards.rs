@@ -41,7 +41,7 @@ pub(super) fn digest_command_line_and_deliveries(object: &Value, container: &str
                 let source = json!([text_at(volume, "/configMap/name"), array_at(volume, "/configMap/items")]);
                 digested_fields.push(json!([text_at(mount, "/subPath"), text_at(mount, "/subPathExpr"), source]));
             }
-            Some(DeliveryPath::Args) | None => {}
+            Some(DeliveryPath::Args | DeliveryPath::Script) | None => {}
         }
     }
     Some(digest(&Value::from(digested_fields)))

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::format::{ContainerPlan, Plan};
 use crate::kubernetes::{array_at, text_at};
-use crate::patch::delivery::path::{DeliveryPath, Via};
+use crate::patch::delivery::path::DeliveryPath;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::patch::ownership::mark::Entry;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -74,12 +74,12 @@ fn format_annotation_line_for_container(
 
 /// Returns the delivery of a planned maxmemory; `None` if only the webhook, and not CEL, can apply that delivery.
 fn find_maxmemory_delivery(spec: &Value, container: &Value, entry: &Entry) -> Option<MaxmemoryDelivery> {
-    let (via, place, detail) = match Via::parse(entry.via.as_deref()?)? {
+    let (via, place, detail) = match DeliveryPath::parse(entry.via.as_deref()?)? {
         // The CEL policy would also have to write the image's default command into `args`.
-        Via::Path(DeliveryPath::Args) if entry.was.is_some() => return None,
-        Via::Path(DeliveryPath::Args) => ("args", String::new(), String::new()),
-        Via::Path(DeliveryPath::Env(name)) => ("env", name, String::new()),
-        Via::Path(DeliveryPath::Overlay { mount_path, key }) => {
+        DeliveryPath::Args if entry.was.is_some() => return None,
+        DeliveryPath::Args => ("args", String::new(), String::new()),
+        DeliveryPath::Env(name) => ("env", name, String::new()),
+        DeliveryPath::Overlay { mount_path, key } => {
             let mount = list_items_by_field(container, "/volumeMounts", "/mountPath", &mount_path).pop()?;
             let volume = list_items_by_field(spec, "/volumes", "/name", text_at(mount, "/name")).pop()?;
             if !array_at(volume, "/configMap/items").is_empty() {
@@ -87,7 +87,7 @@ fn find_maxmemory_delivery(spec: &Value, container: &Value, entry: &Entry) -> Op
             }
             ("overlay", mount_path, format!("{key},{}", overlay_volume_name(text_at(volume, "/name"))))
         }
-        Via::Script => {
+        DeliveryPath::Script => {
             let script = InlineScript::find_sh_c_script_that_starts_server(container)?;
             (
                 "script",
