@@ -32,7 +32,6 @@ use super::server::VersionKnowledge;
 use super::text::{ConfigTextSource, JoinedConfigText};
 use super::versions::{DirectiveSpec, KnownRelease, ModuleDirectiveNames, is_directive};
 use super::word::Word;
-use crate::redis::RefusalKind;
 
 /// The fixed number of bytes that each loaded directive costs in the memory budget, in addition to the cost of its
 /// text.
@@ -42,42 +41,20 @@ const BYTES_PER_DIRECTIVE: usize = 256;
 /// in [`Loaded::problems`].
 #[must_use]
 pub fn load(start: &Start) -> Loaded {
-    load_config_for_all_possible_releases(start).loaded
-}
-
-/// A loaded Redis configuration, with the results that the public type `Loaded` lacks.
-#[derive(Default)]
-pub(crate) struct LoadOutcome {
-    pub(crate) loaded: Loaded,
-    /// True if the configuration has a line that only a release missing from `versions.txt` may accept.
-    pub(crate) needs_newer_release: bool,
-    pub(crate) refusals: Vec<(Origin, RefusalKind)>,
-    /// The path in the first `dir` directive whose directory does not exist, and that directive's origin; `None` if
-    /// there is no such directive.
-    pub(crate) missing_directory: Option<(String, Origin)>,
-}
-
-pub(crate) fn load_config_for_all_possible_releases(start: &Start) -> LoadOutcome {
-    let mut outcomes = parse_command_line_per_release(start.args, start.server.releases)
+    let mut groups = parse_command_line_per_release(start.args, start.server.releases)
         .into_iter()
         .map(|reading| load_config_for_one_group_of_releases(start, &reading));
-    let mut newest = outcomes.next().unwrap_or_default();
+    let mut newest = groups.next().unwrap_or_default();
     let mut older = Vec::new();
-    for outcome in outcomes {
-        newest.needs_newer_release &= outcome.needs_newer_release || certainly_fails_to_start(&outcome.loaded);
-        if !certainly_fails_to_start(&outcome.loaded) {
-            newest.refusals.retain(|refusal| outcome.refusals.contains(refusal));
+    for loaded in groups {
+        newest.needs_newer_release &= loaded.needs_newer_release || certainly_fails_to_start(&loaded);
+        if !certainly_fails_to_start(&loaded) {
+            newest.refusals.retain(|refusal| loaded.refusals.contains(refusal));
         }
-        older.push(outcome.loaded);
+        older.push(loaded);
     }
-    let takes_options = all_releases_read_appended_option_as_own_directive(start.args, start.server.releases);
-    LoadOutcome {
-        loaded: Loaded {
-            takes_options,
-            ..mark_problems_uncertain_unless_all_releases_fail(newest.loaded, &older, start.server.knowledge)
-        },
-        ..newest
-    }
+    newest.takes_options = all_releases_read_appended_option_as_own_directive(start.args, start.server.releases);
+    mark_problems_uncertain_unless_all_releases_fail(newest, &older, start.server.knowledge)
 }
 
 fn certainly_fails_to_start(loaded: &Loaded) -> bool {
@@ -100,7 +77,7 @@ fn mark_problems_uncertain_unless_all_releases_fail(
     loaded_by_newest
 }
 
-fn load_config_for_one_group_of_releases(start: &Start, parsed: &CommandLineForReleases) -> LoadOutcome {
+fn load_config_for_one_group_of_releases(start: &Start, parsed: &CommandLineForReleases) -> Loaded {
     let command_line = &parsed.arguments;
     let is_sentinel = start.argv0.contains("redis-sentinel")
         || start.argv0.contains("valkey-sentinel")
@@ -122,18 +99,11 @@ fn load_config_for_one_group_of_releases(start: &Start, parsed: &CommandLineForR
         include_depth: 0,
         has_newer_name: false,
         has_newer_value: false,
-        refusals: Vec::new(),
-        missing_directory: None,
     };
     if !command_line.exits {
         loader.load_file_stdin_and_options_and_check_startup(command_line, start.stdin);
     }
-    LoadOutcome {
-        loaded: loader.loaded,
-        needs_newer_release: loader.has_newer_name || loader.has_newer_value,
-        refusals: loader.refusals,
-        missing_directory: loader.missing_directory,
-    }
+    Loaded { needs_newer_release: loader.has_newer_name || loader.has_newer_value, ..loader.loaded }
 }
 
 struct ConfigLoader<'a> {
@@ -154,8 +124,6 @@ struct ConfigLoader<'a> {
     /// True if the configuration has a value that the releases in `versions.txt` refuse, but a newer release may
     /// accept.
     has_newer_value: bool,
-    refusals: Vec<(Origin, RefusalKind)>,
-    missing_directory: Option<(String, Origin)>,
 }
 
 impl ConfigLoader<'_> {
@@ -432,7 +400,7 @@ impl ConfigLoader<'_> {
         let mut answer = self.target.check_directive_in_all_possible_releases(name, words);
         if !line.has_placeholder {
             for kind in self.target.examine_refusal(name, words, &mut answer) {
-                self.refusals.push((origin.clone(), kind));
+                self.loaded.refusals.push((origin.clone(), kind));
             }
         }
         if answer.needs_newer_release && !line.has_placeholder {
@@ -474,7 +442,7 @@ impl ConfigLoader<'_> {
                 words.first().map_or(&[], Vec::as_slice),
             ));
             if matches!(self.files.read(&folder), FileSeen::Missing | FileSeen::Text(_)) {
-                self.missing_directory.get_or_insert((folder, origin.clone()));
+                self.loaded.missing_directory.get_or_insert((folder, origin.clone()));
                 return Err(DirectiveError {
                     kind: ProblemKind::File,
                     message: "there is no such folder".to_owned(),

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use super::memory::Bytes;
+use super::refused_line::RefusalKind;
 use super::server::Server;
 use super::versions::find_value_kind_of_directive;
 use super::word::Word;
@@ -74,6 +75,12 @@ pub struct Loaded {
     pub takes_options: bool,
     /// True if the server only prints something and exits, as with `--version`.
     pub exits: bool,
+    /// True if the configuration has a line that only a release missing from `versions.txt` may accept.
+    pub(crate) needs_newer_release: bool,
+    /// The origin of each refused line, with what is known of the refusal besides the server's error.
+    pub(crate) refusals: Vec<(Origin, RefusalKind)>,
+    /// The path and origin of the first `dir` directive whose directory does not exist.
+    pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
 /// The mode in which `redis-server` runs.

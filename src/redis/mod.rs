@@ -53,7 +53,6 @@ pub(crate) use self::image::{
 };
 pub use self::line::{Unbalanced, split_line};
 pub use self::load::load;
-pub(crate) use self::load::{LoadOutcome, load_config_for_all_possible_releases};
 pub use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };

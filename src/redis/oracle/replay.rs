@@ -2,7 +2,7 @@
 //! release, the test hides that release and all later ones from `versions.txt`, and then loads the release's valid
 //! lines.
 
-use super::tags::{load_outcome, load_server_config_from_args_and_redis_conf};
+use super::tags::load_server_config_from_args_and_redis_conf;
 use crate::redis::kind::ValueKind;
 use crate::redis::versions::{
     DirectiveSpec, KnownRelease, Product, ReleaseSet, all_directive_specs, all_known_releases,
@@ -107,9 +107,9 @@ fn replay(is_hidden: fn(&KnownRelease, &KnownRelease) -> bool) {
                 }
                 replayed += 1;
                 for (server, image) in earlier.iter().zip(&images) {
-                    let outcome = load_outcome(server, &["/redis.conf"], Some(&line));
-                    let is_wrong_value = outcome.refusals.iter().any(|(_, kind)| *kind == RefusalKind::WrongValue);
-                    if is_wrong_value || outcome.loaded.problems.iter().any(|problem| problem.certain) {
+                    let loaded = load_server_config_from_args_and_redis_conf(server, &["/redis.conf"], Some(&line));
+                    let is_wrong_value = loaded.refusals.iter().any(|(_, kind)| *kind == RefusalKind::WrongValue);
+                    if is_wrong_value || loaded.problems.iter().any(|problem| problem.certain) {
                         denied.push(format!("{line}, of {}, on {image}", images[0]));
                     }
                 }

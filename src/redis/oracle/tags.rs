@@ -1,7 +1,7 @@
 //! Tests which directives are accepted, refused or uncertain for each image tag.
 
 use crate::redis::loaded::{FileSeen, Files, Loaded, Start};
-use crate::redis::{LoadOutcome, Server, load_config_for_all_possible_releases};
+use crate::redis::{Server, load};
 
 /// Images that may contain a release that `versions.txt` lacks: newer patches, moving tags and a private image.
 const WITHOUT_TABLE: [&str; 8] = [
@@ -36,19 +36,8 @@ pub(super) fn load_server_config_from_args_and_redis_conf(
     args: &[&str],
     redis_conf: Option<&str>,
 ) -> Loaded {
-    load_outcome(server, args, redis_conf).loaded
-}
-
-pub(super) fn load_outcome(server: &Server, args: &[&str], redis_conf: Option<&str>) -> LoadOutcome {
     let args: Vec<Vec<u8>> = args.iter().map(|word| word.as_bytes().to_vec()).collect();
-    load_config_for_all_possible_releases(&Start {
-        server,
-        argv0: "redis-server",
-        args: &args,
-        working_dir: "/",
-        stdin: None,
-        files: &File(redis_conf),
-    })
+    load(&Start { server, argv0: "redis-server", args: &args, working_dir: "/", stdin: None, files: &File(redis_conf) })
 }
 
 fn load_config_for_image(image: &str, redis_conf: &'static str) -> Loaded {

@@ -7,7 +7,7 @@ use super::command::ServerArguments;
 use super::places::ConfigPlaces;
 use crate::kubernetes::{Place, text_at};
 use crate::needs::Needs;
-use crate::redis::{self, HardenedImage, Loaded, Origin, RefusalKind, Server};
+use crate::redis::{self, HardenedImage, Loaded, RefusalKind, Server};
 use crate::shell::{AfterServerStart, SEVERAL_SERVERS};
 use crate::workload::flavours::{WrongStart, find_wrong_start};
 use crate::workload::start::Startup;
@@ -34,14 +34,8 @@ pub(crate) struct ExecutionPathConfig {
     /// True if an option that Plimsoll appends to the command line becomes a new directive, not a value of the previous
     /// option, at least in the newest server version that the image may contain.
     pub(crate) accepts_appended_options: bool,
-    /// True if the configuration has a line that only a Redis version newer than those that Plimsoll knows may accept.
-    has_line_for_newer_redis: bool,
-    refusals: Vec<(Origin, RefusalKind)>,
     /// True if the image is from a known publisher. Any other image may contain a fork with additional directives.
     is_from_known_publisher: bool,
-    /// The path and origin of the first `dir` directive that the server rejects because the directory is missing;
-    /// `None` if there is no such directive.
-    pub(crate) missing_directory: Option<(String, Origin)>,
     /// The hardened image that the container runs, or that its image is declared to be like.
     pub(crate) hardened_image: Option<HardenedImage>,
     /// The reason why that image can't run the container's `command` or `args`.
@@ -68,15 +62,14 @@ impl ExecutionPathConfig {
         let directory = command.directory.as_deref().unwrap_or(UNKNOWN_DIRECTORY);
         let stdin = command.stdin.as_deref().map(str::as_bytes);
         let server = identify_server_from_image(start);
-        let redis::LoadOutcome { loaded, needs_newer_release, refusals, missing_directory } =
-            redis::load_config_for_all_possible_releases(&redis::Start {
-                server: &server,
-                argv0,
-                args: &args,
-                working_dir: directory,
-                stdin,
-                files: &files,
-            });
+        let loaded = redis::load(&redis::Start {
+            server: &server,
+            argv0,
+            args: &args,
+            working_dir: directory,
+            stdin,
+            files: &files,
+        });
         let places = ConfigPlaces::new(start, command, written, &loaded);
         let is_bare = args.is_empty() && command.argv.is_empty() && !start.process.is_scripted;
         let is_baked = is_bare && server.may_bake_configuration();
@@ -94,10 +87,7 @@ impl ExecutionPathConfig {
             is_config_generated: is_made,
             starts_with_image_arguments: is_of_image,
             accepts_appended_options: takes_options,
-            has_line_for_newer_redis: needs_newer_release,
-            refusals,
             is_from_known_publisher: !server.may_bake_configuration(),
-            missing_directory,
             hardened_image: HardenedImage::identify(text_at(start.container, "/image")),
             wrong_start: find_wrong_start(start),
         }
@@ -116,7 +106,7 @@ impl ExecutionPathConfig {
     /// Returns true if the container exits at startup on this execution path, unless its Redis version is newer than
     /// those that Plimsoll knows.
     pub(crate) fn exits_unless_redis_is_newer_than_known(&self) -> bool {
-        self.has_line_for_newer_redis
+        self.loaded.needs_newer_release
             && self.after != AfterServerStart::ContinuesAfterExit
             && self.missing_input.is_none()
     }
@@ -145,7 +135,7 @@ impl ExecutionPathConfig {
             .filter_map(|own| own.origin.as_ref());
         let is_refused = origins.any(|origin| {
             let place = Place { column: line.column, ..self.places.place_of_directive(origin) };
-            place == *line && self.refusals.contains(&(origin.clone(), kind))
+            place == *line && self.loaded.refusals.contains(&(origin.clone(), kind))
         });
         is_refused && self.after != AfterServerStart::ContinuesAfterExit && self.missing_input.is_none()
     }

@@ -175,7 +175,7 @@ fn find_missing_file_for_start_command(
             at,
         });
     }
-    let (path, origin) = config.missing_directory.as_ref()?;
+    let (path, origin) = config.loaded.missing_directory.as_ref()?;
     let absence = prove_path_absent(startup, commands, path)?;
     let at = config.places.place_of_directive(origin);
     Some(MissingFile { container, needed_by: NeededBy::Directive("dir"), path: path.clone(), absence, at })
