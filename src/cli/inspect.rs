@@ -14,7 +14,7 @@ use crate::manifests::{
     ManifestSet, ManifestWorkload, locate_places_in_manifests, report_misplaced_cpu_and_memory_fields,
 };
 use crate::policy::Policies;
-use crate::report::{Format, Inspection, Model, ModelFacts};
+use crate::report::{Format, Model};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
 use crate::yaml::Diagnostic;
 
@@ -41,12 +41,12 @@ impl InspectCommand {
             project.manifest_sets().flat_map(ManifestSet::redis_workloads).collect(),
             &policies,
         );
-        print_report(self.output, &models)?;
+        print_report(self.output, models.as_slice())?;
         Ok(if project.count_objects() == 0 { ExitCode::from(EXIT_NO_OBJECTS) } else { ExitCode::SUCCESS })
     }
 }
 
-fn build_models_with_origins(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspection {
+fn build_models_with_origins(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Vec<Model> {
     let mut places = Vec::new();
     print_diagnostics(&report_misplaced_cpu_and_memory_fields(&workloads));
     print_diagnostics(&explain_resources_without_workloads(&workloads));
@@ -68,14 +68,11 @@ fn build_models_with_origins(workloads: Vec<ManifestWorkload>, policies: &Polici
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
         let endpoint =
             Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).find_client_endpoint();
-        let facts = ModelFacts {
-            component: workload.operator_generated_name(),
-            endpoint,
-            purpose: workload.find_purpose(policies),
-        };
-        models.push((Model { workload: *into_model_with_detected_topology(workload), spot, origins }, facts));
+        let (component, purpose) = (workload.operator_generated_name(), workload.find_purpose(policies));
+        let workload = *into_model_with_detected_topology(workload);
+        models.push(Model { workload, spot, origins, component, endpoint, purpose });
     }
-    Inspection(models)
+    models
 }
 
 /// Returns diagnostics that explain why an operator creates no workload for a custom resource, which then has no model.

@@ -15,21 +15,10 @@ pub struct Model {
     pub spot: Option<Location>,
     /// The file location of each place from which a value of the workload comes.
     pub origins: HashMap<Place, Location>,
-}
-
-/// The models that `inspect` prints, each with its component name, endpoint and purpose.
-pub(crate) struct Inspection(pub(crate) Vec<(Model, ModelFacts)>);
-
-/// The facts of a workload that the public [`Model`] has no field for, because its API is frozen.
-pub(crate) struct ModelFacts {
     /// For an operator's resource, the name of the workload that the operator makes.
     pub(crate) component: Option<String>,
     pub(crate) endpoint: Option<crate::rules::ClientEndpoint>,
     pub(crate) purpose: Option<crate::purpose::KnownPurpose>,
-}
-
-impl ModelFacts {
-    pub(super) const UNKNOWN: &Self = &Self { component: None, endpoint: None, purpose: None };
 }
 
 impl Model {

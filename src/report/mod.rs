@@ -64,7 +64,6 @@ pub(crate) use self::formats::{FormatOptions, RepositoryCheckout};
 pub use self::gate::Gate;
 pub use self::groups::{Group, GroupBy, group};
 pub use self::inspection::Model;
-pub(crate) use self::inspection::{Inspection, ModelFacts};
 pub use self::json::models_schema;
 pub use self::marks::{MarkedValue, MarkedWorkload, Marks};
 pub(crate) use self::objects::PolicyReportObject;

@@ -12,10 +12,10 @@ use serde_json::{Map, Value, json};
 
 use crate::policy::{Policies, Target};
 use crate::purpose::KnownPurpose;
+use crate::report::Model;
 use crate::report::format::ToJson;
 use crate::report::rule_table::RuleTable;
 use crate::report::snapshot::SnapshotView;
-use crate::report::{Inspection, Model, ModelFacts};
 use crate::rules::{ClientEndpoint, RuleInfo};
 use crate::workload::WorkloadView;
 
@@ -38,11 +38,11 @@ struct Models<'a> {
 }
 
 impl<'a> Models<'a> {
-    fn new(models: impl Iterator<Item = (&'a Model, &'a ModelFacts)>) -> Self {
+    fn new(models: &'a [Model]) -> Self {
         let mut output = Self { version: VERSION, workloads: Vec::new(), dragonflies: Vec::new() };
-        for (model, facts) in models {
+        for model in models {
             let list = if model.workload.is_dragonfly() { &mut output.dragonflies } else { &mut output.workloads };
-            list.push(ModelView::new(model, facts));
+            list.push(ModelView::new(model));
         }
         output
     }
@@ -64,12 +64,13 @@ struct ModelView<'a> {
 }
 
 impl<'a> ModelView<'a> {
-    fn new(Model { workload, .. }: &'a Model, facts: &'a ModelFacts) -> Self {
+    fn new(model: &'a Model) -> Self {
+        let workload = &model.workload;
         let snapshots = workload.servers().filter_map(|server| SnapshotView::for_server(workload, server)).collect();
         Self {
-            workload: WorkloadView { component: facts.component.as_deref(), ..workload.view() },
-            endpoint: facts.endpoint.as_ref(),
-            purpose: facts.purpose.as_ref(),
+            workload: WorkloadView { component: model.component.as_deref(), ..workload.view() },
+            endpoint: model.endpoint.as_ref(),
+            purpose: model.purpose.as_ref(),
             snapshots,
         }
     }
@@ -78,13 +79,7 @@ impl<'a> ModelView<'a> {
 /// Builds the output of `inspect -o json`. The schema is `docs/schemas/inspect.schema.json`.
 impl ToJson for [Model] {
     fn to_json(&self) -> Value {
-        json!(Models::new(self.iter().map(|model| (model, ModelFacts::UNKNOWN))))
-    }
-}
-
-impl ToJson for Inspection {
-    fn to_json(&self) -> Value {
-        json!(Models::new(self.0.iter().map(|(model, facts)| (model, facts))))
+        json!(Models::new(self))
     }
 }
 

@@ -35,11 +35,11 @@ pub use self::rule_page::{notice_page, page};
 pub(crate) use self::short::ShortText;
 
 use crate::kubernetes::{Place, Quantity, to_printable_line};
+use crate::report::Model;
 use crate::report::checked::format_workload_title;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, wrap_with_indent};
 use crate::report::snapshot::SnapshotView;
-use crate::report::{Inspection, Model, ModelFacts};
 use crate::workload::{
     Config, Container, Delivery, Fact, GoverningService, Memory, Persistence, Probe, Role, Setting, Storage, Strategy,
     Wrong,
@@ -48,30 +48,21 @@ use crate::yaml::Location;
 
 impl ToText for [Model] {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.write_models(self.iter().map(|model| (model, ModelFacts::UNKNOWN)))
-    }
-}
-
-impl ToText for Inspection {
-    fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.write_models(self.0.iter().map(|(model, facts)| (model, facts)))
+        page.write_models(self)
     }
 }
 
 impl Page<'_> {
-    fn write_models<'a>(
-        &mut self,
-        models: impl ExactSizeIterator<Item = (&'a Model, &'a ModelFacts)>,
-    ) -> io::Result<()> {
-        if models.len() == 0 {
+    fn write_models(&mut self, models: &[Model]) -> io::Result<()> {
+        if models.is_empty() {
             writeln!(self.out, "No Redis workload.")?;
         }
-        for (model, facts) in models {
+        for model in models {
             self.write_object_title(
-                &format_workload_title(&model.workload.object, facts.component.as_deref()),
+                &format_workload_title(&model.workload.object, model.component.as_deref()),
                 model.spot.as_ref(),
             )?;
-            self.write_workload_model(model, facts)?;
+            self.write_workload_model(model)?;
             writeln!(self.out)?;
         }
         Ok(())
@@ -92,7 +83,7 @@ fn format_place(place: &Place) -> String {
 
 /// The methods that print the model of one workload for `inspect`.
 impl Page<'_> {
-    fn write_workload_model(&mut self, model: &Model, facts: &ModelFacts) -> io::Result<()> {
+    fn write_workload_model(&mut self, model: &Model) -> io::Result<()> {
         let workload = &model.workload;
         self.write_key_value_line(1, "flavour", workload.flavour.name())?;
         let replicas = workload
@@ -114,10 +105,10 @@ impl Page<'_> {
         if let Some(governing) = &workload.governing {
             self.write_key_value_line(1, "service", &describe_service(governing))?;
         }
-        if let Some(purpose) = &facts.purpose {
+        if let Some(purpose) = &model.purpose {
             self.write_key_value_line(1, "purpose", &purpose.to_string())?;
         }
-        if let Some(endpoint) = &facts.endpoint {
+        if let Some(endpoint) = &model.endpoint {
             self.write_key_value_line(1, "connect", &endpoint.to_string())?;
         }
         if let Some(tool) = workload.gitops {
