@@ -82,7 +82,7 @@ impl ProposedFix {
         let line = format!("{name} {text}");
         let by_hand = format_manual_edit_advice(server, &line, remarks.clone());
         let description = match &*server.delivery_of(name) {
-            _ if server.delivers_directive_in_inline_script(name) => format!("add `--{line}` to the start script"),
+            Delivery::Script => format!("add `--{line}` to the start script"),
             Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
                 Some(command) => format!("set args to `{} --{line}`", command.join(" ")),
                 None => format!("add `--{line}` to args"),

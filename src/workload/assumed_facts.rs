@@ -151,7 +151,8 @@ impl Workload {
             let (unknown, unknown_before) =
                 (list_unknown_container_facts(container), list_unknown_container_facts(before));
             let loses_facts = !is_new && !subtract_unknown_facts(&unknown, &unknown_before).is_empty();
-            let is_other_role = !is_new && container.role != before.role;
+            // Dragonfly loses its role if the assumptions reveal a Redis server beside it.
+            let is_other_role = !is_new && container.role != before.role && before.role != Role::Dragonfly;
             if loses_facts
                 || is_other_role
                 || (has_certain_config_error(container) && !has_certain_config_error(before) && !may_refuse)

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use super::assumption::ModelAssumption;
-use super::config::OptionAppendTarget;
 use super::config::read::ServerConfigWithExecutionPaths;
+use super::config::{Config, OptionAppendTarget};
 use super::delivery_kinds::Delivery;
 use super::flags::{
     find_flags_variable_for_delivery, find_later_flags_from_elsewhere, is_started_by_script_without_flags_variable,
@@ -27,16 +27,14 @@ impl Container {
     /// start script's command line overrides every file, and a flags variable may override `args`.
     #[must_use]
     pub fn delivery_of(&self, directive: &str) -> Cow<'_, Delivery> {
+        let Some(config) = &self.config else { return Cow::Borrowed(&self.delivery) };
         let is_file = matches!(self.delivery, Delivery::Overlay(_) | Delivery::Display(_));
-        if is_file && self.config.as_ref().is_some_and(|config| config.is_set_on_script_command_line(directive)) {
-            return Cow::Owned(Delivery::Display(format!(
-                "the start script gives {directive} itself: change it there"
-            )));
+        if is_file && config.is_set_on_script_command_line(directive) {
+            let advice = Delivery::Display(format!("the start script gives {directive} itself: change it there"));
+            return Cow::Owned(prefer_script_to_advice(config, advice));
         }
-        if let Some(config) = &self.config
-            && let Some(name) = config.later_flags.filter(|_| config.directive(directive).value().is_some())
-        {
-            return Cow::Owned(display_advice_for_variable_from_elsewhere(name));
+        if let Some(name) = config.later_flags.filter(|_| config.directive(directive).value().is_some()) {
+            return Cow::Owned(prefer_script_to_advice(config, display_advice_for_variable_from_elsewhere(name)));
         }
         Cow::Borrowed(&self.delivery)
     }
@@ -44,7 +42,6 @@ impl Container {
     /// Returns true if Plimsoll has a place where it can write directives for this container.
     pub(super) fn has_writable_delivery(&self) -> bool {
         !matches!(self.delivery, Delivery::Display(_) | Delivery::Unknown(_))
-            || self.delivers_directive_in_inline_script("maxmemory")
     }
 
     /// Lists the assumptions that the container's delivery depends on.
@@ -102,7 +99,18 @@ pub(crate) fn choose_delivery(
 ) -> Delivery {
     match &server_config.config.unseen {
         Some(needs) if server_config.config.later_flags.is_none() => Delivery::Unknown(needs.clone()),
-        _ => choose_delivery_even_if_config_unreadable(start, server_config, servers_in_pod),
+        _ => prefer_script_to_advice(
+            &server_config.config,
+            choose_delivery_even_if_config_unreadable(start, server_config, servers_in_pod),
+        ),
+    }
+}
+
+/// Replaces the advice to write a directive by hand with the inline script, if that takes options.
+fn prefer_script_to_advice(config: &Config, delivery: Delivery) -> Delivery {
+    match delivery {
+        Delivery::Display(_) if config.option_append_target == Some(OptionAppendTarget::Script) => Delivery::Script,
+        _ => delivery,
     }
 }
 
@@ -120,9 +128,7 @@ pub(crate) fn find_delivery_if_unread(
     let is_start_known = start.process.unseen.is_none() && !start.process.start_commands.is_empty();
     match choose_delivery_even_if_config_unreadable(start, server_config, servers_in_pod) {
         delivery @ (Delivery::Args | Delivery::Env(_) | Delivery::Overlay(_)) if is_start_known => Some(delivery),
-        _ if config.option_append_target == Some(OptionAppendTarget::Script) => {
-            Some(Delivery::display_advice_to_edit_inline_script())
-        }
+        _ if config.option_append_target == Some(OptionAppendTarget::Script) => Some(Delivery::Script),
         _ => None,
     }
 }
@@ -275,6 +281,8 @@ mod tests {
         let mut probed = start("exec redis-server /c/redis.conf");
         let command = json!(["sh", "-c", "redis-cli -a \"$(grep requirepass /c/redis.conf | cut -d' ' -f2)\" ping"]);
         probed["livenessProbe"] = json!({"exec": {"command": command}});
+        assert_eq!(read_delivery(probed.clone()), Delivery::Script);
+        probed["command"][2] = json!("S=redis-server; exec $S /c/redis.conf");
         let Delivery::Display(why) = read_delivery(probed) else { panic!("its probe would find nothing") };
         assert_eq!(why, "the livenessProbe may read /c/redis.conf itself: write the line there");
         for (probe, is_overlaid) in [("cd /c; cat *.conf", false), ("cat \"$CONF\"", false), ("redis-cli ping", true)] {

@@ -13,6 +13,8 @@ pub enum Delivery {
     /// The directive goes into this environment variable, such as `REDIS_EXTRA_FLAGS`, which the image's entrypoint
     /// appends to the command line.
     Env(String),
+    /// The option is appended to each command that starts the server in a shell script within `command` or `args`.
+    Script,
     /// The mounted configuration folder is replaced with an overlay, in which the file that is read last ends with
     /// Plimsoll's directive.
     Overlay(Overlay),

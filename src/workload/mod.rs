@@ -13,7 +13,6 @@ mod config;
 mod delivery;
 mod delivery_kinds;
 mod detect;
-mod disguises;
 mod disruption;
 mod dragonfly_flags;
 mod external_settings;

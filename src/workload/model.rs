@@ -88,6 +88,11 @@ impl Workload {
         self.flavour.name() == dragonfly::NAME
     }
 
+    /// Lists the containers that run Dragonfly. The list is empty if the Pod also runs Redis.
+    pub(crate) fn list_dragonfly_containers_if_no_redis(&self) -> impl Iterator<Item = &Container> {
+        self.containers.iter().filter(|container| self.is_dragonfly() && container.role == Role::Dragonfly)
+    }
+
     /// Estimates the memory that this model and its findings use, in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
@@ -130,4 +135,11 @@ pub struct Container {
     /// The default place, such as `args` or an environment variable, to which Plimsoll writes a directive for this
     /// server. [`Container::delivery_of`] gives the place for a specific directive.
     pub delivery: Delivery,
+}
+
+impl Container {
+    /// Returns the container's role as users see it, for whom Dragonfly is a server.
+    pub(crate) fn role_with_dragonfly_as_server(&self) -> Role {
+        if self.role == Role::Dragonfly { Role::Server } else { self.role }
+    }
 }

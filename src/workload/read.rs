@@ -309,14 +309,14 @@ impl<'a> AnalysedContainer<'a> {
 
     /// Converts this container into its model. `server_count` is the number of servers in the Pod.
     fn into_model(self, server_count: usize) -> Container {
+        let role = if server_count == 0 && self.is_dragonfly() { Role::Dragonfly } else { self.role };
         let server = if self.role == Role::Server { self.read.as_ref() } else { None };
         let delivery = match server {
             Some(read) => choose_delivery(&self.startup, read, server_count),
             None if self.role == Role::Unknown => {
                 Delivery::Unknown(missing_input_for_unknown_role(self.startup.container, &self.startup.process))
             }
-            None if server_count == 0 && self.is_dragonfly() => Delivery::display_only_for_dragonfly_container(),
-            None => Delivery::display_only_for_non_server_container(),
+            None => Delivery::Display("it runs no Redis server".to_owned()),
         };
         let delivery_if_unread = server.and_then(|read| find_delivery_if_unread(&self.startup, read, server_count));
         let storage = server.map(|read| read_data_storage(&self.startup, read));
@@ -327,7 +327,7 @@ impl<'a> AnalysedContainer<'a> {
         }
         Container {
             name: text_at(container, "/name").to_owned(),
-            role: self.role,
+            role,
             image: text_at(container, "/image").to_owned(),
             memory: read_declared_memory(container, &at),
             probes,

@@ -5,6 +5,8 @@
 pub enum Role {
     /// The container runs redis-server, valkey-server or keydb-server.
     Server,
+    /// The container runs Dragonfly, in a Pod without a Redis server. Users see it as a server, but it has no `Config`.
+    Dragonfly,
     /// The container runs a Redis Sentinel.
     Sentinel,
     /// The container runs `redis_exporter`, which exports a server's metrics.
@@ -24,7 +26,7 @@ impl Role {
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
-            Self::Server => "server",
+            Self::Server | Self::Dragonfly => "server",
             Self::Sentinel => "sentinel",
             Self::Exporter => "exporter",
             Self::Client => "client",
@@ -34,7 +36,7 @@ impl Role {
         }
     }
 
-    /// Returns true for a server or a Sentinel.
+    /// Returns true for a Redis server or a Sentinel.
     #[must_use]
     pub fn is_redis(self) -> bool {
         matches!(self, Self::Server | Self::Sentinel)

@@ -77,7 +77,7 @@ impl<'a> ContainerView<'a> {
         Self {
             name: &container.name,
             image: &container.image,
-            role: container.role_with_dragonfly_as_server().name(),
+            role: container.role.name(),
             memory: MemoryView::new(&container.memory),
             probes: ProbesView::new(&container.probes),
         }

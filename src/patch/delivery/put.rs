@@ -34,7 +34,7 @@ pub(crate) fn add_directive_to_server(
 ) -> Result<Option<AddedDirective>, TreeError> {
     let Some(server) = workload.containers.iter().find(|server| server.name == container) else { return Ok(None) };
     Ok(match &*server.delivery_of(directive.name) {
-        _ if server.delivers_directive_in_inline_script(directive.name) => {
+        Delivery::Script => {
             Script { container: &server.at, owned: &[] }.append_directive(object, directive)?;
             Some(AddedDirective { path: DeliveryPath::Script, was: None, is_changed: true })
         }

@@ -287,14 +287,18 @@ fn a_rollout_starts_without_the_owned_directives() {
 }
 
 #[test]
-fn a_directive_that_the_start_script_sets_has_no_automatic_delivery() {
-    let mut server = server_with_script();
-    server.object.pointer_mut(CONTAINER).unwrap()["command"][2] =
-        json!("exec redis-server /conf/redis.conf --maxmemory-policy noeviction");
-    let workload = Workload::read(&server.object, &snapshot_with_config_map()).unwrap();
-    let delivery = |name: &str| format!("{:?}", workload.containers[0].delivery_of(name));
-    assert!(delivery("maxmemory").starts_with("Overlay"), "{}", delivery("maxmemory"));
-    assert!(delivery("maxmemory-policy").contains("the start script gives maxmemory-policy itself"));
+fn a_directive_that_the_start_script_sets_is_not_overlaid() {
+    for (start, expected) in
+        [("exec redis-server", "Script"), ("S=redis-server; exec $S", "the start script gives maxmemory-policy itself")]
+    {
+        let mut server = server_with_script();
+        server.object.pointer_mut(CONTAINER).unwrap()["command"][2] =
+            json!(format!("{start} /conf/redis.conf --maxmemory-policy noeviction"));
+        let workload = Workload::read(&server.object, &snapshot_with_config_map()).unwrap();
+        let delivery = |name: &str| format!("{:?}", workload.containers[0].delivery_of(name));
+        assert!(delivery("maxmemory").starts_with("Overlay"), "{}", delivery("maxmemory"));
+        assert!(delivery("maxmemory-policy").contains(expected), "{}", delivery("maxmemory-policy"));
+    }
 }
 
 /// Generates a manifest, and a set of directives in random order.

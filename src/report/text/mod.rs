@@ -153,7 +153,7 @@ impl Page<'_> {
         self.write_section_heading(
             "container",
             &container.name,
-            &format!("  {}, {}", container.role_with_dragonfly_as_server().name(), container.image),
+            &format!("  {}, {}", container.role.name(), container.image),
         )?;
         let is_redis =
             matches!(container.role_with_dragonfly_as_server(), Role::Server | Role::Sentinel | Role::Unknown);
@@ -308,9 +308,7 @@ fn describe_limit_range_defaults(memory: &Memory) -> String {
 
 fn describe_maxmemory_delivery(server: &Container) -> String {
     match &*server.delivery_of("maxmemory") {
-        _ if server.delivers_directive_in_inline_script("maxmemory") => {
-            "maxmemory would be appended to the server's command in the inline script".to_owned()
-        }
+        Delivery::Script => "maxmemory would be appended to the server's command in the inline script".to_owned(),
         Delivery::Args => "maxmemory would be appended to args".to_owned(),
         Delivery::Env(name) => format!("maxmemory would be added to the variable {name}"),
         Delivery::Overlay(overlay) => {

@@ -270,7 +270,7 @@ fn may_listen_on_port(scene: &Scene, container: &Container, port: u16) -> bool {
                 || ["socat", "stunnel"].iter().any(|forwarder| json::mentions(raw_container, forwarder))
         }
         Role::Exporter => ![6379, 26379].contains(&port),
-        Role::Client | Role::Proxy | Role::Other | Role::Unknown => true,
+        Role::Dragonfly | Role::Client | Role::Proxy | Role::Other | Role::Unknown => true,
     }
 }
 

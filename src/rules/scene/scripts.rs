@@ -99,7 +99,7 @@ impl Scene<'_> {
     /// Returns true if a sidecar runs the default entrypoint of a Redis-related image, so that its actions are unknown.
     fn has_redis_tool_sidecar(&self) -> bool {
         self.workload().containers.iter().any(|container| {
-            matches!(container.role, Role::Other | Role::Unknown | Role::Client)
+            matches!(container.role, Role::Other | Role::Dragonfly | Role::Unknown | Role::Client)
                 && ["redis", "valkey", "sentinel"].iter().any(|word| container.image.contains(word))
                 && join_command_words(self.container_json(container), &["/command", "/args"]).is_empty()
         })

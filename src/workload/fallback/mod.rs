@@ -140,7 +140,7 @@ fn assume_maxmemory_settings_from_texts(
         server.delivery = match option_place {
             OptionAppendTarget::Args => Delivery::Args,
             OptionAppendTarget::Env(name) => Delivery::Env(name),
-            OptionAppendTarget::Script => Delivery::display_advice_to_edit_inline_script(),
+            OptionAppendTarget::Script => Delivery::Script,
         };
         server.record_assumed_facts(unknown, &[ModelAssumption::UnnamedDirectiveIsUnset]);
     }

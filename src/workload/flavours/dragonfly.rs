@@ -1,7 +1,7 @@
 //! Recognises Dragonfly (dragonflydb/dragonfly f8eca6d), which implements the Redis protocol but has its own
 //! configuration.
 //!
-//! A Dragonfly container has `Role::Other` and no `Config`, so no code for Redis reads, queries or patches it.
+//! A Dragonfly container has `Role::Dragonfly` and no `Config`, so no code for Redis reads, queries or patches it.
 
 use serde_json::Value;
 

@@ -49,6 +49,7 @@ fn describe_server(image: &str, container: Value) -> String {
     let delivery = match &server.delivery {
         Delivery::Args => "args",
         Delivery::Env(name) => name,
+        Delivery::Script => "script",
         Delivery::Overlay(_) => "overlay",
         Delivery::Display(_) => "hand",
         Delivery::Unknown(_) => "nothing",
@@ -172,7 +173,7 @@ fn valkeys_entrypoint_puts_its_variable_last() {
             ),
             (
                 flags("--maxmemory 700mb", json!({"command": ["sh", "-c", "exec docker-entrypoint.sh valkey-server"]})),
-                "700mb, rdb, by hand",
+                "700mb, rdb, by script",
             ),
         ],
     );
