@@ -7,7 +7,7 @@ use clap::Args;
 use super::failure::CliError;
 use super::output::print_text;
 use super::rules::{load_profile, load_shipped_profiles};
-use crate::policy::ALL_PROFILE_NAMES;
+use crate::policy::PROFILE_NAMES;
 use crate::report::{ExplainPage, RulePage};
 use crate::rules::{self, NOTICES, Ruleset};
 
@@ -60,7 +60,7 @@ fn find_profile_or_ruleset_topic(name: &str) -> Result<Option<ExplainPage>, CliE
         "profile" | "profiles" => Some(ExplainPage::for_all_profiles()),
         "ruleset" | "rulesets" => Some(ExplainPage::for_all_rulesets()),
         "latest" => ExplainPage::for_ruleset(Ruleset::CURRENT),
-        _ if ALL_PROFILE_NAMES.contains(&name) => Some(ExplainPage::for_profile(name, &load_profile(name)?)),
+        _ if PROFILE_NAMES.contains(&name) => Some(ExplainPage::for_profile(name, &load_profile(name)?)),
         _ => None,
     })
 }
@@ -69,7 +69,7 @@ fn find_profile_or_ruleset_topic(name: &str) -> Result<Option<ExplainPage>, CliE
 fn find_similar_rule_or_topic_names(name: &str) -> Vec<&'static str> {
     let similarity = |id: &str| similar::TextDiff::from_chars(name, id).ratio();
     let known_ids = rules::entries().map(|entry| entry.info.id).chain(NOTICES.iter().map(|notice| notice.id));
-    let known_ids = known_ids.chain(ALL_PROFILE_NAMES).chain(["profiles", "rulesets"]);
+    let known_ids = known_ids.chain(PROFILE_NAMES).chain(["profiles", "rulesets"]);
     let mut ids: Vec<(f32, &'static str)> = known_ids.map(|id| (similarity(id), id)).collect();
     ids.retain(|(similarity, _)| *similarity >= 0.6);
     ids.sort_by(|first, second| second.0.total_cmp(&first.0));

@@ -14,7 +14,7 @@ use super::args::policies::ModeArg;
 use super::args::text_file;
 use super::failure::CliError;
 use crate::kubernetes::{is_dns_label, text_at};
-use crate::policy::{ALL_PROFILE_NAMES, EnforceLabel, ImageAlias, MemorySize, Policies};
+use crate::policy::{EnforceLabel, ImageAlias, MemorySize, PROFILE_NAMES, Policies};
 use crate::rules::Ruleset;
 
 const NAMESPACE: &str = include_str!("../../deploy/manifests/namespace.yaml");
@@ -73,7 +73,7 @@ pub(crate) struct InstallationArgs {
     #[arg(short, long, value_name = "NAMESPACE", default_value = DEFAULT_NAMESPACE, value_parser = parse_namespace)]
     namespace: String,
     /// The profile for workloads that no RedisPolicy matches; without it baseline.
-    #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
+    #[arg(long, value_name = "NAME", value_parser = PROFILE_NAMES)]
     profile: Option<String>,
     /// Pin the rules to this version; `latest` is written as its number. Without it, the newest rules apply.
     #[arg(long, value_name = "VERSION")]

@@ -7,7 +7,7 @@ use clap::builder::PossibleValuesParser;
 
 use super::failure::CliError;
 use super::output::print_report;
-use crate::policy::{ALL_PROFILE_NAMES, Policies};
+use crate::policy::{PROFILE_NAMES, Policies};
 use crate::report::{Format, RuleTable};
 use crate::rules;
 
@@ -41,7 +41,7 @@ fn build_rule_group_parser() -> PossibleValuesParser {
 /// Returns the shipped profiles with their names.
 pub(crate) fn load_shipped_profiles() -> Result<Vec<(&'static str, Policies)>, CliError> {
     let mut profiles = Vec::new();
-    for name in ALL_PROFILE_NAMES {
+    for name in PROFILE_NAMES {
         profiles.push((name, load_profile(name)?));
     }
     Ok(profiles)

@@ -13,7 +13,7 @@ use super::args::text_file;
 use super::failure::CliError;
 use super::output::{print_bytes, print_yaml_document};
 use crate::kubernetes::is_dns_label;
-use crate::policy::{ALL_PROFILE_NAMES, MemorySize};
+use crate::policy::{MemorySize, PROFILE_NAMES};
 use crate::purpose::Purpose;
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::sizing::{
@@ -157,7 +157,7 @@ impl SizeCommand {
             Ok(profile) => Ok(Some(profile)),
             Err(_) => Err(CliError::Usage(format!(
                 "{SETTINGS_FILE_NAME}: unknown profile; write one of {}",
-                ALL_PROFILE_NAMES.join(", ")
+                PROFILE_NAMES.join(", ")
             ))),
         }
     }

@@ -7,7 +7,7 @@ use super::action::Mode;
 use super::api::matching::Labels;
 use super::defaults::InstallationDefaults;
 use super::enforce_label::EnforceLabel;
-use super::profiles::ALL_PROFILE_NAMES;
+use super::profiles::PROFILE_NAMES;
 use super::reach::list_plimsoll_webhooks;
 use crate::kubernetes::{ObjectRef, array_at, is_dns_label, text_at};
 
@@ -44,7 +44,7 @@ impl InstalledWebhookSettings {
         let mut installed =
             Self { defaults: InstallationDefaults::default(), mode: Mode::Enforce, enforce_label: None };
         if let Some(profile) = read_first_flag_value_or_env_value(container, "profile") {
-            ALL_PROFILE_NAMES.into_iter().find(|name| *name == profile)?.clone_into(&mut installed.defaults.profile);
+            PROFILE_NAMES.into_iter().find(|name| *name == profile)?.clone_into(&mut installed.defaults.profile);
         }
         if let Some(ruleset) = read_first_flag_value_or_env_value(container, "ruleset") {
             installed.defaults.ruleset = Some(ruleset.parse().ok()?);

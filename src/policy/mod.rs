@@ -40,7 +40,6 @@ pub(crate) use self::installed::InstalledWebhookSettings;
 pub(crate) use self::memory_size::MemorySize;
 pub use self::model::Policy;
 pub(crate) use self::model::RuleSetting;
-pub(crate) use self::profiles::ALL_PROFILE_NAMES;
 pub use self::profiles::PROFILE_NAMES;
 pub(crate) use self::purposes::{PurposeDeclaration, RepositoryPurposes, ServiceAddress};
 pub(crate) use self::reach::WebhookNamespaceSelectors;

@@ -10,11 +10,7 @@ pub(crate) const PROFILES: [(&str, &str); 5] = [
 ];
 
 /// The names of all shipped profiles.
-pub(crate) const ALL_PROFILE_NAMES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
-
-/// The names of the shipped profiles for which each rule declares its action. The other two are derived: `resilient` is
-/// `production` with another maxmemory derivation, and `bounded` is `resilient` with fewer denials.
-pub const PROFILE_NAMES: [&str; 3] = ["baseline", "production", "cache"];
+pub const PROFILE_NAMES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
 
 #[cfg(test)]
 mod tests {
@@ -132,7 +128,7 @@ mod tests {
 
     #[test]
     fn profile_names_match_the_embedded_files() {
-        assert_eq!(PROFILES.map(|(name, _)| name), ALL_PROFILE_NAMES);
+        assert_eq!(PROFILES.map(|(name, _)| name), PROFILE_NAMES);
     }
 
     #[test]

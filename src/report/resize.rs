@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::template_owner::TemplateOwner;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
-use crate::policy::{ALL_PROFILE_NAMES, Policy};
+use crate::policy::{PROFILE_NAMES, Policy};
 use crate::rules::maxmemory::size;
 use crate::rules::ruleset::should_fix_resize_named_workloads;
 
@@ -23,7 +23,7 @@ impl ResizeCommand {
     /// Returns `None` under a ruleset whose `fix` raises no limit.
     pub(crate) fn new(workload: &ObjectRef, policy: &Policy) -> Option<Self> {
         let ruleset = policy.ruleset.filter(|ruleset| should_fix_resize_named_workloads(Some(*ruleset)))?;
-        let settings = if ALL_PROFILE_NAMES.contains(&policy.name.as_str()) {
+        let settings = if PROFILE_NAMES.contains(&policy.name.as_str()) {
             format!("--profile {} --ruleset {ruleset}", policy.name)
         } else {
             format!("--ruleset {ruleset}")

@@ -11,7 +11,7 @@ use crate::adopt::server::QueriedServer;
 use crate::adopt::subject::AdoptionCandidate;
 use crate::change::{RandomFieldDetector, judge_edit};
 use crate::manifests::ManifestSet;
-use crate::policy::{ALL_PROFILE_NAMES, Policies};
+use crate::policy::{PROFILE_NAMES, Policies};
 use crate::rules::Severity;
 
 pub(super) fn policies(profile: &str) -> Policies {
@@ -187,7 +187,7 @@ fn a_rollout_under_way_is_not_started_again() {
 
 #[test]
 fn every_first_limit_holds_the_data_and_passes_the_gate() {
-    for profile in ALL_PROFILE_NAMES {
+    for profile in PROFILE_NAMES {
         let policies = &policies(profile);
         for resources in [json!({}), json!({"requests": {"memory": "32Mi"}}), json!({"requests": {"memory": "700Mi"}})]
         {

@@ -4,14 +4,14 @@ use clap::Args;
 
 use super::diagnostics::warn_of_unknown_rulesets;
 use super::policies::WriteToArg;
-use crate::policy::{ALL_PROFILE_NAMES, InstallationDefaults, MemorySize};
+use crate::policy::{InstallationDefaults, MemorySize, PROFILE_NAMES};
 use crate::rules::Ruleset;
 
 /// The settings of the webhook that the policies are for.
 #[derive(Debug, Args)]
 pub(crate) struct DefaultsArgs {
     /// The profile of the installation that the policies are for.
-    #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
+    #[arg(long, value_name = "NAME", value_parser = PROFILE_NAMES)]
     profile: Option<String>,
     /// The ruleset of that installation.
     #[arg(long, value_name = "VERSION")]

@@ -34,7 +34,7 @@ use super::failure::CliError;
 use super::output::print_to_stdout;
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{find_repository_root, parent_folder};
-use crate::policy::{ALL_PROFILE_NAMES, ImageAlias, MemorySize};
+use crate::policy::{ImageAlias, MemorySize, PROFILE_NAMES};
 use crate::rules::Ruleset;
 
 /// The arguments.
@@ -51,7 +51,7 @@ pub(crate) struct InitCommand {
     #[arg(long)]
     workflow: bool,
     /// baseline, bounded (the default), production, resilient or cache.
-    #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES, hide_possible_values = true)]
+    #[arg(long, value_name = "NAME", value_parser = PROFILE_NAMES, hide_possible_values = true)]
     profile: Option<String>,
     /// The memory limit of a new server that names none; 512Mi by default.
     #[arg(long, value_name = "SIZE")]

@@ -6,7 +6,7 @@ use super::servers::DiscoveredServer;
 use crate::cli::failure::CliError;
 use crate::cli::output::{print_bytes, print_to_stdout};
 use crate::kubernetes::to_printable_line;
-use crate::policy::{ALL_PROFILE_NAMES, MemorySize};
+use crate::policy::{MemorySize, PROFILE_NAMES};
 
 /// The value of `default-memory` unless the user chooses another.
 pub(super) const OFFERED_MEMORY: &str = "512Mi";
@@ -62,7 +62,7 @@ impl Prompter {
         if self.is_interactive {
             print_bytes(PROFILES.as_bytes())?;
         }
-        Ok(self.ask_choice(&format!("Which profile? [{default}]"), &ALL_PROFILE_NAMES)?.unwrap_or(default))
+        Ok(self.ask_choice(&format!("Which profile? [{default}]"), &PROFILE_NAMES)?.unwrap_or(default))
     }
 
     pub(super) fn ask_default_memory(&mut self) -> Result<Option<MemorySize>, CliError> {

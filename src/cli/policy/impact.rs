@@ -18,7 +18,7 @@ use crate::cli::output::print_report;
 use crate::engine::OwnerRelation;
 use crate::impact::{NO_POLICY, NamedPolicies, PolicyImpact, ReadScope, UnderBothPolicies};
 use crate::manifests::{ManifestSet, report_namespace_labels_missing_for_workloads};
-use crate::policy::{ALL_PROFILE_NAMES, InstallationDefaults, Policies};
+use crate::policy::{InstallationDefaults, PROFILE_NAMES, Policies};
 use crate::report::Format;
 
 /// The exit code if a given path is missing or part of the cluster is unreadable, so the report may lack workloads.
@@ -157,13 +157,12 @@ impl PolicySource {
         let path = PathBuf::from(argument);
         if argument == NO_POLICY {
             Ok(Self::NoPolicy)
-        } else if ALL_PROFILE_NAMES.contains(&argument) && !path.is_file() {
+        } else if PROFILE_NAMES.contains(&argument) && !path.is_file() {
             Ok(Self::Profile(argument.to_owned()))
         } else if path.exists() {
             Ok(Self::File(read_policy_file_name_and_text(&path)?))
         } else {
-            let message =
-                format!("there is no file `{argument}`, and no such profile: {}", ALL_PROFILE_NAMES.join(", "));
+            let message = format!("there is no file `{argument}`, and no such profile: {}", PROFILE_NAMES.join(", "));
             Err(CliError::Usage(message))
         }
     }

@@ -15,7 +15,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::action::Action;
 use crate::policy::custom_rules::{self};
 use crate::policy::model::{FindingActions, Policy, RuleSetting};
-use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
+use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
 use crate::rules::{self, Derivation, RuleInfo, Ruleset, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_did_you_mean_or_choices};
 
@@ -33,7 +33,7 @@ pub(crate) fn load_profile_capping_rules_newer_than_ruleset(
 fn load_profile_without_capping_newer_rules(name: &str) -> Result<Policy, Diagnostics> {
     let text = PROFILES.iter().find(|(profile, _)| *profile == name).map(|(_, text)| *text);
     let Some(text) = text else {
-        let message = format!("`{name}` does not exist; write one of {}", ALL_PROFILE_NAMES.join(", "));
+        let message = format!("`{name}` does not exist; write one of {}", PROFILE_NAMES.join(", "));
         return Err(Diagnostic::of_file("profile", message).into());
     };
     let file = format!("policies/{name}.yaml");

@@ -132,10 +132,7 @@ fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
     assert_eq!(read("values.yaml")["ruleset"], "");
     let helpers = fs::read_to_string(format!("{CHART}/templates/_helpers.tpl")).unwrap();
     assert!(helpers.contains(&format!("}}}}{NEWEST_RULESET}{{{{")), "the chart names another newest ruleset");
-    assert_eq!(
-        schema["properties"]["profile"]["enum"],
-        json!([&PROFILE_NAMES[..], &["resilient", "bounded"]].concat())
-    );
+    assert_eq!(schema["properties"]["profile"]["enum"], json!(PROFILE_NAMES));
 }
 
 #[test]

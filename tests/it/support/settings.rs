@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 /// The ruleset that `latest` names, and that `fix -` demands.
 pub(crate) const NEWEST_RULESET: &str = "0.12";
 
-/// The shipped profiles. The public `PROFILE_NAMES` is frozen, and lacks the later ones.
-pub(crate) const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
+/// The shipped profiles.
+pub(crate) const PROFILES: [&str; 5] = plimsoll::policy::PROFILE_NAMES;
 
 /// The settings that the laws of `fix`, advice and operators take in turn. `resilient` writes what `bounded` does.
 pub(crate) const LAW_SETTINGS: [TestSettings; 4] = [
