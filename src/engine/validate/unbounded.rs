@@ -56,11 +56,12 @@ fn describe_overriding_maxmemory(policies: &Policies, policy: &Policy, review: &
     overriding.iter().map(|found| found.to_clauses(&request.target)).collect()
 }
 
-/// Describes a new server that gets no default limit, because a file on a volume may set its maxmemory.
+/// Describes a new server that gets no default limit, because its own maxmemory is unknown and may be higher.
 fn describe_new_server_without_limit(review: &Review, judged: &[Judged]) -> Option<Vec<String>> {
     let new = review.new.first().filter(|_| review.kind == RequestKind::Workload && review.request.old.is_none())?;
     let server = new.model.servers().find(|server| {
-        server.config.as_ref().is_some_and(|config| config.has_unread_mount && config.maxmemory.is_unknown())
+        server.memory.most_bytes().is_none()
+            && server.config.as_ref().is_some_and(|config| config.maxmemory.is_unknown())
     })?;
     let mut warned = select_findings_with_action(judged, Action::Warn, review).into_iter();
     let lacks_limit = warned.any(|finding| {
@@ -69,11 +70,10 @@ fn describe_new_server_without_limit(review: &Review, judged: &[Judged]) -> Opti
     lacks_limit.then(|| {
         vec![
             format!(
-                "{} gets no memory limit and no maxmemory, because its configuration can't be read",
+                "{} gets no memory limit and no maxmemory, because its own maxmemory is unknown",
                 object_name_or_kind(&review.request.target)
             ),
-            "write a limit above the maxmemory of that configuration, or it can use up the memory of its node"
-                .to_owned(),
+            "write a limit above any maxmemory that it has, or it can use up the memory of its node".to_owned(),
         ]
     })
 }

@@ -22,7 +22,6 @@ pub(crate) mod read;
 
 /// The configuration that a server or Sentinel loads at startup, including its arguments and included files.
 #[derive(Debug, Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Config {
     /// The effective maxmemory in bytes; unset if no line or argument sets it. `maxmemory 0` counts as set, to 0 bytes.
     pub maxmemory: Fact<Setting<u64>>,
@@ -60,9 +59,6 @@ pub struct Config {
     pub(crate) delivery_if_unread: Option<Box<Delivery>>,
     /// The variable from another object whose options follow `args` and so override them, if all before it was read.
     pub(crate) later_flags: Option<&'static str>,
-    /// True if the startup has met an unread file that is mounted by itself, or that an image may find in a writable
-    /// folder. Rulesets before 0.11 admit such a server without a limit.
-    pub(crate) has_unread_mount: bool,
     /// The assumptions under which a directive that Plimsoll adds takes effect without side effects; empty if that is
     /// proved.
     pub(crate) delivery_assumptions: Vec<ModelAssumption>,

@@ -96,7 +96,6 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
         option_append_target: None,
         delivery_if_unread: None,
         later_flags: find_later_flags_from_elsewhere(start).filter(|_| is_rest_read),
-        has_unread_mount: start.pod.has_unread_mount.get(),
         cpu_limit: read_cpu_limit_millicores(start.container),
         has_replicas_elsewhere: false,
         with_secret_volumes_unknown: None,

@@ -52,10 +52,9 @@ pub(super) fn infer_maxmemory_settings_by_text_search(pod: &PodContext, workload
         if has_placeholder_option || !has_no_config_source_outside_pod_texts(pod, container, &options, texts, &meter) {
             continue;
         }
-        if let Some(config) = &mut server.config
+        if let Some(config) = &server.config
             && (config.lacks_file_on_volume() || may_copy_from_unread_volume(pod, container, &meter))
         {
-            config.has_unread_mount = true;
             continue;
         }
         let origin = Place::new(ObjectRef::of(pod.object), server.at.clone());

@@ -117,10 +117,7 @@ impl ContainerContext<'_, '_> {
             && self.record_assumption_if_allowed(ModelAssumption::PasswordIsOneWord)
     }
 
-    fn record_unknown_path(&self, path: &str, needs: Needs) -> PathEntry {
-        if self.mounts.may_be_mount_of_one_file(path) {
-            self.mounts.pod.has_unread_mount.set(true);
-        }
+    fn to_unknown_entry(&self, path: &str, needs: Needs) -> PathEntry {
         PathEntry::Unknown(if self.mounts.may_be_unread_config(path) { needs.of_unread_config() } else { needs })
     }
 
@@ -183,7 +180,7 @@ impl ContainerAtStartup for ContainerContext<'_, '_> {
             {
                 PathEntry::Missing
             }
-            MountedPathContent::Unknown(needs) => self.record_unknown_path(&path, needs),
+            MountedPathContent::Unknown(needs) => self.to_unknown_entry(&path, needs),
         }
     }
 

@@ -1,6 +1,6 @@
 //! The context in which a Pod's containers are analysed: the Pod template, the inventory, the budget and the caches.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
@@ -48,8 +48,6 @@ pub(crate) struct PodContext<'a> {
     /// True if a Secret in a projected volume makes the content of every file from the sources listed before it
     /// unknown, as under rulesets before 0.7. If false, only the paths that the Secret may provide are unknown.
     pub(crate) secrets_hide_volumes: bool,
-    /// True once a startup has met an unread file that is mounted by itself, or that an image may find in a writable folder.
-    pub(crate) has_unread_mount: Cell<bool>,
     /// A cache of long manifest strings, such as scripts, in the form that the shell interpreter reads, keyed by the
     /// string's memory address. It avoids a copy for each container that mounts the same file.
     texts: RefCell<HashMap<*const u8, PartialText>>,
@@ -88,7 +86,6 @@ impl<'a> PodContext<'a> {
             meter: Meter::new(inventory.budget()),
             assumptions: AssumptionTracker::default(),
             secrets_hide_volumes: false,
-            has_unread_mount: Cell::default(),
             texts: RefCell::default(),
             effects: RefCell::default(),
         })
@@ -102,7 +99,6 @@ impl<'a> PodContext<'a> {
             claim_templates: self.claim_templates.clone(),
             meter: Meter::new(self.inventory.budget()),
             assumptions,
-            has_unread_mount: Cell::default(),
             texts: RefCell::default(),
             effects: RefCell::default(),
             ..*self

@@ -279,9 +279,7 @@ impl FilesAtStart<'_, '_, '_> {
             PathEntry::File(_) => true,
             PathEntry::Unknown(_) if self.world.is_in_read_only_mount(path) => true,
             unknown @ PathEntry::Unknown(_) => {
-                let may_exist = mounts.may_have_unread_file(path) || unknown != self.world.look_up_path(path);
-                mounts.pod.has_unread_mount.set(mounts.pod.has_unread_mount.get() || may_exist);
-                may_exist
+                mounts.may_have_unread_file(path) || unknown != self.world.look_up_path(path)
             }
             PathEntry::Missing | PathEntry::Folder => false,
         }
