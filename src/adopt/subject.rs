@@ -111,8 +111,10 @@ impl AdoptionCandidate {
             Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.written_object()), policy.derivation);
         subject.masters = KnownMasters::from_manifest(manifest, policy.derivation);
         subject.default_memory = policy.default_memory.map(MemorySize::bytes);
-        subject.resize_command = ResizeCommand::new(manifest.name(), policy)
-            .map(|command| command.with_release_of(manifest.written_object(), subject.template_owner.as_ref()));
+        subject.resize_command = Some(
+            ResizeCommand::new(manifest.name(), policy)
+                .with_release_of(manifest.written_object(), subject.template_owner.as_ref()),
+        );
         subject.restart = predict_restart(manifest, policies);
         subject.purpose = manifest.find_purpose(policies);
         subject.read_operator(policies, manifest, is_enforced);

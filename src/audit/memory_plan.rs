@@ -105,8 +105,10 @@ pub(super) fn plan_memory(
         return plan;
     }
     plan.restart = predict_restart(workload, policies).map(Box::new);
-    plan.resize_command = ResizeCommand::new(workload.name(), policy)
-        .map(|command| command.with_release_of(workload.written_object(), plan.template_owner.as_ref()));
+    plan.resize_command = Some(
+        ResizeCommand::new(workload.name(), policy)
+            .with_release_of(workload.written_object(), plan.template_owner.as_ref()),
+    );
     let measurement = Measurement::read_if_adopted(workload.written_object());
     if let Some(measurement) = &measurement {
         plan.adopted_maxmemory = list_adopted_maxmemory(workload, measurement, policy.derivation.ratio);

@@ -6,14 +6,13 @@ use serde_json::Value;
 
 use super::edits::list_text_edits_per_finding;
 use super::excerpts::ExcerptReader;
-use super::newer_ruleset::note_actions_under_newer_rulesets;
 use crate::engine::{self, DetailedFinding};
 use crate::impact::measure_memory_requests_added_at_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, locate_places_in_manifests};
 use crate::policy::{Policies, Target};
 use crate::report::{CheckedFinding, CheckedWorkload, Excerpts, RunReport, TextEdit};
-use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, Writes, ruleset};
+use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, Writes};
 use crate::workload::{Topology, Workload};
 use crate::yaml::Location;
 
@@ -45,12 +44,10 @@ pub(crate) fn add_workloads_to_report(
     policies: &Policies,
     detail: SourceDetail,
 ) {
-    report.ruleset = policies.newest_ruleset_named_by_any_policy();
     if matches!(detail, SourceDetail::Edits | SourceDetail::All) {
         report.namespaces.extend(measure_memory_requests_added_at_creation(policies, &workloads, &findings));
     }
-    let mut findings: Vec<Vec<CheckedFinding>> = findings.into_iter().map(into_checked_findings).collect();
-    note_actions_under_newer_rulesets(&mut findings, &workloads, policies);
+    let findings: Vec<Vec<CheckedFinding>> = findings.into_iter().map(into_checked_findings).collect();
     let mut judged_workloads = Vec::with_capacity(workloads.len());
     for (workload, findings) in workloads.into_iter().zip(findings) {
         let root = Place::new(workload.name().clone(), Pointer::root());
@@ -65,8 +62,6 @@ pub(crate) fn add_workloads_to_report(
         let spot = locations.next().flatten();
         let purpose = workload.find_purpose(policies);
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        report.has_ignored_purpose |=
-            purpose.is_some() && !ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
         let mut located = Vec::with_capacity(findings.len());
         for finding in findings {
             let finding = assign_next_locations(finding, &mut locations);

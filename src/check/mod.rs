@@ -7,7 +7,6 @@ mod edits;
 mod excerpts;
 mod findings;
 mod fix_preview;
-mod newer_ruleset;
 mod project;
 mod rehearsal;
 

@@ -73,7 +73,6 @@ impl CheckArgs {
         let baseline = self.read_baseline(baseline_file, &settings)?;
         let mut input = self.resolve_input(&settings, &policy_args)?;
         input.exclude_file_from_manifests(baseline_file);
-        input.set_ruleset(policies.newest_ruleset_named_by_any_policy());
         input.shows_all = outputs.shows_all;
         let earlier = self.resolve_earlier_state(&input, &mut settings)?;
         let mut threshold = self.threshold.with_defaults_from_settings(&settings);

@@ -1,4 +1,4 @@
-//! `plimsoll explain`: the page of a rule, a profile or a ruleset.
+//! `plimsoll explain`: the page of a rule, a profile or the rulesets.
 
 use std::process::ExitCode;
 
@@ -13,7 +13,7 @@ use crate::rules::{self, NOTICES, Ruleset};
 
 #[derive(Debug, Args)]
 pub(crate) struct ExplainCommand {
-    /// The id of a rule, a profile such as `resilient`, a ruleset such as `0.11`, or `profiles` or `rulesets` for all.
+    /// The id of a rule, a profile such as `resilient`, `profiles` or `rulesets`.
     #[arg(value_name = "NAME")]
     name: String,
 }
@@ -51,15 +51,12 @@ impl ExplainCommand {
 }
 
 fn find_profile_or_ruleset_topic(name: &str) -> Result<Option<ExplainPage>, CliError> {
-    if let Ok(ruleset) = name.parse::<Ruleset>() {
-        let unknown =
-            || CliError::Usage(format!("there is no ruleset {ruleset}; `plimsoll explain rulesets` lists them"));
-        return ExplainPage::for_ruleset(ruleset).map(Some).ok_or_else(unknown);
+    let is_number = !name.is_empty() && name.parse::<Ruleset>().is_ok();
+    if is_number || matches!(name, "ruleset" | "rulesets" | "latest") {
+        return Ok(Some(ExplainPage::for_rulesets(Ruleset::CURRENT)));
     }
     Ok(match name {
         "profile" | "profiles" => Some(ExplainPage::for_all_profiles()),
-        "ruleset" | "rulesets" => Some(ExplainPage::for_all_rulesets()),
-        "latest" => ExplainPage::for_ruleset(Ruleset::CURRENT),
         _ if PROFILE_NAMES.contains(&name) => Some(ExplainPage::for_profile(name, &load_profile(name)?)),
         _ => None,
     })

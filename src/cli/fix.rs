@@ -122,8 +122,6 @@ impl FixCommand {
             None => {}
         }
         let mut input = self.input.resolve_input(&settings)?;
-        input.set_ruleset(ruleset);
-        input.options.names_workloads = !self.workload.is_empty();
         input.exclude_file_from_manifests(settings.file.baseline.as_ref());
         let run_settings = settings.run_settings_with_their_sources(&policies);
         let stdin = read_stdin_if_requested(&input)?;

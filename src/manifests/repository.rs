@@ -8,7 +8,6 @@ use super::purposes::index_redis_clients;
 use super::render::add_folder_purpose_annotations_and_return_errors;
 use super::set::ManifestSet;
 use crate::policy::{Policies, PurposeDeclaration, RepositoryPurposes};
-use crate::rules::ruleset;
 use crate::yaml::Diagnostic;
 
 /// Returns the policies with these facts added: Namespace labels, the purposes that plimsoll.toml and GitOps objects
@@ -23,8 +22,6 @@ pub(crate) fn add_namespaces_purposes_and_clients_to_policies<'a>(
         RepositoryPurposes { declarations: declared_purposes.to_vec(), ..RepositoryPurposes::default() };
     let mut namespaces = BTreeMap::new();
     let mut mistakes = Vec::new();
-    let infers_purposes = policies
-        .any_policy_or_fallback_satisfies(|policy| ruleset::should_infer_and_respect_server_purpose(policy.ruleset));
     for set in sets {
         namespaces.extend(set.labels_by_namespace());
         mistakes.extend(add_folder_purpose_annotations_and_return_errors(&mut repository.declarations, set, boundary));
@@ -34,9 +31,7 @@ pub(crate) fn add_namespaces_purposes_and_clients_to_policies<'a>(
                 file_policies.push(Arc::clone(policy.load_object()));
             }
         }
-        if infers_purposes {
-            index_redis_clients(&mut repository, set);
-        }
+        index_redis_clients(&mut repository, set);
     }
     (policies.with_namespaces(namespaces).with_repository_purposes(repository), mistakes)
 }

@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 use super::document::CLUSTER_FILE_NAME;
 use crate::kubernetes::{Kind, ObjectRef, Snapshot, array_at, json, text_at};
 use crate::operators::find_owning_operator_resource;
-use crate::rules::Ruleset;
 use crate::workload::{Reading, is_operators, is_redis_enterprise_cluster_or_database, is_template_placeholder};
 use crate::yaml::{Diagnostic, Position, Span};
 
@@ -36,8 +35,8 @@ pub(crate) enum UnjudgedReason {
     UnknownKind,
     /// The object is a Job or CronJob that starts a Redis server. A Job is meant to finish, and a server is not.
     Job,
-    /// An unsupported operator creates Redis workloads from the object. The object can fail a run from this ruleset on.
-    UnsupportedOperator(Ruleset),
+    /// An unsupported operator creates Redis workloads from the object.
+    UnsupportedOperator,
     /// The object is a Kustomization, which must be built first.
     Kustomization,
     /// A container's name suggests a Redis server, but its image is a placeholder.
@@ -67,11 +66,8 @@ impl UnjudgedReason {
         if name.kind == "Kustomization" && name.group() == "kustomize.config.k8s.io" {
             return Some(Self::Kustomization);
         }
-        if is_operators(name, object) {
-            return Some(Self::UnsupportedOperator(Ruleset::FIRST));
-        }
-        if is_redis_enterprise_cluster_or_database(name) {
-            return Some(Self::UnsupportedOperator(Ruleset::V0_3));
+        if is_operators(name, object) || is_redis_enterprise_cluster_or_database(name) {
+            return Some(Self::UnsupportedOperator);
         }
         if name.group() == "batch" {
             // Most Jobs with a Redis image run a client, so only a Job with a server is reported.
@@ -160,7 +156,7 @@ pub(super) fn find_owning_resources_of_unsupported_operators(
             file: Arc::clone(&CLUSTER_FILE_NAME),
             line: 0,
             name,
-            reason: UnjudgedReason::UnsupportedOperator(Ruleset::V0_3),
+            reason: UnjudgedReason::UnsupportedOperator,
         })
         .collect()
 }
@@ -184,7 +180,7 @@ pub(crate) fn describe_unjudged_objects(unjudged: &[UnjudgedObject]) -> Vec<Diag
                 "a Kustomization is not judged: build it first: `kubectl kustomize … | plimsoll check -`".to_owned()
             }
             UnjudgedReason::Job => format!("{name}{more}: runs a Redis server, but a {} is not judged", name.kind),
-            UnjudgedReason::UnsupportedOperator(_) => {
+            UnjudgedReason::UnsupportedOperator => {
                 format!("{name}{more}: not judged: its Redis operator ({}) is not supported", name.group())
             }
             UnjudgedReason::PlaceholderImage => format!(

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::chart_entry::SettingsChartEntry;
-use crate::rules::ruleset::{Ruleset, should_fail_on_unjudged_redis};
 use crate::yaml::Diagnostic;
 
 /// An overlay, chart, release, file or object that is not judged.
@@ -12,8 +11,6 @@ pub(crate) struct UnjudgedInput {
     pub(crate) diagnostic: Diagnostic,
     pub(crate) evidence: RedisEvidence,
     pub(crate) cause: UnjudgedCause,
-    /// The first ruleset under which the input can fail a run, at least with `--strict`.
-    pub(crate) since: Ruleset,
     pub(crate) level: MessageLevel,
     /// True if reports list the input. If false, the input only gets a line on standard error and fails no run.
     pub(crate) is_reported: bool,
@@ -68,12 +65,11 @@ pub(crate) struct UnjudgedInputs {
 
 impl UnjudgedInput {
     /// Returns the record for a likely Redis server in a format that Plimsoll does not read.
-    pub(crate) fn for_redis_in_unsupported_format(diagnostic: Diagnostic, since: Ruleset) -> Self {
+    pub(crate) fn for_redis_in_unsupported_format(diagnostic: Diagnostic) -> Self {
         Self {
             diagnostic,
             evidence: RedisEvidence::Server,
             cause: UnjudgedCause::Unsupported,
-            since,
             level: MessageLevel::Warning,
             is_reported: true,
             entry: None,
@@ -88,11 +84,6 @@ impl UnjudgedInput {
 
     pub(crate) fn is_likely_redis_server(&self) -> bool {
         self.evidence == RedisEvidence::Server
-    }
-
-    /// Returns the first ruleset under which this input, if it is a likely server, fails `check` without `--strict`.
-    pub(crate) fn first_ruleset_that_fails_check(&self) -> Ruleset {
-        self.since.max(Ruleset::oldest_that_enables(should_fail_on_unjudged_redis))
     }
 }
 
@@ -154,11 +145,10 @@ impl UnjudgedInputs {
             .any(|input| input.cause == UnjudgedCause::NeedsDownload && input.evidence >= RedisEvidence::Mention)
     }
 
-    /// Lists the inputs that a report shows as not judged, sorted by their first ruleset.
+    /// Lists the inputs that a report shows as not judged.
     pub(crate) fn list_reported_inputs_except_errors(&self) -> Vec<UnjudgedInput> {
         let mut inputs = self.all.clone();
         inputs.retain(|input| input.is_reported && input.level != MessageLevel::Error);
-        inputs.sort_by_key(|input| input.since);
         inputs
     }
 
@@ -175,9 +165,8 @@ impl UnjudgedInputs {
     pub(crate) fn list_messages(&self, levels: &[MessageLevel]) -> Vec<Diagnostic> {
         let mut messages = Vec::new();
         for level in levels {
-            let mut inputs: Vec<&UnjudgedInput> = self.all.iter().filter(|input| input.level == *level).collect();
-            inputs.sort_by_key(|input| input.first_ruleset_that_fails_check());
-            messages.extend(inputs.into_iter().map(|input| input.diagnostic.clone()));
+            let inputs = self.all.iter().filter(|input| input.level == *level);
+            messages.extend(inputs.map(|input| input.diagnostic.clone()));
         }
         messages
     }

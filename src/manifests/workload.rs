@@ -415,8 +415,7 @@ impl<'a> ManifestWorkload<'a> {
             parent_chart: chart.parent.as_ref(),
             values: chart.values.as_ref(),
             unread_keys: &chart.unread_keys,
-            rendering: None,
-            minimum_ruleset: self.inventory.manifest_set().since,
+            ..Provenance::default()
         }
     }
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use super::gate::{Gate, GateAdjustment};
 use crate::engine::DetailedFinding;
 use crate::kubernetes::ObjectRef;
-use crate::policy::{Action, RulesetSource};
+use crate::policy::Action;
 use crate::purpose::KnownPurpose;
-use crate::rules::{Applicability, Finding, Ruleset, UNKNOWN_FACT, Urgency, Writes};
+use crate::rules::{Applicability, Finding, UNKNOWN_FACT, Urgency, Writes};
 use crate::workload::Workload;
 use crate::yaml::Location;
 
@@ -40,8 +40,6 @@ pub(crate) struct CheckedWorkload {
 pub(crate) struct CheckedFinding {
     /// The finding with its action, its patches and its other details from the engine.
     pub(crate) detailed: DetailedFinding,
-    /// The stronger action that the finding would get under a newer ruleset.
-    pub(crate) newer_action: Option<NewerRulesetAction>,
     /// The safety that `plimsoll fix` assigns to the finding's fix; `None` if `plimsoll fix` would not try the fix, or
     /// if the output is not text.
     pub(crate) tried_fix: Option<Applicability>,
@@ -59,17 +57,6 @@ pub(crate) struct CheckedFinding {
     /// True if the workload has an incident to which this finding is unrelated. The text format then counts the finding
     /// without showing it.
     pub(crate) is_unrelated_to_incident: bool,
-}
-
-/// The action that a finding would get under the newest ruleset.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct NewerRulesetAction {
-    pub(crate) action: Action,
-    /// The first ruleset in which the finding's rule acts in full.
-    pub(crate) ruleset: Ruleset,
-    pub(crate) source: RulesetSource,
-    /// True if the user has explicitly selected an older ruleset, and so has chosen to do without the rule.
-    pub(crate) is_pinned: bool,
 }
 
 /// A replacement of a span of text in a file.
@@ -121,7 +108,6 @@ impl CheckedFinding {
         let related = vec![None; detailed.judged.finding.related.len()];
         Self {
             detailed,
-            newer_action: None,
             tried_fix: None,
             spot: None,
             related,
@@ -148,11 +134,6 @@ impl CheckedFinding {
     /// Returns the action that is compared with `--fail-on`, which may differ from the webhook's action.
     pub(super) fn action_for_fail_on(&self) -> Action {
         self.detailed.fail_adjustments.counted_action.unwrap_or(self.webhook_action())
-    }
-
-    /// Returns true if the finding can't fail a run until the user explicitly selects its rule or ruleset.
-    pub(crate) fn is_exempt_from_failing_run(&self) -> bool {
-        self.detailed.fail_adjustments.ruleset_to_count.is_some()
     }
 
     pub(super) fn fails_run(&self, gate: Gate) -> bool {

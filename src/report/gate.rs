@@ -45,14 +45,14 @@ pub(super) struct GateAdjustment {
     /// The action that is compared with `--fail-on` in place of the webhook's action.
     #[serde(skip_serializing_if = "Option::is_none")]
     counts_as: Option<Action>,
-    /// True if the finding can't fail a run until the user explicitly selects its rule or ruleset.
+    /// True if the finding fails no run. Only saved reports have such findings.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) advisory: bool,
 }
 
 impl GateAdjustment {
     pub(super) fn new(adjustments: FailAdjustments) -> Self {
-        Self { counts_as: adjustments.counted_action, advisory: adjustments.ruleset_to_count.is_some() }
+        Self { counts_as: adjustments.counted_action, advisory: false }
     }
 
     /// Returns true if an unsuppressed finding with this severity and webhook action fails a run.

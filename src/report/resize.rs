@@ -8,28 +8,22 @@ use super::template_owner::TemplateOwner;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
 use crate::policy::{PROFILE_NAMES, Policy};
 use crate::rules::maxmemory::size;
-use crate::rules::ruleset::should_fix_resize_named_workloads;
 
 /// The command, apart from the size.
 #[derive(Debug, Clone)]
 pub(crate) struct ResizeCommand {
     workloads: BTreeSet<String>,
     names_release: bool,
-    /// The settings may have come from the cluster, which `fix` does not read.
+    /// Further options, each after a space. They may have come from the cluster, which `fix` does not read.
     settings: String,
 }
 
 impl ResizeCommand {
-    /// Returns `None` under a ruleset whose `fix` raises no limit.
-    pub(crate) fn new(workload: &ObjectRef, policy: &Policy) -> Option<Self> {
-        let ruleset = policy.ruleset.filter(|ruleset| should_fix_resize_named_workloads(Some(*ruleset)))?;
-        let settings = if PROFILE_NAMES.contains(&policy.name.as_str()) {
-            format!("--profile {} --ruleset {ruleset}", policy.name)
-        } else {
-            format!("--ruleset {ruleset}")
-        };
+    pub(crate) fn new(workload: &ObjectRef, policy: &Policy) -> Self {
+        let is_profile = PROFILE_NAMES.contains(&policy.name.as_str());
+        let settings = if is_profile { format!(" --profile {}", policy.name) } else { String::new() };
         let name = format!("{}/{}", workload.namespace, workload.name);
-        Some(Self { workloads: [quote_for_shell(name.trim_start_matches('/'))].into(), names_release: false, settings })
+        Self { workloads: [quote_for_shell(name.trim_start_matches('/'))].into(), names_release: false, settings }
     }
 
     /// Names the Helm release of `object`, since a chart is otherwise rendered under its own name.
@@ -43,7 +37,7 @@ impl ResizeCommand {
         let [name, namespace] = ["meta.helm.sh/release-name", "meta.helm.sh/release-namespace"]
             .map(|key| string_in_map(object, "/metadata/annotations", key).map(quote_for_shell));
         if let Some((name, namespace)) = name.zip(namespace) {
-            self.settings = format!("--release-name {name} -n {namespace} {}", self.settings);
+            self.settings = format!(" --release-name {name} -n {namespace}{}", self.settings);
             self.names_release = true;
         }
         self
@@ -58,7 +52,7 @@ impl ResizeCommand {
 
     pub(crate) fn format(&self, limit: u64) -> String {
         let workloads: Vec<String> = self.workloads.iter().map(|name| format!("--workload {name}")).collect();
-        format!("plimsoll fix . {} --memory {} {}", workloads.join(" "), Quantity::of_bytes(limit), self.settings)
+        format!("plimsoll fix . {} --memory {}{}", workloads.join(" "), Quantity::of_bytes(limit), self.settings)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::Comparison;
-use super::checked::{CheckedFinding, CheckedWorkload, NewerRulesetAction};
+use super::checked::{CheckedFinding, CheckedWorkload};
 use super::excerpt::Excerpts;
 use super::gate::Gate;
 use super::numbered::{Numbered, attach_positions};
@@ -16,8 +16,8 @@ use crate::impact::{CreationOutcome, NamespaceMemoryImpact, NamespaceMode, Owned
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::UnjudgedInput;
-use crate::policy::{Policies, WebhookNamespaceSelectors};
-use crate::rules::{Ruleset, Severity, ruleset};
+use crate::policy::{Action, Policies, WebhookNamespaceSelectors};
+use crate::rules::Severity;
 use crate::yaml::Diagnostic;
 
 /// The workloads, findings and other results of one run of `check` or `audit`.
@@ -76,13 +76,9 @@ pub(crate) struct RunReport {
     pub(crate) nodes: Option<NodeMemory>,
     /// The source lines of the findings; empty unless the text is printed.
     pub(crate) excerpts: Excerpts,
-    /// True if a workload has a purpose (cache, queue or store) that the ruleset of its policy ignores.
-    pub(crate) has_ignored_purpose: bool,
     /// The options of the run; `None` for a report that was built through the public API.
     pub(crate) settings: Option<RunSettings>,
     pub(crate) gate: Option<SavedGate>,
-    /// The newest ruleset that the user has explicitly selected.
-    pub(crate) ruleset: Option<Ruleset>,
     /// The arguments that make `plimsoll fix` read the same inputs and policies as this run. Each starts with a space.
     pub(crate) fix_arguments: String,
     /// The result of a dry run of `plimsoll fix`; `None` if no dry run was made.
@@ -94,11 +90,6 @@ impl RunReport {
         self.rehearsal.as_ref().is_some_and(|rehearsal| rehearsal.unwritten.contains(&finding.fingerprint()))
     }
 
-    /// Returns true if the text format omits the details of findings unless the user requests them.
-    pub(crate) fn uses_brief_text(&self) -> bool {
-        ruleset::should_print_brief_findings(self.ruleset)
-    }
-
     /// Adds inputs that could not be read. The first `redis_input_count` of `diagnostics` may contain Redis.
     pub(crate) fn add_unreadable_inputs(&mut self, diagnostics: &[Diagnostic], redis_input_count: usize) {
         let (redis_inputs, others) = diagnostics.split_at(redis_input_count.min(diagnostics.len()));
@@ -107,14 +98,17 @@ impl RunReport {
         self.unread_redis += redis_inputs.len();
     }
 
-    /// Returns the action that a newer ruleset would give a finding; `None` unless it is stronger than the current
-    /// action.
-    pub(super) fn find_stricter_action_of_newer_ruleset(&self, checked: &CheckedFinding) -> Option<NewerRulesetAction> {
-        let finding = checked.finding();
-        if !checked.is_unsuppressed() || self.excluded.contains_key(&finding.workload.namespace) {
+    /// Returns a note that lists the rules whose findings fail `--fail-on deny` although the webhook would admit them.
+    pub(crate) fn explain_failures_that_webhook_would_admit(&self, gate: Gate) -> Option<String> {
+        if gate != Gate::Action(Action::Deny) {
             return None;
         }
-        checked.newer_action
+        let raised =
+            self.unsuppressed_findings().filter(|checked| checked.action_for_fail_on() > checked.webhook_action());
+        let rules: BTreeSet<&str> = raised.map(|checked| checked.finding().rule.as_str()).collect();
+        let rules = Vec::from_iter(rules).join(", ");
+        (!rules.is_empty())
+            .then(|| format!("the policy denies {rules}, so that counts although the webhook would let it pass"))
     }
 
     /// Records the namespaces of workloads for which the webhook is never called.

@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use super::gate::Gate;
 use crate::policy::{Action, Mode, Policies};
-use crate::rules::ruleset::should_infer_and_respect_server_purpose;
 use crate::rules::{Ruleset, Severity};
 
 /// The maximum number of policies that a description of the settings lists by name.
@@ -66,15 +65,17 @@ impl RunSettings {
 
     /// Returns the newest ruleset that the profile or a policy names.
     pub(crate) fn newest_ruleset(&self) -> Option<Ruleset> {
-        let named = self.policies.iter().map(|policy| &policy.ruleset).chain([&self.ruleset]);
-        named.flatten().filter_map(|ruleset| ruleset.parse().ok()).max()
+        self.named_rulesets().filter_map(|ruleset| ruleset.parse().ok()).max()
     }
 
-    /// Returns true if these settings can miss a risk of data loss: the ruleset does not recognise queues, or only the
-    /// profile `baseline` applies, which allows unsaved data.
+    /// Lists the rulesets that the profile and the policies name, as they are saved.
+    pub(super) fn named_rulesets(&self) -> impl Iterator<Item = &str> {
+        self.policies.iter().map(|policy| &policy.ruleset).chain([&self.ruleset]).filter_map(Option::as_deref)
+    }
+
+    /// Returns true if only the profile `baseline` applies, which allows unsaved data.
     pub(super) fn can_miss_data_loss_risks(&self) -> bool {
-        !should_infer_and_respect_server_purpose(self.newest_ruleset())
-            || (self.policies.is_empty() && self.profile == "baseline")
+        self.policies.is_empty() && self.profile == "baseline"
     }
 
     /// Returns the line that names the recommended settings; `None` if the user has chosen any.

@@ -38,7 +38,7 @@ impl StartStep {
             ),
             (None, false) => {
                 "its operator resets the Pod template, so write a maxmemory into the operator's resource, \
-                or let the webhook enforce there under ruleset 0.11"
+                or let the webhook enforce there"
                     .to_owned()
             }
         }

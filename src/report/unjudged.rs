@@ -2,7 +2,6 @@
 
 use super::run::RunReport;
 use crate::manifests::UnjudgedInput;
-use crate::rules::Ruleset;
 
 /// The value of the flag `--strict`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,23 +18,12 @@ impl RunReport {
 
     /// Returns true if the run fails for anything that it could not read, judge or determine.
     pub(crate) fn should_fail_as_incomplete(&self, strictness: Strictness) -> bool {
-        if self.unread_redis > 0
-            || self.unjudged.iter().any(|input| self.should_fail_for_unjudged_input(input, strictness))
-        {
-            return true;
-        }
-        let has_unknown = self
-            .unsuppressed_findings()
-            .any(|finding| finding.is_unknown_fact() && !finding.is_exempt_from_failing_run());
-        strictness == Strictness::Strict && (has_unknown || !self.unreadable.is_empty())
-    }
-
-    pub(super) fn should_fail_for_unjudged_input(&self, input: &UnjudgedInput, strictness: Strictness) -> bool {
         match strictness {
-            Strictness::Strict if input.is_unaffected_by_change() && input.is_likely_redis_server() => true,
-            Strictness::Strict => input.since == Ruleset::FIRST || self.ruleset >= Some(input.since),
             Strictness::Usual => {
-                self.may_miss_redis_server_in(input) && self.ruleset >= Some(input.first_ruleset_that_fails_check())
+                self.unread_redis > 0 || self.unjudged.iter().any(|input| self.may_miss_redis_server_in(input))
+            }
+            Strictness::Strict => {
+                !self.unreadable.is_empty() || !self.unjudged.is_empty() || self.count_unknown_facts() > 0
             }
         }
     }
@@ -50,27 +38,18 @@ impl RunReport {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::manifests::MessageLevel;
     use crate::yaml::Diagnostic;
 
     #[test]
-    fn fails_for_an_unjudged_input_only_from_its_ruleset_on() {
-        for (since, named, usual, strict) in [
-            ("0.1", "", false, true),
-            ("0.1", "0.3", true, true),
-            ("0.3", "0.2", false, false),
-            ("0.4", "0.3", false, false),
-            ("0.4", "0.4", true, true),
-            ("0.5", "", false, false),
-            ("0.5", "0.4", false, false),
-            ("0.5", "0.5", true, true),
-        ] {
-            let mut report = RunReport { ruleset: named.parse().ok(), ..RunReport::default() };
-            report.add_unjudged_inputs(vec![UnjudgedInput::for_redis_in_unsupported_format(
-                Diagnostic::default(),
-                since.parse().unwrap(),
-            )]);
-            assert_eq!(report.should_fail_as_incomplete(Strictness::Usual), usual, "{since} under {named}");
-            assert_eq!(report.should_fail_as_incomplete(Strictness::Strict), strict, "{since} under {named}");
+    fn an_unjudged_server_fails_a_run_and_an_unchanged_one_only_a_strict_run() {
+        for (level, fails_usually) in [(MessageLevel::Warning, true), (MessageLevel::Unchanged, false)] {
+            let mut report = RunReport::default();
+            assert!(!report.should_fail_as_incomplete(Strictness::Strict));
+            let server = UnjudgedInput::for_redis_in_unsupported_format(Diagnostic::default());
+            report.add_unjudged_inputs(vec![UnjudgedInput { level, ..server }]);
+            assert_eq!(report.should_fail_as_incomplete(Strictness::Usual), fails_usually, "{level:?}");
+            assert!(report.should_fail_as_incomplete(Strictness::Strict), "{level:?}");
         }
     }
 }

@@ -156,10 +156,9 @@ impl AuditResults {
         self.report.namespaces.sort_by(|memory, other| memory.namespace.cmp(&other.namespace));
     }
 
-    /// Records in the report the number of objects read, the objects that were not judged, and the ruleset.
-    pub(super) fn record_totals_in_report(&mut self, set: &ManifestSet, policies: &Policies) {
+    /// Records in the report the number of objects read and the objects that were not judged.
+    pub(super) fn record_totals_in_report(&mut self, set: &ManifestSet) {
         self.report.objects = set.object_count + self.servers_without_workload.len();
         self.report.add_unjudged_inputs(set.list_unjudged_objects());
-        self.report.ruleset = policies.newest_ruleset_named_by_any_policy();
     }
 }

@@ -106,7 +106,7 @@ impl AuditRun<'_> {
         if batches.len() > 1 {
             audited.sort_in_input_order(&set);
         }
-        audited.record_totals_in_report(&set, self.policies);
+        audited.record_totals_in_report(&set);
         Ok(audited)
     }
 }

@@ -159,12 +159,7 @@ impl Outputs {
     pub(crate) fn write_findings(&self, report: &RunReport, gate: Gate) -> Result<(), CliError> {
         // `--details` implies `--all` for an audit of several workloads, because its table can't show details.
         let is_folded = self.hides_minor_findings(gate) && !(self.shows_details && report.has_workload_table());
-        let text = ReportText {
-            report,
-            is_collapsed: is_folded,
-            is_brief: report.uses_brief_text() && !self.shows_details,
-            gate,
-        };
+        let text = ReportText { report, is_collapsed: is_folded, is_brief: !self.shows_details, gate };
         if self.targets.iter().all(OutputTarget::is_full_text) {
             self.write_to_each_target(|_, page| text.write_text(page))?;
         } else {
@@ -172,7 +167,7 @@ impl Outputs {
             let findings = Findings { text: &text, saved: &saved, gate, trend: &[] };
             self.write_to_each_target(|output, page| output.write_findings(&findings, &self.options, page))?;
         }
-        for note in report.explain_passes_due_to_unset_ruleset(gate) {
+        if let Some(note) = report.explain_failures_that_webhook_would_admit(gate) {
             let _ = writeln!(io::stderr(), "plimsoll: {note}");
         }
         Ok(())

@@ -26,7 +26,6 @@ use crate::manifests::{
     is_used_by_kustomization_in_ancestor_folder, parent_folder, read_new_and_old_project, read_project,
 };
 use crate::policy::Policies;
-use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
@@ -170,8 +169,7 @@ impl ProjectArgs {
     /// Reads and renders the project that `settings` describes, without printing its notes.
     pub(crate) fn read_project_without_printing(&self, settings: &Settings) -> Result<Project, CliError> {
         let paths = if settings.file.paths.is_empty() { self.manifests.paths() } else { &settings.file.paths[..] };
-        let mut input = self.build_input_for_paths(paths.to_vec(), settings)?;
-        input.set_ruleset(settings.file.ruleset);
+        let input = self.build_input_for_paths(paths.to_vec(), settings)?;
         Ok(read_project(input.find_manifests_overlays_and_charts(&settings.excludes), &input.options))
     }
 
@@ -235,7 +233,6 @@ impl ProjectArgs {
             store,
             vendored,
             is_rendering_disabled: is_off,
-            ruleset: None,
             command_line_values: UserChartValues {
                 files: self.values.clone(),
                 set: self.set.clone(),
@@ -246,7 +243,6 @@ impl ProjectArgs {
             charts,
             changed: None,
             renders_all: false,
-            names_workloads: false,
         };
         let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
         Ok(ProjectInput { paths, options, config_files: own_files, shows_all: false, may_be_empty: false })
@@ -324,11 +320,6 @@ impl ProjectInput {
         LoadedProject { project, policies, editable: BTreeSet::new() }
     }
 
-    /// Sets the ruleset, which decides whether files that nothing deploys are read.
-    pub(crate) fn set_ruleset(&mut self, ruleset: Option<Ruleset>) {
-        self.options.ruleset = ruleset;
-    }
-
     /// Excludes a file that configures the run, such as the baseline, from the manifests.
     pub(crate) fn exclude_file_from_manifests(&mut self, file: Option<&PathBuf>) {
         self.config_files.extend(canonicalize_all(file));
@@ -358,9 +349,6 @@ impl ProjectInput {
             sources.overlays.clear();
             sources.included_overlays.clear();
             sources.charts.clear();
-        }
-        if !self.options.judges_only_deployed_manifests() {
-            print_diagnostics(format_skipped_test_data_note(&std::mem::take(&mut sources.undeployed)).as_slice());
         }
         let mut project = self.read_and_render_sources(sources)?;
         let editable = self.find_editable_files(&mut project, settings);
@@ -494,15 +482,6 @@ impl ProjectInput {
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }
     }
-}
-
-/// Returns one note that the test data in `folders` is not fixed; `None` if `folders` is empty.
-fn format_skipped_test_data_note(folders: &[PathBuf]) -> Option<Diagnostic> {
-    let (first, others) = folders.split_first()?;
-    let more = if others.is_empty() { String::new() } else { format!(" (and in {} more)", others.len()) };
-    let note =
-        Diagnostic::of_file(&first.display().to_string(), format!("test data is left alone in this folder{more}"));
-    Some(note.with_help("name a folder to fix it"))
 }
 
 /// Returns the cache folder for downloaded charts. A relative `XDG_CACHE_HOME` or `HOME` is ignored, because it would

@@ -13,8 +13,7 @@ use crate::cli::args::outputs::DifferenceOutputArgs;
 use crate::cli::args::settings::ExplicitArguments;
 use crate::cli::args::threshold::exit_code_for_severity;
 use crate::cli::failure::CliError;
-use crate::report::{Difference, RunSettings, SavedGate};
-use crate::rules::Ruleset;
+use crate::report::{Difference, SavedGate};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -45,8 +44,7 @@ impl DiffReportsCommand {
         self.selection.filter_reports(&mut reports)?;
         let [old, new] = &reports;
         let difference = Difference::new(old, new);
-        let ruleset = new.sections.settings.as_ref().and_then(RunSettings::newest_ruleset);
-        let saved = if ruleset >= Some(Ruleset::V0_6) { new.sections.gate } else { None };
+        let saved = new.diff_gate;
         let is_given = self.given.contains("threshold") || self.given.contains("fail_on");
         let gate = if is_given {
             self.gate.failure_threshold()

@@ -12,7 +12,6 @@ use super::run::RenderRun;
 use super::unrendered::convert_to_unjudged_inputs;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::{MessageLevel, UnjudgedInput, UnjudgedInputs};
-use crate::rules::Ruleset;
 
 impl RenderRun<'_> {
     /// Builds the project from the results of the rendering run. In a before-and-after comparison, `compared_inputs`
@@ -70,7 +69,6 @@ impl RenderRun<'_> {
                 let has_reached = set.documents().iter().any(|document| document.is_affected_by_change);
                 unchanged.extend(set.take_unjudged_unaffected_by_change(|_| has_reached));
             }
-            inputs.all.extend(set.take_inputs_gated_by_ruleset());
         }
         let mut unapplied: Vec<_> =
             self.renderer.unapplied_field_notes.drain(..).map(|(note, trail)| (is_reached(&trail), note)).collect();
@@ -88,17 +86,14 @@ impl RenderRun<'_> {
         unapplied.sort_by_key(|(is_reached, _)| !is_reached);
         for (is_reached, note) in unapplied {
             if inputs.all.iter().all(|input| input.diagnostic != note) {
-                inputs.add(UnjudgedInput::for_redis_in_unsupported_format(note, Ruleset::V0_4), is_reached);
+                inputs.add(UnjudgedInput::for_redis_in_unsupported_format(note), is_reached);
             }
         }
         for link in self.links_out.drain(..) {
             let is_reached =
                 link.file.as_deref().is_some_and(|file| options.is_path_changed_or_changes_unknown(Path::new(file)));
             inputs.add(
-                UnjudgedInput {
-                    level: MessageLevel::Error,
-                    ..UnjudgedInput::for_redis_in_unsupported_format(link, Ruleset::FIRST)
-                },
+                UnjudgedInput { level: MessageLevel::Error, ..UnjudgedInput::for_redis_in_unsupported_format(link) },
                 is_reached,
             );
         }

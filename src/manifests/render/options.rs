@@ -9,7 +9,6 @@ use super::helm::capabilities::Capabilities;
 use super::reach::files::ChangedFiles;
 use super::tools::command::RenderTools;
 use crate::manifests::boundary::PathBoundary;
-use crate::rules::{Ruleset, ruleset};
 
 /// The values, release name and namespace that the user sets for rendering a chart.
 #[derive(Debug, Clone, Default)]
@@ -23,7 +22,6 @@ pub(crate) struct UserChartValues {
 }
 
 #[derive(Debug, Clone, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(crate) struct RenderOptions {
     /// The default namespace for objects that don't specify a namespace.
     pub(crate) namespace: Option<String>,
@@ -36,8 +34,6 @@ pub(crate) struct RenderOptions {
     pub(crate) vendored: Vec<PathBuf>,
     /// True if rendering is turned off, so that neither Kustomize nor Helm may be started.
     pub(crate) is_rendering_disabled: bool,
-    /// The newest ruleset that the user names; `None` if the user names none.
-    pub(crate) ruleset: Option<Ruleset>,
     /// The chart values from the command line, which apply to every chart.
     pub(crate) command_line_values: UserChartValues,
     /// The chart values from plimsoll.toml, each with the canonical folder of its chart. A chart may have several
@@ -48,8 +44,6 @@ pub(crate) struct RenderOptions {
     pub(crate) changed: Option<Arc<ChangedFiles>>,
     /// True if the releases that the changed files don't affect are rendered too.
     pub(crate) renders_all: bool,
-    /// True if the user names workloads as the cluster does, so that their namespaces matter under any ruleset.
-    pub(crate) names_workloads: bool,
 }
 
 impl RenderOptions {
@@ -60,11 +54,6 @@ impl RenderOptions {
             self.store.clone(),
             self.command_line_values.capabilities.clone(),
         )
-    }
-
-    /// Returns true if the ruleset judges only the manifests and values that are actually deployed.
-    pub(crate) fn judges_only_deployed_manifests(&self) -> bool {
-        ruleset::should_skip_undeployed_manifests(self.ruleset)
     }
 
     /// Returns true if the file, or any file in the folder, has changed. Without a list of changed files, every path

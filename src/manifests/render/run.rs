@@ -5,7 +5,6 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
-use super::gitops::fields::ruleset_required_for_application_to_fail_run;
 use super::gitops::owners::DeployingObjects;
 use super::helm::chart::{ChartSource, LocalChart};
 use super::helm::chart_jobs::StandaloneChartPlanner;
@@ -33,8 +32,6 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::base_checkout::make_relative_if_under_working_dir;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::set::ManifestSet;
-use crate::rules::ruleset::should_render_helmfiles;
-use crate::rules::ruleset::should_take_namespace_of_application;
 use crate::yaml::Diagnostic;
 
 /// The maximum depth of releases that install other releases, as in Argo CD's app of apps.
@@ -88,7 +85,6 @@ impl<'a> RenderRun<'a> {
             changed: options.changed.as_deref(),
             wants_releases: options.allows_download,
             is_rendering_disabled: options.is_rendering_disabled,
-            takes_destinations: options.names_workloads || should_take_namespace_of_application(options.ruleset),
         };
         let (mut plain, mut built, overlays) = builder.build_overlays_and_read_plain_manifests(DiscoveredInputs {
             files,
@@ -163,7 +159,7 @@ impl<'a> RenderRun<'a> {
 
     fn read_helmfile_jobs(&mut self, helmfile_and_terraform_files: &[PathBuf]) -> Vec<HelmJob> {
         let options = self.options;
-        if options.is_rendering_disabled || !should_render_helmfiles(options.ruleset) {
+        if options.is_rendering_disabled {
             return Vec::new();
         }
         let mut jobs = self.helmfile_releases.record_releases_and_return_helm_jobs(
@@ -246,21 +242,7 @@ impl<'a> RenderRun<'a> {
                 let nearest: Vec<&ManifestSet> = std::iter::once(*set).chain(sets.iter().copied()).collect();
                 names.push(document.name.clone());
                 for mut job in self.read_release_jobs(document, set, &nearest) {
-                    // A release replaces the rendering of its chart's defaults only under a ruleset in which the
-                    // release's findings can fail a run.
-                    let is_assumed = job
-                        .release
-                        .invocation
-                        .as_ref()
-                        .is_ok_and(|invocation| !invocation.caveats.substitute_chart_assumptions.is_empty());
-                    let since = if is_assumed {
-                        job.release.minimum_ruleset
-                    } else {
-                        set.since.max(ruleset_required_for_application_to_fail_run(document.load_object()))
-                    };
-                    if since <= self.options.ruleset {
-                        self.installed_chart_folders.extend(find_local_chart_folder(&job).cloned());
-                    }
+                    self.installed_chart_folders.extend(find_local_chart_folder(&job).cloned());
                     if let Some(changed) = &self.options.changed {
                         job.trail = changed.change_status_of_release(&job, document, &nearest);
                         if !changed.is_explicit_list_rather_than_diff() {
@@ -316,8 +298,7 @@ impl<'a> RenderRun<'a> {
             if is_in_settings || job.release.invocation.as_ref().is_ok_and(|invocation| !invocation.values.is_empty()) {
                 expanded_jobs.push(job);
             } else {
-                expanded_jobs
-                    .extend(job.list_jobs_for_app_of_apps_environments(!self.options.judges_only_deployed_manifests()));
+                expanded_jobs.extend(job.list_jobs_for_app_of_apps_environments());
             }
         }
         self.render_or_postpone_jobs(expanded_jobs);
@@ -338,12 +319,10 @@ impl<'a> RenderRun<'a> {
             let mut rendered = self.renderer.renderings.iter().filter_map(|(set, _)| set.origin()?.chart.as_ref());
             if rendered.all(|folder| folder.canonical != chart.folder.canonical) {
                 let invocation = HelmInvocation::new(ChartSource::Local(chart.clone()), &chart.name, "");
-                jobs.extend(
-                    HelmJob::for_standalone_chart(chart, invocation).list_jobs_for_app_of_apps_environments(false),
-                );
+                jobs.extend(HelmJob::for_standalone_chart(chart, invocation).list_jobs_for_app_of_apps_environments());
             }
         }
-        jobs.retain(|job| job.release.minimum_ruleset.is_some());
+        jobs.retain(HelmJob::has_guessed_values);
         let guessed = std::mem::replace(&mut self.handled_releases, declared_releases);
         self.render_or_postpone_jobs(jobs);
         let next_set_index = self.render_releases_recursively_from_set(next_set_index);
@@ -371,8 +350,7 @@ impl<'a> RenderRun<'a> {
         for chart in
             charts.iter().chain(public_chart_copies.iter().filter(|copy| pairs.contains_key(&copy.folder.canonical)))
         {
-            // If a release uses the chart, no values files are guessed, even if the ruleset does not count that release
-            // yet.
+            // If a release uses the chart, no values files are guessed.
             if self.inputs.contains(&chart.folder.canonical) {
                 jobs.extend(choice.list_jobs_with_user_or_default_values(std::slice::from_ref(chart)));
             } else {

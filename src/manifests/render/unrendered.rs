@@ -6,7 +6,6 @@ use super::obstacle::RenderError;
 use super::reach::trail::ChangeStatus;
 use super::sources::signs::RedisLikelihood;
 use crate::manifests::unjudged_inputs::{MessageLevel, RedisEvidence, UnjudgedCause, UnjudgedInput, UnjudgedInputs};
-use crate::rules::Ruleset;
 use crate::yaml::{Diagnostic, Location};
 
 pub(super) const OVERLAY_PART_TITLE: &str = "a part of the overlay";
@@ -26,14 +25,12 @@ pub(super) struct UnrenderedInput {
     pub(super) has_chart: bool,
     /// True if the input mentions Redis only as a client would.
     pub(super) is_client: bool,
-    /// The first ruleset under which this input can fail a run; `None` if that follows from the evidence for Redis
-    /// alone.
-    pub(super) since: Option<Ruleset>,
+    /// True if Plimsoll guessed the values or the chart. The guess may be why rendering failed, so that is no error.
+    pub(super) is_guessed: bool,
     pub(super) change_status: ChangeStatus,
 }
 
-/// Converts unrendered inputs to `UnjudgedInputs`. Inputs that lack the same tool and have the same first ruleset share
-/// one message.
+/// Converts unrendered inputs to `UnjudgedInputs`. Inputs that lack the same tool share one message.
 pub(super) fn convert_to_unjudged_inputs(mut inputs_to_report: Vec<UnrenderedInput>) -> UnjudgedInputs {
     // Several overlays may lack the same resource or chart, which is reported only once.
     let mut parts = HashSet::new();
@@ -45,19 +42,7 @@ pub(super) fn convert_to_unjudged_inputs(mut inputs_to_report: Vec<UnrenderedInp
                 unrendered.redis_likelihood.is_server_likely(),
             ))
     });
-    inputs_to_report.sort_by_key(|unrendered| unrendered.since);
-    let mut inputs = UnjudgedInputs::default();
-    for same_ruleset in inputs_to_report.chunk_by(|first, second| first.since == second.since) {
-        let mut added = group_messages_by_missing_tool(same_ruleset);
-        added.sort_by_key(|input| input.level != MessageLevel::Error);
-        for mut input in added {
-            if input.level == MessageLevel::Error && input.since > Ruleset::FIRST {
-                input.level = MessageLevel::Warning;
-            }
-            inputs.all.push(input);
-        }
-    }
-    inputs
+    UnjudgedInputs { all: group_messages_by_missing_tool(&inputs_to_report) }
 }
 
 fn group_messages_by_missing_tool(unrendered_inputs: &[UnrenderedInput]) -> Vec<UnjudgedInput> {
@@ -82,7 +67,7 @@ fn group_messages_by_missing_tool(unrendered_inputs: &[UnrenderedInput]) -> Vec<
         if let Some(worst) = lacking_tool
             .iter()
             .rev()
-            .max_by_key(|unrendered| (unrendered.redis_likelihood.is_server_likely(), unrendered.redis_likelihood))
+            .max_by_key(|input| (input.redis_likelihood.is_server_likely(), input.redis_likelihood, !input.is_guessed))
         {
             let mut line = worst.to_unjudged_input(lacking_tool.len() - 1);
             line.is_reported &= !worst.needs_own_entry_in_reports();
@@ -111,7 +96,7 @@ impl UnrenderedInput {
             is_external: false,
             has_chart: false,
             is_client,
-            since: None,
+            is_guessed: false,
             change_status,
         }
     }
@@ -128,7 +113,7 @@ impl UnrenderedInput {
             RedisLikelihood::Faint | RedisLikelihood::Absent => RedisEvidence::Absent,
         };
         let level = match evidence {
-            RedisEvidence::Server if self.should_fail_run() => MessageLevel::Error,
+            RedisEvidence::Server if self.is_error() => MessageLevel::Error,
             RedisEvidence::Server => MessageLevel::Warning,
             RedisEvidence::Mention | RedisEvidence::Client => MessageLevel::Note,
             RedisEvidence::Absent => MessageLevel::Skipped,
@@ -139,18 +124,11 @@ impl UnrenderedInput {
             RenderError::Unsupported(_) | RenderError::OutsideBoundary(_) => UnjudgedCause::Unsupported,
             RenderError::Failed(_) | RenderError::MissingSource(_) => UnjudgedCause::Failed,
         };
-        let since = match self.since {
-            Some(since) => since,
-            None if self.redis_likelihood == RedisLikelihood::SwitchedOn => Ruleset::V0_11,
-            None if self.redis_likelihood == RedisLikelihood::Implied => Ruleset::V0_3,
-            None => Ruleset::FIRST,
-        };
         let is_reported = self.redis_likelihood.is_server_likely() || self.needs_own_entry_in_reports();
         UnjudgedInput {
             diagnostic: self.to_diagnostic(other_input_count),
             evidence,
             cause,
-            since,
             level,
             is_reported,
             entry: None,
@@ -166,7 +144,7 @@ impl UnrenderedInput {
     /// Returns true if reports list this input separately, even if it shares a message with others or only mentions
     /// Redis.
     fn needs_own_entry_in_reports(&self) -> bool {
-        self.since.is_none() && self.may_involve_redis() && !self.should_fail_run()
+        !self.is_guessed && self.may_involve_redis() && !self.is_error()
     }
 
     /// Returns true if a release's chart is outside the repository and is unavailable offline or unsupported. That is
@@ -175,8 +153,10 @@ impl UnrenderedInput {
         self.is_external && !matches!(self.obstacle, RenderError::MissingTool(_) | RenderError::Failed(_))
     }
 
-    fn should_fail_run(&self) -> bool {
-        self.redis_likelihood == RedisLikelihood::Server && !self.is_external_chart_unavailable_or_unsupported()
+    fn is_error(&self) -> bool {
+        self.redis_likelihood == RedisLikelihood::Server
+            && !self.is_guessed
+            && !self.is_external_chart_unavailable_or_unsupported()
     }
 
     fn to_diagnostic(&self, other_input_count: usize) -> Diagnostic {
@@ -220,7 +200,7 @@ mod tests {
     use super::*;
     use crate::yaml::{Position, Span};
 
-    fn unrendered_without_helm(title: &str, sign: RedisLikelihood, since: Option<Ruleset>) -> UnrenderedInput {
+    fn unrendered_without_helm(title: &str, sign: RedisLikelihood) -> UnrenderedInput {
         UnrenderedInput {
             change_status: ChangeStatus::default(),
             title: title.to_owned(),
@@ -231,31 +211,43 @@ mod tests {
             is_external: false,
             has_chart: false,
             is_client: false,
-            since,
+            is_guessed: false,
         }
     }
 
     #[test]
     fn groups_releases_that_lack_one_tool_but_reports_each() {
         let inputs = convert_to_unjudged_inputs(vec![
-            unrendered_without_helm("a", RedisLikelihood::Implied, None),
-            unrendered_without_helm("b", RedisLikelihood::Mention, None),
+            unrendered_without_helm("a", RedisLikelihood::Implied),
+            unrendered_without_helm("b", RedisLikelihood::Mention),
         ]);
         let lines = inputs.list_messages(&[MessageLevel::Note, MessageLevel::Warning]);
         assert!(matches!(&*lines, [line] if line.message.starts_with("a (and 1 more)")), "{lines:?}");
-        let rulesets: Vec<Ruleset> =
-            inputs.list_reported_inputs_except_errors().iter().map(|input| input.since).collect();
-        assert_eq!(rulesets, [Ruleset::FIRST, Ruleset::V0_3]);
+        let titles: Vec<_> =
+            inputs.list_reported_inputs_except_errors().into_iter().filter_map(|input| input.title).collect();
+        assert_eq!(titles, ["a", "b"]);
     }
 
     #[test]
-    fn does_not_fail_on_a_server_of_a_later_ruleset() {
-        let later = Ruleset((0, 5));
-        let inputs = convert_to_unjudged_inputs(vec![
-            unrendered_without_helm("a", RedisLikelihood::Server, Some(later)),
-            unrendered_without_helm("b", RedisLikelihood::Server, None),
-        ]);
+    fn a_guess_that_does_not_render_is_reported_but_is_no_error() {
+        let failed = |title, is_guessed| UnrenderedInput {
+            is_guessed,
+            obstacle: RenderError::Failed("a value is missing".to_owned()),
+            ..unrendered_without_helm(title, RedisLikelihood::Server)
+        };
+        let inputs = convert_to_unjudged_inputs(vec![failed("a", true), failed("b", false)]);
         assert!(matches!(&*inputs.list_messages(&[MessageLevel::Error]), [line] if line.message.starts_with("b may")));
-        assert!(matches!(&*inputs.list_reported_inputs_except_errors(), [input] if input.since == later));
+        let reported = inputs.list_reported_inputs_except_errors();
+        assert!(matches!(&*reported, [input] if input.title.as_deref() == Some("a")), "{reported:?}");
+    }
+
+    #[test]
+    fn a_guess_does_not_hide_the_error_of_a_missing_tool() {
+        let inputs = convert_to_unjudged_inputs(vec![
+            UnrenderedInput { is_guessed: true, ..unrendered_without_helm("a", RedisLikelihood::Server) },
+            unrendered_without_helm("b", RedisLikelihood::Server),
+        ]);
+        let errors = inputs.list_messages(&[MessageLevel::Error]);
+        assert!(matches!(&*errors, [line] if line.message.starts_with("b (and 1 more)")), "{errors:?}");
     }
 }

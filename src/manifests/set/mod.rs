@@ -25,7 +25,6 @@ use super::unjudged::{UnjudgedObject, find_owning_resources_of_unsupported_opera
 use super::unseen::UnseenClusterObjects;
 use crate::kubernetes::{ClientIndex, Kind, ObjectRef};
 use crate::policy::Labels;
-use crate::rules::Ruleset;
 use crate::workload::RenderingFacts;
 use crate::yaml::{self, Diagnostic};
 
@@ -58,8 +57,6 @@ pub(crate) struct ManifestSet {
     pub(super) assumptions: Vec<RenderAssumption>,
     /// True if the set was rendered without one of its inputs, so any object may be missing.
     pub(super) is_partial: bool,
-    /// The first ruleset under which this rendering can fail a run; `None` if it can under every ruleset.
-    pub(super) since: Option<Ruleset>,
     /// The facts about the rendering that apply to all of its workloads.
     pub(super) facts: RenderingFacts,
     pub(crate) caveats: Vec<Caveat>,
@@ -143,7 +140,6 @@ impl ManifestSet {
             has_missing_path: absent,
             assumptions: Vec::new(),
             is_partial: false,
-            since: None,
             facts: RenderingFacts::default(),
             caveats: Vec::new(),
             documents,
@@ -373,8 +369,8 @@ impl ManifestSet {
     /// Returns a new set with the same documents and origin, for a comparison with this set.
     pub(crate) fn clone_documents_and_origin(&self) -> Self {
         let (assumptions, facts, origin) = (self.assumptions.clone(), self.facts.clone(), self.origin.clone());
-        let Self { is_partial, since, .. } = *self;
-        Self { assumptions, is_partial, since, facts, origin, ..Self::from_documents(self.documents.clone()) }
+        let is_partial = self.is_partial;
+        Self { assumptions, is_partial, facts, origin, ..Self::from_documents(self.documents.clone()) }
     }
 
     /// Returns the file and the name of the resource from which Kustomize built the object `rendered`.

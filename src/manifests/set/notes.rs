@@ -1,10 +1,9 @@
 //! The messages about the files and objects of a `ManifestSet` that could not be read or are not judged.
 
 use super::ManifestSet;
-use crate::manifests::unjudged::{UnjudgedObject, UnjudgedReason, describe_unjudged_objects};
+use crate::manifests::unjudged::{UnjudgedObject, describe_unjudged_objects};
 use crate::manifests::unjudged_inputs::{RedisEvidence, UnjudgedCause, UnjudgedInput};
 use crate::policy::{self};
-use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 impl ManifestSet {
@@ -44,7 +43,7 @@ impl ManifestSet {
                 inputs.push(UnjudgedInput {
                     evidence,
                     cause: UnjudgedCause::Failed,
-                    ..UnjudgedInput::for_redis_in_unsupported_format(unread, Ruleset::FIRST)
+                    ..UnjudgedInput::for_redis_in_unsupported_format(unread)
                 });
             }
         }
@@ -58,39 +57,15 @@ impl ManifestSet {
     pub(crate) fn list_unjudged_objects(&self) -> Vec<UnjudgedInput> {
         let mut inputs = Vec::new();
         for object in self.unjudged.iter().filter(|object| object.is_skipped_entirely()) {
-            let since =
-                if let UnjudgedReason::UnsupportedOperator(since) = object.reason { since } else { Ruleset::FIRST };
             let evidence = if object.is_skipped_and_likely_redis_server() {
                 RedisEvidence::Server
             } else {
                 RedisEvidence::Mention
             };
             for diagnostic in describe_unjudged_objects(std::slice::from_ref(object)) {
-                inputs.push(UnjudgedInput {
-                    evidence,
-                    ..UnjudgedInput::for_redis_in_unsupported_format(diagnostic, since)
-                });
+                inputs.push(UnjudgedInput { evidence, ..UnjudgedInput::for_redis_in_unsupported_format(diagnostic) });
             }
         }
-        inputs
-    }
-
-    /// Removes and returns the unjudged objects and unreadable Redis documents of a rendering that has a minimum
-    /// ruleset, so that they fail no run under an earlier ruleset.
-    pub(in crate::manifests) fn take_inputs_gated_by_ruleset(&mut self) -> Vec<UnjudgedInput> {
-        let Some(since) = self.since else { return Vec::new() };
-        let mut inputs = Vec::new();
-        for input in self.list_unjudged_objects() {
-            inputs.push(UnjudgedInput::for_redis_in_unsupported_format(input.diagnostic, since.max(input.since)));
-        }
-        self.unjudged.retain(|object| !object.is_skipped_entirely());
-        for unread in self.diagnostics.drain(..std::mem::take(&mut self.unread_redis_count)) {
-            inputs.push(UnjudgedInput {
-                cause: UnjudgedCause::Failed,
-                ..UnjudgedInput::for_redis_in_unsupported_format(unread, since)
-            });
-        }
-        self.notes.append(&mut self.diagnostics);
         inputs
     }
 

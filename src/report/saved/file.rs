@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::diff_gate::find_gate_for_diff;
 use super::finding_list::FindingDetails;
 use super::purpose::WorkloadPurposes;
 use super::sections::Sections;
@@ -113,6 +114,7 @@ impl<'de> Deserialize<'de> for SavedReport {
             not_judged: file.not_judged.into_owned(),
             rollouts: file.rollouts.map(Cow::into_owned),
             repairs: file.repairs.into_owned(),
+            diff_gate: find_gate_for_diff(&file.sections),
             sections: file.sections.into_owned(),
             purposes,
             details,

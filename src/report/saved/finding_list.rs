@@ -1,7 +1,5 @@
 //! Lists the findings of a run for its saved report.
 
-use std::collections::BTreeSet;
-
 use super::finding::SavedFinding;
 use crate::engine::MessageWithAssumptions;
 use crate::report::RunReport;
@@ -41,21 +39,4 @@ pub(super) fn list_saved_findings_fatal_first(report: &RunReport) -> (Vec<SavedF
         details.counted_with = link;
     }
     entries.into_iter().collect()
-}
-
-/// Lists the fingerprints whose findings are all advisory, that is, can't fail a run until their ruleset is selected.
-/// Findings in two environments may share a fingerprint.
-pub(super) fn list_advisory_fingerprints(report: &RunReport) -> BTreeSet<String> {
-    let mut advisory = BTreeSet::new();
-    for checked in report.all_findings() {
-        if checked.is_exempt_from_failing_run() {
-            advisory.insert(checked.finding().fingerprint());
-        }
-    }
-    for checked in report.all_findings() {
-        if !advisory.is_empty() && !checked.is_exempt_from_failing_run() {
-            advisory.remove(&checked.finding().fingerprint());
-        }
-    }
-    advisory
 }

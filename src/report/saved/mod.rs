@@ -2,6 +2,7 @@
 //! Its JSON is stable, and has the schema `docs/schemas/check.schema.json`.
 
 mod audit;
+mod diff_gate;
 mod file;
 mod finding;
 mod finding_list;
@@ -42,6 +43,7 @@ use self::purpose::WorkloadPurposes;
 use self::sections::Sections;
 use super::gate::{Gate, GateAdjustment};
 use super::numbered::{Numbered, attach_positions};
+use super::settings::SavedGate;
 use super::triage::{AuditNextStep, Incident};
 use super::{Repair, RunReport};
 use crate::engine::MessageWithAssumptions;
@@ -75,6 +77,8 @@ pub struct SavedReport {
     /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
     pub repairs: Vec<Repair>,
     pub(crate) sections: Sections,
+    /// The threshold that `report diff` uses unless the user names one.
+    pub(crate) diff_gate: Option<SavedGate>,
     pub(super) purposes: WorkloadPurposes,
     /// The details of each finding, in the order of `findings`. The public [`SavedFinding`] can't gain a field.
     details: Vec<FindingDetails>,
@@ -175,6 +179,7 @@ impl SavedReport {
             rollouts: if report.rollouts.is_empty() { None } else { Some(SavedRollout::list_from_report(report)) },
             repairs: report.repairs.clone(),
             sections,
+            diff_gate: report.gate,
             purposes,
             details,
         }
@@ -249,6 +254,7 @@ impl SavedReport {
             rollouts: None,
             repairs: Vec::new(),
             sections: Sections::default(),
+            diff_gate: None,
             purposes: WorkloadPurposes::default(),
             details: Vec::new(),
         }

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::audit::SavedAudit;
-use super::finding_list::list_advisory_fingerprints;
 use super::gap::{SavedGap, list_distances_from_allowed_values};
 use super::rollout::{SavedAdoptable, SavedExclusion, SavedNamespace, SavedSideEffects};
 use super::snapshot::{SavedSnapshot, list_safe_snapshot_write_rates};
@@ -64,8 +63,7 @@ pub(crate) struct Sections {
     /// The highest write rate at which each server can save a snapshot within its memory limit, in workload order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) snapshots: Vec<SavedSnapshot>,
-    /// The fingerprints of the findings that never fail a run, since the user has named neither their rule nor its
-    /// ruleset.
+    /// The fingerprints of the findings that fail no run. Only the reports of earlier releases have any.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) advisory: BTreeSet<String>,
     /// The labels of the workloads' Namespaces, by name.
@@ -103,7 +101,7 @@ impl Sections {
                 .map(|(namespace, why)| SavedExclusion { namespace, why: why.to_owned() })
                 .collect(),
             gaps: Some(list_distances_from_allowed_values(report)),
-            advisory: list_advisory_fingerprints(report),
+            advisory: BTreeSet::new(),
             namespace_labels: list_namespace_labels(report),
             selection: report.selection.clone(),
             combined_as: None,

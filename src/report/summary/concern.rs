@@ -126,7 +126,7 @@ pub(in crate::report) fn list_undercount_warnings(
     if settings.and_then(RunSettings::advise_better_defaults).is_some() {
         caveats.push("These settings miss some servers that can lose data.");
     } else if settings.is_some_and(RunSettings::can_miss_data_loss_risks) {
-        caveats.push("These settings miss some servers that can lose data: check or audit with --profile bounded --ruleset latest.");
+        caveats.push("These settings miss some servers that can lose data: check or audit with --profile bounded.");
     }
     if unknown_fact_count > 0 {
         caveats.push("Some facts are unknown, so more workloads may lose data or be refused.");

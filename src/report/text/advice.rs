@@ -6,9 +6,9 @@ use std::io;
 use anstyle::AnsiColor;
 
 use crate::kubernetes::to_printable_line;
+use crate::report::RunReport;
 use crate::report::page::{BOLD, Page, format_count_with_noun};
 use crate::report::run::FixDryRun;
-use crate::report::{RunReport, Strictness};
 use crate::rules::{Applicability, Finding};
 use crate::workload::{FactName, Needs, Workload, is_known_server_or_sentinel_image};
 
@@ -29,18 +29,14 @@ impl Page<'_> {
         if sentences.is_empty() { Ok(()) } else { writeln!(self.out) }
     }
 
-    /// Writes a warning or a failure if inputs that may run Redis were not judged, and so are missing from the totals.
+    /// Writes a failure if inputs that may run Redis were not judged, and so are missing from the totals.
     pub(super) fn write_unjudged_inputs_warning(&mut self, report: &RunReport) -> io::Result<()> {
-        let servers: Vec<_> = report.unjudged.iter().filter(|input| report.may_miss_redis_server_in(input)).collect();
-        let message = match servers.len() {
+        let message = match report.unjudged.iter().filter(|input| report.may_miss_redis_server_in(input)).count() {
             0 => return Ok(()),
             1 => "1 input that may run Redis was not judged".to_owned(),
             count => format!("{count} inputs that may run Redis were not judged"),
         };
-        if servers.iter().any(|input| report.should_fail_for_unjudged_input(input, Strictness::Usual)) {
-            return writeln!(self.out, "{0}Failed: {message}.{0:#}", AnsiColor::Red.on_default().bold());
-        }
-        writeln!(self.out, "{0}{message}; that fails with --ruleset latest.{0:#}", AnsiColor::Yellow.on_default())
+        writeln!(self.out, "{0}Failed: {message}.{0:#}", AnsiColor::Red.on_default().bold())
     }
 
     /// Writes the `plimsoll fix` command to run, with the number of findings that it repairs if that is known.

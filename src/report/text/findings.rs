@@ -9,7 +9,7 @@ use super::format_place;
 use super::rollouts::RolloutsToList;
 use crate::engine::{ReportedFinding, group_findings};
 use crate::kubernetes::to_printable_line;
-use crate::policy::{Action, RulesetSource};
+use crate::policy::Action;
 use crate::report::changes::Comparison;
 use crate::report::format::ToText;
 use crate::report::numbered::{Numbered, attach_positions};
@@ -17,8 +17,8 @@ use crate::report::page::{BOLD, DIM, Page, format_count_with_noun, wrap_with_ind
 use crate::report::repeats::RepeatedFindings;
 use crate::report::saved::{choose_fix_label, describe_unreadable_redis_inputs};
 use crate::report::summary::{ConcernTotals, list_undercount_warnings};
-use crate::report::{CheckedFinding, CheckedWorkload, Gate, NewerRulesetAction, RunReport, RunSettings};
-use crate::rules::{self, Finding, Ruleset, Severity};
+use crate::report::{CheckedFinding, CheckedWorkload, Gate, RunReport, RunSettings};
+use crate::rules::{self, Finding, Severity};
 
 /// The indentation of a finding's message and advice, which aligns them with the rule id.
 const INDENT: usize = 10;
@@ -478,16 +478,11 @@ fn format_finding_counts(report: &RunReport) -> Vec<String> {
     parts
 }
 
-/// Describes the webhook's action on a finding, and any stronger action that a newer ruleset would bring.
 fn describe_webhook_action(checked: &CheckedFinding, action: Action, report: &RunReport) -> String {
     let style = if action == Action::Deny { BOLD } else { DIM };
-    let newer = report
-        .find_stricter_action_of_newer_ruleset(checked)
-        .map(describe_action_under_newer_ruleset)
-        .unwrap_or_default();
     let is_unfixed = action == Action::Mutate && report.is_unfixed_by_next_rollout(checked.finding());
     let when = if is_unfixed { " on create" } else { "" };
-    format!("{style}webhook: {}{when}{newer}{style:#}", describe_action(action))
+    format!("{style}webhook: {}{when}{style:#}", describe_action(action))
 }
 
 fn describe_action(action: Action) -> &'static str {
@@ -496,15 +491,6 @@ fn describe_action(action: Action) -> &'static str {
         Action::Mutate => "fixes",
         Action::Warn => "warns",
         Action::Audit | Action::Off => "allows",
-    }
-}
-
-fn describe_action_under_newer_ruleset(newer: NewerRulesetAction) -> String {
-    let action = describe_action(newer.action);
-    if newer.source == RulesetSource::Flag {
-        format!("; {action} with --ruleset latest")
-    } else {
-        format!("; {action} with spec.ruleset {}", Ruleset::CURRENT)
     }
 }
 

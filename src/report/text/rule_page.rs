@@ -61,7 +61,6 @@ impl ToText for Notice {
 }
 
 /// Prints the page of a rule. `width` is the width of the terminal; with `None`, plain Markdown is printed.
-/// Load `profiles` under the newest ruleset, because the page says that their actions are for it.
 ///
 /// # Errors
 /// Fails if writing to `out` fails.
@@ -73,7 +72,7 @@ pub fn page(
 ) -> io::Result<()> {
     let actions = profiles.iter().map(|(name, policies)| format!("{name} {}", describe_profile_action(rule, policies)));
     let facts = format!(
-        "severity {}; {}; checked {}; actions under the newest ruleset: {}",
+        "severity {}; {}; checked {}; actions: {}",
         rule.severity,
         describe_fix_safety(rule.fix),
         describe_where_rule_is_checked(rule),

@@ -9,8 +9,7 @@ use crate::report::rule_table::RuleTable;
 use crate::rules::{FixSafety, RuleInfo};
 
 const INDENT: usize = 4;
-const FOOTER: &str = "These are the actions under `--ruleset latest`, which `plimsoll init` sets up. \
-    `plimsoll explain RULE` says more about one rule, and `plimsoll explain rulesets` about other rulesets.";
+const FOOTER: &str = "`plimsoll explain RULE` says more about one rule.";
 
 impl ToText for RuleTable {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
@@ -46,7 +45,7 @@ fn describe_action_of_each_profile(rule: &RuleInfo, profiles: &[(&str, Policies)
     actions.join("; ")
 }
 
-/// Describes a profile's action for a rule, under the ruleset with which the profile was loaded.
+/// Describes a profile's action for a rule.
 pub(super) fn describe_profile_action(rule: &RuleInfo, profile: &Policies) -> String {
     let (action, otherwise) = profile.of(&Target::namespace("")).action(rule.id, rule.severity);
     if action == Action::Mutate { format!("mutate or {}", otherwise.name()) } else { action.name().to_owned() }

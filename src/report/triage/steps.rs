@@ -345,8 +345,10 @@ fn list_steps_to_prevent_oom_kills(
             "let the webhook enforce there first, since only it makes a new maxmemory last (docs/install.md#enforcing); then audit again",
             "",
         )
-    } else {
+    } else if unbounded.iter().all(TriagedWorkload::has_kubernetes_object) {
         ("measure the data, and set one without a restart where it fits; the command asks first", " --apply --now")
+    } else {
+        ("measure the data, and see which maxmemory fits", "")
     };
     let command = if is_unenforced { String::new() } else { commands.format_adopt_command(&unbounded, flags) };
     let fullest = unbounded.iter().max_by_key(|workload| workload.assessment.memory_usage_percent);

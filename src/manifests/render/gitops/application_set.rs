@@ -50,7 +50,7 @@ pub(crate) fn read_helm_releases_of_application_set(installer: &ChartInstaller) 
             .any(|source| source.subtree_at_path("helm").is_some() || source.subtree_at_path("chart").is_some())
             || estimate_redis_likelihood_from_parameters(&generator.value) == RedisLikelihood::Server;
         let first = releases.len();
-        for GeneratedApplication { parameters, minimum_ruleset: since, is_partial } in
+        for GeneratedApplication { parameters, is_partial } in
             list_application_parameters_of_generator(installer, generator, searches_files)
         {
             let filled = substitute_parameters(&template, &parameters);
@@ -63,12 +63,11 @@ pub(crate) fn read_helm_releases_of_application_set(installer: &ChartInstaller) 
             let known_parameters =
                 if parameters.is_empty() { (*generator.value).clone() } else { Value::Object(parameters) };
             for application in copy_application_per_file_matching_templated_name(installer, application) {
-                for mut release in
-                    read_helm_releases_of_generated_application(installer, &application, &known_parameters)
-                {
-                    release.minimum_ruleset = release.minimum_ruleset.max(since);
-                    releases.push(release);
-                }
+                releases.extend(read_helm_releases_of_generated_application(
+                    installer,
+                    &application,
+                    &known_parameters,
+                ));
             }
         }
         // Report findings at each chart's own file. Otherwise the findings of many charts would all point to one

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::fields::{list_field_paths_of_argo_sources, ruleset_required_for_application_to_fail_run};
+use super::fields::list_field_paths_of_argo_sources;
 use super::file_pattern::{DirEntryKind, find_entries_matching_glob, split_glob_into_literal_folder_and_rest};
 use super::release::{ChartInstaller, DeclaredRelease};
 use crate::manifests::files::CHART;
@@ -42,11 +42,7 @@ pub(crate) fn read_helm_releases_of_application(
         let values: Vec<YamlLayer> = find_inline_helm_values(&source).into_iter().collect();
         let chart = resolve_chart_of_argo_source(installer, &source);
         let invocation = chart.clone().and_then(|chart| build_helm_invocation(installer, application, &source, chart));
-        let release = DeclaredRelease::new(&name, &values, invocation).with_chart_if_invocation_is_error(chart.ok());
-        releases.push(DeclaredRelease {
-            minimum_ruleset: ruleset_required_for_application_to_fail_run(&application.value),
-            ..release
-        });
+        releases.push(DeclaredRelease::new(&name, &values, invocation).with_chart_if_invocation_is_error(chart.ok()));
     }
     releases
 }

@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, array_at, text_at};
 use crate::manifests::render::kustomize::kustomize_options::list_nonempty_option_names;
-use crate::rules::Ruleset;
 
 /// Pairs of a JSON pointer to a map (or to a list of maps) and the space-separated names of that map's known fields.
 type KnownFields = &'static [(&'static str, &'static str)];
@@ -121,7 +120,7 @@ pub(crate) fn list_field_paths_of_argo_sources(application: &Value) -> Vec<Strin
     }
 }
 
-pub(crate) fn has_argo_source_hydrator_field(application: &Value) -> bool {
+fn has_argo_source_hydrator_field(application: &Value) -> bool {
     application["spec"]["sourceHydrator"].is_object()
 }
 
@@ -197,10 +196,4 @@ fn add_paths_of_fields_absent_from_schema(
 
 fn array_items_or_single_value(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
-}
-
-/// Returns the lowest ruleset that the user must opt into before findings in an Application's Helm releases can fail a
-/// run; `None` if they can under every ruleset.
-pub(crate) fn ruleset_required_for_application_to_fail_run(application: &Value) -> Option<Ruleset> {
-    if has_argo_source_hydrator_field(application) { Some(Ruleset::V0_4) } else { None }
 }

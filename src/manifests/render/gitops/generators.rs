@@ -11,7 +11,6 @@ use super::release::ChartInstaller;
 use crate::kubernetes::{array_at, selector_matches_labels, text_at};
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::trace::layer::{YamlLayer, scalar_to_string};
-use crate::rules::Ruleset;
 
 /// The maximum number of Applications that a `matrix` or `merge` generator may produce.
 const MAX_APPLICATIONS: usize = 1000;
@@ -22,17 +21,12 @@ pub(crate) struct GeneratedApplication {
     pub(crate) parameters: ApplicationParameters,
     /// True if the cluster or another server supplies further parameters, which are unknown here.
     pub(crate) is_partial: bool,
-    /// The lowest ruleset that the user must opt into before this Application's findings can fail a run; `None` if they
-    /// can under every ruleset.
-    pub(crate) minimum_ruleset: Option<Ruleset>,
 }
 
 /// A file or folder that the `git` generator of an ApplicationSet finds.
 struct GitGeneratorMatch {
     path: String,
     entry: ReadablePath,
-    /// True if the path matches its pattern only because a wildcard matched a `/`.
-    is_nested: bool,
 }
 
 /// Lists the parameters of each Application that a generator produces. A generator that queries the cluster or another
@@ -79,11 +73,7 @@ impl GeneratedApplication {
         for (name, value) in &overrides.parameters {
             json_patch::merge(parameters.entry(name).or_insert(Value::Null), value);
         }
-        Self {
-            parameters,
-            is_partial: self.is_partial || overrides.is_partial,
-            minimum_ruleset: self.minimum_ruleset.max(overrides.minimum_ruleset),
-        }
+        Self { parameters, is_partial: self.is_partial || overrides.is_partial }
     }
 
     fn find_parameter_without_template_expression(&self, name: &str) -> Option<String> {
@@ -110,14 +100,11 @@ fn expand_list_generator(generator: &YamlLayer) -> Vec<GeneratedApplication> {
     let in_text = generator
         .subtree_at_path("list/elementsYaml")
         .filter(|text| !text.value.as_str().is_some_and(|text| text.contains("{{")));
+    let mut elements = generator.list_items_at("list/elements");
+    elements.extend(in_text.iter().flat_map(YamlLayer::parse_embedded_yaml));
     let mut applications = Vec::new();
-    for (elements, since) in [
-        (generator.list_items_at("list/elements"), None),
-        (in_text.iter().flat_map(YamlLayer::parse_embedded_yaml).collect(), Some(Ruleset::V0_4)),
-    ] {
-        for parameters in elements.iter().filter_map(|element| element.value.as_object().cloned()) {
-            applications.push(GeneratedApplication { parameters, is_partial: false, minimum_ruleset: since });
-        }
+    for parameters in elements.iter().filter_map(|element| element.value.as_object().cloned()) {
+        applications.push(GeneratedApplication { parameters, is_partial: false });
     }
     applications
 }
@@ -137,11 +124,7 @@ fn expand_matrix_generator(
         let seconds =
             if filled.value == second_generator.value || capacity == 0 { &unfilled } else { &generate(&filled) };
         for second in seconds.iter().take(capacity) {
-            let mut combined = second.with_parameters_overridden_by(first);
-            if !second.is_partial && unfilled.iter().all(|generated| generated.is_partial) {
-                combined.minimum_ruleset = combined.minimum_ruleset.max(Some(Ruleset::V0_4));
-            }
-            applications.push(combined);
+            applications.push(second.with_parameters_overridden_by(first));
         }
     }
     applications
@@ -155,10 +138,7 @@ fn expand_merge_generator(
     merge_keys: &[Value],
 ) -> Vec<GeneratedApplication> {
     let mut applications = Vec::new();
-    for mut base in bases {
-        if !base.is_partial {
-            base.minimum_ruleset = base.minimum_ruleset.max(Some(Ruleset::V0_4));
-        }
+    for base in bases {
         let mut is_replaced = false;
         for other in overrides {
             let mut pairs: Vec<_> = merge_keys
@@ -178,10 +158,7 @@ fn expand_merge_generator(
                 && pairs.iter().all(|[base_value, override_value]| base_value == override_value)
             {
                 is_replaced |= pairs.len() == merge_keys.len() || other.parameters.is_empty();
-                applications.push(GeneratedApplication {
-                    minimum_ruleset: base.minimum_ruleset.max(other.minimum_ruleset).max(Some(Ruleset::V0_4)),
-                    ..base.with_parameters_overridden_by(other)
-                });
+                applications.push(base.with_parameters_overridden_by(other));
             }
         }
         if !is_replaced {
@@ -193,9 +170,7 @@ fn expand_merge_generator(
 
 fn expand_git_generator(installer: &ChartInstaller, git_generator: &YamlLayer) -> Vec<GeneratedApplication> {
     let prefix = git_generator.scalar_text_at("pathParamPrefix");
-    let has_prefix = !prefix.is_empty();
-    let since = if has_prefix { Some(Ruleset::V0_4) } else { None };
-    let name = if has_prefix { format!("{prefix}.path") } else { "path".to_owned() };
+    let name = if prefix.is_empty() { "path".to_owned() } else { format!("{prefix}.path") };
     let mut applications = Vec::new();
     for GitGeneratorMatch { path, .. } in
         find_git_generator_paths(installer, &git_generator.list_items_at("directories"), DirEntryKind::Folders)
@@ -203,13 +178,11 @@ fn expand_git_generator(installer: &ChartInstaller, git_generator: &YamlLayer) -
         applications.push(GeneratedApplication {
             parameters: build_git_generator_path_parameters(&name, &path),
             is_partial: false,
-            minimum_ruleset: since,
         });
     }
-    for GitGeneratorMatch { path, entry, is_nested } in
+    for GitGeneratorMatch { path, entry } in
         find_git_generator_paths(installer, &git_generator.list_items_at("files"), DirEntryKind::Files)
     {
-        let since = if is_nested { Some(Ruleset::V0_4) } else { since };
         let (folder, file) = path.rsplit_once('/').unwrap_or((".", &path));
         for mut parameters in
             YamlLayer::read_documents(&entry).iter().filter_map(|layer| layer.value.as_object().cloned())
@@ -217,7 +190,7 @@ fn expand_git_generator(installer: &ChartInstaller, git_generator: &YamlLayer) -
             parameters.extend(build_git_generator_path_parameters(&name, folder));
             parameters.insert(format!("{name}.filename"), file.into());
             parameters.insert(format!("{name}.filenameNormalized"), normalize_to_dns_name(file).into());
-            applications.push(GeneratedApplication { parameters, is_partial: false, minimum_ruleset: since });
+            applications.push(GeneratedApplication { parameters, is_partial: false });
         }
     }
     applications
@@ -235,25 +208,21 @@ fn find_git_generator_paths(
         let pattern = entry.scalar_text_at("path");
         let paths = if entry.scalar_text_at("exclude") == "true" { &mut excluded } else { &mut included };
         let Some((folder, rest)) = split_glob_into_literal_folder_and_rest(&pattern) else {
-            paths.extend(installer.find_path_in_repository(&pattern).map(|entry| GitGeneratorMatch {
-                path: pattern.clone(),
-                entry,
-                is_nested: false,
-            }));
+            paths.extend(
+                installer
+                    .find_path_in_repository(&pattern)
+                    .map(|entry| GitGeneratorMatch { path: pattern.clone(), entry }),
+            );
             continue;
         };
         let Some(above) = installer.find_path_in_repository(folder) else { continue };
         // By default Argo CD lists files with git's pattern rules; an option of its controller switches to globs.
         let by_git = if wanted == DirEntryKind::Files { find_files_by_git_pathspec(&above, rest) } else { Vec::new() };
-        for (matching, is_nested) in [(find_entries_matching_glob(&above, rest, wanted), false), (by_git, true)] {
-            paths.extend(matching.into_iter().map(|(path, entry)| GitGeneratorMatch {
-                path: format!("{folder}{path}"),
-                entry,
-                is_nested,
-            }));
+        for (path, entry) in find_entries_matching_glob(&above, rest, wanted).into_iter().chain(by_git) {
+            paths.push(GitGeneratorMatch { path: format!("{folder}{path}"), entry });
         }
     }
-    included.sort_by_key(|git_path| (git_path.path.clone(), git_path.is_nested));
+    included.sort_by(|first, second| first.path.cmp(&second.path));
     included.dedup_by(|later, earlier| later.path == earlier.path);
     included.retain(|git_path| !excluded.iter().any(|other| git_path.entry.canonical == other.entry.canonical));
     included

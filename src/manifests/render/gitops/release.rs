@@ -19,7 +19,6 @@ use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 use crate::policy::IgnoredRule;
 use crate::purpose::{PURPOSE, Purpose};
-use crate::rules::Ruleset;
 use crate::workload::UndefinedVariable;
 use crate::yaml::Location;
 
@@ -36,9 +35,6 @@ pub(crate) struct DeclaredRelease {
     pub(crate) invocation: Result<HelmInvocation, RenderError>,
     /// The release's chart, which may be known even if the values are not; `None` if the chart could not be resolved.
     pub(crate) chart: Option<ChartSource>,
-    /// The lowest ruleset that the user must opt into before this release's findings can fail a run; `None` if they can
-    /// under every ruleset.
-    pub(crate) minimum_ruleset: Option<Ruleset>,
     /// The object that installs the release, such as a Flux HelmRelease, if there is such an object.
     pub(crate) installer: Option<YamlLayer>,
     /// The name and folder of the release's Argo CD Application, if an ApplicationSet generates that Application.
@@ -64,7 +60,6 @@ impl DeclaredRelease {
             invocation,
             installer: None,
             application: None,
-            minimum_ruleset: None,
             undefined_variables: Vec::new(),
             has_hidden_variables: false,
         }

@@ -34,11 +34,7 @@ impl StandaloneChartPlanner<'_> {
         let external_files =
             values_files_by_chart.get(&chart.folder.canonical).map_or(&[] as &[ReadablePath], Vec::as_slice);
         if !has_values && !chart.is_library && (!external_files.is_empty() || !self.is_in_vendored_folder(chart)) {
-            let environments = GuessedEnvironment::list_for_non_app_of_apps_chart(
-                chart,
-                external_files,
-                !self.options.judges_only_deployed_manifests(),
-            );
+            let environments = GuessedEnvironment::list_for_non_app_of_apps_chart(chart, external_files);
             if !environments.is_empty() {
                 let (release, namespace) = (command_line.release.clone(), command_line.namespace.clone());
                 let values = UserChartValues { release, namespace, ..UserChartValues::default() };

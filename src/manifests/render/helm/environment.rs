@@ -106,9 +106,9 @@ pub(crate) enum ChartKind {
 }
 
 impl GuessedEnvironment {
-    /// Lists the environments of an "app of apps" chart. The chart's default values count as an environment if
-    /// `always_includes_defaults` is true, or if they may be deployed unchanged.
-    pub(crate) fn list_for_app_of_apps_chart(chart: &LocalChart, always_includes_defaults: bool) -> Vec<Self> {
+    /// Lists the environments of an "app of apps" chart. The chart's default values count as an environment if they
+    /// may be deployed unchanged.
+    pub(crate) fn list_for_app_of_apps_chart(chart: &LocalChart) -> Vec<Self> {
         let mut files = find_candidate_environment_files_by_glob(chart, &APP_OF_APPS_PATTERNS);
         let shared: Vec<ReadablePath> = files
             .extract_if(.., |(path, _)| path_contains_any_word(path, &COMMON_FILE_WORDS))
@@ -116,7 +116,7 @@ impl GuessedEnvironment {
             .collect();
         let new = |files| Self { chart: chart.folder.clone(), files, kind: ChartKind::AppOfApps };
         let mut environments = Vec::new();
-        if always_includes_defaults || !seems_never_deployed_with_defaults_alone(chart, &files) {
+        if !seems_never_deployed_with_defaults_alone(chart, &files) {
             environments.push(new(Vec::new()));
         }
         for (_, file) in files {
@@ -127,13 +127,8 @@ impl GuessedEnvironment {
 
     /// Lists the environments of a chart that renders no GitOps releases, from the values files that clearly describe
     /// an environment. `external_files` are the values files outside the chart that were paired with it.
-    pub(crate) fn list_for_non_app_of_apps_chart(
-        chart: &LocalChart,
-        external_files: &[ReadablePath],
-        always_includes_defaults: bool,
-    ) -> Vec<Self> {
-        let is_copy = !external_files.is_empty()
-            && (is_third_party_chart(chart) || (!always_includes_defaults && is_redis_server_name(&chart.name)));
+    pub(crate) fn list_for_non_app_of_apps_chart(chart: &LocalChart, external_files: &[ReadablePath]) -> Vec<Self> {
+        let is_copy = !external_files.is_empty() && (is_third_party_chart(chart) || is_redis_server_name(&chart.name));
         let kind = if is_copy { ChartKind::ThirdPartyCopy } else { ChartKind::UserChart };
         let mut candidates = if is_copy { Vec::new() } else { find_environment_values_files(chart) };
         candidates.extend(external_files.iter().map(|file| (chart.folder.relative_path_to(file), file.clone())));
@@ -145,10 +140,7 @@ impl GuessedEnvironment {
         files.sort_by(|(first, _), (second, _)| first.cmp(second));
         let new = |files| Self { chart: chart.folder.clone(), files, kind };
         let mut environments = Vec::new();
-        if !files.is_empty()
-            && !is_copy
-            && (always_includes_defaults || !seems_never_deployed_with_defaults_alone(chart, &files))
-        {
+        if !files.is_empty() && !is_copy && !seems_never_deployed_with_defaults_alone(chart, &files) {
             environments.push(new(Vec::new()));
         }
         for (path, file) in files {

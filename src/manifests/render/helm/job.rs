@@ -19,7 +19,6 @@ use crate::manifests::render::reach::trail::ChangeStatus;
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
-use crate::rules::Ruleset;
 use crate::workload::UndefinedVariable;
 use crate::yaml::{Diagnostic, Location};
 
@@ -61,13 +60,9 @@ impl HelmJob {
     }
 
     /// Returns a job for each guessed environment of an "app of apps" chart that was given no values.
-    pub(crate) fn list_jobs_for_app_of_apps_environments(&self, always_includes_defaults: bool) -> Vec<Self> {
+    pub(crate) fn list_jobs_for_app_of_apps_environments(&self) -> Vec<Self> {
         let chart = self.release.chart.as_ref().and_then(ChartSource::as_local);
-        self.build_job_per_environment(
-            chart
-                .map(|chart| GuessedEnvironment::list_for_app_of_apps_chart(chart, always_includes_defaults))
-                .unwrap_or_default(),
-        )
+        self.build_job_per_environment(chart.map(GuessedEnvironment::list_for_app_of_apps_chart).unwrap_or_default())
     }
 
     pub(crate) fn build_job_per_environment(&self, environments: Vec<GuessedEnvironment>) -> Vec<Self> {
@@ -77,15 +72,28 @@ impl HelmJob {
             let mut invocation = invocation.clone();
             invocation.values = environment.files.iter().cloned().map(ValuesArgument::File).collect();
             invocation.caveats.notes.extend(environment.format_note_on_assumed_values_files());
-            let mut release = DeclaredRelease::new("", &[], Ok(invocation));
-            if !environment.files.is_empty() && environment.kind != ChartKind::ThirdPartyCopy {
-                release.minimum_ruleset = Some(Ruleset::V0_4);
-            }
+            let release = DeclaredRelease::new("", &[], Ok(invocation));
             let location =
                 environment.files.last().map_or_else(|| self.location.clone(), ReadablePath::first_line_location);
             jobs.push(Self::new(self.title.clone(), location, release, Some(environment)));
         }
         jobs
+    }
+
+    /// Returns true if it is a guess that the job's values files are deployed. A copy of a third party's chart is
+    /// deployed only with them.
+    pub(crate) fn has_guessed_values(&self) -> bool {
+        self.environment
+            .as_ref()
+            .is_some_and(|guess| guess.kind != ChartKind::ThirdPartyCopy && !guess.files.is_empty())
+    }
+
+    /// Returns true if the job renders a chart of the repository in place of the published one.
+    pub(super) fn has_substitute_chart(&self) -> bool {
+        self.release
+            .invocation
+            .as_ref()
+            .is_ok_and(|invocation| !invocation.caveats.substitute_chart_assumptions.is_empty())
     }
 
     /// Returns true if the job renders the user's own chart with the values files of a guessed environment.
@@ -257,7 +265,6 @@ pub(crate) fn read_helm_jobs_for_charts_that_object_installs(
     for mut release in releases {
         release.installer = Some(installer.object.clone());
         release.has_hidden_variables = set.facts.has_hidden_variables;
-        release.minimum_ruleset = release.minimum_ruleset.max(set.since);
         for variable in
             set.facts.undefined_variables.iter().filter(|variable| variable.is_referenced_in_object(&document.name))
         {

@@ -11,7 +11,6 @@ use crate::manifests::render::gitops::release::DeclaredRelease;
 use crate::manifests::render::options::RenderOptions;
 use crate::manifests::render::sources::bundled::is_public_chart_with_redis;
 use crate::manifests::render::trace::layer::YamlLayer;
-use crate::rules::Ruleset;
 
 /// Replaces a release's remote chart with the repository's only chart of that name, unless the published chart is
 /// available locally or can be downloaded.
@@ -46,7 +45,6 @@ pub(crate) fn replace_unavailable_remote_chart_with_its_source(
         .push(RenderAssumption::that_substitute_chart_renders_the_same(text));
     invocation.chart = ChartSource::Local(chart.clone());
     release.chart = Some(invocation.chart.clone());
-    release.minimum_ruleset = release.minimum_ruleset.max(Some(Ruleset::V0_4));
 }
 
 /// Returns true if `chart` is the source of the published chart `remote`, rather than a wrapper of it or an unrelated

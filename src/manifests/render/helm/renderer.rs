@@ -31,7 +31,6 @@ use crate::manifests::render::tools::command::RenderTools;
 use crate::manifests::render::unrendered::UnrenderedInput;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::workload::ManifestWorkload;
-use crate::rules::ruleset::should_render_charts_with_missing_values;
 use crate::yaml::Diagnostic;
 
 pub(crate) struct HelmRenderer<'a> {
@@ -77,7 +76,6 @@ impl<'a> HelmRenderer<'a> {
             let is_deployed = job.environment.as_ref().is_none_or(|guess| !guess.files.is_empty()) && !job.is_replaced;
             if job.release.compute_and_cache_redis_likelihood().is_server_likely()
                 && is_deployed
-                && should_render_charts_with_missing_values(self.options.ruleset)
                 && !may_job_render_applications_or_helm_releases(job)
                 && let Ok(invocation) = &mut job.release.invocation
             {
@@ -226,7 +224,7 @@ impl<'a> HelmRenderer<'a> {
         };
         self.unrendered.push(UnrenderedInput {
             has_chart,
-            since: job.release.minimum_ruleset,
+            is_guessed: job.has_guessed_values() || job.has_substitute_chart(),
             advice: entry.or_else(|| {
                 job.environment.as_ref().map(GuessedEnvironment::format_advice_to_name_values_files_in_settings)
             }),
@@ -356,7 +354,6 @@ impl<'a> HelmRenderer<'a> {
         origin.other_names = job.list_chart_yaml_and_last_values_if_standalone();
         origin.environment.clone_from(&job.environment);
         let mut set = invocation.parse_rendering_and_add_common_metadata(text, origin);
-        set.since = job.release.minimum_ruleset;
         let mut caveats = invocation.list_possible_differences_from_cluster(&self.tools, text);
         let omitted = OmittedDependency::list_in_rendering(text);
         if let Some(first) = omitted.first() {

@@ -35,7 +35,6 @@ use crate::manifests::render::sources::signs::RedisLikelihood;
 use crate::manifests::render::tools::command::RenderTools;
 use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::set::ManifestSet;
-use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// The maximum number of build rounds, which limits how deeply Flux or Argo CD objects that deploy each other are
@@ -61,8 +60,6 @@ pub(crate) struct OverlayBuilder<'a> {
     pub(crate) wants_releases: bool,
     /// True if rendering is turned off, so that neither Kustomize nor Helm may be started.
     pub(crate) is_rendering_disabled: bool,
-    /// True if an object without a namespace gets that of the Application which deploys it.
-    pub(crate) takes_destinations: bool,
 }
 
 /// An overlay that may be built.
@@ -133,7 +130,8 @@ impl OverlayBuilder<'_> {
         let covered = selection.list_files_replaced_by_builds();
         let built = selection.chosen.iter().filter_map(|key| selection.find_candidate(key)?.built_manifests());
         let destinations = Destinations::read(&built.chain([&plain]).collect::<Vec<_>>(), self.boundary);
-        let takes_destinations = self.takes_destinations && self.namespace.is_none() && !destinations.is_empty();
+        // An object without a namespace gets that of the Application which deploys it.
+        let takes_destinations = self.namespace.is_none() && !destinations.is_empty();
         if !covered.is_empty() || (takes_destinations && plain.has_workload_without_namespace()) {
             remove_by_canonical_path(&mut selection.files, &covered);
             plain = ManifestSet::read_found_files(&selection.files, errors, self.namespace, &|file| {
@@ -192,10 +190,7 @@ impl OverlayBuilder<'_> {
         has_built
     }
 
-    fn build_candidate(
-        &self,
-        BuildCandidate { overlay, redis_evidence: evidence, .. }: &BuildCandidate,
-    ) -> Result<ManifestSet, RenderError> {
+    fn build_candidate(&self, BuildCandidate { overlay, .. }: &BuildCandidate) -> Result<ManifestSet, RenderError> {
         let built = match self.changed {
             Some(changed) => {
                 overlay.substitute_flux_variables(changed.run_kustomize_cached(overlay, self.tools, 1)?)?
@@ -212,10 +207,6 @@ impl OverlayBuilder<'_> {
         let mut notes: Vec<String> =
             plugins.iter().map(|kind| format!("it is built without the Secrets of the plugin {kind}")).collect();
         notes.extend(build_plan.format_omitted_inputs_note());
-        // A build that omits inputs can fail a run only from ruleset 0.4 on, unless it likely has a Redis server.
-        if !(plugins.is_empty() && build_plan.missing_inputs.is_empty()) && *evidence < RedisLikelihood::Server {
-            set.since = Some(Ruleset::V0_4);
-        }
         RenderCaveats {
             substitute_chart_assumptions: overlay.list_stand_in_chart_assumptions(self.tools),
             assumptions: Vec::new(),

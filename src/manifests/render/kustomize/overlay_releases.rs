@@ -93,8 +93,7 @@ impl Project {
                     self.overlays.namespace.as_deref(),
                 );
                 let old = std::mem::replace(set, edited);
-                (set.assumptions, set.is_partial, set.since, set.facts) =
-                    (old.assumptions, old.is_partial, old.since, old.facts);
+                (set.assumptions, set.is_partial, set.facts) = (old.assumptions, old.is_partial, old.facts);
                 *origin = Arc::clone(set.origin().unwrap_or(origin));
             }
         }

@@ -31,9 +31,9 @@ pub(crate) enum RedisLikelihood {
     /// Only a comment or a port number suggests Redis. The input is worth rendering, but a failure to render is
     /// ignored.
     Faint,
-    /// A value such as `redisEnabled` switches a server on. A failure to render counts from ruleset 0.11 on.
+    /// A value such as `redisEnabled` switches a server on.
     SwitchedOn,
-    /// The chart or its values imply a Redis server. A failure to render counts from ruleset 0.3 on.
+    /// The chart or its values imply a Redis server.
     Implied,
     /// Redis is mentioned, as it would be by a client. A failure to render counts under `--strict`.
     Mention,

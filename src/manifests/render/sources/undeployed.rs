@@ -38,9 +38,6 @@ pub(crate) fn find_sources_skipping_undeployed_folders(
     excludes: &Excludes,
     options: &RenderOptions,
 ) -> ProjectSources {
-    if !options.judges_only_deployed_manifests() {
-        return find(paths, excludes, &options.boundary);
-    }
     let mut excludes = excludes.clone();
     excludes.skips_test_data = true;
     excludes.skips_archives = true;

@@ -155,8 +155,7 @@ impl<'a> UnrenderedRedisSearch<'a> {
         };
         let is_on = !values.iter().any(|layer| values_disable_or_replace_bundled_redis(&layer.value));
         // A skipped copy of a third-party chart has no rendering, so its files decide whether it has a Redis server.
-        let is_skipped = self.options.judges_only_deployed_manifests()
-            && self.charts.iter().all(|known_chart| known_chart.folder.canonical != chart.folder.canonical);
+        let is_skipped = self.charts.iter().all(|known_chart| known_chart.folder.canonical != chart.folder.canonical);
         let is_unaffected = self.options.changed.is_some() && self.list_renderings(&chart).is_empty();
         let has_server = ((is_skipped || is_unaffected) && chart.cached_redis_likelihood().is_server_likely())
             || self.list_renderings(&chart).into_iter().any(has_redis_workload_or_unjudged_object);

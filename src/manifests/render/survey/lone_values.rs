@@ -23,7 +23,6 @@ use crate::manifests::render::sources::bundled::{
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::sources::signs::{RedisLikelihood, is_redis_server_name};
 use crate::manifests::render::trace::layer::YamlLayer;
-use crate::rules::ruleset::should_report_values_that_fit_a_redis_chart;
 use crate::workload::KnownChart as PublicChart;
 use crate::yaml::Diagnostic;
 
@@ -143,10 +142,7 @@ fn describe_unjudged_values_file(
 fn fits_own_redis_chart(context: &UnrenderedRedisSearch, values: &Value, is_named_values: bool) -> bool {
     let key_count = values.as_object().map_or(0, serde_json::Map::len);
     let image = values.pointer("/image/repository").or(values.get("image")).and_then(Value::as_str);
-    if !should_report_values_that_fit_a_redis_chart(context.options.ruleset)
-        || key_count < if is_named_values { 1 } else { 2 }
-        || image.is_some_and(|image| !is_redis_server_name(image))
-    {
+    if key_count < if is_named_values { 1 } else { 2 } || image.is_some_and(|image| !is_redis_server_name(image)) {
         return false;
     }
     let mut fitting = list_charts_with_value_keys(context.charts, values, 0);

@@ -22,7 +22,6 @@ use super::project::Project;
 use super::sources::find::ProjectSources;
 use crate::manifests::files::{CHART, parent_folder};
 use crate::manifests::unjudged_inputs::UnjudgedInput;
-use crate::rules::Ruleset;
 
 /// The sources that are searched for unrendered Redis servers once rendering is done.
 pub(super) struct UnrenderedRedisSurvey {
@@ -75,10 +74,9 @@ impl UnrenderedRedisSurvey {
                 file.is_none_or(|file| is_file_or_chart_changed(options, Path::new(file)))
             };
             let entry = file.and_then(|file| entries.remove(file));
-            project.unjudged.add(
-                UnjudgedInput { entry, ..UnjudgedInput::for_redis_in_unsupported_format(note, Ruleset::V0_3) },
-                is_reached,
-            );
+            project
+                .unjudged
+                .add(UnjudgedInput { entry, ..UnjudgedInput::for_redis_in_unsupported_format(note) }, is_reached);
         }
         for input in turned_off {
             let is_reached =
@@ -87,11 +85,9 @@ impl UnrenderedRedisSurvey {
         }
         for note in others {
             let is_reached = options.may_changes_affect_deploy_tool_file(note.file.as_deref());
-            project.unjudged.add(UnjudgedInput::for_redis_in_unsupported_format(note, Ruleset::V0_4), is_reached);
+            project.unjudged.add(UnjudgedInput::for_redis_in_unsupported_format(note), is_reached);
         }
-        if options.judges_only_deployed_manifests() {
-            project.unjudged.exclude_redis_clients_from_reports();
-        }
+        project.unjudged.exclude_redis_clients_from_reports();
     }
 }
 

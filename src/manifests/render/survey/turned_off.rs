@@ -20,7 +20,6 @@ use crate::manifests::render::tools::vetted_copy::ChartFiles;
 use crate::manifests::render::trace::layer::{YamlLayer, find_value_by_keys};
 use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::UnjudgedInput;
-use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// The maximum number of values files, and separately of `--set` keys, that are tried for one chart.
@@ -74,7 +73,7 @@ fn report_chart_if_redis_is_off_by_default(
 ) -> Option<UnjudgedInput> {
     let to_input = |diagnostic: Diagnostic, entry: Option<SettingsChartEntry>| UnjudgedInput {
         entry,
-        ..UnjudgedInput::for_redis_in_unsupported_format(diagnostic, Ruleset::V0_3)
+        ..UnjudgedInput::for_redis_in_unsupported_format(diagnostic)
     };
     let renderings = context.list_renderings(chart);
     // An unrendered Redis chart is skipped: its release is already reported, and only a rendering can show that Redis
