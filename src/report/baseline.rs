@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use super::difference::{DiffStatus, Difference};
+use super::gained_namespaces::GainedNamespaces;
 use super::run::RunReport;
 use super::saved::{SUPPRESSED_BY_BASELINE, SavedReport};
 
@@ -35,6 +36,7 @@ impl Baseline {
         let unknown = self.0.findings.iter().filter(|finding| finding.is_unknown());
         let unknown: HashSet<&str> = unknown.map(|finding| finding.fingerprint.as_str()).collect();
         let current = SavedReport::from_run_report(report, self.0.time);
+        let gained = GainedNamespaces::new(&self.0, &current);
         // `Difference::findings` begins with the findings of `current`, in their order, without suppressed findings and
         // unknown facts.
         let mut compared = Difference::new(&self.0, &current).findings.into_iter();
@@ -44,7 +46,7 @@ impl Baseline {
                 continue;
             }
             let is_accepted = if finding.is_unknown() {
-                unknown.contains(finding.fingerprint.as_str())
+                unknown.contains(gained.fingerprint(finding))
             } else {
                 compared.next().is_some_and(|compared| compared.status == DiffStatus::Unchanged)
             };

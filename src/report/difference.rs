@@ -5,9 +5,12 @@ use std::ptr;
 
 use serde::Serialize;
 
+use super::gained_namespaces::GainedNamespaces;
 use super::gate::Gate;
 use super::numbered::{Numbered, attach_positions};
-use super::pairing::{WorkloadAndFile, match_workloads_across_reports, workload_and_file_of};
+use super::pairing::{
+    WorkloadAndFile, count_occurrences, list_workloads, match_workloads_across_reports, workload_and_file_of,
+};
 use super::saved::{SavedFinding, SavedReport};
 use super::worse::{is_about_running_server, list_findings_with_deviation_from_allowed};
 use crate::rules::Severity;
@@ -102,9 +105,8 @@ impl<'a> Difference<'a> {
         let mut findings = Vec::new();
         let mut matched: HashSet<usize> = HashSet::new();
         for now in list_findings_with_deviation_from_allowed(new) {
-            let index = unmatched
-                .get_mut(&build_match_key(now.finding, workload_and_file_of(now.finding)))
-                .and_then(VecDeque::pop_front);
+            let index =
+                unmatched.get_mut(&build_later_match_key(now.finding, &later.gained)).and_then(VecDeque::pop_front);
             matched.extend(index);
             let status = match index.and_then(|index| before.get(index)) {
                 None => DiffStatus::New,
@@ -159,8 +161,14 @@ fn build_match_key<'a>(finding: &'a SavedFinding, (_, file): WorkloadAndFile<'a>
     (finding.fingerprint.as_str(), file)
 }
 
+fn build_later_match_key<'a>(finding: &'a SavedFinding, gained: &GainedNamespaces<'a>) -> FindingMatchKey<'a> {
+    (gained.fingerprint(finding), finding.workload_file.as_deref())
+}
+
 /// An index of the later report, used to decide why a finding of the earlier report has disappeared.
 struct LaterReportIndex<'a> {
+    /// The other fields name a workload without the namespace that it gained.
+    gained: GainedNamespaces<'a>,
     /// Maps the workloads of the earlier report to those of the later one.
     paired_workloads: HashMap<WorkloadAndFile<'a>, WorkloadAndFile<'a>>,
     /// The number of times that each workload is listed in the earlier report and in the later report.
@@ -174,7 +182,9 @@ struct LaterReportIndex<'a> {
 
 impl<'a> LaterReportIndex<'a> {
     fn from_reports(old: &'a SavedReport, new: &'a SavedReport) -> Self {
-        let homes = match_workloads_across_reports(old, new);
+        let gained = GainedNamespaces::new(old, new);
+        let identify = |workload| gained.workload(workload);
+        let homes = match_workloads_across_reports(old, new, identify);
         // A fact that was already unknown in the earlier report can't be the reason why a finding disappeared.
         let mut unknown_before: HashSet<FindingMatchKey> = HashSet::new();
         for finding in old.findings.iter().filter(|finding| finding.is_unknown()) {
@@ -182,16 +192,19 @@ impl<'a> LaterReportIndex<'a> {
                 .extend(homes.get(&workload_and_file_of(finding)).map(|later| build_match_key(finding, *later)));
         }
         let unknown = new.findings.iter().filter(|finding| finding.is_unknown());
-        let unseen = unknown
-            .filter(|finding| !unknown_before.contains(&build_match_key(finding, workload_and_file_of(finding))));
+        let unseen = unknown.filter(|finding| !unknown_before.contains(&build_later_match_key(finding, &gained)));
         let suppressed = new.findings.iter().filter(|finding| !finding.counts());
         let asked = new.workloads.iter().filter(|saved| saved.asked);
         Self {
             paired_workloads: homes,
-            workload_counts: [count_workload_occurrences(old), count_workload_occurrences(new)],
-            suppressed: suppressed.map(|finding| build_match_key(finding, workload_and_file_of(finding))).collect(),
-            unseen: unseen.map(workload_and_file_of).collect(),
-            queried: asked.map(|saved| (&saved.object, saved.file.as_deref())).collect(),
+            workload_counts: [
+                count_occurrences(list_workloads(old)),
+                count_occurrences(list_workloads(new).map(identify)),
+            ],
+            suppressed: suppressed.map(|finding| build_later_match_key(finding, &gained)).collect(),
+            unseen: unseen.map(workload_and_file_of).map(identify).collect(),
+            queried: asked.map(|saved| (&saved.object, saved.file.as_deref())).map(identify).collect(),
+            gained,
         }
     }
 
@@ -223,10 +236,66 @@ impl<'a> LaterReportIndex<'a> {
     }
 }
 
-fn count_workload_occurrences(report: &SavedReport) -> HashMap<WorkloadAndFile<'_>, usize> {
-    let mut counts = HashMap::new();
-    for workload in &report.workloads {
-        *counts.entry((&workload.object, workload.file.as_deref())).or_default() += 1;
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::DiffStatus::{Fixed, Gone, New, Unchanged};
+    use super::*;
+    use crate::report::saved::SavedSummary;
+
+    /// Builds a report from the namespace, the file and the rules with findings of each Deployment named `a`.
+    fn report(workloads: &[(&str, &str, &[&str])]) -> SavedReport {
+        let (mut saved, mut findings) = (Vec::new(), Vec::new());
+        for (namespace, file, rules) in workloads {
+            let object = json!({"apiVersion": "apps/v1", "kind": "Deployment", "namespace": namespace, "name": "a"});
+            saved.push(json!({"object": object, "file": file, "labels": {}, "topology": "unknown", "servers": []}));
+            for rule in *rules {
+                findings.push(json!({
+                    "rule": rule, "severity": "high", "message": "", "fingerprint": format!("{rule} {namespace}"),
+                    "subject": "redis", "workload": object, "workloadFile": file, "object": object, "at": "",
+                    "related": [], "action": "warn",
+                }));
+            }
+        }
+        let summary = SavedSummary::default();
+        let time = "2027-01-01T00:00:00Z";
+        let text = json!({"version": 1, "time": time, "findings": findings, "summary": summary, "workloads": saved});
+        SavedReport::read(text.to_string().as_bytes()).unwrap()
     }
-    counts
+
+    fn compare(old: &[(&str, &str, &[&str])], new: &[(&str, &str, &[&str])]) -> Vec<DiffStatus> {
+        let (old, new) = (report(old), report(new));
+        Difference::new(&old, &new).findings.iter().map(|compared| compared.status).collect()
+    }
+
+    #[test]
+    fn a_workload_that_gains_a_namespace_keeps_its_findings() {
+        let statuses = compare(&[("", "./a.yaml", &["kept", "mended"])], &[("shop", "a.yaml", &["kept", "added"])]);
+        assert_eq!(statuses, [Unchanged, New, Fixed]);
+    }
+
+    #[test]
+    fn another_file_or_another_namespace_is_another_workload() {
+        assert_eq!(compare(&[("", "a.yaml", &["x"])], &[("shop", "b.yaml", &["x"])]), [New, Gone]);
+        assert_eq!(compare(&[("test", "a.yaml", &["x"])], &[("shop", "a.yaml", &["x"])]), [New, Gone]);
+        assert_eq!(compare(&[("shop", "a.yaml", &["x"])], &[("", "a.yaml", &["x"])]), [New, Gone]);
+    }
+
+    #[test]
+    fn a_namesake_in_a_new_file_does_not_inherit_the_findings() {
+        let statuses = compare(&[("", "a.yaml", &["x"])], &[("", "b.yaml", &["x"]), ("shop", "a.yaml", &["x"])]);
+        assert_eq!(statuses, [New, Unchanged]);
+    }
+
+    #[test]
+    fn each_overlay_of_a_shared_file_matches_one_earlier_entry() {
+        let bare: (&str, &str, &[&str]) = ("", "base.yaml", &["x"]);
+        let [shop, test] = ["shop", "test"].map(|namespace| (namespace, bare.1, bare.2));
+        assert_eq!(compare(&[bare, bare], &[shop, test]), [Unchanged, Unchanged]);
+        assert_eq!(compare(&[bare, bare], &[shop, bare]), [Unchanged, Unchanged]);
+        assert_eq!(compare(&[bare], &[shop, test]), [Unchanged, New]);
+        assert_eq!(compare(&[bare], &[shop, bare]), [New, Unchanged]);
+        assert_eq!(compare(&[bare, test], &[test, shop]), [Unchanged, Unchanged]);
+    }
 }

@@ -14,6 +14,7 @@ mod excerpt;
 mod forecast;
 mod format;
 mod formats;
+mod gained_namespaces;
 mod gate;
 mod groups;
 mod inspection;

@@ -30,14 +30,30 @@ pub(super) fn workload_and_file_of(finding: &SavedFinding) -> WorkloadAndFile<'_
     (&finding.workload, finding.workload_file.as_deref())
 }
 
-/// Maps each workload of `old` to the same workload in `new`. A workload that `new` lacks has no entry.
+pub(super) fn list_workloads(report: &SavedReport) -> impl Iterator<Item = WorkloadAndFile<'_>> {
+    report.workloads.iter().map(|workload| (&workload.object, workload.file.as_deref()))
+}
+
+pub(super) fn count_occurrences<'a>(
+    workloads: impl Iterator<Item = WorkloadAndFile<'a>>,
+) -> HashMap<WorkloadAndFile<'a>, usize> {
+    let mut counts = HashMap::new();
+    for workload in workloads {
+        *counts.entry(workload).or_default() += 1;
+    }
+    counts
+}
+
+/// Maps each workload of `old` to the same workload in `new`, whose workloads are named by `identify`. A workload that
+/// `new` lacks has no entry.
 pub(super) fn match_workloads_across_reports<'a>(
     old: &'a SavedReport,
     new: &'a SavedReport,
+    identify: impl Fn(WorkloadAndFile<'a>) -> WorkloadAndFile<'a>,
 ) -> HashMap<WorkloadAndFile<'a>, WorkloadAndFile<'a>> {
-    let mut later = list_files_by_workload(new);
+    let mut later = list_files_by_workload(new, identify);
     let mut pairs = HashMap::new();
-    for (object, before) in list_files_by_workload(old) {
+    for (object, before) in list_files_by_workload(old, |workload| workload) {
         let after = later.remove(object).unwrap_or_default();
         for (before, after) in pair_files_by_path_similarity(before, after) {
             pairs.insert((object, before), (object, after));
@@ -46,11 +62,13 @@ pub(super) fn match_workloads_across_reports<'a>(
     pairs
 }
 
-fn list_files_by_workload(report: &SavedReport) -> BTreeMap<&ObjectRef, BTreeSet<WorkloadFile<'_>>> {
-    let workloads = report.workloads.iter().map(|workload| (&workload.object, workload.file.as_deref()));
+fn list_files_by_workload<'a>(
+    report: &'a SavedReport,
+    identify: impl Fn(WorkloadAndFile<'a>) -> WorkloadAndFile<'a>,
+) -> BTreeMap<&'a ObjectRef, BTreeSet<WorkloadFile<'a>>> {
     let findings = report.findings.iter().filter(|finding| !finding.is_of_exception());
     let mut files: BTreeMap<&ObjectRef, BTreeSet<WorkloadFile>> = BTreeMap::new();
-    for (object, file) in workloads.chain(findings.map(workload_and_file_of)) {
+    for (object, file) in list_workloads(report).chain(findings.map(workload_and_file_of)).map(identify) {
         files.entry(object).or_default().insert(file);
     }
     files
@@ -86,6 +104,11 @@ fn pair_files_by_path_similarity<'a>(
     }
     pairs.extend(old_files.into_iter().zip(new_files));
     pairs
+}
+
+/// Returns the components of a path, which are equal for `./a/b` and `a\b`.
+pub(super) fn split_path(file: WorkloadFile<'_>) -> Vec<&str> {
+    ComparedPathPart::Whole.extract_components(file)
 }
 
 impl ComparedPathPart {

@@ -6,6 +6,7 @@ use super::audit::SavedAudit;
 use super::{SavedReport, SavedWorkload};
 use crate::kubernetes::ObjectRef;
 use crate::policy::Labels;
+use crate::report::checked::format_workload_title;
 
 /// The conditions that a workload must meet to stay in a filtered report.
 pub(crate) struct WorkloadSelection<'a> {
@@ -26,10 +27,14 @@ impl WorkloadSelection<'_> {
             namespaces.extend(report.sections.namespace_labels.clone());
         }
         let mut decisions = HashMap::new();
+        // An earlier report may lack the namespace that an Argo CD Application gives a workload.
+        let mut selected_without_namespace = HashSet::new();
         for report in reports.iter_mut().rev() {
             let mut selected = Vec::with_capacity(report.workloads.len());
             for workload in &report.workloads {
-                let later_decision = decisions.get(&workload_title_and_file(workload)).copied();
+                let key = workload_title_and_file(workload);
+                let later_decision =
+                    selected_without_namespace.contains(&key).then_some(true).or(decisions.get(&key).copied());
                 selected.push(
                     later_decision
                         .unwrap_or_else(|| self.matches_workload(&namespaces, &workload.object, &workload.labels)),
@@ -38,6 +43,11 @@ impl WorkloadSelection<'_> {
             let mut objects: HashMap<ObjectRef, bool> = HashMap::new();
             for (workload, is_selected) in report.workloads.iter().zip(&selected) {
                 decisions.insert(workload_title_and_file(workload), *is_selected);
+                if *is_selected && workload.file.is_some() && !workload.object.namespace.is_empty() {
+                    let bare = ObjectRef { namespace: String::new(), ..workload.object.clone() };
+                    let title = format_workload_title(&bare, workload.component_name());
+                    selected_without_namespace.insert((title, workload.file.clone()));
+                }
                 *objects.entry(workload.object.clone()).or_default() |= is_selected;
             }
             // An exception or a change may name a workload that is gone.

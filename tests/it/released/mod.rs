@@ -3,6 +3,7 @@
 
 mod exceptions;
 mod findings;
+mod namespaces;
 mod post_renderer;
 mod rollouts;
 mod settings;
