@@ -109,7 +109,7 @@ impl CheckArgs {
             baseline.suppress_accepted_findings(&mut report);
         }
         report.sort_workloads_with_fatal_findings_first();
-        report.settings = Some(settings.run_settings_with_their_sources(&policies));
+        report.settings = settings.run_settings_with_their_sources(&policies);
         threshold.store_threshold_in_report(&mut report);
         outputs.write_findings(&report, threshold.failure_threshold())?;
         let code = threshold.exit_code_for_report(&report, is_whole);

@@ -48,7 +48,7 @@ impl From<Strongest> for Action {
 }
 
 /// How far a policy, or all of them together (`--mode`), may go.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Mode {
     /// Everything is audited, and nothing new is patched.
@@ -56,6 +56,7 @@ pub enum Mode {
     /// Mutate and deny become warn, and nothing new is patched.
     Warn,
     /// As written.
+    #[default]
     Enforce,
 }
 

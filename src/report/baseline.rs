@@ -41,7 +41,7 @@ impl Baseline {
         // unknown facts.
         let mut compared = Difference::new(&self.0, &current).findings.into_iter();
         let mut accepted = HashSet::new();
-        for (position, finding) in current.findings.iter().enumerate() {
+        for finding in &current.findings {
             if !finding.counts() {
                 continue;
             }
@@ -51,7 +51,7 @@ impl Baseline {
                 compared.next().is_some_and(|compared| compared.status == DiffStatus::Unchanged)
             };
             if is_accepted {
-                accepted.extend(current.details_at(position).and_then(|details| details.position_in_run));
+                accepted.extend(finding.position_in_run);
             }
         }
         accepted

@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::numbered::Numbered;
-use super::saved::{SavedFinding, SavedReport, choose_fix_label};
+use super::saved::{SavedFinding, choose_fix_label};
 use super::{CheckedFinding, CheckedWorkload};
 use crate::engine::MessageWithAssumptions;
 use crate::kubernetes::ObjectRef;
@@ -116,15 +116,11 @@ impl<'a> ShownFinding<'a> {
         }
     }
 
-    pub(super) fn from_saved_finding(
-        numbered: &Numbered<'a, SavedFinding>,
-        report: &'a SavedReport,
-        repeat_list: Option<&str>,
-    ) -> Self {
+    pub(super) fn from_saved_finding(numbered: &Numbered<'a, SavedFinding>, repeat_list: Option<&str>) -> Self {
         let finding = numbered.item;
         Self {
             position: numbered.position,
-            assumed: report.find_message_with_assumptions(numbered),
+            assumed: finding.assumed.as_ref(),
             rule: &finding.rule,
             subject: &finding.subject,
             message: &finding.message,

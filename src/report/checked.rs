@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::gate::{Gate, GateAdjustment};
+use super::gate::Gate;
 use crate::engine::DetailedFinding;
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
@@ -137,12 +137,7 @@ impl CheckedFinding {
     }
 
     pub(super) fn fails_run(&self, gate: Gate) -> bool {
-        self.is_unsuppressed()
-            && GateAdjustment::new(self.detailed.fail_adjustments).fails_run(
-                gate,
-                self.finding().severity,
-                self.webhook_action(),
-            )
+        self.is_unsuppressed() && gate.fails(self.finding().severity, self.action_for_fail_on())
     }
 
     pub(super) fn brief_message(&self) -> &str {

@@ -36,7 +36,7 @@ pub enum DiffStatus {
 }
 
 /// A finding and its status in the comparison of two reports.
-#[derive(Debug, Serialize)]
+#[derive(Debug)]
 pub struct Compared<'a> {
     /// The change of the finding from the earlier report to the later report.
     pub status: DiffStatus,
@@ -146,11 +146,7 @@ impl<'a> Difference<'a> {
     /// Returns the highest severity among the findings that are new or worse and fail a run under `gate`.
     #[must_use]
     pub fn highest_new(&self, gate: Gate) -> Option<Severity> {
-        let failing = self
-            .list_new_or_worse_with_positions()
-            .into_iter()
-            .filter(|finding| self.new.finding_fails_run(finding, gate));
-        failing.map(|finding| finding.severity).max()
+        self.new_or_worse_findings().filter(|finding| finding.fails_run(gate)).map(|finding| finding.severity).max()
     }
 }
 

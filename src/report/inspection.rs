@@ -3,28 +3,29 @@
 use std::collections::HashMap;
 
 use crate::kubernetes::Place;
+use crate::purpose::KnownPurpose;
+use crate::rules::ClientEndpoint;
 use crate::workload::Workload;
 use crate::yaml::Location;
 
 /// A workload as Plimsoll parsed it, with the file locations of its values.
 #[derive(Debug)]
-pub struct Model {
+pub(crate) struct Model {
     /// The workload.
-    pub workload: Workload,
+    pub(crate) workload: Workload,
     /// The workload's location; `None` if the workload is not in a file.
-    pub spot: Option<Location>,
+    pub(crate) spot: Option<Location>,
     /// The file location of each place from which a value of the workload comes.
-    pub origins: HashMap<Place, Location>,
+    pub(crate) origins: HashMap<Place, Location>,
     /// For an operator's resource, the name of the workload that the operator makes.
     pub(crate) component: Option<String>,
-    pub(crate) endpoint: Option<crate::rules::ClientEndpoint>,
-    pub(crate) purpose: Option<crate::purpose::KnownPurpose>,
+    pub(crate) endpoint: Option<ClientEndpoint>,
+    pub(crate) purpose: Option<KnownPurpose>,
 }
 
 impl Model {
     /// Returns the places in Kubernetes objects from which the workload's settings and configuration problems come.
-    #[must_use]
-    pub fn places(workload: &Workload) -> Vec<&Place> {
+    pub(crate) fn places(workload: &Workload) -> Vec<&Place> {
         let configs = workload.containers.iter().filter_map(|container| container.config.as_ref());
         let problems = configs.clone().flat_map(|config| &config.problems).map(|problem| &problem.place);
         let mut places: Vec<&Place> = problems.collect();

@@ -1,7 +1,6 @@
 //! Defines the results of the commands as data, and writes them in each format (`text/`, `json/`, `formats/`).
 //!
-//! The module `run` has the report of `check` and `audit`, `saved/` has the JSON form of that report, and `released`
-//! has its form in the public API.
+//! The module `run` has the report of `check` and `audit`, and `saved/` has the JSON form of that report.
 
 mod baseline;
 mod cases;
@@ -27,7 +26,6 @@ mod page;
 mod pairing;
 mod policy_check;
 mod refusals;
-mod released;
 mod repair;
 mod repeats;
 mod resize;
@@ -63,7 +61,7 @@ pub use self::formats::{DifferenceFormat, Findings, FindingsFormat};
 pub(crate) use self::formats::{FormatOptions, RepositoryCheckout};
 pub use self::gate::Gate;
 pub use self::groups::{Group, GroupBy, group};
-pub use self::inspection::Model;
+pub(crate) use self::inspection::Model;
 pub use self::json::models_schema;
 pub use self::marks::{MarkedValue, MarkedWorkload, Marks};
 pub(crate) use self::objects::PolicyReportObject;
@@ -72,7 +70,6 @@ pub use self::page::Page;
 pub(crate) use self::page::format_count_with_noun;
 pub use self::policy_check::PolicyCheck;
 pub(crate) use self::refusals::DeniedCreation;
-pub use self::released::{LocatedFinding, Report, ReportedWorkload};
 pub use self::repair::Repair;
 pub(crate) use self::resize::{ResizeCommand, describe_amounts};
 pub use self::rollout::NextRollout;
@@ -82,7 +79,7 @@ pub(crate) use self::run::RunReport;
 pub(crate) use self::saved::WorkloadSelection;
 pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
-    SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,
+    SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload,
 };
 pub(crate) use self::settings::{RunSettings, SavedGate};
 pub(crate) use self::shortage::{BoundedServer, MemoryShortage};

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::causes::{MergedFindings, ShownFinding, WorkloadToMerge, merge_findings_by_cause};
 use super::numbered::Numbered;
-use super::saved::{FindingsByWorkload, SavedFinding, SavedReport};
+use super::saved::{FindingsByWorkload, SavedFinding};
 use super::{CheckedFinding, RunReport};
 use crate::kubernetes::{Lookup, ObjectRef};
 use crate::policy::Action;
@@ -153,14 +153,14 @@ impl RepeatedFindings {
     }
 
     /// Also merges the findings of a saved report that have one cause.
-    pub(super) fn with_saved_findings_merged_by_cause(self, report: &SavedReport, groups: &FindingsByWorkload) -> Self {
+    pub(super) fn with_saved_findings_merged_by_cause(self, groups: &FindingsByWorkload) -> Self {
         let mut workloads = Vec::new();
         for (workload, findings) in &groups.workloads {
             let (file, line) = (workload.file.as_deref(), workload.line.unwrap_or(0));
             let mut shown = Vec::new();
             for finding in findings {
                 if finding.counts() && !finding.is_unknown() && self.is_first_occurrence(finding) {
-                    shown.push(ShownFinding::from_saved_finding(finding, report, self.describe_occurrences(finding)));
+                    shown.push(ShownFinding::from_saved_finding(finding, self.describe_occurrences(finding)));
                 }
             }
             let to_merge = WorkloadToMerge {

@@ -76,9 +76,8 @@ pub(crate) struct RunReport {
     pub(crate) nodes: Option<NodeMemory>,
     /// The source lines of the findings; empty unless the text is printed.
     pub(crate) excerpts: Excerpts,
-    /// The options of the run; `None` for a report that was built through the public API.
-    pub(crate) settings: Option<RunSettings>,
-    pub(crate) gate: Option<SavedGate>,
+    pub(crate) settings: RunSettings,
+    pub(crate) gate: SavedGate,
     /// The arguments that make `plimsoll fix` read the same inputs and policies as this run. Each starts with a space.
     pub(crate) fix_arguments: String,
     /// The result of a dry run of `plimsoll fix`; `None` if no dry run was made.

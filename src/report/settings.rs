@@ -10,7 +10,7 @@ use crate::rules::{Ruleset, Severity};
 const MAX_LISTED_POLICIES: usize = 5;
 
 /// The profile, ruleset, mode and policies of a run: the field `settings` of the JSON report.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RunSettings {
     profile: String,

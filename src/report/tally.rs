@@ -37,7 +37,7 @@ impl<'a> FindingCounter<'a> {
         let mut known = attach_positions(&report.findings, 0);
         known.retain(|finding| finding.counts() && !finding.is_unknown());
         let repeats = RepeatedFindings::find_among_saved(&known)
-            .with_saved_findings_merged_by_cause(report, &report.group_findings_by_workload());
+            .with_saved_findings_merged_by_cause(&report.group_findings_by_workload());
         Self {
             report,
             links: (0..report.findings.len())
@@ -114,7 +114,7 @@ impl RunReport {
 
 impl SavedReport {
     fn list_cause_links(&self) -> Vec<Option<usize>> {
-        (0..self.findings.len()).map(|position| self.details_at(position)?.counted_with).collect()
+        self.findings.iter().map(|finding| finding.counted_with).collect()
     }
 
     /// Returns the new value of `counted_with` after all findings except those at `kept_positions` are removed.

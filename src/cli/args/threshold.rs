@@ -62,7 +62,7 @@ impl ThresholdArgs {
 
     /// Stores the failure threshold in `report`, so that the saved report fails in the same cases as this run.
     pub(crate) fn store_threshold_in_report(&self, report: &mut RunReport) {
-        report.gate = Some(SavedGate::new(self.failure_threshold(), self.fails_for_incomplete_input(report)));
+        report.gate = SavedGate::new(self.failure_threshold(), self.fails_for_incomplete_input(report));
     }
 
     fn fails_for_incomplete_input(&self, report: &RunReport) -> bool {

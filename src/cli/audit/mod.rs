@@ -179,7 +179,7 @@ impl Audit {
         if used.profile != forecast.profile || used.ruleset_in_force() != forecast.ruleset_in_force() {
             settings.forecast_options = Some(forecast.format_as_cli_flags());
         }
-        report.settings = Some(settings);
+        report.settings = settings;
         report.add_unreadable_inputs(&unread, unread_redis);
         report.sort_by_risk_and_choose_next_steps(histories, self.rule.clone(), &self.options_for_suggested_commands());
         Ok(report)

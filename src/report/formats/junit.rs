@@ -9,7 +9,7 @@ use quick_xml::events::{BytesDecl, BytesText, Event};
 use crate::kubernetes::to_printable_text_keeping_line_feeds;
 use crate::report::forecast::WebhookForecast;
 use crate::report::gate::Gate;
-use crate::report::numbered::{Numbered, attach_positions};
+use crate::report::numbered::Numbered;
 use crate::report::saved::{FindingsByWorkload, SavedFinding, SavedReport, SavedUnread};
 
 /// A `JUnit` test suite: the findings on one workload, or on all exceptions.
@@ -54,7 +54,7 @@ pub(super) fn write_junit_xml(
 ) -> io::Result<()> {
     let suites = build_suites(report);
     let outcomes: Vec<TestCaseOutcome> =
-        attach_positions(&report.findings, 0).iter().map(|finding| classify_finding(report, finding, gate)).collect();
+        report.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
     let mut xml = Writer::new_with_indent(out, b' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let (unread_redis, others) = report.split_unreadable_into_redis_and_other();
@@ -76,7 +76,7 @@ pub(super) fn write_junit_xml(
         write_suite_of_input_problems(xml, "could not be read", &report.unread, unread_redis.len())?;
         write_suite_of_input_problems(xml, "not judged", &report.not_judged, 0)?;
         for suite in &suites {
-            write_suite(xml, report, suite, forecast, gate)?;
+            write_suite(xml, suite, forecast, gate)?;
         }
         Ok(())
     })?;
@@ -109,10 +109,10 @@ fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
     suites
 }
 
-fn classify_finding(report: &SavedReport, finding: &Numbered<SavedFinding>, gate: Gate) -> TestCaseOutcome {
+fn classify_finding(finding: &SavedFinding, gate: Gate) -> TestCaseOutcome {
     if !finding.counts() || finding.is_unknown() {
         TestCaseOutcome::Skipped
-    } else if report.finding_fails_run(finding, gate) {
+    } else if finding.fails_run(gate) {
         TestCaseOutcome::Failed
     } else {
         TestCaseOutcome::Passed
@@ -123,15 +123,8 @@ fn count_outcomes(outcomes: &[TestCaseOutcome], wanted: TestCaseOutcome) -> Stri
     outcomes.iter().filter(|outcome| **outcome == wanted).count().to_string()
 }
 
-fn write_suite(
-    xml: &mut XmlWriter,
-    report: &SavedReport,
-    suite: &Suite,
-    forecast: &WebhookForecast,
-    gate: Gate,
-) -> io::Result<()> {
-    let outcomes: Vec<TestCaseOutcome> =
-        suite.findings.iter().map(|finding| classify_finding(report, finding, gate)).collect();
+fn write_suite(xml: &mut XmlWriter, suite: &Suite, forecast: &WebhookForecast, gate: Gate) -> io::Result<()> {
+    let outcomes: Vec<TestCaseOutcome> = suite.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
     let name = replace_invalid_xml_characters(&suite.name);
     let element = xml.create_element("testsuite").with_attribute(("name", name.as_str()));
     let element = element.with_attribute(("tests", outcomes.len().max(1).to_string().as_str()));

@@ -104,8 +104,7 @@ fn write_findings(
     let groups = report.group_findings_by_workload();
     let mut unsuppressed = attach_positions(&report.findings, 0);
     unsuppressed.retain(|finding| finding.counts());
-    let repeats =
-        RepeatedFindings::find_among_saved(&unsuppressed).with_saved_findings_merged_by_cause(report, &groups);
+    let repeats = RepeatedFindings::find_among_saved(&unsuppressed).with_saved_findings_merged_by_cause(&groups);
     let mut bytes = MAX_BYTES;
     if let Some(comparison) = &report.sections.comparison {
         write_comparison_section(out, comparison)?;

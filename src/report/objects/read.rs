@@ -124,6 +124,11 @@ impl PolicyReportResult {
             fix,
             action: parse_enum_variant(&property("action").unwrap_or_default()).unwrap_or(Action::Audit),
             suppressed_by: None,
+            counts_as: None,
+            advisory: false,
+            counted_with: None,
+            position_in_run: None,
+            assumed: None,
             rule,
         }
     }
@@ -177,6 +182,7 @@ fn build_placeholder_workload(object: ObjectRef) -> SavedWorkload {
     SavedWorkload {
         object,
         asked: false,
+        purpose: None,
         file: None,
         line: None,
         labels: BTreeMap::new(),

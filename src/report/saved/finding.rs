@@ -5,10 +5,11 @@ use std::fmt::Write as _;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::engine::MessageWithAssumptions;
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::policy::Action;
 use crate::redis::Redacted;
-use crate::report::{CheckedFinding, TextEdit};
+use crate::report::{CheckedFinding, Gate, TextEdit};
 use crate::rules::{
     Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, Severity, UNKNOWN_FACT, Urgency,
 };
@@ -60,6 +61,20 @@ pub struct SavedFinding {
     pub action: Action,
     /// The annotation, baseline or other source that suppresses the finding; `None` if it counts for the exit code.
     pub suppressed_by: Option<String>,
+    /// The action that is compared with `--fail-on` in place of the webhook's action.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) counts_as: Option<Action>,
+    /// True if the finding fails no run. Only the reports of earlier releases have such findings.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) advisory: bool,
+    /// The position of another finding with which this one counts as one in the printed totals.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) counted_with: Option<usize>,
+    /// The finding's position among all findings of its run; `None` if the report was read from a file.
+    #[serde(skip)]
+    pub(crate) position_in_run: Option<usize>,
+    #[serde(skip)]
+    pub(crate) assumed: Option<MessageWithAssumptions>,
 }
 
 /// A position inside a text value, such as a redis.conf in a `ConfigMap`.
@@ -130,7 +145,7 @@ pub struct SavedEdit {
 impl SavedFinding {
     /// Converts a finding into its saved form. `workload_location` is `None` unless the finding's workload is in a
     /// file.
-    pub(super) fn new(checked: &CheckedFinding, workload_location: Option<&Location>) -> Self {
+    pub(super) fn new(checked: &CheckedFinding, workload_location: Option<&Location>, position_in_run: usize) -> Self {
         let judged = &checked.detailed.judged;
         let finding = &judged.finding;
         let related = finding.related.iter().zip(&checked.related).map(|(related, spot)| SavedRelated {
@@ -164,6 +179,11 @@ impl SavedFinding {
             fix: finding.fix.as_ref().map(|fix| SavedFix::new(fix, checked)),
             action: judged.action,
             suppressed_by: judged.suppressed_by.clone(),
+            counts_as: checked.detailed.fail_adjustments.counted_action,
+            advisory: false,
+            counted_with: None,
+            position_in_run: Some(position_in_run),
+            assumed: checked.detailed.assumed.clone(),
         }
     }
 
@@ -171,6 +191,10 @@ impl SavedFinding {
     #[must_use]
     pub fn counts(&self) -> bool {
         self.suppressed_by.is_none()
+    }
+
+    pub(in crate::report) fn fails_run(&self, gate: Gate) -> bool {
+        self.counts() && !self.advisory && gate.fails(self.severity, self.counts_as.unwrap_or(self.action))
     }
 
     pub(in crate::report) fn is_denied(&self) -> bool {

@@ -3,13 +3,11 @@
 
 mod audit;
 mod diff_gate;
-mod file;
 mod finding;
 mod finding_list;
 mod gap;
 mod memory;
 mod narrow;
-mod purpose;
 mod read;
 mod rollout;
 mod sections;
@@ -38,22 +36,20 @@ pub use self::unread::SavedUnread;
 pub(crate) use self::unread::{UNREAD_REDIS, describe_unreadable_redis_inputs};
 pub use self::workload::SavedWorkload;
 
-use self::finding_list::{FindingDetails, list_saved_findings_fatal_first};
-use self::purpose::WorkloadPurposes;
+use self::finding_list::list_saved_findings_fatal_first;
 use self::sections::Sections;
-use super::gate::{Gate, GateAdjustment};
 use super::numbered::{Numbered, attach_positions};
 use super::settings::SavedGate;
 use super::triage::{AuditNextStep, Incident};
 use super::{Repair, RunReport};
-use crate::engine::MessageWithAssumptions;
 use crate::rules::Severity;
 
 /// The version of the JSON format that this release writes.
 const VERSION: u32 = 1;
 
 /// The result of a `check` or `audit` run in serializable form, without the parsed models of the workloads.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct SavedReport {
     /// The version of the report's JSON format.
     pub version: u32,
@@ -67,21 +63,30 @@ pub struct SavedReport {
     /// All Redis workloads, including those without findings.
     pub workloads: Vec<SavedWorkload>,
     /// The inputs that could not be read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<SavedUnread>,
     /// The number of entries at the start of `unread` that may contain Redis. These inputs fail the run.
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) unread_redis: usize,
     /// The objects that may run Redis and are not judged.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) not_judged: Vec<SavedUnread>,
     /// For a cluster, the predicted next rollout of each workload if the policies are enforced.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub rollouts: Option<Vec<SavedRollout>>,
     /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub repairs: Vec<Repair>,
+    #[serde(flatten)]
     pub(crate) sections: Sections,
     /// The threshold that `report diff` uses unless the user names one.
+    #[serde(skip)]
     pub(crate) diff_gate: Option<SavedGate>,
-    pub(super) purposes: WorkloadPurposes,
-    /// The details of each finding, in the order of `findings`. The public [`SavedFinding`] can't gain a field.
-    details: Vec<FindingDetails>,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &usize) -> bool {
+    *count == 0
 }
 
 /// The counts of a report. A suppressed finding counts only in `suppressed`. An unknown fact counts in `unknown`, and
@@ -121,15 +126,6 @@ impl SavedSummary {
     }
 }
 
-/// A workload and its findings.
-#[derive(Debug)]
-pub struct WorkloadFindings<'a> {
-    /// The workload.
-    pub workload: &'a SavedWorkload,
-    /// The workload's findings, the most severe first.
-    pub findings: Vec<&'a SavedFinding>,
-}
-
 /// The findings of a report, grouped by workload. Each finding has its position in the report.
 pub(super) struct FindingsByWorkload<'a> {
     pub(super) workloads: Vec<(&'a SavedWorkload, Vec<Numbered<'a, SavedFinding>>)>,
@@ -153,13 +149,9 @@ pub struct BySeverity {
 impl SavedReport {
     /// Converts the report of a run into its saved form, with `time` as the time of its creation.
     pub(crate) fn from_run_report(report: &RunReport, time: Timestamp) -> Self {
-        let (mut findings, details) = list_saved_findings_fatal_first(report);
+        let mut findings = list_saved_findings_fatal_first(report);
         assign_repair_order_to_fixes(&mut findings, &report.repairs);
         let workloads: Vec<SavedWorkload> = report.workloads.iter().map(SavedWorkload::new).collect();
-        let mut purposes = WorkloadPurposes::default();
-        for (saved, checked) in workloads.iter().zip(&report.workloads) {
-            purposes.add_purpose(saved, checked.purpose.clone());
-        }
         let sections = Sections::new(report, &workloads);
         Self {
             version: VERSION,
@@ -179,53 +171,29 @@ impl SavedReport {
             rollouts: if report.rollouts.is_empty() { None } else { Some(SavedRollout::list_from_report(report)) },
             repairs: report.repairs.clone(),
             sections,
-            diff_gate: report.gate,
-            purposes,
-            details,
+            diff_gate: Some(report.gate),
         }
     }
 
-    /// Returns the details of the finding at `position`; `None` if it has none, as in a cluster's report objects.
-    pub(super) fn details_at(&self, position: usize) -> Option<&FindingDetails> {
-        self.details.get(position)
-    }
-
-    /// Replaces the findings with those of `source` at `positions`, together with their details.
+    /// Replaces the findings with those of `source` at `positions`.
     pub(super) fn copy_findings_from(&mut self, source: &Self, positions: &[usize]) {
-        (self.findings, self.details) = source.select_findings(positions);
+        self.findings = source.select_findings(positions);
         self.recount_findings();
     }
 
-    fn select_findings(&self, positions: &[usize]) -> (Vec<SavedFinding>, Vec<FindingDetails>) {
-        let (mut findings, mut details) = (Vec::new(), Vec::new());
+    fn select_findings(&self, positions: &[usize]) -> Vec<SavedFinding> {
+        let mut findings = Vec::new();
         for (position, counted_with) in positions.iter().zip(self.reindex_cause_links_for_kept_findings(positions)) {
             let Some(finding) = self.findings.get(*position) else { continue };
-            findings.push(finding.clone());
-            details.push(FindingDetails { counted_with, ..self.details_at(*position).cloned().unwrap_or_default() });
+            findings.push(SavedFinding { counted_with, ..finding.clone() });
         }
-        (findings, details)
+        findings
     }
 
     fn recount_findings(&mut self) {
         let SavedSummary { workloads, objects, not_judged, unreadable, .. } = self.summary;
         self.summary =
             SavedSummary { workloads, objects, not_judged, unreadable, ..SavedSummary::from_findings(&self.findings) };
-    }
-
-    pub(super) fn find_gate_adjustment(&self, finding: &Numbered<SavedFinding>) -> GateAdjustment {
-        self.details_at(finding.position).map(|details| details.gate_adjustment).unwrap_or_default()
-    }
-
-    /// Returns true if `finding`, which must not be suppressed, fails a run under `gate`.
-    pub(super) fn finding_fails_run(&self, finding: &Numbered<SavedFinding>, gate: Gate) -> bool {
-        self.find_gate_adjustment(finding).fails_run(gate, finding.severity, finding.action)
-    }
-
-    pub(super) fn find_message_with_assumptions(
-        &self,
-        finding: &Numbered<SavedFinding>,
-    ) -> Option<&MessageWithAssumptions> {
-        self.details_at(finding.position)?.assumed.as_ref()
     }
 
     /// Builds a report from findings and workloads that are already in saved form. `object_count` is the number of
@@ -255,22 +223,7 @@ impl SavedReport {
             repairs: Vec::new(),
             sections: Sections::default(),
             diff_gate: None,
-            purposes: WorkloadPurposes::default(),
-            details: Vec::new(),
         }
-    }
-
-    /// Returns each workload with its findings, and separately the findings that belong to no workload, such as the
-    /// findings on exceptions.
-    #[must_use]
-    pub fn by_workload(&self) -> (Vec<WorkloadFindings<'_>>, Vec<&SavedFinding>) {
-        let groups = self.group_findings_by_workload();
-        let mut workloads = Vec::with_capacity(groups.workloads.len());
-        for (workload, findings) in groups.workloads {
-            workloads
-                .push(WorkloadFindings { workload, findings: findings.iter().map(|finding| finding.item).collect() });
-        }
-        (workloads, groups.others.iter().map(|finding| finding.item).collect())
     }
 
     pub(super) fn group_findings_by_workload(&self) -> FindingsByWorkload<'_> {

@@ -92,7 +92,7 @@ impl SavedReport {
         }
         kept.sort_by_key(|finding| finding.position);
         let positions: Vec<usize> = kept.iter().map(|finding| finding.position).collect();
-        (self.findings, self.details) = self.select_findings(&positions);
+        self.findings = self.select_findings(&positions);
         self.recount_findings();
         let fingerprints: HashSet<&String> = self.findings.iter().map(|finding| &finding.fingerprint).collect();
         self.sections.advisory.retain(|fingerprint| fingerprints.contains(fingerprint));

@@ -5,6 +5,7 @@ use serde::de::{Error as _, IgnoredAny};
 use serde_json::Value;
 use serde_json::error::Category;
 
+use super::diff_gate::find_gate_for_diff;
 use super::undated::add_fields_missing_in_first_release;
 use super::{SavedReport, VERSION};
 use crate::yaml::decode_file;
@@ -67,14 +68,47 @@ impl SavedReport {
 
     fn parse_utf8_json(text: &[u8]) -> Result<Self, ReadError> {
         // The version is parsed first, since no other field can be trusted in a report of another version.
-        match serde_json::from_slice(text)? {
-            VersionHeader { version: VERSION, time: Some(_) } => Ok(serde_json::from_slice(text)?),
+        let mut report: Self = match serde_json::from_slice(text)? {
+            VersionHeader { version: VERSION, time: Some(_) } => serde_json::from_slice(text)?,
             VersionHeader { version: VERSION, time: None } => {
                 let mut report = serde_json::from_slice(text)?;
                 add_fields_missing_in_first_release(&mut report);
-                Ok(serde_json::from_value(Value::Object(report))?)
+                serde_json::from_value(Value::Object(report))?
             }
-            VersionHeader { version, .. } => Err(ReadError::Version(version)),
+            VersionHeader { version, .. } => return Err(ReadError::Version(version)),
+        };
+        // Reports up to 0.5.0 mark advisory findings only in a list, not on each finding.
+        for finding in &mut report.findings {
+            finding.advisory |= report.sections.advisory.contains(&finding.fingerprint);
         }
+        report.diff_gate = find_gate_for_diff(&report.sections);
+        Ok(report)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::report::Gate;
+    use crate::report::saved::SavedSummary;
+    use crate::rules::Severity;
+
+    #[test]
+    fn an_advisory_finding_fails_no_run_wherever_it_is_marked() {
+        let object = json!({"apiVersion": "v1", "kind": "Pod", "namespace": "", "name": "a"});
+        let findings = [("plain", false), ("marked", true), ("listed", false)].map(|(fingerprint, advisory)| {
+            json!({
+                "rule": "auth-missing", "severity": "high", "message": "", "fingerprint": fingerprint, "subject": "",
+                "workload": object, "object": object, "at": "", "related": [], "action": "deny", "advisory": advisory,
+            })
+        });
+        let text =
+            json!({"version": 1, "findings": findings, "summary": SavedSummary::default(), "advisory": ["listed"]});
+        let report = SavedReport::read(text.to_string().as_bytes()).unwrap();
+        let fails: Vec<bool> =
+            report.findings.iter().map(|finding| finding.fails_run(Gate::Severity(Severity::Low))).collect();
+        assert_eq!(fails, [true, false, false]);
     }
 }

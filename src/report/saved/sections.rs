@@ -1,4 +1,4 @@
-//! The optional sections of a saved report. They are in its JSON, but not in the public Rust API.
+//! The optional sections of a saved report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -85,8 +85,8 @@ impl Sections {
         let side_effects = report.side_effects.clone().into_iter();
         let excluded = report.excluded.clone().into_iter();
         Self {
-            settings: report.settings.clone(),
-            gate: report.gate,
+            settings: Some(report.settings.clone()),
+            gate: Some(report.gate),
             namespaces: (is_of_cluster || !report.namespaces.is_empty())
                 .then(|| report.namespaces.iter().map(SavedNamespace::new).collect()),
             comparison: report.comparison.clone(),

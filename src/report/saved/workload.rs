@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::memory::{Headroom, SavedServer};
 use crate::kubernetes::ObjectRef;
+use crate::purpose::KnownPurpose;
 use crate::report::CheckedWorkload;
 use crate::report::checked::format_workload_title;
 use crate::rules::Writes;
@@ -38,6 +39,8 @@ pub struct SavedWorkload {
     /// True if the audit queried running servers of this workload.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub asked: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) purpose: Option<KnownPurpose>,
 }
 
 impl CheckedWorkload {
@@ -111,6 +114,7 @@ impl SavedWorkload {
                 })
                 .collect(),
             asked: !workload.live.is_empty(),
+            purpose: checked.purpose.clone(),
         }
     }
 }

@@ -30,7 +30,6 @@ pub(in crate::report) struct WorkloadSummary<'a> {
 /// Summarises each workload, in the order of the report.
 pub(in crate::report) fn summarise_workloads(report: &SavedReport) -> Vec<WorkloadSummary<'_>> {
     let audit = AuditIndex::new(report);
-    let mut purposes = report.purposes.clone();
     let mut summaries = Vec::with_capacity(report.workloads.len());
     let tally = FindingCounter::new(report);
     for (workload, numbered) in report.group_findings_by_workload().workloads {
@@ -39,15 +38,14 @@ pub(in crate::report) fn summarise_workloads(report: &SavedReport) -> Vec<Worklo
         let headroom = workload
             .worst_memory_headroom()
             .or_else(|| has_container_with_unknown_role(workload, &findings).then_some(Headroom::Unknown));
-        let (audited, purpose) = (audit.find_for_workload(workload), purposes.take_purpose(workload));
         let mut summary = WorkloadSummary {
             report,
             workload,
             findings,
             cause_groups: counted,
-            audit_results: audited,
+            audit_results: audit.find_for_workload(workload),
             headroom,
-            purpose,
+            purpose: workload.purpose.clone(),
             concerns: BTreeSet::new(),
         };
         summary.concerns = summary.find_concerns();

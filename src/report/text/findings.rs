@@ -399,9 +399,7 @@ impl Page<'_> {
 
     fn write_summary(&mut self, text: &ReportText) -> io::Result<()> {
         let report = text.report;
-        if let Some(settings) = &report.settings {
-            self.write_run_settings(settings)?;
-        }
+        self.write_run_settings(&report.settings)?;
         let parts = format_finding_counts(report);
         let workloads = format_count_with_noun(report.workloads.len(), "Redis workload");
         let counts = if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) };
@@ -411,7 +409,7 @@ impl Page<'_> {
         writeln!(self.out, "{}", self.width.map(|width| wrap_with_indent(&summary, width, "")).unwrap_or(summary))?;
         if report.has_workload_table() && report.selected_rule_ids().is_empty() {
             self.write_wrapped(&ConcernTotals::from_audit_report(report).describe_counts(), 0)?;
-            let caveats = list_undercount_warnings(report.settings.as_ref(), report.count_unknown_facts());
+            let caveats = list_undercount_warnings(Some(&report.settings), report.count_unknown_facts());
             if !caveats.is_empty() {
                 self.write_wrapped(&caveats.join(" "), 0)?;
             }

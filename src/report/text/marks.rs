@@ -33,7 +33,7 @@ fn write_owned_values(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Res
         if let Some(source) = describe_derivation_and_delivery(value) {
             writeln!(page.out, "    from:   {source}")?;
         }
-        // The JSON output keeps the released status `holds`; only the text shows `still in effect`.
+        // The JSON output keeps the status `holds`; only the text shows `still in effect`.
         let now = if value.holds { value.now.replacen("holds", "still in effect", 1) } else { value.now.clone() };
         writeln!(page.out, "    now:    {now}")?;
     }

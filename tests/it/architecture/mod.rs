@@ -2,7 +2,6 @@
 
 mod charts;
 mod imports;
-mod released_types;
 mod sentences;
 mod source;
 

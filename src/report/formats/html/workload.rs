@@ -150,7 +150,7 @@ pub(super) fn render_with_inline_code(text: &str) -> Markup {
 
 /// Renders the findings that belong to no workload, which are the findings on exceptions.
 pub(super) fn render_exception_findings(report: &SavedReport, forecast: &WebhookForecast) -> Markup {
-    let (_, findings) = report.by_workload();
+    let findings: Vec<_> = report.group_findings_by_workload().others.iter().map(|finding| finding.item).collect();
     let title = format!("{} on exceptions", format_count_with_noun(findings.len(), "finding"));
     html! {
         @if !findings.is_empty() {

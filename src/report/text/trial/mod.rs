@@ -12,13 +12,7 @@ use self::object::{ERROR_STYLE, write_apply_result};
 use super::wrapping::write_wrapped;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
-use crate::report::trial::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage, TrialWithSettings};
-
-impl ToText for Trial {
-    fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        TrialWithSettings { trial: self, advice: None, options: "" }.write_text(page)
-    }
-}
+use crate::report::trial::{TrialCounts, TrialEvent, TrialInput, TrialStage, TrialWithSettings};
 
 impl ToText for TrialWithSettings<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
