@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn released_record_opens_whole() {
+    fn stored_record_opens_whole() {
         let mut stored = resource("512Mi", 1);
         let mark = r#"{"v":1,"revisions":{"limits":{"bytes":[536870912],"generation":1}}}"#;
         stored["metadata"]["annotations"] = json!({"plimsoll.dev/applied": mark});

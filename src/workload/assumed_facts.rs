@@ -1,12 +1,9 @@
 //! Tracks the facts of a model that depend on assumptions, and derives the model without those facts.
 
-use std::sync::Arc;
-
 use super::assumption::{AssumedFact, ModelAssumption};
-use super::config::{Config, ConfigWithSecretVolumesUnknown};
+use super::config::Config;
 use super::fact::Fact;
 use super::model::{Container, Workload};
-use super::reading::Reading;
 use super::role::Role;
 use super::topology::Topology;
 use super::unknown::{list_unknown_container_facts, list_unknown_facts};
@@ -23,11 +20,6 @@ impl Workload {
     /// Lists the facts of all containers that depend on assumptions.
     pub(crate) fn list_assumed_facts(&self) -> impl Iterator<Item = &AssumedFact> {
         self.containers.iter().filter_map(|container| container.config.as_ref()).flat_map(|config| &config.assumed)
-    }
-
-    /// Returns true if a fact assumes that a symbolic link reads like a copy of its target.
-    pub(crate) fn has_fact_assuming_symlink_is_copy(&self) -> bool {
-        self.list_assumed_facts().any(|assumed| assumed.assumptions.contains(&ModelAssumption::SymlinkIsCopy))
     }
 
     /// Lists each distinct pair of a model field's name and an assumption that the field depends on.
@@ -72,58 +64,6 @@ impl Workload {
             proven.sentinels = None;
         }
         Some(proven)
-    }
-
-    /// Stores in each container a second configuration, taken from `reading_with_secret_volumes_unknown`. That is the
-    /// same workload, read as if a Secret in a projected volume made all of the volume's files unknown. Rulesets before
-    /// 0.7 judge that version.
-    pub(super) fn store_second_configs_with_secret_volumes_unknown(
-        &mut self,
-        reading_with_secret_volumes_unknown: Reading,
-    ) {
-        self.is_cut_short |= reading_with_secret_volumes_unknown.is_cut_short();
-        let hidden = reading_with_secret_volumes_unknown.workload();
-        let unknown =
-            hidden.as_ref().map(|hidden| subtract_unknown_facts(&hidden.unknown, &self.unknown)).unwrap_or_default();
-        for (index, container) in self.containers.iter_mut().enumerate() {
-            let Some(config) = &mut container.config else { continue };
-            let before = hidden.as_ref().and_then(|hidden| hidden.containers.get(index)?.config.clone());
-            config.with_secret_volumes_unknown =
-                Some(Arc::new(ConfigWithSecretVolumesUnknown { config: before, unknown: unknown.clone() }));
-        }
-    }
-
-    /// Returns the model that rulesets before 0.7 judge, in which a Secret in a projected volume makes all of the
-    /// volume's files unknown; `None` if the Pod projects no Secret.
-    pub(crate) fn to_model_with_secret_volumes_unknown(&self) -> Option<Self> {
-        self.containers.iter().find_map(|container| container.config.as_ref()?.with_secret_volumes_unknown.as_ref())?;
-        let mut model = self.clone();
-        for container in &mut model.containers {
-            let Some(config) = &mut container.config else { continue };
-            let Some(hidden) = config.with_secret_volumes_unknown.take() else { continue };
-            match &hidden.config {
-                // The server loads the same files whether or not the Secret's projected volume counts as unknown. Keep
-                // the current configuration, which a caller may have amended.
-                Some(before) if before.files == config.files && before.unseen == config.unseen => {}
-                Some(before) => config.clone_from(before),
-                None => (container.role, container.config, container.storage) = (Role::Unknown, None, None),
-            }
-            for unknown in &hidden.unknown {
-                match (unknown.fact, &mut model.sentinels) {
-                    (FactName::Topology, _) => model.topology = Topology::Unknown,
-                    (FactName::Storage, _) => container.storage = None,
-                    (FactName::Quorum, Some(sentinels)) => {
-                        sentinels.quorum = Fact::Unknown(unknown.needs.clone());
-                        sentinels.masters.clear();
-                    }
-                    _ => {}
-                }
-            }
-        }
-        if !model.containers.iter().any(|container| container.role == Role::Sentinel) {
-            model.sentinels = None;
-        }
-        Some(model)
     }
 
     /// Compares `self`, a model built with `assumptions`, with `model_without_assumptions`, the model built without

@@ -119,12 +119,6 @@ pub(super) fn build_model_with_assumptions_and_text_search(pod: &PodContext, sta
         }
         workload.references = pod.inventory.list_lookups_worth_fetching();
     }
-    if let Reading::Workload(workload) = &mut reading
-        && let Some(hidden) = pod.clone_so_projected_secrets_hide_earlier_sources()
-    {
-        let hidden = build_model_with_assumptions_and_text_search(&hidden, simulate_container_startups(&hidden));
-        Arc::make_mut(workload).store_second_configs_with_secret_volumes_unknown(hidden);
-    }
     reading
 }
 
@@ -169,7 +163,7 @@ fn resolve_unknowns_with_assumptions(
 }
 
 /// Builds the model again, treating each symbolic link as a copy of its target, if maxmemory is still unknown. This is
-/// the last attempt to find maxmemory, so that it changes no patch that an older ruleset produces.
+/// the last attempt, because it casts doubt on every line of the linked file.
 fn resolve_maxmemory_assuming_symlinks_are_copies(pod: &PodContext, workload: &mut Workload) {
     let lacks = |model: &Workload, fact: FactName| model.unknown.iter().any(|unknown| unknown.fact == fact);
     let mut linked = workload.to_model_with_assumed_facts_unknown().unwrap_or_else(|| workload.clone());

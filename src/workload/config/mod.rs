@@ -2,13 +2,11 @@
 //! directive.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use self::directives::EffectiveDirectives;
 use super::assumption::{AssumedFact, ModelAssumption};
 use super::delivery_kinds::Delivery;
 use super::fact::{Fact, Setting};
-use super::unknown_fact::UnknownFact;
 use crate::kubernetes::Place;
 use crate::needs::Needs;
 use crate::redis::{Bytes, RefusalKind};
@@ -67,20 +65,6 @@ pub struct Config {
     /// True if another workload runs Redis replicas of this server. It stays false unless the rule context includes the
     /// other workloads.
     pub(crate) has_replicas_elsewhere: bool,
-    /// The configuration as rulesets before 0.7 read it, for which a Secret makes its whole projected volume unknown;
-    /// `None` if the Pod projects no Secret.
-    pub(crate) with_secret_volumes_unknown: Option<Arc<ConfigWithSecretVolumesUnknown>>,
-}
-
-/// A container's configuration as rulesets before 0.7 read it: a Secret in a projected volume makes all other files of
-/// that volume unknown.
-#[derive(Debug)]
-pub(crate) struct ConfigWithSecretVolumesUnknown {
-    /// The configuration when the files of a projected volume with a Secret are unknown; `None` if the container is
-    /// then not known to run Redis.
-    pub(super) config: Option<Config>,
-    /// The facts of the workload that become unknown if a Secret makes all files of its projected volume unknown.
-    pub(super) unknown: Vec<UnknownFact>,
 }
 
 /// The place in the manifest where an option can be appended to the end of a server's command line.
@@ -128,12 +112,7 @@ impl Config {
         const PROBLEM: usize = 2 << 10;
         let lines = self.directives.path_configs.iter().flat_map(|path_config| &path_config.loaded.applied);
         let words: usize = lines.flat_map(|line| &line.words).map(|word| WORD + word.unredacted_bytes().len()).sum();
-        let hidden = self
-            .with_secret_volumes_unknown
-            .as_ref()
-            .and_then(|hidden| hidden.config.as_ref())
-            .map_or(0, Self::estimate_bytes_this_struct_occupies);
-        hidden + words + self.problems.iter().map(|problem| PROBLEM + problem.message.len()).sum::<usize>()
+        words + self.problems.iter().map(|problem| PROBLEM + problem.message.len()).sum::<usize>()
     }
 
     /// Returns the effective value of a directive in redis.conf syntax (`768mb`, `allkeys-lru`), with the place that

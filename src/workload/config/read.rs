@@ -98,7 +98,6 @@ pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ServerCo
         later_flags: find_later_flags_from_elsewhere(start).filter(|_| is_rest_read),
         cpu_limit: read_cpu_limit_millicores(start.container),
         has_replicas_elsewhere: false,
-        with_secret_volumes_unknown: None,
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(ModelAssumption::NewestVersion)),
     };
     ServerConfigWithExecutionPaths { config, path_configs }

@@ -400,7 +400,7 @@ impl<'a> ContainerMounts<'a> {
             }
             if let Some(secret) = json_member(source, "secret").filter(|secret| !text_at(secret, "/name").is_empty()) {
                 self.pod.meter.work(WORK_OF_FIELD * array_at(secret, "/items").len());
-                if self.pod.secrets_hide_volumes || may_projected_secret_provide_path(secret, path_in_volume) {
+                if may_projected_secret_provide_path(secret, path_in_volume) {
                     let needs = Needs::thing("Secret {}, which Plimsoll does not read");
                     return MountedPathContent::Unknown(needs.with(text_at(secret, "/name")));
                 }

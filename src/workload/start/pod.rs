@@ -45,9 +45,6 @@ pub(crate) struct PodContext<'a> {
     /// The tracker that decides if this model may rest on assumptions, such as that this is the Pod's first start, and
     /// that records each assumption made.
     pub(crate) assumptions: AssumptionTracker,
-    /// True if a Secret in a projected volume makes the content of every file from the sources listed before it
-    /// unknown, as under rulesets before 0.7. If false, only the paths that the Secret may provide are unknown.
-    pub(crate) secrets_hide_volumes: bool,
     /// A cache of long manifest strings, such as scripts, in the form that the shell interpreter reads, keyed by the
     /// string's memory address. It avoids a copy for each container that mounts the same file.
     texts: RefCell<HashMap<*const u8, PartialText>>,
@@ -85,7 +82,6 @@ impl<'a> PodContext<'a> {
             script_cache,
             meter: Meter::new(inventory.budget()),
             assumptions: AssumptionTracker::default(),
-            secrets_hide_volumes: false,
             texts: RefCell::default(),
             effects: RefCell::default(),
         })
@@ -103,18 +99,6 @@ impl<'a> PodContext<'a> {
             effects: RefCell::default(),
             ..*self
         }
-    }
-
-    /// Returns a copy of this context with the behaviour of rulesets before 0.7: a Secret in a projected volume makes
-    /// the files of all sources listed before it unknown. `None` if the Pod projects no Secret, or if this context
-    /// already behaves so.
-    pub(crate) fn clone_so_projected_secrets_hide_earlier_sources(&self) -> Option<Self> {
-        let mut sources = self.volumes.values().flat_map(|volume| array_at(volume, "/projected/sources"));
-        let has_secret = !self.secrets_hide_volumes && sources.any(|source| source["secret"].is_object());
-        has_secret.then(|| Self {
-            secrets_hide_volumes: true,
-            ..self.clone_with_assumptions_and_fresh_budget(AssumptionTracker::default()).without_script_cache()
-        })
     }
 
     /// Runs a sidecar's simulation on a budget separate from the Pod's; `None` if it exceeds that budget. The strings
