@@ -110,9 +110,11 @@ impl ServerQuerier {
         }
         match result {
             Ok(examination) => examination,
-            Err(error @ QueryError::OutOfConnections) => {
-                QueryResult { answers: Answers::for_maxclients_refusal(), errors: vec![error], ..failed }
-            }
+            Err(error @ QueryError::OutOfConnections) => QueryResult {
+                answers: Answers { is_at_maxclients: true, ..Answers::default() },
+                errors: vec![error],
+                ..failed
+            },
             Err(QueryError::TimedOut(timeout)) if tls.is_some() => {
                 QueryResult { errors: vec![QueryError::TimedOutTls(timeout)], ..failed }
             }

@@ -192,6 +192,7 @@ fn parse_live_server(document: &Value) -> LiveServer {
             cluster: fields(&document["cluster"]),
             served_slots: document["served"].as_array().map(|ranges| ranges.iter().map(parse_slot_range).collect()),
             masters: document["masters"].as_array().into_iter().flatten().map(fields).collect(),
+            is_at_maxclients: false,
         },
     }
 }

@@ -37,6 +37,8 @@ pub struct Answers {
     pub served_slots: Option<Vec<RangeInclusive<u16>>>,
     /// The reply to `SENTINEL MASTERS`. Each master has the reply to `SENTINEL CKQUORUM` in the field `ckquorum`.
     pub masters: Vec<Fields>,
+    /// True if the server refused the connection with `max number of clients reached`.
+    pub is_at_maxclients: bool,
 }
 
 /// A server that started less than this many seconds ago may not have found its peers yet.
@@ -44,9 +46,6 @@ const JUST_STARTED_SECONDS: u64 = 10;
 /// The seconds without an acknowledgement after which a replica counts as silent. A healthy replica acknowledges each
 /// second.
 const SILENT_SECONDS: u64 = 10;
-/// A synthetic `INFO` field, set if the server refused the connection because of `maxclients`. No real field has a
-/// colon in its name.
-const OUT_OF_CONNECTIONS: &str = "plimsoll:out_of_connections";
 
 /// A replica that lags behind, according to its master's `INFO`.
 #[derive(Debug, Clone, Copy)]
@@ -64,15 +63,6 @@ impl LaggingReplica {
 }
 
 impl Answers {
-    /// Returns the replies of a server that refused the connection with `max number of clients reached`.
-    pub(crate) fn for_maxclients_refusal() -> Self {
-        Self { info: Fields::from_iter([(OUT_OF_CONNECTIONS.to_owned(), String::new())]), ..Self::default() }
-    }
-
-    pub(crate) fn was_refused_for_maxclients(&self) -> bool {
-        self.info.text(OUT_OF_CONNECTIONS).is_some()
-    }
-
     /// Returns true if the server started so recently that it may still be looking for its master or its peers.
     pub(crate) fn has_uptime_under_ten_seconds(&self) -> bool {
         self.info.number("uptime_in_seconds").is_some_and(|seconds| seconds < JUST_STARTED_SECONDS)

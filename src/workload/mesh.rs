@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use super::model::Container;
-use super::probe_timeout::InnerTimeout;
+use super::probe_timeout::{InnerTimeout, TimeoutPlace};
 use super::probes::Probe;
 use crate::kubernetes::{Pointer, array_at, json, text_at};
 
@@ -58,9 +58,7 @@ pub(super) fn add_mesh_timeouts_to_probes(containers: &mut [Container], object: 
             };
             probe.inner = mesh_timeout.map(|(seconds, at)| InnerTimeout {
                 seconds,
-                at,
-                before: String::new(),
-                after: String::new(),
+                place: TimeoutPlace::Field { at, before: String::new(), after: String::new() },
             });
         }
     }

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::probe_timeout::{
-    CommandToken, InnerTimeout, MAX_BYTES, find_duration_argument, has_shell_loop, is_bitnami_ping_script,
-    split_probe_command_into_shell_words,
+    CommandToken, InnerTimeout, MAX_BYTES, TimeoutPlace, find_duration_argument, has_shell_loop,
+    is_bitnami_ping_script, split_probe_command_into_shell_words,
 };
 use super::probes::Probes;
 use super::start::filesystem::{ContainerMounts, MountedPathContent};
@@ -36,7 +36,9 @@ pub(super) fn record_mounted_script_timeouts_in_probes(probes: &mut Probes, moun
                 let timeout = match limit {
                     ScriptTimeout::Argument(number) => nth_argument_of_program(&tokens, index, number)
                         .and_then(|token| token.parse_as_timeout_duration(&command, &probe.at.join("exec/command"))),
-                    ScriptTimeout::Seconds(seconds) => Some(InnerTimeout::from_mounted_script(path, seconds)),
+                    ScriptTimeout::Seconds(seconds) => {
+                        Some(InnerTimeout { seconds, place: TimeoutPlace::Script(path.to_owned()) })
+                    }
                 };
                 let shortest = probe.inner.as_ref().map_or(i64::MAX, |inner| inner.seconds);
                 if timeout.as_ref().is_some_and(|timeout| (1..shortest).contains(&timeout.seconds)) {
@@ -210,7 +212,10 @@ mod tests {
         let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": spec});
         let mut workload = Workload::read(&pod, &Snapshot::complete([&Arc::new(map)]))?;
         let inner = workload.containers.remove(0).probes.readiness?.inner?;
-        Some((inner.seconds, inner.mounted_script_path().map_or_else(|| inner.raised(5), |path| format!("in {path}"))))
+        Some((
+            inner.seconds,
+            inner.mounted_script_path().map_or_else(|| inner.raised(5).unwrap().1, |path| format!("in {path}")),
+        ))
     }
 
     #[test]

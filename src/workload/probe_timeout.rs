@@ -17,31 +17,33 @@ const MAX_TIMEOUTS: usize = 16;
 pub struct InnerTimeout {
     /// The timeout in seconds.
     pub seconds: i64,
-    /// The path of the command's argument that contains the timeout; the root if a mounted script contains it.
-    pub at: Pointer,
-    /// The text before the timeout's number in the probe's argument, such as `timeout ` in `timeout 5 redis-cli ping`.
-    /// If a mounted script contains the timeout, this is the script's path instead.
-    pub before: String,
-    /// The text after the timeout's number in the probe's argument, such as the client's command in
-    /// `timeout 5 redis-cli ping`.
-    pub after: String,
+    /// Where the timeout is written.
+    pub(crate) place: TimeoutPlace,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum TimeoutPlace {
+    /// A string of the workload, with the text around the number, such as `timeout ` and ` redis-cli ping`.
+    Field { at: Pointer, before: String, after: String },
+    /// The mounted script at this path, in which no patch of the workload can raise the timeout.
+    Script(String),
 }
 
 impl InnerTimeout {
-    /// Returns the command's argument with the timeout replaced by `new_timeout_seconds`.
-    #[must_use]
-    pub fn raised(&self, new_timeout_seconds: i64) -> String {
-        format!("{}{new_timeout_seconds}{}", self.before, self.after)
+    /// Returns the field that contains the timeout, and its text with `seconds` instead; `None` for a mounted script.
+    pub(crate) fn raised(&self, seconds: i64) -> Option<(Pointer, String)> {
+        match &self.place {
+            TimeoutPlace::Field { at, before, after } => Some((at.clone(), format!("{before}{seconds}{after}"))),
+            TimeoutPlace::Script(_) => None,
+        }
     }
 
-    /// Returns a timeout that is written in a mounted script, so that no patch of the workload can raise it.
-    pub(super) fn from_mounted_script(script_path: &str, seconds: i64) -> Self {
-        Self { seconds, at: Pointer::root(), before: script_path.to_owned(), after: String::new() }
-    }
-
-    /// Returns the path of the mounted script that contains the timeout; `None` if the probe's command contains it.
+    /// Returns the path of the mounted script that contains the timeout; `None` if a field contains it.
     pub(crate) fn mounted_script_path(&self) -> Option<&str> {
-        (self.at == Pointer::root()).then_some(&self.before)
+        match &self.place {
+            TimeoutPlace::Script(path) => Some(path),
+            TimeoutPlace::Field { .. } => None,
+        }
     }
 }
 
@@ -152,12 +154,9 @@ impl CommandToken<'_> {
         let unit = if unit == Some('s') { "s" } else { "" };
         #[expect(clippy::cast_possible_truncation, reason = "more seconds than fit are as good as the most that do")]
         let seconds = seconds.ceil() as i64;
-        Some(InnerTimeout {
-            seconds,
-            at: command_at.key(self.argument_index),
-            before: before.to_owned(),
-            after: format!("{unit}{rest}"),
-        })
+        let at = command_at.key(self.argument_index);
+        let place = TimeoutPlace::Field { at, before: before.to_owned(), after: format!("{unit}{rest}") };
+        Some(InnerTimeout { seconds, place })
     }
 }
 
@@ -217,7 +216,8 @@ mod tests {
     #[track_caller]
     fn expect_timeout(command: &[&str]) -> (i64, String, String) {
         let CommandTimeout::Limited(limit) = read(command) else { panic!("{command:?} has no limit") };
-        (limit.seconds, limit.at.to_string(), limit.raised(5))
+        let (at, text) = limit.raised(5).unwrap();
+        (limit.seconds, at.to_string(), text)
     }
 
     #[test]

@@ -274,7 +274,7 @@ impl AccessArgs {
             Some(QueryError::ConnectionRefused(reason) | QueryError::Unreachable(reason)) => {
                 Err(CliError::Run(format!("can't reach {address}: {reason}")))
             }
-            Some(refusal) if answers == Answers::default() || answers.was_refused_for_maxclients() => {
+            Some(refusal) if answers == Answers::default() || answers.is_at_maxclients => {
                 Err(CliError::Run(format!("measuring the server requires {}", refusal.describe_missing_input(address))))
             }
             _ => Ok(answers),

@@ -57,7 +57,7 @@ const MAX_PERCENT_OF_MAXCLIENTS: u64 = 80;
 impl ModelRule for LiveClientsSpike {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
-            if server.answers.was_refused_for_maxclients() {
+            if server.answers.is_at_maxclients {
                 return Some(ServerProblem {
                     severity: Severity::High,
                     gap: 1.0,

@@ -175,7 +175,7 @@ fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> Proposed
         return raise(None)
             .with_remark(ViolationRemark::Caveat(format!("the script keeps its own timeout: {manual_step}")));
     }
-    match short_inner.map(|inner| (inner.at.clone(), Value::from(inner.raised(minimum_seconds)))) {
+    match short_inner.and_then(|inner| inner.raised(minimum_seconds)).map(|(at, text)| (at, Value::from(text))) {
         // `timeoutSeconds` is already long enough, so only the timeout inside the probe's command is raised.
         Some((at, text)) if probe.timeout_seconds >= wanted => {
             let both = raise(Some((at.clone(), text.clone())));

@@ -21,8 +21,6 @@ const MAX_WORKLOADS_PER_MASTER: usize = 16;
 const MAX_COMPARED_WORKLOADS: usize = 256;
 /// The fewest Sentinels that can still fail over after one of them is lost.
 const MIN_SENTINELS: u64 = 3;
-/// The placeholder for a master's name in [`Ties::fellows`], used if the Sentinels' configuration can't be read.
-const UNSEEN_MASTER: &str = "";
 
 /// The Sentinels of other workloads that monitor a workload's servers, or monitor the same master as its own Sentinels.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -32,6 +30,8 @@ pub struct Ties {
     /// For each master name, the number of Sentinels in other workloads that monitor that master too, if there are any.
     /// The number is `None` if such a workload has an unknown Pod count, or if undetected Sentinels may exist.
     pub fellows: Vec<(String, Option<u64>)>,
+    /// True if other Sentinels may monitor a master whose name can't be read.
+    pub has_unseen_fellows: bool,
 }
 
 impl Workload {
@@ -49,7 +49,7 @@ impl Workload {
             master.sentinels_in_other_workloads = fellows.map_or(Some(0), |(_, count)| *count);
         }
         if let Some(sentinels) = &mut self.sentinels {
-            if ties.fellows.iter().any(|(name, _)| name == UNSEEN_MASTER) {
+            if ties.has_unseen_fellows {
                 sentinels.count = None;
             }
             self.unknown = list_unknown_facts(self);
@@ -66,12 +66,11 @@ impl Workload {
     #[must_use]
     pub fn tied_as(mut self, earlier: &Self) -> Self {
         let masters = earlier.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
-        let mut fellows: Vec<_> =
-            masters.map(|master| (master.name.clone(), master.sentinels_in_other_workloads)).collect();
-        if earlier.sentinels.as_ref().is_some_and(|sentinels| sentinels.count.is_none()) {
-            fellows.push((UNSEEN_MASTER.to_owned(), None));
-        }
-        self.tie(&Ties { watched_by: earlier.watched_by.clone(), fellows });
+        self.tie(&Ties {
+            watched_by: earlier.watched_by.clone(),
+            fellows: masters.map(|master| (master.name.clone(), master.sentinels_in_other_workloads)).collect(),
+            has_unseen_fellows: earlier.sentinels.as_ref().is_some_and(|sentinels| sentinels.count.is_none()),
+        });
         self
     }
 
@@ -256,7 +255,7 @@ impl Peer {
     /// the number of Sentinels in other workloads is unknown.
     pub(crate) fn mark_low_sentinel_counts_unknown(&self, ties: &mut Ties) {
         if self.masters.is_empty() && self.has_sentinels_but_too_few_to_lose_one_even_with(0) {
-            ties.fellows.push((UNSEEN_MASTER.to_owned(), None));
+            ties.has_unseen_fellows = true;
         }
         for (name, _) in &self.masters {
             let known = ties.fellows.iter().find(|(known, _)| known == name).and_then(|(_, count)| *count);
