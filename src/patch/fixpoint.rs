@@ -17,46 +17,14 @@ use crate::kubernetes::{ObjectRef, Pointer, Quantity};
 use crate::rules::{Derived, Edit, Finding, Stage};
 use crate::workload::Workload;
 
-/// The result of running the rules on the object that is being fixed.
-#[derive(Debug, Default)]
-pub struct Evaluation {
-    /// The model; `None` if the object that is being fixed is not a workload, such as a Service.
-    pub workload: Option<Arc<Workload>>,
-    /// The findings whose fixes are to be applied.
-    pub findings: Vec<Finding>,
-}
-
-/// The result of [`apply_to_fixpoint`].
-#[derive(Debug, Default)]
-pub struct Fixed {
-    /// The findings that were fixed.
-    pub applied: Vec<Finding>,
-    /// True if the last round of fixes changed nothing. If false, the caller must not patch the object.
-    pub converged: bool,
-}
-
-/// Applies fixes to `object` until no fix remains, and records them in `mark`. `previous_mark` is the previous mark, which
-/// has the user's original values from before Plimsoll replaced them. `evaluate` receives the object, and the findings
-/// that were fixed since its previous call.
-pub fn apply_to_fixpoint(
-    object: &mut Value,
-    mark: &mut Mark,
-    previous_mark: &Mark,
-    evaluate: &mut dyn FnMut(&Value, &[Finding]) -> Evaluation,
-) -> Fixed {
-    let mut applied = Vec::new();
-    let converged = apply_fixes_until_converged(object, mark, previous_mark, &mut applied, &mut |object, fixed| {
-        let Evaluation { workload, findings } = evaluate(object, fixed);
-        (workload, findings)
-    });
-    Fixed { applied, converged }
-}
-
 /// A callback that returns the model of the object that is being fixed, and the findings to fix next.
 type Evaluate<'a, F> = dyn FnMut(&Value, &[F]) -> (Option<Arc<Workload>>, Vec<F>) + 'a;
 
-/// Applies fixes as [`apply_to_fixpoint`] does, for any type that contains a [`Finding`], and appends the fixed
-/// findings to `fixed_findings`. Returns true if the fixes converge.
+/// Applies fixes to `object` until none remains, records them in `mark`, and appends their findings to `fixed_findings`.
+/// `preserved` is the previous mark, which has the user's original values. `evaluate` receives the object, and the
+/// findings that were fixed since its previous call.
+///
+/// Returns true if the fixes converge. Otherwise the caller must not patch the object.
 pub(crate) fn apply_fixes_until_converged<F: Borrow<Finding>>(
     object: &mut Value,
     mark: &mut Mark,

@@ -1,6 +1,6 @@
 //! Turns fixes into minimal, idempotent JSON patches (RFC 6902).
 //!
-//! Fixes change a working copy of the received object ([`apply_to_fixpoint`]), and the patch is the difference between
+//! Fixes change a working copy of the received object (`fixpoint.rs`), and the patch is the difference between
 //! the two ([`diff()`]). The [`Mark`] records the values that Plimsoll wrote, so that later updates neither lose them nor
 //! cause a rollout ([`ownership`]). Objects are never decoded into typed structs, so unknown fields survive.
 
@@ -26,7 +26,7 @@ pub use self::delivery::config_map::{Line, keep_lines, lines, put_line, take_out
 pub use self::delivery::path::DeliveryPath;
 pub use self::diff::diff;
 pub use self::edit::TreeError;
-pub use self::fixpoint::{Evaluation, Fixed, apply_fix, apply_to_fixpoint};
+pub use self::fixpoint::apply_fix;
 pub(crate) use self::fixpoint::{add_and_record_directive, apply_fixes_until_converged};
 pub use self::ownership::mark::{ANNOTATION as MARK_ANNOTATION, Entry, Key, Mark};
 pub use self::ownership::report::{AppliedValue, applied_values};

@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 
 use super::directive::Directive;
 use crate::kubernetes::{Pointer, Snapshot};
+use crate::patch::apply_fixes_until_converged;
 use crate::patch::ownership::mark::{Key, Mark};
 use crate::patch::ownership::owned::{directives_with_same_delivery, entry_as_directive, has_marked_value};
 use crate::patch::ownership::{Update, roll_out, still_owned, update};
-use crate::patch::{Evaluation, apply_to_fixpoint};
 use crate::rules::{Context, Derivation, Door, Finding, Fix, Lifecycle, Severity};
 use crate::workload::{Fact, OVERLAY_ANNOTATION, Workload};
 
@@ -110,12 +110,18 @@ fn list_findings_for_unset_directives(
 /// Returns the object that is stored after the webhook has mutated a create request.
 fn mutate_on_create(received: &Value, wanted: &WantedDirectives, one_by_one: bool) -> Value {
     let mut rollout = roll_out(received, still_owned(received));
-    let fixed = apply_to_fixpoint(&mut rollout.object, &mut rollout.mark, &rollout.carried, &mut |object, _| {
-        let workload = Workload::read(object, &snapshot_with_config_map()).unwrap();
-        let findings = list_findings_for_unset_directives(&workload, wanted, one_by_one);
-        Evaluation { workload: Some(Arc::new(workload)), findings }
-    });
-    assert!(fixed.converged);
+    let converged = apply_fixes_until_converged(
+        &mut rollout.object,
+        &mut rollout.mark,
+        &rollout.carried,
+        &mut Vec::new(),
+        &mut |object, _| {
+            let workload = Workload::read(object, &snapshot_with_config_map()).unwrap();
+            let findings = list_findings_for_unset_directives(&workload, wanted, one_by_one);
+            (Some(Arc::new(workload)), findings)
+        },
+    );
+    assert!(converged);
     rollout.mark.write(&mut rollout.object);
     rollout.object
 }
