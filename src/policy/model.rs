@@ -41,13 +41,8 @@ pub struct Policy {
     /// installed without such a default.
     pub(crate) default_memory: Option<MemorySize>,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
-    /// The ruleset that the policy names, if any.
-    pub(crate) pin: Option<Ruleset>,
-    /// The ruleset in force.
+    /// The pin; `None` if the policy has none.
     pub(crate) ruleset: Option<Ruleset>,
-    /// The original settings, by rule id, of the rules whose actions were lowered (such as from `deny` to `audit`)
-    /// because the rules are newer than the policy's ruleset.
-    pub(super) uncapped: BTreeMap<&'static str, RuleSetting>,
     pub(crate) custom: Vec<CustomRule>,
     pub(crate) images: Vec<ImageAlias>,
     pub(crate) exceptions: RawExceptions,
@@ -106,17 +101,9 @@ impl RuleSetting {
             && self.actions_for_severity(self.info.severity).action == Action::Mutate
     }
 
-    /// Returns true if the rule's fix limits a client output buffer. `derive: resilient` enables such fixes under any
-    /// ruleset.
+    /// Returns true if the rule's fix limits a client output buffer. `derive: resilient` enables such fixes.
     pub(super) fn has_fix_that_limits_client_output_buffer(&self) -> bool {
         self.info.adds_directive.and_then(OutputBufferClass::from_directive_name).is_some()
-    }
-
-    fn cap_actions(&mut self, cap: Action) {
-        for response in std::iter::once(&mut self.response).chain(self.severities.values_mut()) {
-            response.action = response.action.min(cap);
-            response.otherwise = response.otherwise.min(cap);
-        }
     }
 
     fn is_off_for_all_severities(&self) -> bool {
@@ -138,13 +125,9 @@ impl Policy {
         })
     }
 
-    /// Returns the action and the fallback action for a violation. A check that a newer ruleset added to an existing
-    /// rule warns at most, even if the policy names the rule.
+    /// Returns the action and the fallback action for a violation.
     pub(crate) fn action_and_fallback_for(&self, violation: &Violation) -> (Action, Action) {
         let (action, otherwise) = self.action(&violation.rule, violation.severity);
-        if self.find_unselected_ruleset_that_added_check(violation).is_some() {
-            return (action.min(Action::Warn), otherwise.min(Action::Warn));
-        }
         if violation.is_never_denied || violation.purpose_source.is_some_and(PurposeSource::is_inferred) {
             // A purpose that was inferred from labels or clients, and not declared, may lead to a patch but never to a
             // denial.
@@ -156,12 +139,6 @@ impl Policy {
     /// Returns true if this policy denies a request with this violation, at least when the violation can't be fixed.
     pub(crate) fn denies_violation_if_unfixed(&self, violation: &Violation) -> bool {
         self.action_and_fallback_for(violation).1 == Action::Deny
-    }
-
-    /// Returns the ruleset that extended an existing rule to report this violation, if this policy has not opted into
-    /// that ruleset yet; `None` if it has, or if the rule always reported such violations.
-    pub(crate) fn find_unselected_ruleset_that_added_check(&self, violation: &Violation) -> Option<Ruleset> {
-        violation.since.filter(|since| self.ruleset < Some(*since))
     }
 
     /// Returns true if a fix of this policy adds `directive` to the ConfigMap that a server mounts, when the server
@@ -195,7 +172,11 @@ impl Policy {
 
     /// Returns the values that tell this policy from an edited one. Marks store a digest of them, so their form is fixed.
     pub(crate) fn identity(&self) -> [serde_json::Value; 3] {
-        [serde_json::json!(self.name), serde_json::json!(self.checksum), serde_json::json!(self.ruleset)]
+        [
+            serde_json::json!(self.name),
+            serde_json::json!(self.checksum),
+            serde_json::json!(Ruleset::in_force(self.ruleset)),
+        ]
     }
 
     /// Returns true if the policy exempts this user, whose requests are then neither patched nor denied.
@@ -207,106 +188,17 @@ impl Policy {
         })
     }
 
-    /// Caps the actions of rules newer than `ruleset`, so that an upgrade of Plimsoll never starts to deny or patch.
-    /// Also applies the defaults of `ruleset` to the rules that the policy does not configure explicitly.
-    pub(super) fn apply_ruleset_defaults_and_cap_newer_rules(
-        &mut self,
-        ruleset: Option<Ruleset>,
-        rule_ids_set_explicitly_by_policy: &[String],
-    ) {
-        self.pin = ruleset;
-        let ruleset = Some(Ruleset::in_force(ruleset));
-        self.ruleset = ruleset;
-        self.disable_pubsub_buffer_rule_unless_configured(rule_ids_set_explicitly_by_policy);
-        self.enable_cache_rdb_off_fix_if_ruleset_allows(rule_ids_set_explicitly_by_policy);
-        let is_resilient = self.derivation.is_resilient();
-        for setting in self
-            .rules
-            .values_mut()
-            .filter(|setting| !(is_resilient && setting.has_fix_that_limits_client_output_buffer()))
-        {
-            let is_named = rule_ids_set_explicitly_by_policy.iter().any(|id| id == setting.info.id);
-            let awaits_denial = setting.traits.denies_proved_part_since > ruleset;
-            if awaits_denial && !is_named {
-                setting.cap_actions(Action::Warn);
-            }
-            let cap = match ruleset {
-                Some(Ruleset(version)) if setting.info.since > version && awaits_denial => Action::Warn,
-                Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
-                None if setting.info.since > Ruleset::FIRST.0 && !is_named => Action::Warn,
-                _ => continue,
-            };
-            // A newer rule that adds a directive is turned off unless the policy names it: it applies to most servers,
-            // and `plimsoll fix` would write the directive under any other action.
-            let cap = if setting.info.adds_directive.is_some() && !is_named { Action::Off } else { cap };
-            self.uncapped.insert(setting.info.id, setting.clone());
-            setting.cap_actions(cap);
-        }
-    }
-
-    /// Turns off the rule that limits Pub/Sub output buffers, if the ruleset makes it opt-in and the policy neither
-    /// configures it nor sets `derive: resilient` or `derive: headroom`. Such a limit loses messages even on an empty
-    /// server.
-    fn disable_pubsub_buffer_rule_unless_configured(&mut self, rule_ids_set_explicitly_by_policy: &[String]) {
+    /// Sets the actions that depend on more than the profile, for the rules that the policy does not name.
+    pub(super) fn settle_unnamed_rules(&mut self, named: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
-        if is_derived || !rules::ruleset::should_limit_pubsub_buffers_only_if_configured(self.ruleset) {
-            return;
-        }
-        for setting in self.rules.values_mut() {
-            if setting.mutates_by_adding_directive(OutputBufferClass::Subscriber.directive_name())
-                && !rule_ids_set_explicitly_by_policy.iter().any(|id| id == setting.info.id)
-            {
+        for setting in self.rules.values_mut().filter(|setting| !named.iter().any(|id| id == setting.info.id)) {
+            if setting.traits.is_opt_in && !is_derived {
                 setting.response = FindingActions { action: Action::Off, otherwise: Action::Off };
-            }
-        }
-    }
-
-    /// Enables the fix that writes `save ""` for caches, if the ruleset allows that and the policy does not configure
-    /// the rule. A cache then passes a profile that requires a volume.
-    fn enable_cache_rdb_off_fix_if_ruleset_allows(&mut self, rule_ids_set_explicitly_by_policy: &[String]) {
-        if !rules::ruleset::should_exempt_caches_from_data_loss_denials(self.ruleset) {
-            return;
-        }
-        for setting in self.rules.values_mut() {
-            let is_named = rule_ids_set_explicitly_by_policy.iter().any(|id| id == setting.info.id);
-            if setting.info.adds_directive == Some(rules::SAVE) && setting.is_off_for_all_severities() && !is_named {
+            } else if setting.traits.always_fixes_caches && setting.is_off_for_all_severities() {
                 setting.response = FindingActions { action: Action::Mutate, otherwise: Action::Warn };
                 setting.is_only_for_caches = true;
             }
         }
-    }
-
-    /// Returns the newer ruleset under which this policy would take a stronger action on the violation, if any.
-    pub(crate) fn find_newer_ruleset_with_stricter_action(&self, violation: &Violation) -> Option<Ruleset> {
-        if let Some(ruleset) = self.find_unselected_ruleset_that_added_check(violation) {
-            return Some(ruleset);
-        }
-        let uncapped = self.uncapped.get(violation.rule.as_str())?;
-        let is_capped = uncapped.actions_for_severity(violation.severity)
-            != self.rules.get(uncapped.info.id)?.actions_for_severity(violation.severity);
-        is_capped.then_some(Ruleset(uncapped.info.since))
-    }
-
-    /// Returns the ruleset that the user has to opt into before this violation affects the CLI's exit code; `None` if
-    /// no newer ruleset is needed for that.
-    pub(crate) fn find_ruleset_needed_to_affect_exit_code(&self, violation: &Violation) -> Option<Ruleset> {
-        let rule_since = self.uncapped.get(violation.rule.as_str()).map(|uncapped| Ruleset(uncapped.info.since));
-        self.find_unselected_ruleset_that_added_check(violation)
-            .or(rule_since)
-            .filter(|ruleset| *ruleset > Ruleset::NEWEST_COUNTED_BY_DEFAULT)
-    }
-
-    /// Returns a copy of this policy as if it had opted into `ruleset`: the rules added up to that version get their
-    /// full actions, such as `deny` instead of `audit`.
-    pub(crate) fn with_ruleset_raised_to(&self, ruleset: Ruleset) -> Self {
-        let mut raised = self.clone();
-        raised.ruleset = self.ruleset.max(Some(ruleset));
-        for (id, uncapped) in &self.uncapped {
-            if uncapped.info.since <= ruleset.0 {
-                raised.rules.insert(id, uncapped.clone());
-            }
-        }
-        raised
     }
 
     /// Returns a copy of this policy whose fixes write the size of `fix --memory`.
@@ -340,9 +232,7 @@ impl Policy {
             on_recovery: OnRecovery::Deny,
             default_memory: None,
             rules: BTreeMap::new(),
-            pin: None,
             ruleset: None,
-            uncapped: BTreeMap::new(),
             custom: Vec::new(),
             images: Vec::new(),
             exceptions: RawExceptions::default(),

@@ -16,7 +16,6 @@ use super::exception::Exception;
 use super::ignored::IgnoredRule;
 use super::model::Policy;
 use super::purposes::{PurposeDeclaration, RepositoryPurposes};
-use super::ruleset_source::RulesetSource;
 use crate::kubernetes::{Inventory, ObjectRef, text_at};
 use crate::purpose::RepositoryEvidence;
 use crate::rules::{self, Finding, GivenMemory, Ruleset};
@@ -30,7 +29,6 @@ pub struct Policies {
     pub(crate) ranked: Arc<[Policy]>,
     /// The profile for workloads that no policy matches.
     fallback: Arc<Policy>,
-    pub(super) fallback_source: RulesetSource,
     pub(crate) exceptions: Arc<[Exception]>,
     pub(crate) ignored: Arc<[IgnoredRule]>,
     pub(crate) repository: Option<Arc<RepositoryPurposes>>,
@@ -64,7 +62,7 @@ impl Policies {
     pub(crate) fn installation_defaults(&self) -> InstallationDefaults {
         InstallationDefaults {
             profile: self.fallback.name.clone(),
-            ruleset: self.fallback.pin,
+            ruleset: self.fallback.ruleset,
             write_to: self.fallback.write_to,
             images: self.fallback.images.clone(),
             exceptions_namespace: self.fallback.exceptions.namespaces.first().cloned(),
@@ -111,7 +109,6 @@ impl Policies {
         Self {
             ranked: Arc::default(),
             fallback: Arc::new(fallback),
-            fallback_source: RulesetSource::Flag,
             exceptions: Arc::default(),
             ignored: Arc::default(),
             repository: None,
@@ -140,25 +137,15 @@ impl Policies {
         self
     }
 
-    /// Returns a copy of these policies as if each had opted into `ruleset`: the rules added up to that version get
-    /// their full actions, such as `deny` instead of `audit`.
-    pub(crate) fn with_ruleset_raised_to(&self, ruleset: Ruleset) -> Self {
-        Self {
-            ranked: self.ranked.iter().map(|policy| policy.with_ruleset_raised_to(ruleset)).collect(),
-            fallback: Arc::new(self.fallback.with_ruleset_raised_to(ruleset)),
-            ..self.clone()
-        }
-    }
-
     /// Replaces the settings for workloads that no policy matches. `defaults` must name a shipped profile.
     pub(crate) fn with_installation_defaults(mut self, defaults: &InstallationDefaults) -> Self {
         let fallback = Arc::make_mut(&mut self.fallback);
-        if (fallback.name != defaults.profile || fallback.pin != defaults.ruleset)
-            && let Ok(profile) =
-                load::load_profile_capping_rules_newer_than_ruleset(&defaults.profile, defaults.ruleset)
+        if fallback.name != defaults.profile
+            && let Ok(profile) = load::load_profile(&defaults.profile)
         {
             *fallback = profile;
         }
+        fallback.ruleset = defaults.ruleset;
         fallback.write_to = defaults.write_to;
         fallback.images.clone_from(&defaults.images);
         fallback.exceptions.namespaces = Vec::from_iter(defaults.exceptions_namespace.clone());
@@ -175,19 +162,8 @@ impl Policies {
         }
     }
 
-    /// Returns the newest ruleset that the fallback profile or any policy names; `None` if none names a ruleset.
-    pub(crate) fn newest_ruleset_named_by_any_policy(&self) -> Option<Ruleset> {
-        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset).max()
-    }
-
     pub(crate) fn list_pins(&self) -> impl Iterator<Item = Ruleset> {
-        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.pin)
-    }
-
-    /// Returns the setting from which the ruleset of `policy` comes, such as `--ruleset` or `spec.ruleset`. `policy`
-    /// must be a reference from [`Self::of`], because it is compared by address.
-    pub(crate) fn find_setting_that_selects_ruleset(&self, policy: &Policy) -> RulesetSource {
-        if std::ptr::eq(policy, Arc::as_ptr(&self.fallback)) { self.fallback_source } else { RulesetSource::Policy }
+        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset)
     }
 
     /// Sets the global mode (`observe`, `warn` or `enforce`). No policy runs in a stricter mode than this.

@@ -9,10 +9,8 @@ use super::defaults::InstallationDefaults;
 use super::exception::Exception;
 use super::installed::InstalledWebhookSettings;
 use super::model::Policy;
-use super::ruleset_source::RulesetSource;
 use super::set::Policies;
 use crate::kubernetes::ObjectRef;
-use crate::rules::Ruleset;
 use crate::yaml::{Diagnostic, Diagnostics};
 
 /// A policy or exception from the cluster that is skipped as invalid, with its errors.
@@ -30,18 +28,13 @@ impl Policies {
     /// # Errors
     /// Fails if no profile has that name. The message lists the valid names.
     pub fn profile(name: &str) -> Result<Self, Diagnostics> {
-        Self::load_profile_with_ruleset(name, None)
-    }
-
-    /// Loads a shipped profile, pinned to a ruleset if one is given.
-    pub(crate) fn load_profile_with_ruleset(name: &str, ruleset: Option<Ruleset>) -> Result<Self, Diagnostics> {
-        Ok(Self::from_fallback_profile(load::load_profile_capping_rules_newer_than_ruleset(name, ruleset)?))
+        Ok(Self::from_fallback_profile(load::load_profile(name)?))
     }
 
     /// Parses policies and exceptions from `files`, which are pairs of a file name and YAML text with any number of
     /// documents. `baseline` applies to workloads that no policy matches.
     ///
-    /// One of the files may be the webhook's Deployment as JSON. Its profile, ruleset and default memory then apply as they
+    /// One of the files may be the webhook's Deployment as JSON. Its settings, such as the profile, then apply as they
     /// do in its cluster.
     ///
     /// # Errors
@@ -74,16 +67,12 @@ impl Policies {
         policies: Vec<Policy>,
         exceptions: Vec<Exception>,
     ) -> Result<Self, Diagnostics> {
-        let mut profile = Self::from_installation_defaults(defaults)?;
-        if defaults.ruleset.is_none() {
-            profile.fallback_source = RulesetSource::Unmatched;
-        }
-        Ok(profile.with_policies_and_exceptions(policies, exceptions))
+        Ok(Self::from_installation_defaults(defaults)?.with_policies_and_exceptions(policies, exceptions))
     }
 
     /// Loads the profile that `defaults` names, such as `baseline`, without any policies or exceptions.
     pub(crate) fn from_installation_defaults(defaults: &InstallationDefaults) -> Result<Self, Diagnostics> {
-        Ok(Self::load_profile_with_ruleset(&defaults.profile, defaults.ruleset)?.with_installation_defaults(defaults))
+        Ok(Self::profile(&defaults.profile)?.with_installation_defaults(defaults))
     }
 
     /// Returns a copy of this set with its policies and exceptions replaced by a cluster's `objects`. Invalid objects

@@ -49,23 +49,18 @@ impl RunSettings {
         let defaults = policies.installation_defaults();
         let mut used = Vec::new();
         for policy in policies.ranked.iter() {
-            let ruleset = policy.ruleset.map(|ruleset| ruleset.to_string());
+            let ruleset = Some(Ruleset::in_force(policy.ruleset).to_string());
             used.push(UsedPolicy { name: policy.name.clone(), ruleset, checksum: policy.checksum.clone() });
         }
         Self {
             profile: defaults.profile,
             profile_from: None,
-            ruleset: Some(Ruleset::in_force(defaults.ruleset).to_string()),
+            ruleset: Some(defaults.ruleset_in_force().to_string()),
             ruleset_from: None,
             mode: policies.mode,
             policies: used,
             forecast_options: None,
         }
-    }
-
-    /// Returns the newest ruleset that the profile or a policy names.
-    pub(crate) fn newest_ruleset(&self) -> Option<Ruleset> {
-        self.named_rulesets().filter_map(|ruleset| ruleset.parse().ok()).max()
     }
 
     /// Lists the rulesets that the profile and the policies name, as they are saved.
@@ -94,7 +89,7 @@ impl RunSettings {
         format!("Judged by {}.{}", self.describe_profile_and_policies(), forecast.unwrap_or_default())
     }
 
-    /// Returns a phrase such as `profile resilient and ruleset 0.6 from plimsoll.toml`.
+    /// Returns a phrase such as `profile resilient and ruleset 0.12 from plimsoll.toml`.
     pub(crate) fn describe_profile_and_policies(&self) -> String {
         let origin = |from: Option<&str>| from.map_or(" by default".to_owned(), |from| format!(" from {from}"));
         let is_shared = self.profile_from == self.ruleset_from;
@@ -179,8 +174,8 @@ mod tests {
     fn describes_the_origin_of_a_profile_but_ignores_it_in_comparisons() {
         let default = RunSettings::new(&Policies::profile("baseline").unwrap());
         let named = RunSettings { profile_from: Some("a.toml".to_owned()), ..default.clone() };
-        assert_eq!(default.describe_profile_and_policies(), "profile baseline and no ruleset by default");
-        assert_eq!(named.describe_profile_and_policies(), "profile baseline from a.toml, and no ruleset by default");
+        assert_eq!(default.describe_profile_and_policies(), "profile baseline and ruleset 0.12 by default");
+        assert_eq!(named.describe_profile_and_policies(), "profile baseline from a.toml, and ruleset 0.12 by default");
         assert_eq!(named.describe_difference_from(&default), None);
     }
 }

@@ -75,6 +75,10 @@ pub(crate) struct RuleTraits {
     pub(crate) denies_proved_part_since: Option<Ruleset>,
     /// True if the rule has no safe fix, but that of another rule, such as `save ""`, can resolve its findings.
     pub(crate) is_fixed_by_other_rules: bool,
+    /// True if the rule is on only in a policy that names it, or whose `derive` is `resilient` or `headroom`.
+    pub(crate) is_opt_in: bool,
+    /// True if the rule fixes a cache even where the profile turns it off, unless the policy names it.
+    pub(crate) always_fixes_caches: bool,
     /// True if the rule needs admission to list the namespace's Services whenever a server has no password.
     pub(crate) lists_services: bool,
     /// True if the rule's advice is about the container's requests and limits, or is derived from them.
@@ -113,6 +117,8 @@ impl RuleTraits {
         is_essential: false,
         denies_proved_part_since: None,
         is_fixed_by_other_rules: false,
+        is_opt_in: false,
+        always_fixes_caches: false,
         lists_services: false,
         follows_resources: false,
         follows_data_size: false,

@@ -232,7 +232,7 @@ pub(super) fn describe_passed_check(sizes: &RecommendedSizes) -> String {
     let load = &sizes.load;
     let check = format!("plimsoll check --profile {}", command_line_spelling_of(&load.given_or_inferred_profile()));
     match load.purpose {
-        Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check} --ruleset latest`."),
+        Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check}`."),
         None => format!("These sizes pass `{check}`."),
     }
 }

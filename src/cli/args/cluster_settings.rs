@@ -36,7 +36,7 @@ pub(crate) struct LocalPolicies {
 impl ClusterSettingsArgs {
     /// Returns the profile and the ruleset from the flags, else from plimsoll.toml, else from the installed webhook.
     /// Prints a note that names them, unless both were given as options.
-    pub(crate) fn resolve_profile_and_ruleset(
+    pub(crate) fn resolve_defaults(
         &self,
         flags: &DefaultsArgs,
         installed: Option<InstallationDefaults>,

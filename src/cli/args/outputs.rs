@@ -40,7 +40,7 @@ pub(crate) struct OutputArgs {
     all: bool,
     /// Show each finding with its source lines, the reasons for its fix, and the webhook's action.
     ///
-    /// Under rulesets before 0.4, the text always has them. In an audit of several workloads, it implies `--all`.
+    /// In an audit of several workloads, it implies `--all`.
     #[arg(long)]
     details: bool,
     #[command(flatten)]

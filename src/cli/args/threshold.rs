@@ -11,8 +11,8 @@ use crate::rules::Severity;
 const EXIT_INCOMPLETE: u8 = 2;
 /// The exit code if no object could be read, or if `--require-workloads` finds no workload.
 const EXIT_NO_INPUT: u8 = 3;
-/// The exit code if a document that may contain Redis could not be read. It is also used if a Redis was not judged
-/// under ruleset 0.3, or if anything could not be read or determined under `--strict`.
+/// The exit code if a document that may contain Redis could not be read. It is also used if a Redis was not judged,
+/// or if anything could not be read or determined under `--strict`.
 const EXIT_UNSEEN: u8 = 1;
 /// The exit code under `--fail-on outage` if a Redis does not serve clients.
 const EXIT_OUTAGE: u8 = 15;

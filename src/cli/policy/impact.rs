@@ -85,7 +85,7 @@ impl ImpactCommand {
     }
 
     fn report_impact_on_manifests(self, old: Option<PolicySource>, new: &PolicySource) -> Result<ExitCode, CliError> {
-        let defaults = self.settings.resolve_profile_and_ruleset(&self.defaults, None);
+        let defaults = self.settings.resolve_defaults(&self.defaults, None);
         let new = new.load_policies(&defaults)?;
         let old = old.unwrap_or_else(|| PolicySource::Profile(defaults.profile.clone())).load_policies(&defaults)?;
         let manifests = ManifestArgs::new(self.paths, self.namespace).read_manifests()?;
@@ -105,8 +105,7 @@ impl ImpactCommand {
         };
         let ClusterObjectsRead { set, unread, namespace, installed, .. } =
             ClusterObjectsRead::read_from_cluster(&self.cluster, scope)?;
-        let defaults =
-            self.settings.resolve_profile_and_ruleset(&self.defaults, installed.map(|installed| installed.defaults));
+        let defaults = self.settings.resolve_defaults(&self.defaults, installed.map(|installed| installed.defaults));
         let present = add_cluster_policies(&set, &load_profile_policies(&defaults)?);
         let old = old.map(|old| old.load_policies(&defaults)).transpose()?;
         let new = new.load_policies(&defaults)?;

@@ -16,21 +16,18 @@ use crate::policy::action::Action;
 use crate::policy::custom_rules::{self};
 use crate::policy::model::{FindingActions, Policy, RuleSetting};
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
-use crate::rules::{self, Derivation, RuleInfo, Ruleset, Writes};
+use crate::rules::{self, Derivation, RuleInfo, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_did_you_mean_or_choices};
 
-/// Loads a shipped profile, such as `baseline`, and caps the actions of the rules that are newer than `ruleset`.
-pub(crate) fn load_profile_capping_rules_newer_than_ruleset(
-    name: &str,
-    ruleset: Option<Ruleset>,
-) -> Result<Policy, Diagnostics> {
-    let mut policy = load_profile_without_capping_newer_rules(name)?;
-    policy.apply_ruleset_defaults_and_cap_newer_rules(ruleset, &[]);
+/// Loads a shipped profile, such as `baseline`.
+pub(crate) fn load_profile(name: &str) -> Result<Policy, Diagnostics> {
+    let mut policy = read_profile(name)?;
+    policy.settle_unnamed_rules(&[]);
     Ok(policy)
 }
 
-/// Loads a shipped profile without capping the actions of rules that are newer than a ruleset.
-fn load_profile_without_capping_newer_rules(name: &str) -> Result<Policy, Diagnostics> {
+/// Reads a shipped profile as its file has it, for a policy to extend.
+fn read_profile(name: &str) -> Result<Policy, Diagnostics> {
     let text = PROFILES.iter().find(|(profile, _)| *profile == name).map(|(_, text)| *text);
     let Some(text) = text else {
         let message = format!("`{name}` does not exist; write one of {}", PROFILE_NAMES.join(", "));
@@ -93,15 +90,13 @@ fn build_policy_from_spec_on_top_of_profile(
     let listed_rule_ids: Vec<String> = spec.rules.keys().cloned().collect();
     let base = match (base, spec.extends) {
         (Some(base), None) => base,
-        (_, extends) => {
-            match load_profile_without_capping_newer_rules(extends.unwrap_or(ProfileName::Baseline).name()) {
-                Ok(profile) => profile,
-                Err(error) => {
-                    diagnostics.push(Diagnostic::new(at.key("extends"), error.to_string()));
-                    return None;
-                }
+        (_, extends) => match read_profile(extends.unwrap_or(ProfileName::Baseline).name()) {
+            Ok(profile) => profile,
+            Err(error) => {
+                diagnostics.push(Diagnostic::new(at.key("extends"), error.to_string()));
+                return None;
             }
-        }
+        },
     };
     validate_policy_spec(&spec, &at, diagnostics);
     let writes = merge_expected_write_rate_and_snapshot_time(&spec.maxmemory, base.writes.unwrap_or(Writes::ASSUMED));
@@ -123,9 +118,7 @@ fn build_policy_from_spec_on_top_of_profile(
         on_recovery: spec.on_recovery.unwrap_or(base.on_recovery),
         default_memory: None,
         rules: base.rules,
-        pin: None,
         ruleset: None,
-        uncapped: BTreeMap::new(),
         custom: Vec::new(),
         images: spec.images,
         exceptions: spec.exceptions,
@@ -140,9 +133,11 @@ fn build_policy_from_spec_on_top_of_profile(
     policy.custom =
         custom_rules::compile_custom_rules(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
     match spec.ruleset.as_deref().map(str::parse).transpose() {
-        Ok(_) if is_profile => {}
-        Ok(ruleset) => policy.apply_ruleset_defaults_and_cap_newer_rules(ruleset, &listed_rule_ids),
+        Ok(pin) => policy.ruleset = pin,
         Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
+    }
+    if !is_profile {
+        policy.settle_unnamed_rules(&listed_rule_ids);
     }
     Some(policy)
 }

@@ -70,6 +70,7 @@ rule! {
     RuleTraits {
         settings: Some(SettingGroup::MaxmemoryDirective),
         follows_resources: true,
+        is_opt_in: true,
     }
 }
 

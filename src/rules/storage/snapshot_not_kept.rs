@@ -72,6 +72,7 @@ rule! {
     }
     RuleTraits {
         settings: Some(SettingGroup::Limit),
+        always_fixes_caches: true,
     }
 }
 

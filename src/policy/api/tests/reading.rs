@@ -3,7 +3,7 @@
 use super::load_policy_with_spec;
 use crate::policy::action::{Action, Mode};
 use crate::policy::api::files::parse_policies_and_exceptions_from_file_texts;
-use crate::policy::api::load::load_profile_capping_rules_newer_than_ruleset;
+use crate::policy::api::load::load_profile;
 use crate::policy::api::schema::{DeliveryMode, OnError, Replaces};
 use crate::policy::model::Policy;
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
@@ -12,7 +12,7 @@ use crate::rules::{self, Door, Doors, Severity};
 #[test]
 fn every_profile_has_a_setting_for_every_rule() {
     for name in PROFILE_NAMES {
-        let policy = load_profile_capping_rules_newer_than_ruleset(name, None).unwrap();
+        let policy = load_profile(name).unwrap();
         assert_eq!(policy.rules.len(), rules::entries().count(), "{name}");
     }
 }
@@ -94,36 +94,23 @@ fn reads_both_off_and_false_as_the_action_off() {
 }
 
 #[test]
-fn rules_newer_than_the_ruleset_only_audit() {
-    let policy = load_policy_with_spec("  extends: production\n  ruleset: \"0.0\"");
-    assert_eq!(policy.action("config-not-accepted", Severity::High), (Action::Audit, Action::Audit));
-    let policy = load_policy_with_spec("  extends: production\n  ruleset: \"0.1\"");
-    assert_eq!(policy.action("config-not-accepted", Severity::High).0, Action::Deny);
-}
+fn some_rules_depend_on_the_derivation_or_on_a_cache_unless_the_policy_names_them() {
+    let action = |spec: &str, rule: &str| load_policy_with_spec(spec).action(rule, Severity::Medium).0;
+    let subscribers = "subscriber-buffer-not-sized";
+    assert_eq!(action("  extends: production", subscribers), Action::Off);
+    assert_eq!(action("  extends: resilient", subscribers), Action::Mutate);
+    assert_eq!(action("  extends: resilient\n  maxmemory: {derive: ratio}", subscribers), Action::Off);
+    assert_eq!(action(&format!("  rules: {{{subscribers}: {{otherwise: deny}}}}"), subscribers), Action::Mutate);
 
-#[test]
-fn a_new_rule_denies_only_if_the_policy_names_it_or_its_ruleset() {
-    // `file-missing` warns under every ruleset.
-    let new_rules: Vec<_> =
-        crate::rules::all().into_iter().filter(|info| info.since > (0, 1) && info.id != "file-missing").collect();
-    let strongest = |policy: &Policy| {
-        let actions = new_rules.iter().map(|info| policy.action(info.id, info.severity));
-        actions.map(|(action, otherwise)| action.max(otherwise)).max().unwrap()
-    };
-    assert_eq!(strongest(&load_profile_capping_rules_newer_than_ruleset("production", None).unwrap()), Action::Warn);
-    assert_eq!(strongest(&load_policy_with_spec("  extends: production")), Action::Warn);
-    let named = "  extends: production\n  rules: {cpu-request-low: deny}";
-    assert_eq!(strongest(&load_policy_with_spec(named)), Action::Deny);
-    assert_eq!(strongest(&load_policy_with_spec(&format!("{named}\n  ruleset: \"0.1\""))), Action::Audit);
-    assert_eq!(
-        strongest(&load_profile_capping_rules_newer_than_ruleset("production", "0.1".parse().ok()).unwrap()),
-        Action::Audit
-    );
+    let snapshots = "snapshot-not-kept";
+    assert!(load_policy_with_spec("  extends: production").rules[snapshots].is_only_for_caches);
+    assert!(!load_policy_with_spec("  extends: baseline").rules[snapshots].is_only_for_caches);
+    assert_eq!(action(&format!("  extends: production\n  rules: {{{snapshots}: off}}"), snapshots), Action::Off);
 }
 
 #[test]
 fn a_rule_is_active_only_at_its_doors() {
-    let policy = load_profile_capping_rules_newer_than_ruleset("baseline", None).unwrap();
+    let policy = load_profile("baseline").unwrap();
     for door in [Door::Admission, Door::Files, Door::Cluster] {
         assert!(policy.list_rules_active_at(door).all(|setting| setting.info.doors.include(door)), "{door:?}");
     }
