@@ -11,6 +11,7 @@ use crate::yaml::{Diagnostic, Location};
 pub(super) const OVERLAY_PART_TITLE: &str = "a part of the overlay";
 
 /// An overlay, chart or release that could not be rendered.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct UnrenderedInput {
     /// The name in messages, such as `the overlay` or `HelmRelease queue/redis`.
     pub(super) title: String,

@@ -34,7 +34,7 @@ impl WorkloadSelection<'_> {
             for workload in &report.workloads {
                 let key = workload_title_and_file(workload);
                 let later_decision =
-                    selected_without_namespace.contains(&key).then_some(true).or(decisions.get(&key).copied());
+                    if selected_without_namespace.contains(&key) { Some(true) } else { decisions.get(&key).copied() };
                 selected.push(
                     later_decision
                         .unwrap_or_else(|| self.matches_workload(&namespaces, &workload.object, &workload.labels)),

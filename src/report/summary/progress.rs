@@ -6,7 +6,9 @@ use jiff::Timestamp;
 
 use super::concern::{Concern, ConcernTotals};
 use super::standing::{WorkloadSummary, count_workloads_by_concern, format_first_workload_names, summarise_workloads};
+use crate::report::checked::format_workload_title;
 use crate::report::difference::{DiffStatus, Difference};
+use crate::report::gained_namespaces::GainedNamespaces;
 use crate::report::page::format_count_with_noun;
 use crate::report::saved::SavedReport;
 
@@ -33,13 +35,16 @@ impl ChangesSinceReport {
             );
         }
         let mut worsened: Vec<&WorkloadSummary> = Vec::new();
+        let gained = GainedNamespaces::new(difference.old, difference.new);
         for summary in &new {
+            let (object, _) = gained.workload((&summary.workload.object, summary.workload.file.as_deref()));
+            let name = format_workload_title(object, summary.workload.component_name());
             if summary
                 .concerns
                 .iter()
                 // An adoption is progress.
                 .filter(|concern| **concern != Concern::AwaitsRollout || !summary.is_adopted())
-                .any(|concern| !old_concerns.contains(&(summary.workload.display_name(), concern.html_link_name())))
+                .any(|concern| !old_concerns.contains(&(name.clone(), concern.html_link_name())))
             {
                 worsened.push(summary);
             }
