@@ -1,4 +1,4 @@
-//! The last step of a review: turns the verdict into the answer that a door sends.
+//! The last step of a review: fits a mutation's warnings to the coming validation, and adds the receipt.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::review::Review;
 use super::request::sender::Client;
 use super::validate::unbounded::warn_of_unbounded_servers;
-use super::verdict::{Answer, FIXED_RULES_ANNOTATION, Hook, Judged, Request, Verdict};
+use super::verdict::{Hook, Judged, Request, Verdict};
 use super::{message, planned};
 use crate::patch::ownership::receipt::{compute_receipt_for_update, is_template_and_mark_unchanged};
 use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark};
@@ -25,9 +25,9 @@ pub(super) fn decide_review_and_add_receipt(
     policies: &Policies,
     review: Review,
     object_as_sent: &Arc<Value>,
-) -> Answer {
+) -> Verdict {
     if review.hook == Hook::Validate {
-        return review.decide_with_all_warnings(policies);
+        return review.decide(policies);
     }
     let ran_redis = !review.old.is_empty() || review.has_owned_values();
     let needs_receipt = review.kind == RequestKind::Workload && !review.is_simulation() && ran_redis;
@@ -41,16 +41,16 @@ pub(super) fn decide_review_and_add_receipt(
     {
         validation.adjust_warnings(policies, object_as_sent, &mut verdict);
     }
-    if !verdict.audit_annotations.contains_key(FIXED_RULES_ANNOTATION) || !runs_redis {
+    if verdict.fixed.is_empty() || !runs_redis {
         message::prefix_with_plimsoll_name(&mut verdict.warnings); // Otherwise the list of fixes already names Plimsoll.
     }
-    let Some(stored) = stored.as_ref().map(|(object, mark)| mark.with_object(object)) else { return verdict.into() };
+    let Some(stored) = stored.as_ref().map(|(object, mark)| mark.with_object(object)) else { return verdict };
     if !needs_receipt || verdict.patch.is_empty() || !stored.has_mark() {
-        return verdict.into();
+        return verdict;
     }
     let mut object = Arc::clone(object_as_sent);
     if json_patch::patch(Arc::make_mut(&mut object), &verdict.patch).is_err() {
-        return verdict.into();
+        return verdict;
     }
     write_receipt(stored, &mut object, runs_redis);
     if let Some(operator) = operator
@@ -59,7 +59,7 @@ pub(super) fn decide_review_and_add_receipt(
         exclude_mark_from_pod_templates(operator, Arc::make_mut(&mut object));
     }
     verdict.patch = patch::diff(object_as_sent, &object);
-    verdict.into()
+    verdict
 }
 
 /// Writes the receipt into the patched object of an update. If the update leaves ownership unchanged, the stored

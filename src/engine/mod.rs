@@ -77,12 +77,11 @@ pub use self::request::maker::{Maker, usual_user};
 pub(crate) use self::request::maker::{find_managing_owner_kind, with_operator_settings_unknown};
 pub(crate) use self::request::related::is_externally_reachable_service;
 pub(crate) use self::request::sender::Sender;
-pub(crate) use self::resolve::Progress;
 pub use self::resolve::{Resolution, Step, WorkloadCache};
 pub(crate) use self::simulate::{
     Outcome, Simulation, simulate_admission, with_adopt_annotation, without_recorded_limits,
 };
 pub(crate) use self::unread_config::find_overriding_maxmemory;
 pub(crate) use self::validate::next_rollout::with_pod_restart_change;
-pub(crate) use self::verdict::{Answer, FIXED_RULES_ANNOTATION};
+pub(crate) use self::verdict::FIXED_RULES_ANNOTATION;
 pub use self::verdict::{Hook, Judged, ObjectPatch, Operation, Request, Verdict};

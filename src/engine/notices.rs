@@ -9,7 +9,7 @@ use super::message;
 use super::message::warning::warn_of_unfixed_finding_unshortened;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator};
 use super::request::marks::RequestMarks;
-use super::verdict::{Answer, Request, Verdict};
+use super::verdict::{Request, Verdict};
 use crate::kubernetes::to_printable_line;
 use crate::patch::{Entry, Key, Mark};
 use crate::policy::Action;
@@ -28,8 +28,7 @@ pub(crate) struct Notices {
 impl Notices {
     /// Collects the notices of a validation. The result is empty if a person or a controller sent the request, if the
     /// request is denied, or if it repeats the stored object, as a GitOps self-heal does.
-    pub(crate) fn from_validation(request: &Request, answer: &Answer) -> Self {
-        let verdict = &answer.verdict;
+    pub(crate) fn from_validation(request: &Request, verdict: &Verdict) -> Self {
         let kind = RequestKind::from_request(request);
         let is_applied = matches!(kind, RequestKind::Workload | RequestKind::ConfigMap | RequestKind::Service);
         if !Self::is_request_from_service_account(request)
@@ -41,7 +40,7 @@ impl Notices {
             return Self::default();
         }
         let new_values_mark = list_newly_owned_values(request, &RequestMarks::read(request));
-        let mut warnings = answer.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
+        let mut warnings = verdict.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
         for finding in find_findings_tied_to_added_directives(&new_values_mark, verdict) {
             warnings.extend(warn_of_unfixed_finding_unshortened(finding, &request.target));
         }

@@ -15,7 +15,7 @@ use super::request::kind::{RequestKind, reason_kind_is_never_patched};
 use super::request::marks::RequestMarks;
 use super::request::review::Review;
 use super::request::sender::{Sender, read_last_applied_configuration};
-use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Operation, Request, Verdict};
+use super::verdict::{Hook, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, is_kruise_in_place_update};
 use crate::patch::ownership::{MarkContent, ParsedMark, have_same_pod_template};
 use crate::patch::plan::{self, PLAN, expand_plan_if_present, has_expanded_plan, has_plan, without_plan};
@@ -167,7 +167,7 @@ fn store_as_plan_and_warn(mutated: Value, sent: &Value, verdict: &mut Verdict) -
     let planned = plan::move_owned_values_into_new_plan(&mutated, sent);
     if planned.is_none() {
         verdict.warnings.push(NO_PLAN_WARNING.to_owned());
-    } else if verdict.audit_annotations.contains_key(FIXED_RULES_ANNOTATION) {
+    } else if !verdict.fixed.is_empty() {
         verdict
             .warnings
             .push(format!("each Pod gets Plimsoll's values when it is created, from the annotation {PLAN}"));

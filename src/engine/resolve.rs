@@ -16,7 +16,7 @@ use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::related;
 use super::request::review::Review;
 use super::request::sender::{Client, Sender};
-use super::verdict::{Answer, Hook, Request, Verdict};
+use super::verdict::{Hook, Request, Verdict};
 use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
 use crate::patch::ownership::Update;
 use crate::patch::plan::has_plan;
@@ -31,12 +31,6 @@ pub enum Step {
     LookUp(Vec<Lookup>),
     /// The request is decided.
     Done(Box<Verdict>),
-}
-
-/// A [`Step`] whose final variant has the whole [`Answer`] instead of only the verdict.
-pub(crate) enum Progress {
-    LookUp(Vec<Lookup>),
-    Done(Box<Answer>),
 }
 
 /// A cache of workload models that reviews share, with bounded memory. Clones share the entries.
@@ -118,21 +112,14 @@ impl Resolution {
 
     /// Returns the next step. After the last round of look-ups, the request is decided with the results so far.
     pub fn advance(&mut self) -> Step {
-        match self.advance_with_full_answer() {
-            Progress::LookUp(missing) => Step::LookUp(missing),
-            Progress::Done(answer) => Step::Done(Box::new(answer.verdict)),
-        }
-    }
-
-    pub(crate) fn advance_with_full_answer(&mut self) -> Progress {
         loop {
             let mut missing = match self.decide_or_list_missing_lookups() {
-                Progress::LookUp(missing) => missing,
-                done @ Progress::Done(_) => return done,
+                Step::LookUp(missing) => missing,
+                done @ Step::Done(_) => return done,
             };
             self.record_cross_namespace_lookups_as_unknown(&mut missing);
             if !missing.is_empty() {
-                return Progress::LookUp(missing);
+                return Step::LookUp(missing);
             }
         }
     }
@@ -167,7 +154,7 @@ impl Resolution {
     }
 
     /// Reads the request with the look-up results so far, and decides it unless more look-ups are needed.
-    fn decide_or_list_missing_lookups(&mut self) -> Progress {
+    fn decide_or_list_missing_lookups(&mut self) -> Step {
         for lookup in self.unexpanded_lookups.drain(..) {
             planned::expand_plans_in_lookup_result(&mut self.seen, lookup);
         }
@@ -181,7 +168,7 @@ impl Resolution {
         self.cache_workloads_referring_to_object();
         let sent = self.sent.as_ref().unwrap_or(&self.request);
         if let Some(verdict) = planned::decide_planned_pod_without_lookups(sent, &self.request) {
-            return Progress::Done(Box::new(verdict.into()));
+            return Step::Done(Box::new(verdict));
         }
         let surroundings =
             Surroundings::new(&self.seen, &self.cache.0).with_image_aliases(self.policies.image_aliases());
@@ -204,12 +191,12 @@ impl Resolution {
             .rounds
             .spend_round_and_return_unfetched_lookups(review.list_missing_lookups(&self.policies), &self.seen);
         if missing.is_empty() {
-            let mut answer = decide_review_and_add_receipt(&self.policies, review, &sent.object);
-            answer.verdict.patch.splice(..0, self.adoption_patch.iter().cloned());
-            return Progress::Done(Box::new(answer));
+            let mut verdict = decide_review_and_add_receipt(&self.policies, review, &sent.object);
+            verdict.patch.splice(..0, self.adoption_patch.iter().cloned());
+            return Step::Done(Box::new(verdict));
         }
         self.update = review.update;
-        Progress::LookUp(missing)
+        Step::LookUp(missing)
     }
 
     fn cache_workloads_referring_to_object(&mut self) {

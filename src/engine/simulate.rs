@@ -11,7 +11,7 @@ use super::request::kind::reason_kind_is_never_patched;
 use super::request::maker::usual_user;
 use super::request::sender::Sender;
 use super::resolve::{Resolution, WorkloadCache};
-use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Judged, Operation, Request, Verdict};
+use super::verdict::{Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_kruise_in_place_update};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
@@ -131,7 +131,7 @@ impl<'a> Simulation<'a> {
 
     /// Simulates only the mutating webhook on an update, and returns the ids of the rules that it fixes.
     pub(crate) fn list_rules_fixed_by_update(&self, object: &Arc<Value>, old: &Arc<Value>) -> BTreeSet<String> {
-        list_fixed_rules(&self.simulate_mutation(object, Some(old)).verdict)
+        self.simulate_mutation(object, Some(old)).verdict.fixed.iter().map(ToString::to_string).collect()
     }
 
     fn configure(&self, resolution: Resolution, object: &Value) -> Resolution {
@@ -182,7 +182,7 @@ impl<'a> Simulation<'a> {
         Outcome {
             denied: list_rules_with_action(&verdict.judged, Action::Deny),
             warned: list_rules_with_action(&verdict.judged, Action::Warn),
-            patched: list_fixed_rules(&mutated),
+            patched: mutated.fixed.iter().map(ToString::to_string).collect(),
             unsettled: mutated.unsettled,
             stored,
             keeps_request: verdict.judged.iter().any(|judged| is_request_fix_withheld_until_adoption(&judged.finding)),
@@ -201,11 +201,6 @@ struct SimulatedMutation {
     request: Request,
     verdict: Verdict,
     seen: Snapshot,
-}
-
-fn list_fixed_rules(mutation: &Verdict) -> BTreeSet<String> {
-    let fixed = mutation.audit_annotations.get(FIXED_RULES_ANNOTATION).map(String::as_str).unwrap_or_default();
-    fixed.split(',').filter(|rule| !rule.is_empty()).map(str::to_owned).collect()
 }
 
 /// Returns a copy of a workload with the annotation `plimsoll.dev/adopt`.

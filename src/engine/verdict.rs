@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::request::maker::Maker;
 use crate::kubernetes::ObjectRef;
 use crate::operators::find_operator_of_resource;
-use crate::rules::{Applicability, Finding};
+use crate::rules::{Applicability, Finding, RuleId};
 use crate::workload::Workload;
 
 use crate::policy::Action;
@@ -64,7 +64,11 @@ pub struct Verdict {
     pub patch: Vec<PatchOperation>,
     /// The warnings, most severe first. Each is one line of at most 256 characters, with at most 4,096 in total.
     pub warnings: Vec<String>,
-    /// The annotations for the API server's audit log. The keys have no prefix or slash.
+    /// The full warnings for Kubernetes Events; `Some` if `warnings` has only the most severe in full.
+    pub(crate) all_warnings: Option<Vec<String>>,
+    /// The rules whose findings the patch fixes.
+    pub(crate) fixed: Vec<RuleId>,
+    /// The annotations for the API server's audit log, beside that of the fixed rules. The keys have no prefix or slash.
     pub audit_annotations: BTreeMap<String, String>,
     /// All findings, each with its action.
     pub judged: Vec<Judged>,
@@ -72,20 +76,6 @@ pub struct Verdict {
     pub unsettled: bool,
     /// The controller or operator that created the Redis workload under review; `None` if there is none.
     pub made_by: Option<Maker>,
-}
-
-/// A [`Verdict`] with internal data for which the public type has no field.
-#[derive(Debug, Default)]
-pub(crate) struct Answer {
-    pub(crate) verdict: Verdict,
-    /// The full list of warnings, for Kubernetes Events; `Some` if the verdict contains only the most severe.
-    pub(crate) all_warnings: Option<Vec<String>>,
-}
-
-impl From<Verdict> for Answer {
-    fn from(verdict: Verdict) -> Self {
-        Self { verdict, all_warnings: None }
-    }
 }
 
 /// A finding with the action that the policy takes on it.

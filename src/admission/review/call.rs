@@ -25,7 +25,7 @@ use crate::admission::telemetry::events::EventQueue;
 use crate::admission::telemetry::metrics::Metrics;
 use crate::admission::telemetry::preview::{Preview, VerdictWithPreview};
 use crate::cluster::{IndexedLookups, WorkloadIndex};
-use crate::engine::{Answer, Hook, Progress, Request, Resolution, Sender, Verdict, WorkloadCache};
+use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache};
 use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
@@ -169,8 +169,8 @@ impl WebhookCall<'_> {
             _ => Snapshot::new(),
         };
         let mut lookup_memory = self.new_lookup_memory();
-        let (mut answer, mut seen) = self.run_engine(self.hook, request.clone(), seen, &mut lookup_memory).await?;
-        if answer.verdict.denial.is_some()
+        let (mut verdict, mut seen) = self.run_engine(self.hook, request.clone(), seen, &mut lookup_memory).await?;
+        if verdict.denial.is_some()
             && self.resources.index.get().is_some()
             && remove_lists_served_by_workload_index(&mut seen, &request)
         {
@@ -178,14 +178,13 @@ impl WebhookCall<'_> {
             // server.
             let call = WebhookCall { policies: self.policies.clone(), budget: BudgetGuard::default(), ..*self };
             let direct_lookups = &self.resources.lookups;
-            (answer, seen) = call
+            (verdict, seen) = call
                 .run_engine_with_lookup_source(direct_lookups, self.hook, request.clone(), seen, &mut lookup_memory)
                 .await?;
         }
         if self.hook == Hook::Validate && !is_dry_run {
-            self.run_body_parser(|| self.queue_events_and_update_workload_index(&request, &answer)).await;
+            self.run_body_parser(|| self.queue_events_and_update_workload_index(&request, &verdict)).await;
         }
-        let verdict = answer.verdict;
         let mut preview = None;
         if self.hook == Hook::Mutate {
             if let Some(key) = key {
@@ -210,11 +209,11 @@ impl WebhookCall<'_> {
     }
 
     /// Queues the Kubernetes Events for a request that is not a dry run, and adds an allowed object to the index.
-    fn queue_events_and_update_workload_index(&self, request: &Request, answer: &Answer) {
+    fn queue_events_and_update_workload_index(&self, request: &Request, verdict: &Verdict) {
         if let Some(events) = self.resources.events.get() {
-            events.try_queue_events(request, answer);
+            events.try_queue_events(request, verdict);
         }
-        if let (Some(index), None) = (self.resources.index.get(), &answer.verdict.denial) {
+        if let (Some(index), None) = (self.resources.index.get(), &verdict.denial) {
             index.remember_admitted_workload_or_exposed_service(&request.object);
         }
     }
@@ -226,9 +225,9 @@ impl WebhookCall<'_> {
         seen: Snapshot,
         lookup_memory: &mut LookupMemory<'_>,
     ) -> Result<Preview, NoVerdict> {
-        let (Answer { verdict: mutated, .. }, seen) = match request.subresource {
+        let (mutated, seen) = match request.subresource {
             None => self.run_engine(Hook::Mutate, request.clone(), seen, lookup_memory).await?,
-            Some(_) => (Answer::default(), seen),
+            Some(_) => (Verdict::default(), seen),
         };
         if !mutated.patch.is_empty() {
             let (mut object, patch) = (request.object, mutated.patch.clone());
@@ -237,18 +236,18 @@ impl WebhookCall<'_> {
             request.object = patched;
         }
         let (validated, _) = self.run_engine(Hook::Validate, request, seen, lookup_memory).await?;
-        Ok(Preview::new(&mutated, &validated.verdict))
+        Ok(Preview::new(&mutated, &validated))
     }
 
     /// Runs the engine, and performs the look-ups that it asks for, through the workload index if there is one. Returns
-    /// the answer and all look-up results.
+    /// the verdict and all look-up results.
     async fn run_engine(
         &self,
         hook: Hook,
         request: Request,
         seen: Snapshot,
         lookup_memory: &mut LookupMemory<'_>,
-    ) -> Result<(Answer, Snapshot), NoVerdict> {
+    ) -> Result<(Verdict, Snapshot), NoVerdict> {
         let mut lookups = Arc::clone(&self.resources.lookups);
         if let Some(index) = self.resources.index.get() {
             lookups = Arc::new(IndexedLookups::new(Arc::clone(index), lookups, Arc::clone(&request.object)));
@@ -263,7 +262,7 @@ impl WebhookCall<'_> {
         request: Request,
         mut seen: Snapshot,
         lookup_memory: &mut LookupMemory<'_>,
-    ) -> Result<(Answer, Snapshot), NoVerdict> {
+    ) -> Result<(Verdict, Snapshot), NoVerdict> {
         seen.draw_on(self.budget.shared_budget());
         let name_filter = name_to_filter_workloads_by(&request).to_owned();
         let mut resolution = Resolution::new(self.policies.clone(), hook, request, seen)
@@ -272,11 +271,10 @@ impl WebhookCall<'_> {
             .with_dry_run(self.is_dry_run_of_apply);
         let mut time_in_lookups = Duration::ZERO;
         loop {
-            let (progress, advanced) =
-                self.run_in_compute_pool(move || (resolution.advance_with_full_answer(), resolution)).await?;
+            let (step, advanced) = self.run_in_compute_pool(move || (resolution.advance(), resolution)).await?;
             resolution = advanced;
-            match progress {
-                Progress::LookUp(lookups) => {
+            match step {
+                Step::LookUp(lookups) => {
                     let started_at = Instant::now();
                     for (lookup, seen) in self.look_up_concurrently(source, lookups, &name_filter, lookup_memory).await
                     {
@@ -290,7 +288,7 @@ impl WebhookCall<'_> {
                         return Err(Unanswered::Busy.into());
                     }
                 }
-                Progress::Done(answer) => return Ok((*answer, resolution.into_seen())),
+                Step::Done(verdict) => return Ok((*verdict, resolution.into_seen())),
             }
         }
     }

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use super::metrics::Metrics;
 use crate::cluster::{ApiError, EventKind, NewEvent, await_request_with_timeout};
-use crate::engine::{Answer, Notices, Request};
+use crate::engine::{Notices, Request, Verdict};
 use crate::kubernetes::{is_dns_label, text_at};
 
 const FIXED_EVENT: EventKind = EventKind {
@@ -54,8 +54,8 @@ pub(crate) fn event_channel(metrics: &Arc<Metrics>) -> (EventQueue, EventWriter)
 impl EventQueue {
     /// Queues the Events for a validation that is not a dry run. This never blocks: if the queue is full, the Event is
     /// dropped.
-    pub(crate) fn try_queue_events(&self, request: &Request, answer: &Answer) {
-        let notices = Notices::from_validation(request, answer);
+    pub(crate) fn try_queue_events(&self, request: &Request, verdict: &Verdict) {
+        let notices = Notices::from_validation(request, verdict);
         // `kubectl describe` finds Events by the object's uid, which a new object gets between mutation and validation.
         let uid = text_at(&request.object, "/metadata/uid");
         // The namespace is validated because any client of the webhook can forge it, and it becomes part of a URL path.
@@ -110,7 +110,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::engine::{Operation, Verdict};
+    use crate::engine::Operation;
     use crate::kubernetes::ObjectRef;
 
     fn request_in_namespace(namespace: &str) -> Request {
@@ -124,8 +124,8 @@ mod tests {
         }
     }
 
-    fn answer_with_warning() -> Answer {
-        Verdict { warnings: vec!["a warning".to_owned()], ..Verdict::default() }.into()
+    fn verdict_with_warning() -> Verdict {
+        Verdict { warnings: vec!["a warning".to_owned()], ..Verdict::default() }
     }
 
     #[test]
@@ -133,7 +133,7 @@ mod tests {
         let metrics = Arc::new(Metrics::new());
         let (queue, writer) = event_channel(&metrics);
         for _ in 0..MAX_QUEUED_EVENTS + 3 {
-            queue.try_queue_events(&request_in_namespace("shop"), &answer_with_warning());
+            queue.try_queue_events(&request_in_namespace("shop"), &verdict_with_warning());
         }
         assert_eq!(writer.receiver.len(), MAX_QUEUED_EVENTS);
         assert!(metrics.render().contains(r#"plimsoll_events_total{result="dropped"} 3"#));
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn a_forged_namespace_gets_no_event() {
         let (queue, writer) = event_channel(&Arc::new(Metrics::new()));
-        queue.try_queue_events(&request_in_namespace("shop/../other"), &answer_with_warning());
+        queue.try_queue_events(&request_in_namespace("shop/../other"), &verdict_with_warning());
         assert!(writer.receiver.is_empty());
     }
 }

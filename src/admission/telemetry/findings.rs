@@ -9,7 +9,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 
 use crate::cluster::{MAX_SERIES, overflow_series_rule_and_namespace_labels};
-use crate::engine::{FIXED_RULES_ANNOTATION, Verdict};
+use crate::engine::Verdict;
 use crate::kubernetes::is_dns_label;
 use crate::policy::Action;
 
@@ -23,9 +23,8 @@ impl RuleActions {
         for judged in verdict.judged.iter().filter(|judged| judged.suppressed_by.is_none()) {
             rule_actions.insert((judged.finding.rule.to_string(), judged.action.name()));
         }
-        let fixed = verdict.audit_annotations.get(FIXED_RULES_ANNOTATION).map(String::as_str).unwrap_or_default();
-        for rule in fixed.split(',').filter(|rule| !rule.is_empty()) {
-            rule_actions.insert((rule.to_owned(), Action::Mutate.name()));
+        for rule in &verdict.fixed {
+            rule_actions.insert((rule.to_string(), Action::Mutate.name()));
         }
         Self(rule_actions)
     }

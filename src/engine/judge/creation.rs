@@ -75,7 +75,7 @@ impl SimulatedCreate {
         let options = simulation_options(&ids, PriorSource::Simulated(prior));
         let cached = CachedReads { model: Some(&model), ..CachedReads::default() };
         let review = Review::read(Hook::Validate, &request, surroundings, options, cached);
-        let validated = validate(policies, &review).verdict;
+        let validated = validate(policies, &review);
         Self { mutated, validated }
     }
 

@@ -4,7 +4,7 @@ use json_patch::PatchOperation;
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Judged, Verdict};
+use crate::engine::verdict::{Judged, Verdict};
 use crate::patch;
 use crate::policy::Action;
 use crate::rules::Violation;
@@ -38,12 +38,9 @@ pub(crate) fn verdict_from_patch(patch: Vec<PatchOperation>, applied: &[Violatio
     let mut verdict = Verdict { patch, ..Verdict::default() };
     for violation in applied {
         verdict.judged.push(Judged::new(violation.clone().into_finding(), Action::Mutate, None));
+        verdict.fixed.push(violation.rule.clone());
     }
-    if !applied.is_empty() {
-        let mut ids: Vec<&str> = applied.iter().map(|finding| finding.rule.as_str()).collect();
-        ids.sort_unstable();
-        ids.dedup();
-        verdict.audit_annotations.insert(FIXED_RULES_ANNOTATION.to_owned(), ids.join(","));
-    }
+    verdict.fixed.sort_unstable();
+    verdict.fixed.dedup();
     verdict
 }

@@ -14,7 +14,7 @@ use super::autoscaled_pod::NewPod;
 use super::operator_pod::{start_value_lookup, with_start_value};
 use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use crate::engine::request::review::Review;
-use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Verdict};
+use crate::engine::verdict::Verdict;
 use crate::kubernetes::{Kind, Lookup};
 use crate::operators::find_owning_operator_resource;
 use crate::patch::{self, Entry, Key, Mark, ownership, plan};
@@ -62,8 +62,7 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
             (is_adjusted && entry.info.follows_limit == Some(size::MAXMEMORY))
                 || (is_bounded && entry.info.adds_directive == Some(size::MAXMEMORY))
         });
-        let ids: Vec<&str> = fixed.map(|entry| entry.info.id).collect();
-        verdict.audit_annotations.insert(FIXED_RULES_ANNOTATION.to_owned(), ids.join(","));
+        verdict.fixed = fixed.map(|entry| entry.info.id.into()).collect();
     }
     verdict
 }

@@ -59,13 +59,13 @@ use super::request::kind::RequestKind;
 use super::request::needs::LookupNeeds;
 use super::request::review::Review;
 use super::resource::{ComponentModel, Resource, find_component};
-use super::verdict::{Answer, Hook, Judged, Verdict};
+use super::verdict::{Hook, Judged, Verdict};
 use crate::engine::resize::warn_of_resize_below_adopted_maxmemory;
 use crate::patch::ownership::{self, Record};
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
 use crate::rules::{Finding, Violation};
 
-pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
+pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     let findings = match review.kind {
         RequestKind::Workload | RequestKind::Child | RequestKind::Scale | RequestKind::Resize => {
             collect_workload_findings(policies, review)
@@ -73,13 +73,13 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         RequestKind::ConfigMap | RequestKind::Service | RequestKind::Claim => {
             collect_findings_of_related_workloads(policies, review)
         }
-        RequestKind::Other => return Answer::default(),
+        RequestKind::Other => return Verdict::default(),
     };
     if review.is_simulation() {
         let mut judged =
             assign_actions_to_findings(policies, review, findings.current, &findings.prior, &mut Vec::new());
         downgrade_uncertain_dry_run_denials(policies, review, &mut judged);
-        return Verdict { judged, ..Verdict::default() }.into();
+        return Verdict { judged, ..Verdict::default() };
     }
     let waiver_warning = warn_of_denial_waived_by_old_pods_or_claims(policies, review, &findings);
     let quotes = Redactor::for_review(review);
@@ -96,7 +96,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
         // The denial omits the findings, because the retry will be mutated and so have different findings.
         Some(MissedUpdate::Denied(denial)) => {
             let lines: Vec<String> = [denial].into_iter().chain(explain_denial_after_pruning(review)).collect();
-            return Verdict { denial: Some(lines.join("\n")), ..Verdict::default() }.into();
+            return Verdict { denial: Some(lines.join("\n")), ..Verdict::default() };
         }
         Some(MissedUpdate::Warned(warning)) => vec![warning],
         None => Vec::new(),
@@ -127,7 +127,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Answer {
     if review.has_unread_related {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
     }
-    Answer { verdict, all_warnings }
+    Verdict { all_warnings, ..verdict }
 }
 
 /// Returns true for an update that leaves the object as it is stored, as when the same manifest is deployed again.
