@@ -32,12 +32,12 @@ const MAX_PROBE_CONNECTIONS: usize = 64;
 pub struct Server;
 
 impl Server {
-    /// Binds both ports and serves until [`Handle::shutdown`], or until the handle is dropped.
+    /// Binds both ports and serves until [`Handle::shutdown`], or until the handle is dropped. It must be called
+    /// on a tokio runtime.
     ///
     /// # Errors
     /// Fails if a port is in use or the certificate can't be used.
-    #[expect(clippy::unused_async, reason = "released API; it has to run on a tokio runtime")]
-    pub async fn start(config: Config) -> Result<Handle, StartError> {
+    pub fn start(config: Config) -> Result<Handle, StartError> {
         Self::start_with_certificate_watch(config, None)
     }
 

@@ -46,7 +46,7 @@ impl SimulatedCluster {
             lookups: Arc::clone(&stored) as _,
             limits: Limits::default(),
         };
-        let handle = Server::start(config).await?;
+        let handle = Server::start(config)?;
         let client = WebhookClient::connect(handle.addr(), handle.ca_pem().unwrap_or_default()).await?;
         Ok(Self {
             stored,

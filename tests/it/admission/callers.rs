@@ -20,7 +20,7 @@ use crate::support::client::{post, read};
 use crate::support::control_plane::Identity;
 
 /// A server that takes only the clients of an authority.
-async fn start(client_ca: &Path) -> Handle {
+fn start(client_ca: &Path) -> Handle {
     let config = Config {
         listen: "127.0.0.1:0".parse().unwrap(),
         metrics_listen: None,
@@ -30,7 +30,7 @@ async fn start(client_ca: &Path) -> Handle {
         lookups: Arc::new(MemoryLookups::default()),
         limits: Limits::default(),
     };
-    Server::start(config).await.unwrap()
+    Server::start(config).unwrap()
 }
 
 /// The status of the answer to a client that shows this certificate. In TLS 1.3 it hears only then that it is refused.
@@ -62,7 +62,7 @@ async fn client_ca_rejects_clients_without_a_certificate_from_that_ca() {
     let (ours, other) = (Identity::for_loopback(), Identity::for_loopback());
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, &ours.authority).unwrap();
-    let handle = start(file.path()).await;
+    let handle = start(file.path());
     assert_eq!(ask(&handle, Some(&ours)).await.unwrap(), StatusCode::BAD_REQUEST, "an empty object is no review");
     assert!(ask(&handle, None).await.is_err(), "who shows none");
     assert!(ask(&handle, Some(&other)).await.is_err(), "who shows another authority's");

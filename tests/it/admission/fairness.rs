@@ -26,7 +26,7 @@ impl Lookups for Hanging {
 /// Sends reviews of the tenant until one is refused, and then an honest one.
 async fn answers_beside(flood: Bytes) {
     let config = on_loopback(Policies::profile("baseline").unwrap(), Arc::new(Hanging));
-    let handle = Server::start(config).await.unwrap();
+    let handle = Server::start(config).unwrap();
     let mut api_server = Client::of(&handle).h2().await;
     let mut sent = JoinSet::new();
     for _ in 0..200 {

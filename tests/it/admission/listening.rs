@@ -16,7 +16,7 @@ fn the_unspecified_ipv6_address_serves_both_families() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let config = on_loopback(Policies::profile("baseline").unwrap(), Arc::new(MemoryLookups::default()));
     let config = Config { metrics_listen: Some("[::]:0".parse().unwrap()), ..config };
-    let server = runtime.block_on(Server::start(config)).unwrap();
+    let server = runtime.block_on(async { Server::start(config) }).unwrap();
     let port = server.metrics_addr().unwrap().port();
     let status = |address: IpAddr| plain::get(SocketAddr::new(address, port), "/readyz").unwrap().0;
     assert_eq!(status(Ipv4Addr::LOCALHOST.into()), 200);

@@ -123,8 +123,8 @@ async fn answers(client: &Client, workload: &Value) -> String {
     said
 }
 
-async fn start(lookups: Arc<MemoryLookups>, profile: &str) -> Handle {
-    Server::start(on_loopback(Policies::profile(profile).unwrap(), lookups)).await.unwrap()
+fn start(lookups: Arc<MemoryLookups>, profile: &str) -> Handle {
+    Server::start(on_loopback(Policies::profile(profile).unwrap(), lookups)).unwrap()
 }
 
 #[tokio::test]
@@ -139,7 +139,7 @@ async fn responses_logs_and_metrics_do_not_leak_looked_up_values() {
     let _logged = tracing::subscriber::set_default(subscriber.finish());
     let scenes = scenes();
     let lookups = Arc::new(MemoryLookups::default());
-    let handle = start(Arc::clone(&lookups), "production").await;
+    let handle = start(Arc::clone(&lookups), "production");
     let client = Client::of(&handle);
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let mut runner = TestRunner::new_with_rng(ProptestConfig::default(), rng);
@@ -175,7 +175,7 @@ async fn directive_name_from_a_config_map_is_redacted_in_responses() {
     });
     let lookups = Arc::new(MemoryLookups::default());
     lookups.put(Arc::new(words));
-    let handle = start(Arc::clone(&lookups), "production").await;
+    let handle = start(Arc::clone(&lookups), "production");
     let client = Client::of(&handle);
     let word = json!({"name": "WORD", "valueFrom": {"configMapKeyRef": {"name": "words", "key": "word"}}});
     for container in [
@@ -195,7 +195,7 @@ async fn directive_name_from_a_config_map_is_redacted_in_responses() {
 #[tokio::test]
 async fn start_script_cannot_leak_a_config_map_password_into_a_response() {
     let secret = in_namespace(config_map("words", "requirepass qzjqzj"), "shop");
-    let handle = start(Arc::new(MemoryLookups::new(vec![Arc::new(secret)])), "production").await;
+    let handle = start(Arc::new(MemoryLookups::new(vec![Arc::new(secret)])), "production");
     let client = Client::of(&handle);
     for change in ["cat", "sed s/^/x/", "sed 's/^/x /'", "sed 's|.|&/|g'", "tr a-z A-Z"] {
         for start in [

@@ -29,13 +29,13 @@ use crate::support::serving::on_loopback;
 /// Bound for what a healthy server does in milliseconds.
 const BOUND: Duration = Duration::from_secs(30);
 
-async fn start(limits: Limits, lookups: impl Lookups + 'static, certificate: Certificate) -> Handle {
+fn start(limits: Limits, lookups: impl Lookups + 'static, certificate: Certificate) -> Handle {
     let config = on_loopback(Policies::profile("baseline").unwrap(), Arc::new(lookups));
-    Server::start(Config { certificate, limits, ..config }).await.unwrap()
+    Server::start(Config { certificate, limits, ..config }).unwrap()
 }
 
-async fn started(limits: Limits) -> Handle {
-    start(limits, MemoryLookups::default(), Certificate::Loopback).await
+fn started(limits: Limits) -> Handle {
+    start(limits, MemoryLookups::default(), Certificate::Loopback)
 }
 
 fn captured() -> Bytes {
@@ -78,7 +78,7 @@ async fn until<F: Future<Output = bool>>(what: &str, mut holds: impl FnMut() -> 
 
 #[tokio::test]
 async fn webhook_serves_http1_and_http2_over_tls_1_2_and_1_3() {
-    let handle = started(Limits::default()).await;
+    let handle = started(Limits::default());
     let client = Client::of(&handle);
     for version in [&version::TLS12, &version::TLS13] {
         let stream = TokioIo::new(client.connect("h2", version).await);
@@ -100,7 +100,7 @@ async fn webhook_serves_http1_and_http2_over_tls_1_2_and_1_3() {
 
 #[tokio::test]
 async fn invalid_requests_get_a_4xx_status_and_a_one_line_error() {
-    let handle = started(Limits { max_body_bytes: 100_000, ..Limits::default() }).await;
+    let handle = started(Limits { max_body_bytes: 100_000, ..Limits::default() });
     let client = Client::of(&handle);
     let no_uid = r#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{}}"#;
     let cases: [(&str, Bytes, StatusCode, &str); 7] = [
@@ -133,7 +133,7 @@ async fn invalid_requests_get_a_4xx_status_and_a_one_line_error() {
 
 #[tokio::test]
 async fn the_plain_port_serves_probes_and_metrics() {
-    let handle = started(Limits::default()).await;
+    let handle = started(Limits::default());
     let address = handle.metrics_addr().unwrap();
     for (path, status) in [("/healthz", 200), ("/readyz", 200), ("/metrics", 200), ("/mutate", 404), ("/", 404)] {
         assert_eq!(ask_plain(address, Method::GET, path).await.0, status, "{path}");
@@ -147,7 +147,7 @@ async fn the_plain_port_serves_probes_and_metrics() {
 
 #[tokio::test]
 async fn reviews_over_the_concurrency_limit_get_503_with_retry_after() {
-    let handle = started(Limits { max_reviews: 0, ..Limits::default() }).await;
+    let handle = started(Limits { max_reviews: 0, ..Limits::default() });
     let (status, headers, _) = Client::of(&handle).ask(post("/validate", captured())).await;
     assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
     assert_eq!(headers["retry-after"], "1");
@@ -155,7 +155,7 @@ async fn reviews_over_the_concurrency_limit_get_503_with_retry_after() {
 
 #[tokio::test]
 async fn incomplete_body_times_out_with_408() {
-    let handle = started(Limits { body_timeout: Duration::from_millis(20), ..Limits::default() }).await;
+    let handle = started(Limits { body_timeout: Duration::from_millis(20), ..Limits::default() });
     let mut stream = Client::of(&handle).connect("http/1.1", &version::TLS13).await;
     stream.write_all(b"POST /mutate HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\n{").await.unwrap();
     let mut answer = Vec::new();
@@ -166,7 +166,7 @@ async fn incomplete_body_times_out_with_408() {
 
 #[tokio::test]
 async fn early_error_response_reaches_the_client_with_connection_close() {
-    let handle = started(Limits { body_timeout: BOUND, ..Limits::default() }).await;
+    let handle = started(Limits { body_timeout: BOUND, ..Limits::default() });
     let body = vec![b' '; 16 << 20]; // More than the buffers of a socket hold.
     for (line, length, status) in
         [("POST /mutate", body.len() + 1, 413), ("POST /", body.len(), 404), ("PUT /mutate", body.len(), 405)]
@@ -186,7 +186,7 @@ async fn early_error_response_reaches_the_client_with_connection_close() {
 
 #[tokio::test]
 async fn silent_connection_is_closed_after_the_header_timeout() {
-    let handle = started(Limits { header_timeout: Duration::from_millis(20), ..Limits::default() }).await;
+    let handle = started(Limits { header_timeout: Duration::from_millis(20), ..Limits::default() });
     let mut stream = TcpStream::connect(handle.metrics_addr().unwrap()).await.unwrap();
     let _ = tokio::time::timeout(BOUND, stream.read_to_end(&mut Vec::new())).await.expect("its end");
 }
@@ -194,7 +194,7 @@ async fn silent_connection_is_closed_after_the_header_timeout() {
 #[tokio::test]
 async fn stalled_tls_handshake_does_not_block_other_clients() {
     let limits = Limits { handshake_timeout: Duration::from_millis(200), max_connections: 3, ..Limits::default() };
-    let handle = started(limits).await;
+    let handle = started(limits);
     let stalled = TcpStream::connect(handle.addr()).await.unwrap();
     let mut nonsense = TcpStream::connect(handle.addr()).await.unwrap();
     nonsense.write_all(b"GET / HTTP/1.0\r\n\r\n").await.unwrap();
@@ -231,8 +231,7 @@ async fn a_request_in_flight_survives_shutdown() {
         Limits { shutdown_delay: Duration::from_millis(50), ..Limits::default() },
         Gated { entered, gate: Arc::clone(&gate) },
         Certificate::Loopback,
-    )
-    .await;
+    );
     let (client, address, plain) = (Client::of(&handle), handle.addr(), handle.metrics_addr().unwrap());
     let (mut h2, mut h1) = (client.h2().await, client.h1().await);
     let first = tokio::spawn(async move { read(h2.send_request(post("/mutate", captured())).await.unwrap()).await });
@@ -255,7 +254,7 @@ async fn a_request_in_flight_survives_shutdown() {
 
 #[tokio::test]
 async fn shutdown_answers_http1_requests_with_connection_close() {
-    let handle = started(Limits { shutdown_delay: BOUND, ..Limits::default() }).await;
+    let handle = started(Limits { shutdown_delay: BOUND, ..Limits::default() });
     let (mut sender, plain) = (Client::of(&handle).h1().await, handle.metrics_addr().unwrap());
     let (_, headers, _) = read(sender.send_request(post("/mutate", captured())).await.unwrap()).await;
     assert!(!headers.contains_key("connection"), "{headers:?}");
@@ -269,7 +268,7 @@ async fn shutdown_answers_http1_requests_with_connection_close() {
 
 #[tokio::test]
 async fn an_idle_http1_connection_is_left_for_the_api_server_to_close() {
-    let handle = started(Limits { max_connection_age: Duration::from_mins(1), ..Limits::default() }).await;
+    let handle = started(Limits { max_connection_age: Duration::from_mins(1), ..Limits::default() });
     let mut sender = Client::of(&handle).h1().await;
     is_patched(&read(sender.send_request(post("/mutate", captured())).await.unwrap()).await.2);
     tokio::time::pause();
@@ -293,7 +292,7 @@ async fn certificate_reload_keeps_existing_connections_open() {
     write(&old);
     let limits = Limits { certificate_poll_interval: Duration::from_millis(10), ..Limits::default() };
     let source = Certificate::Files { certificate: certificate.clone(), key: key.clone() };
-    let handle = start(limits, MemoryLookups::default(), source).await;
+    let handle = start(limits, MemoryLookups::default(), source);
     let client = Client::on_loopback(handle.addr().port(), &old.authority);
     let mut living = client.h2().await;
     is_patched(&read(living.send_request(post("/mutate", captured())).await.unwrap()).await.2);
@@ -320,7 +319,7 @@ async fn served(port: u16, trusted: &[&Identity]) -> CertificateDer<'static> {
 
 #[tokio::test]
 async fn old_connections_end_without_losing_a_request() {
-    let handle = started(Limits { max_connection_age: Duration::from_millis(30), ..Limits::default() }).await;
+    let handle = started(Limits { max_connection_age: Duration::from_millis(30), ..Limits::default() });
     let client = Client::of(&handle);
     let mut sender = client.h2().await;
     let mut connections = 1;
@@ -343,7 +342,7 @@ async fn old_connections_end_without_losing_a_request() {
 
 #[tokio::test]
 async fn body_limit_admits_a_12_mb_review_and_rejects_over_16_mib() {
-    let handle = started(Limits::default()).await;
+    let handle = started(Limits::default());
     let escaped = "\\u003c".repeat(1024 * 1024);
     let object = format!(
         r#"{{"apiVersion":"v1","kind":"ConfigMap","metadata":{{"namespace":"shop","name":"redis"}},"data":{{"redis.conf":"{escaped}"}}}}"#

@@ -41,7 +41,12 @@ impl Hook {
         let usual = on_loopback(Policies::profile("baseline").unwrap(), Arc::new(MemoryLookups::default()));
         let config = Config { certificate: Certificate::Files { certificate, key }, limits, ..usual };
         let runtime = Runtime::new().unwrap();
-        let hook = Self { cluster, name, server: runtime.block_on(Server::start(config)).unwrap(), _runtime: runtime };
+        let hook = Self {
+            cluster,
+            name,
+            server: runtime.block_on(async { Server::start(config) }).unwrap(),
+            _runtime: runtime,
+        };
         hook.register(&identity.authority);
         wait_until("the API server to ask", PATIENCE, || {
             let errors = hook.create(&[secret(0)]);

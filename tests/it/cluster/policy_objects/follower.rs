@@ -66,7 +66,7 @@ pub(super) async fn serve_in(cluster: &ControlPlane, follower: Client, mode: Mod
     let mut following = PolicyWatch::start_for_cluster(follower, baseline).await;
     let lookups = ClusterLookups::new(client(cluster, None, None).await);
     let config = on_loopback(following.policies(), Arc::new(lookups));
-    let mut handle = Server::start(config).await.unwrap();
+    let mut handle = Server::start(config).unwrap();
     handle.follow(following);
     handle
 }
