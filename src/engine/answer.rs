@@ -138,12 +138,13 @@ mod tests {
     /// Returns a manifest in which each bit of `user_set_bits` makes the user set a value that Plimsoll would write.
     fn manifest(user_set_bits: u8) -> Value {
         let mut server = json!({
-            "name": "redis", "image": "redis:7.4.11", "args": ["--save", ""],
+            "name": "redis", "image": "redis:7.4.11", "args": ["--save", "", "--requirepass", "$(PASSWORD)"],
+            "env": [{"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "cart", "key": "password"}}}],
             "resources": {"requests": {"memory": "256Mi"}, "limits": {"memory": "1Gi"}},
             "readinessProbe": {"tcpSocket": {"port": 6379}, "timeoutSeconds": 1},
         });
         if user_set_bits & 1 != 0 {
-            server["args"] = json!(["--save", "", "--maxmemory", "768mb"]);
+            server["args"] = json!(["--save", "", "--requirepass", "$(PASSWORD)", "--maxmemory", "768mb"]);
         }
         if user_set_bits & 2 != 0 {
             server["resources"]["requests"]["memory"] = json!("1Gi");
