@@ -1,6 +1,6 @@
 //! Predicts what a manifest change does to a server's data. The data is reported as restored only if that is certain.
 
-use crate::engine::DetailedFinding;
+use crate::engine::Judged;
 use crate::kubernetes::json;
 use crate::report::{ChangeKind, DataOutcome, RedisChange};
 use crate::rules::maxmemory::size;
@@ -157,8 +157,8 @@ fn is_pod_pinned_to_same_node(scene: &Scene) -> bool {
     scene.workload().object.kind == "DaemonSet" || (old.is_some() && old == new)
 }
 
-pub(super) fn worsen_outcome_for_finding(change: &mut RedisChange, harmful_finding: &DetailedFinding) {
-    let finding = &harmful_finding.judged.finding;
+pub(super) fn worsen_outcome_for_finding(change: &mut RedisChange, harmful_finding: &Judged) {
+    let finding = &harmful_finding.finding;
     let is_certain = finding.severity == Severity::High;
     let outcome = match rules::entry(&finding.rule).and_then(|entry| entry.traits.change_harm) {
         Some(ChangeHarm::Refused) => {

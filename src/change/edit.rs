@@ -10,7 +10,7 @@ use super::differences::{
 use super::effect::WorkloadUpdate;
 use super::new_findings::drop_and_count_preexisting_findings;
 use super::secrets::list_changed_secrets;
-use crate::engine::{DetailedFinding, judge_manifest_change, with_pod_restart_change};
+use crate::engine::{Judged, judge_manifest_change, with_pod_restart_change};
 use crate::kubernetes::{ObjectRef, list_differing_fields, strip_kustomize_hash_suffix};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
@@ -20,7 +20,7 @@ use crate::rules::{Transition, WorkloadBeforeChange, find_volume_shared_during_r
 /// The result of `check --before` for one edited workload.
 pub(crate) struct JudgedEdit {
     pub(crate) change: RedisChange,
-    pub(crate) harms: Vec<DetailedFinding>,
+    pub(crate) harms: Vec<Judged>,
     /// True if the rollout starts a new server on the data directory that the old server still writes to.
     pub(crate) overlaps_on_data_directory: bool,
     /// True if the restart breaks up the Redis Cluster, so that it has to be created again.
@@ -75,13 +75,9 @@ fn judge_update(update: WorkloadUpdate, policies: &Policies) -> JudgedEdit {
 }
 
 /// Lists the findings that an edit introduces or makes worse.
-pub(crate) fn list_new_findings(
-    old: &ManifestWorkload,
-    new: &ManifestWorkload,
-    policies: &Policies,
-) -> Vec<DetailedFinding> {
-    let mut findings = new.judge_in_detail(policies);
-    drop_and_count_preexisting_findings(&mut findings, &old.judge_in_detail(policies), &old.workload, &new.workload);
+pub(crate) fn list_new_findings(old: &ManifestWorkload, new: &ManifestWorkload, policies: &Policies) -> Vec<Judged> {
+    let mut findings = new.judge(policies);
+    drop_and_count_preexisting_findings(&mut findings, &old.judge(policies), &old.workload, &new.workload);
     findings
 }
 

@@ -7,7 +7,7 @@ use super::data::{flag_risk_of_first_memory_limit, set_worst_data_outcome, worse
 use super::differences::{ChangedObject, build_scene_for_workload, context_for_read_only_scene};
 use super::pairing::is_different_object;
 use super::secrets::{ChangedSecret, SecretEffect};
-use crate::engine::{DetailedFinding, restarts_component};
+use crate::engine::{Judged, restarts_component};
 use crate::kubernetes::{ObjectRef, Pointer, json, string_in_map, text_at};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::report::{ChangeKind, DataOutcome, RedisChange};
@@ -87,7 +87,7 @@ impl WorkloadUpdate<'_> {
         &self,
         file: String,
         before: WorkloadBeforeChange,
-        harmful_findings: &[DetailedFinding],
+        harmful_findings: &[Judged],
     ) -> RedisChange {
         let Self { old, new, .. } = *self;
         let context = Context { old: Some(&old.workload), ..context_for_read_only_scene() };

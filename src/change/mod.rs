@@ -27,7 +27,7 @@ use self::effect::WorkloadUpdate;
 use self::pairing::{WorkloadPair, pair_old_and_new_workloads};
 pub(crate) use self::side::ProjectState;
 use self::withdrawal::Undeployment;
-use crate::engine::{DetailedFinding, judge_manifest_change};
+use crate::engine::{Judged, judge_manifest_change};
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads, map_in_parallel};
 use crate::policy::ShownAdvice;
 use crate::report::{ChangeKind, Comparison, DataOutcome, RedisChange};
@@ -39,16 +39,16 @@ pub(crate) struct ComparisonResult<'a> {
     /// The workloads after the change, and then the removed ones that have findings.
     pub(crate) workloads: Vec<ManifestWorkload<'a>>,
     /// For each entry of `workloads`, the findings that the change introduces or makes worse.
-    pub(crate) decisions: Vec<Vec<DetailedFinding>>,
+    pub(crate) decisions: Vec<Vec<Judged>>,
 }
 
 /// The result of comparing the old and the new version of one workload.
 #[derive(Default)]
 struct PairOutcome {
     change: Option<RedisChange>,
-    harms: Vec<DetailedFinding>,
+    harms: Vec<Judged>,
     /// The old and the new workload's findings under the old declared purpose, if the change removes or weakens it.
-    findings_under_old_purpose: Option<[Vec<DetailedFinding>; 2]>,
+    findings_under_old_purpose: Option<[Vec<Judged>; 2]>,
 }
 
 /// Compares the project before and after a change. `old_name` is the user's name for the old state.
@@ -66,7 +66,7 @@ pub(crate) fn compare_project_states<'a>(
     let mut old_decisions = judge_workloads(&old.policies.with_advice_computed_for(ShownAdvice::None), &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
     let mut comparison = Comparison::new(old_name, &old.unjudged, &new.unjudged);
-    let mut harms_of_removed: Vec<Vec<DetailedFinding>> = vec![Vec::new(); old.workloads.len()];
+    let mut harms_of_removed: Vec<Vec<Judged>> = vec![Vec::new(); old.workloads.len()];
     let mut is_compared: Vec<bool> = new.workloads.iter().map(is_twin_of_another_component).collect();
     for (pairs, PairOutcome { change, harms, findings_under_old_purpose: under_old_purpose }) in
         pair_groups.into_iter().zip(outcomes)
@@ -120,7 +120,7 @@ fn have_same_workloads(first: &WorkloadPair, second: &WorkloadPair) -> bool {
         && first.new_workload_index() == second.new_workload_index()
 }
 
-fn clear_findings_of_uncompared_workloads(decisions: &mut [Vec<DetailedFinding>], is_compared: Vec<bool>) {
+fn clear_findings_of_uncompared_workloads(decisions: &mut [Vec<Judged>], is_compared: Vec<bool>) {
     for (findings, _) in decisions.iter_mut().zip(is_compared).filter(|(_, is_compared)| !is_compared) {
         findings.clear();
     }
@@ -129,7 +129,7 @@ fn clear_findings_of_uncompared_workloads(decisions: &mut [Vec<DetailedFinding>]
 fn add_removed_workloads_with_harms<'a>(
     result: &mut ComparisonResult<'a>,
     old_workloads: Vec<ManifestWorkload<'a>>,
-    harms_of_removed: Vec<Vec<DetailedFinding>>,
+    harms_of_removed: Vec<Vec<Judged>>,
 ) {
     for (workload, harms) in old_workloads.into_iter().zip(harms_of_removed) {
         if !harms.is_empty() {
@@ -155,7 +155,7 @@ fn judge_pairs_and_keep_worst(
 ) -> PairOutcome {
     let outcomes = pairs.iter().map(|pair| judge_workload_pair(pair, old, new, random_places));
     let worst = outcomes.max_by_key(|PairOutcome { change, harms, .. }| {
-        (harms.iter().map(|harm| harm.judged.finding.severity).max(), change.as_ref().map(|change| change.data))
+        (harms.iter().map(|harm| harm.finding.severity).max(), change.as_ref().map(|change| change.data))
     });
     worst.unwrap_or_default()
 }

@@ -1,6 +1,6 @@
 //! Filters a workload's findings down to those that a change introduces or makes worse.
 
-use crate::engine::{DetailedFinding, Judged};
+use crate::engine::Judged;
 use crate::policy::Action;
 use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Severity, Urgency, is_made_worse};
 use crate::workload::{Fact, Obstacle, Storage, Workload};
@@ -11,18 +11,17 @@ const IMAGE_USER: i64 = 999;
 /// Drops the findings that the old workload already had, in the same or a worse form. Returns how many of them `check`
 /// would show.
 pub(super) fn drop_and_count_preexisting_findings(
-    decisions: &mut Vec<DetailedFinding>,
-    old_decisions: &[DetailedFinding],
+    decisions: &mut Vec<Judged>,
+    old_decisions: &[Judged],
     old: &Workload,
     new: &Workload,
 ) -> usize {
-    let mut earlier: Vec<&Finding> = old_decisions.iter().map(|decision| &decision.judged.finding).collect();
-    let mut count = decisions
-        .extract_if(.., |decision| is_revealed_by_pinning_image_tag(&decision.judged.finding, old, new))
-        .count();
+    let mut earlier: Vec<&Finding> = old_decisions.iter().map(|decision| &decision.finding).collect();
+    let mut count =
+        decisions.extract_if(.., |decision| is_revealed_by_pinning_image_tag(&decision.finding, old, new)).count();
     // Match by subject (a container or object name) first, and then without it, because the change may rename it.
     for needs_same_subject in [true, false] {
-        decisions.retain(|DetailedFinding { judged, .. }| {
+        decisions.retain(|judged| {
             let finding = &judged.finding;
             let matching_index = earlier.iter().position(|earlier| {
                 earlier.rule == finding.rule
@@ -36,7 +35,7 @@ pub(super) fn drop_and_count_preexisting_findings(
         });
     }
     let has_one_server = new.redis_containers().count() <= 1;
-    let repairs = decisions.extract_if(.., |DetailedFinding { judged, .. }| {
+    let repairs = decisions.extract_if(.., |judged| {
         // A denied finding is kept even if it replaces a worse one, because the webhook would reject the workload.
         judged.action != Action::Deny
             && earlier.iter().any(|resolved_finding| {
@@ -44,7 +43,7 @@ pub(super) fn drop_and_count_preexisting_findings(
                     && (has_one_server || resolved_finding.subject == judged.finding.subject)
             })
     });
-    count + repairs.filter(|repair| is_shown_in_report(&repair.judged)).count()
+    count + repairs.filter(is_shown_in_report).count()
 }
 
 fn is_shown_in_report(judged: &Judged) -> bool {
@@ -81,11 +80,7 @@ fn is_more_specific_image_tag(old_image: &str, new_image: &str) -> bool {
 
 /// Drops the findings that the entrypoint of a new image tag may fail to take ownership of a fresh, root-owned volume.
 /// Call this only for a server that keeps its existing volume.
-pub(super) fn drop_fresh_volume_ownership_findings(
-    decisions: &mut Vec<DetailedFinding>,
-    old: &Workload,
-    new: &Workload,
-) {
+pub(super) fn drop_fresh_volume_ownership_findings(decisions: &mut Vec<Judged>, old: &Workload, new: &Workload) {
     for (old, new) in old.servers().zip(new.servers()) {
         let Some(Storage {
             obstacle: Some(Obstacle::OwnedByRoot { user: IMAGE_USER }), volume: Fact::Set(volume), ..
@@ -96,7 +91,7 @@ pub(super) fn drop_fresh_volume_ownership_findings(
         if old.image == new.image || old.image.split(':').next() != new.image.split(':').next() {
             continue;
         }
-        decisions.retain(|DetailedFinding { judged, .. }| {
+        decisions.retain(|judged| {
             judged.finding.at.at != volume.mount
                 || judged.finding.severity == Severity::High
                 || find_harm_of_rule(&judged.finding) != Some(Harm::FailedStart)
@@ -109,13 +104,12 @@ fn find_harm_of_rule(finding: &Finding) -> Option<Harm> {
 }
 
 /// Adds `harms`, the findings about the change itself, ahead of the other findings of the same urgency.
-pub(super) fn merge_harms_into_findings(decisions: &mut Vec<DetailedFinding>, harms: Vec<DetailedFinding>) {
-    decisions.retain(|DetailedFinding { judged, .. }| {
-        judged.finding.rule != IGNORE_UNUSED
-            || harms.iter().all(|harm| harm.judged.finding.rule != *judged.finding.subject)
+pub(super) fn merge_harms_into_findings(decisions: &mut Vec<Judged>, harms: Vec<Judged>) {
+    decisions.retain(|judged| {
+        judged.finding.rule != IGNORE_UNUSED || harms.iter().all(|harm| harm.finding.rule != *judged.finding.subject)
     });
     // If a harm already reports unreachable clients, drop the ordinary findings that would name the same clients.
-    let cuts_off_clients = |DetailedFinding { judged, .. }: &DetailedFinding| {
+    let cuts_off_clients = |judged: &Judged| {
         judged.finding.severity == Severity::High
             && judged.suppressed_by.is_none()
             && find_harm_of_rule(&judged.finding) == Some(Harm::Unreachable)
@@ -124,7 +118,5 @@ pub(super) fn merge_harms_into_findings(decisions: &mut Vec<DetailedFinding>, ha
         decisions.retain(|decision| !cuts_off_clients(decision));
     }
     decisions.splice(..0, harms);
-    decisions.sort_by_key(|DetailedFinding { judged, .. }| {
-        Urgency::from_rule_and_severity(&judged.finding.rule, judged.finding.severity)
-    });
+    decisions.sort_by_key(|judged| Urgency::from_rule_and_severity(&judged.finding.rule, judged.finding.severity));
 }

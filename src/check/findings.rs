@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::edits::list_text_edits_per_finding;
 use super::excerpts::ExcerptReader;
-use crate::engine::{self, DetailedFinding};
+use crate::engine::{self, Judged};
 use crate::impact::measure_memory_requests_added_at_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, locate_places_in_manifests};
@@ -40,7 +40,7 @@ pub(crate) enum SourceDetail {
 pub(crate) fn add_workloads_to_report(
     report: &mut RunReport,
     workloads: Vec<ManifestWorkload>,
-    findings: Vec<Vec<DetailedFinding>>,
+    findings: Vec<Vec<Judged>>,
     policies: &Policies,
     detail: SourceDetail,
 ) {
@@ -134,7 +134,7 @@ fn collect_text_edits(workloads: &[JudgedWorkload], detail: SourceDetail) -> Vec
         return Vec::new();
     }
     let judged = workloads.iter().flat_map(|judged_workload| {
-        judged_workload.findings.iter().map(move |checked| (&judged_workload.workload, &checked.detailed.judged))
+        judged_workload.findings.iter().map(move |checked| (&judged_workload.workload, &checked.judged))
     });
     list_text_edits_per_finding(&judged.collect::<Vec<_>>())
 }
@@ -177,14 +177,13 @@ pub(super) fn assign_next_locations(
     finding
 }
 
-fn into_checked_findings(findings: Vec<impl Into<DetailedFinding>>) -> Vec<CheckedFinding> {
-    findings.into_iter().map(|finding| CheckedFinding::new(finding.into())).collect()
+fn into_checked_findings(findings: Vec<Judged>) -> Vec<CheckedFinding> {
+    findings.into_iter().map(CheckedFinding::new).collect()
 }
 
 /// Returns a finding for each exception that is expired, about to expire or unused.
 pub(crate) fn list_findings_on_exceptions(policies: &Policies, report: &RunReport) -> Vec<CheckedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
-    let judged =
-        engine::exception_findings(policies, workloads, report.all_findings().map(|finding| &finding.detailed.judged));
+    let judged = engine::exception_findings(policies, workloads, report.all_findings().map(|finding| &finding.judged));
     into_checked_findings(judged)
 }

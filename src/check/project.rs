@@ -7,7 +7,7 @@ use super::findings::{
 };
 use super::fix_preview::preview_fixes;
 use crate::change::ComparisonResult;
-use crate::engine::DetailedFinding;
+use crate::engine::Judged;
 use crate::manifests::{
     AffectedWorkloads, ManifestWorkload, Manifests, MessageLevel, Project, judge_workloads, locate_places,
 };
@@ -45,8 +45,7 @@ impl<'a> ProjectCheck<'a> {
         let mut findings = judge_workloads(self.policies, &workloads);
         if let Some(reached) = AffectedWorkloads::new_if_limited_to_changed_files(self.project, self.policies) {
             for (workload, findings) in workloads.iter().zip(&mut findings) {
-                let is_reached = reached.make_filter_for_affected_findings(workload);
-                findings.retain(|finding| is_reached(&finding.judged));
+                findings.retain(reached.make_filter_for_affected_findings(workload));
             }
         }
         let mut report = self.build_report(workloads, findings);
@@ -62,7 +61,7 @@ impl<'a> ProjectCheck<'a> {
         RunReport { comparison: Some(compared.comparison), ..self.build_report(compared.workloads, compared.decisions) }
     }
 
-    fn build_report(&self, workloads: Vec<ManifestWorkload>, findings: Vec<Vec<DetailedFinding>>) -> RunReport {
+    fn build_report(&self, workloads: Vec<ManifestWorkload>, findings: Vec<Vec<Judged>>) -> RunReport {
         let Self { project, policies, detail } = *self;
         let mut report = RunReport { objects: project.count_objects(), ..RunReport::default() };
         add_workloads_to_report(&mut report, workloads, findings, policies, detail);

@@ -51,11 +51,11 @@ pub(crate) use self::adoption::{PendingAdoption, takes_adopted_maxmemory};
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
+pub(crate) use self::judge::assumptions::MessageWithAssumptions;
 pub(crate) use self::judge::change::judge_manifest_change;
-pub(crate) use self::judge::detailed_finding::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{FixableFinding, find_fixable_finding_on_new_service, list_fixable_findings};
-pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
+pub use self::judge::ignore::{IGNORE, unknown_words};
 pub(crate) use self::judge::ignore::{
     IGNORE_REASON, ignore_item_matches_rule, is_ignorable_rule_id, read_ignore_reason, read_ignored_rule_ids,
     shorten_ignore_reason,

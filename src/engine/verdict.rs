@@ -8,10 +8,11 @@ use json_patch::PatchOperation;
 use serde::Serialize;
 use serde_json::Value;
 
+use super::judge::assumptions::MessageWithAssumptions;
 use super::request::maker::Maker;
 use crate::kubernetes::ObjectRef;
 use crate::operators::find_operator_of_resource;
-use crate::rules::{Applicability, Finding, RuleId};
+use crate::rules::{Applicability, BriefText, Finding, RuleId};
 use crate::workload::Workload;
 
 use crate::policy::Action;
@@ -94,21 +95,42 @@ pub struct Judged {
     /// The reason why admission does not apply a safe fix; `None` if the fix is applied, or if the reason is not
     /// reported.
     pub unapplied: Option<String>,
+    /// The action that `--fail-on` counts, if that is not `action`.
+    pub(crate) counted_action: Option<Action>,
+    /// The message apart from its assumptions; `None` at admission, or if the finding assumes nothing.
+    pub(crate) assumed: Option<MessageWithAssumptions>,
+    /// The short form of the finding's text; empty at admission.
+    pub(crate) brief: BriefText,
 }
 
 impl Judged {
     /// Returns a judged finding without patches.
     pub(crate) fn new(finding: Finding, action: Action, suppressed_by: Option<String>) -> Self {
-        Self { finding, action, suppressed_by, patches: Vec::new(), unapplied: None }
+        Self {
+            finding,
+            action,
+            suppressed_by,
+            patches: Vec::new(),
+            unapplied: None,
+            counted_action: None,
+            assumed: None,
+            brief: BriefText::default(),
+        }
     }
 
     pub(crate) fn is_denied(&self) -> bool {
         self.action == Action::Deny && self.suppressed_by.is_none()
     }
 
+    /// Returns the action that `--fail-on` compares with its threshold.
+    pub(crate) fn action_for_fail_on(&self) -> Action {
+        self.counted_action.unwrap_or(self.action)
+    }
+
     /// Caps the action at `Audit`, for a namespace in which the webhook is never called.
     pub(crate) fn cap_action_at_audit(&mut self) {
         self.action = self.action.min(Action::Audit);
+        self.counted_action = None;
     }
 
     /// Marks a fix that exceeds the available capacity as unsafe, and adds the reason to its description, because

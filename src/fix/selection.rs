@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::growth::LargeMemoryChange;
 use super::round::PendingFileFix;
 use super::withheld::{FileFixRisk, disables_snapshots_in_shared_source, relies_on_unknown_redis_release};
-use crate::engine::{Alternative, DetailedFinding, FixTrust, FixableFinding};
+use crate::engine::{Alternative, FixTrust, FixableFinding, Judged};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::report::Gate;
@@ -101,12 +101,9 @@ impl FixSelection {
     }
 
     /// Returns true under `--suggested` for a finding that fails `check`.
-    pub(super) fn finding_fails_check(
-        &self,
-        DetailedFinding { judged, fail_adjustments: weight, .. }: &DetailedFinding,
-    ) -> bool {
+    pub(super) fn finding_fails_check(&self, judged: &Judged) -> bool {
         let fails = |suggestions: SuggestionOptions| {
-            suggestions.gate.fails_run_with_adjustments(judged.finding.severity, judged.action, *weight)
+            suggestions.gate.fails(judged.finding.severity, judged.action_for_fail_on())
         };
         judged.suppressed_by.is_none() && self.suggestions.is_some_and(fails)
     }

@@ -8,7 +8,7 @@ use super::measure::{MemoryCeiling, MemoryUsageCheck};
 use super::restart::{adds_eviction_policy_without_maxmemory, causes_needless_restart, may_sentinels_monitor};
 use super::selection::FixSelection;
 use crate::change::{JudgedEdit, RandomFieldDetector, judge_edit, list_new_findings};
-use crate::engine::{DetailedFinding, FixTrust};
+use crate::engine::FixTrust;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::policy::{Policies, ShownAdvice};
@@ -151,8 +151,7 @@ impl EditedWorkload<'_> {
     /// Lists the dangers that a single edit can cause, apart from the restart and from new findings.
     pub(super) fn list_dangers_unrelated_to_restart(&self, selection: &FixSelection) -> Vec<Danger> {
         let mut dangers = Vec::new();
-        for DetailedFinding { judged, .. } in self.edit.harms.iter().filter(|harm| harm.judged.suppressed_by.is_none())
-        {
+        for judged in self.edit.harms.iter().filter(|harm| harm.suppressed_by.is_none()) {
             let finding = &judged.finding;
             // A rejected update counts at any severity: the severity is lower if the files don't show how they are
             // deployed.
@@ -187,7 +186,7 @@ impl EditedWorkload<'_> {
     pub(super) fn list_new_failing_findings(&self, selection: &FixSelection) -> Vec<Danger> {
         let mut findings = list_new_findings(self.old, self.new, self.policies);
         findings.retain(|new| selection.finding_fails_check(new));
-        findings.iter().map(|new| Danger::NewFinding(FindingId::from_finding(&new.judged.finding))).collect()
+        findings.iter().map(|new| Danger::NewFinding(FindingId::from_finding(&new.finding))).collect()
     }
 
     fn find_danger_of_restart(&self, selection: &FixSelection) -> Option<Danger> {

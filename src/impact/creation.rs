@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::change::UnderBothPolicies;
 use super::memory::{NamespaceMemoryImpact, RequestedMemory, WorkloadUnderBothPolicies};
-use crate::engine::{DetailedFinding, simulate_admission};
+use crate::engine::{Judged, simulate_admission};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, WebhookNamespaceSelectors};
 
@@ -16,7 +16,7 @@ use crate::policy::{Action, Policies, WebhookNamespaceSelectors};
 pub(crate) fn measure_memory_requests_added_at_creation(
     policies: &Policies,
     workloads: &[ManifestWorkload],
-    findings_per_workload: &[Vec<DetailedFinding>],
+    findings_per_workload: &[Vec<Judged>],
 ) -> Vec<NamespaceMemoryImpact> {
     let pairs: Vec<_> = workloads.iter().zip(findings_per_workload).collect();
     let added =
@@ -38,7 +38,7 @@ pub(crate) fn measure_memory_requests_added_at_creation(
 fn compute_added_memory_requests(
     policies: &Policies,
     workload: &ManifestWorkload,
-    findings: &[DetailedFinding],
+    findings: &[Judged],
 ) -> RequestedMemory {
     let is_excluded = WebhookNamespaceSelectors::default()
         .explain_why_webhook_skips_namespace(policies, &workload.name().namespace)
@@ -62,13 +62,13 @@ fn compute_added_memory_requests(
 /// simulation is needed: a new limit may raise a request in turn, and an operator's resource has several workloads.
 fn apply_memory_request_fixes_unless_simulation_needed(
     workload: &ManifestWorkload,
-    findings: &[DetailedFinding],
+    findings: &[Judged],
 ) -> Option<Arc<Value>> {
     if workload.component().is_some() {
         return None;
     }
     let mut object = Arc::clone(workload.written_object());
-    let fixed = findings.iter().map(|finding| &finding.judged).filter(|judged| judged.action == Action::Mutate);
+    let fixed = findings.iter().filter(|judged| judged.action == Action::Mutate);
     for operation in fixed.flat_map(|judged| &judged.patches).flat_map(|patch| &patch.patch) {
         let path = operation.path().as_str();
         if path.ends_with("/resources/requests/memory") {

@@ -19,8 +19,8 @@ use super::resource::{ComponentContext, is_owning_resource_in_inventory, read_re
 use super::set::{DocumentId, ManifestSet};
 use super::subchart::RenderedChart;
 use crate::engine::{
-    self, DetailedFinding, FixTrust, FixableFinding, IGNORE, IGNORE_REASON, Judged, LateStart, OwnerRelation,
-    Provenance, ResourceComponent, with_operator_settings_unknown,
+    self, FixTrust, FixableFinding, IGNORE, IGNORE_REASON, Judged, LateStart, OwnerRelation, Provenance,
+    ResourceComponent, with_operator_settings_unknown,
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
 use crate::operators::{Component, FieldNote};
@@ -115,9 +115,9 @@ fn name_lookup_from_viewer_finds_target(
         .is_some_and(|(viewer, target)| viewer.name_lookup_finds_workload(target))
 }
 
-/// Judges the workloads in parallel, and returns the detailed findings of each in the same order.
-pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<DetailedFinding>> {
-    let mut judged = map_in_parallel(workloads, |workload| workload.judge_in_detail(policies));
+/// Judges the workloads in parallel, and returns the findings of each in the same order.
+pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<Judged>> {
+    let mut judged = map_in_parallel(workloads, |workload| workload.judge(policies));
     let mut start = 0;
     for same_document in workloads.chunk_by(|first, second| std::ptr::eq(first.document, second.document)) {
         let components = same_document
@@ -326,10 +326,6 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Returns all findings of the workload. Ignored findings are marked as suppressed.
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
-        self.judge_in_detail(policies).into_iter().map(|decision| decision.judged).collect()
-    }
-
-    pub(crate) fn judge_in_detail(&self, policies: &Policies) -> Vec<DetailedFinding> {
         self.judge_with_and_suppress_ignored_findings(policies, |policies, component| {
             engine::judge_component(policies, component, &self.inventory)
         })
@@ -340,8 +336,8 @@ impl<'a> ManifestWorkload<'a> {
     pub(crate) fn judge_with_and_suppress_ignored_findings(
         &self,
         policies: &Policies,
-        judge: impl FnOnce(&Policies, ResourceComponent) -> Vec<DetailedFinding>,
-    ) -> Vec<DetailedFinding> {
+        judge: impl FnOnce(&Policies, ResourceComponent) -> Vec<Judged>,
+    ) -> Vec<Judged> {
         let policies = &*self.policies_with_purpose_evidence(policies);
         let ignored = self.list_ignored_rules(policies);
         let chart = self.describe_chart_that_rendered_it();
@@ -354,7 +350,7 @@ impl<'a> ManifestWorkload<'a> {
             provenance: Provenance { rendering: Some(&rendering), ..self.build_provenance(&ignored, &chart) },
         };
         let mut decisions = judge(policies, component);
-        for DetailedFinding { judged, .. } in &mut decisions {
+        for judged in &mut decisions {
             if judged.suppressed_by.is_none() {
                 let ignored = self.find_ignore_setting_for_place(policies, &judged.finding.rule, &judged.finding.at);
                 judged.suppressed_by = ignored.map(|ignored| ignored.origin_and_reason.clone());

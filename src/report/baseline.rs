@@ -26,7 +26,7 @@ impl Baseline {
             report.workloads.iter_mut().flat_map(|workload| &mut workload.findings).chain(&mut report.exceptions);
         for (position, finding) in findings.enumerate() {
             if accepted.contains(&position) {
-                finding.detailed.judged.suppressed_by = Some(SUPPRESSED_BY_BASELINE.to_owned());
+                finding.judged.suppressed_by = Some(SUPPRESSED_BY_BASELINE.to_owned());
             }
         }
     }

@@ -104,7 +104,7 @@ impl<'a> ShownFinding<'a> {
         let fix = finding.fix.as_ref().map(|fix| (fix.applicability, fix.description.as_str()));
         Self {
             position: numbered.position,
-            assumed: numbered.item.detailed.assumed.as_ref(),
+            assumed: numbered.item.judged.assumed.as_ref(),
             rule: &finding.rule,
             subject: &finding.subject,
             message: &finding.message,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::gate::Gate;
-use crate::engine::DetailedFinding;
+use crate::engine::Judged;
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
 use crate::purpose::KnownPurpose;
@@ -39,7 +39,7 @@ pub(crate) struct CheckedWorkload {
 #[derive(Debug)]
 pub(crate) struct CheckedFinding {
     /// The finding with its action, its patches and its other details from the engine.
-    pub(crate) detailed: DetailedFinding,
+    pub(crate) judged: Judged,
     /// The safety that `plimsoll fix` assigns to the finding's fix; `None` if `plimsoll fix` would not try the fix, or
     /// if the output is not text.
     pub(crate) tried_fix: Option<Applicability>,
@@ -104,10 +104,10 @@ impl CheckedWorkload {
 
 impl CheckedFinding {
     /// Creates a checked finding without file locations.
-    pub(crate) fn new(detailed: DetailedFinding) -> Self {
-        let related = vec![None; detailed.judged.finding.related.len()];
+    pub(crate) fn new(judged: Judged) -> Self {
+        let related = vec![None; judged.finding.related.len()];
         Self {
-            detailed,
+            judged,
             tried_fix: None,
             spot: None,
             related,
@@ -119,21 +119,21 @@ impl CheckedFinding {
     }
 
     pub(crate) fn finding(&self) -> &Finding {
-        &self.detailed.judged.finding
+        &self.judged.finding
     }
 
     /// Returns the action that the webhook takes on the finding.
     pub(crate) fn webhook_action(&self) -> Action {
-        self.detailed.judged.action
+        self.judged.action
     }
 
     pub(crate) fn suppressed_by(&self) -> Option<&str> {
-        self.detailed.judged.suppressed_by.as_deref()
+        self.judged.suppressed_by.as_deref()
     }
 
     /// Returns the action that is compared with `--fail-on`, which may differ from the webhook's action.
     pub(super) fn action_for_fail_on(&self) -> Action {
-        self.detailed.fail_adjustments.counted_action.unwrap_or(self.webhook_action())
+        self.judged.action_for_fail_on()
     }
 
     pub(super) fn fails_run(&self, gate: Gate) -> bool {
@@ -141,7 +141,7 @@ impl CheckedFinding {
     }
 
     pub(super) fn brief_message(&self) -> &str {
-        self.detailed.brief.message.as_ref().unwrap_or(&self.finding().message)
+        self.judged.brief.message.as_ref().unwrap_or(&self.finding().message)
     }
 
     /// Returns the safety and the description of the fix for the brief text format. The fix is unsafe if `plimsoll fix`
@@ -152,12 +152,12 @@ impl CheckedFinding {
             Some(Applicability::Unsafe) => Applicability::Unsafe,
             _ => fix.applicability,
         };
-        Some((applicability, self.detailed.brief.advice.as_ref().unwrap_or(&fix.description)))
+        Some((applicability, self.judged.brief.advice.as_ref().unwrap_or(&fix.description)))
     }
 
     /// Returns true if the finding is not suppressed, and so counts for the exit code.
     pub(crate) fn is_unsuppressed(&self) -> bool {
-        self.detailed.judged.suppressed_by.is_none()
+        self.judged.suppressed_by.is_none()
     }
 
     /// Returns true if the finding only reports that a fact could not be determined.

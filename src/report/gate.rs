@@ -1,6 +1,5 @@
 //! Decides which findings fail a run: those with a minimum severity, or those with a minimum admission action.
 
-use crate::engine::FailAdjustments;
 use crate::policy::Action;
 use crate::rules::Severity;
 
@@ -21,15 +20,5 @@ impl Gate {
             Self::Severity(lowest) => severity >= lowest,
             Self::Action(weakest) => action >= weakest,
         }
-    }
-
-    /// Returns true if an unsuppressed finding fails a run after `adjustments`, which may replace its action.
-    pub(crate) fn fails_run_with_adjustments(
-        self,
-        severity: Severity,
-        action: Action,
-        adjustments: FailAdjustments,
-    ) -> bool {
-        self.fails(severity, adjustments.counted_action.unwrap_or(action))
     }
 }

@@ -128,7 +128,7 @@ impl RunReport {
     pub(crate) fn flag_fixes_that_restart_pods(&mut self) {
         for CheckedWorkload { workload, findings, .. } in &mut self.workloads {
             for finding in findings {
-                finding.restarts = finding.detailed.judged.patches.iter().any(|patch| patch.restarts(workload));
+                finding.restarts = finding.judged.patches.iter().any(|patch| patch.restarts(workload));
             }
         }
     }

@@ -7,7 +7,7 @@ use super::outcome::{State, averts};
 use super::settings::{LAW_SETTINGS, TestSettings};
 use super::walk::{apply, shape_of};
 use crate::change::{RandomFieldDetector, judge_edit, list_new_findings};
-use crate::engine::{DetailedFinding, FixTrust, FixableFinding};
+use crate::engine::{FixTrust, FixableFinding, Judged};
 use crate::policy::Policies;
 use crate::purpose::Purpose;
 use crate::rules::{self, Finding, Severity};
@@ -39,7 +39,7 @@ const EXCUSED: [(&str, &str); 8] = [
 /// Lists the findings for which the gate fails the step from one state to another.
 fn list_failures(before: &State, after: &State, policies: &Policies) -> Vec<Finding> {
     let (olds, news) = (before.set.redis_workloads(), after.set.redis_workloads());
-    let mut found: Vec<DetailedFinding> = Vec::new();
+    let mut found: Vec<Judged> = Vec::new();
     for old in &olds {
         let Some(new) = news.iter().find(|new| new.workload.object == old.workload.object) else { continue };
         found.extend(
@@ -47,8 +47,8 @@ fn list_failures(before: &State, after: &State, policies: &Policies) -> Vec<Find
         );
         found.extend(list_new_findings(old, new, policies));
     }
-    found.retain(|found| found.judged.suppressed_by.is_none() && found.judged.finding.severity >= Severity::Medium);
-    found.into_iter().map(|found| found.judged.finding).collect()
+    found.retain(|found| found.suppressed_by.is_none() && found.finding.severity >= Severity::Medium);
+    found.into_iter().map(|found| found.finding).collect()
 }
 
 /// Returns true if the advice that `check` prints for a finding names a failure, or the step for it.

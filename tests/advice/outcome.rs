@@ -76,7 +76,7 @@ impl Outcome<'_> {
         let harms = new.judge_with_and_suppress_ignored_findings(self.policies, |policies, part| {
             judge_manifest_change(policies, part, before, new.inventory_without_operator_objects())
         });
-        let mut harms = harms.iter().map(|harm| &harm.judged.finding);
+        let mut harms = harms.iter().map(|harm| &harm.finding);
         let harm = harms.find(|harm| harm.severity >= Severity::Medium && !self.averts(&harm.rule))?;
         Some(format!("the update does harm by {}: {}", harm.rule, harm.message))
     }

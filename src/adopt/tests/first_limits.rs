@@ -204,7 +204,7 @@ fn every_first_limit_holds_the_data_and_passes_the_gate() {
                 let (old, new) = (read_set(&before), read_set(&after));
                 let (old, new) = (&old.redis_workloads()[0], &new.redis_workloads()[0]);
                 for harm in judge_edit(old, new, &RandomFieldDetector::default(), policies).unwrap().harms {
-                    assert!(harm.judged.finding.severity < Severity::Medium, "{profile}: {:?}", harm.judged.finding);
+                    assert!(harm.finding.severity < Severity::Medium, "{profile}: {:?}", harm.finding);
                 }
             }
         }

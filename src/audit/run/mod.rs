@@ -71,7 +71,7 @@ impl AuditRun<'_> {
         for workload in &mut report.workloads {
             if report.excluded.contains_key(&workload.workload.object.namespace) {
                 for finding in &mut workload.findings {
-                    finding.detailed.lower_action_to_audit();
+                    finding.judged.cap_action_at_audit();
                 }
             }
         }

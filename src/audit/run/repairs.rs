@@ -11,7 +11,7 @@ use crate::workload::Workload;
 pub(crate) async fn dry_run_fixes(reader: &ClusterReader, report: &mut RunReport) {
     for CheckedWorkload { workload, findings, .. } in &mut report.workloads {
         for finding in findings.iter_mut().filter(|finding| finding.is_unsuppressed()) {
-            if let Some(repair) = dry_run_fix(reader, workload, &finding.detailed.judged).await {
+            if let Some(repair) = dry_run_fix(reader, workload, &finding.judged).await {
                 finding.refused.clone_from(&repair.refused);
                 report.repairs.push(repair);
             }

@@ -135,8 +135,7 @@ fn judge_workload(
         owner_relation: relation,
         provenance: Provenance::default(),
     };
-    let decisions = engine::judge_component(policies, resource_component, cluster);
-    let judged = decisions.into_iter().map(|decision| decision.judged).collect();
+    let judged = engine::judge_component(policies, resource_component, cluster);
     Some(ObjectFindings { peers, workloads: vec![workload], judged, queries })
 }
 
@@ -172,14 +171,14 @@ fn judge_operator_resource(
         let own = engine::judge_component(policies, resource_component, cluster);
         if component.is_twin {
             // A twin differs from another component only in its name, so only its running servers add findings.
-            results.judged.extend(own.into_iter().map(|decision| decision.judged));
+            results.judged.extend(own);
         } else {
             judged.push(own);
             results.workloads.push(workload);
         }
     }
     engine::deduplicate_unused_ignore_findings(&mut judged);
-    results.judged.extend(judged.into_iter().flatten().map(|decision| decision.judged));
+    results.judged.extend(judged.into_iter().flatten());
     results
 }
 

@@ -275,8 +275,7 @@ fn continuous_audit_matches_a_one_off_audit() {
     let set = ManifestSet::from_cluster_objects(objects, 0, unseen);
     let workloads = set.redis_workloads();
     let judged = judge_workloads(&world.policies(), &workloads);
-    let counted =
-        judged.iter().flatten().map(|decision| &decision.judged).filter(|judged| judged.suppressed_by.is_none());
+    let counted = judged.iter().flatten().filter(|judged| judged.suppressed_by.is_none());
     assert_eq!((findings.workloads, findings.counts.values().sum::<usize>()), (workloads.len(), counted.count()));
     assert!(workloads.iter().any(|workload| workload.workload.watched_by.is_some()));
 }

@@ -61,8 +61,8 @@ fn find_denying_rules(
                 continue;
             }
             let rules = denials.entry((workload.name().clone(), workload.file().to_owned())).or_default();
-            for denied in findings.iter().filter(|finding| finding.judged.action == Action::Deny) {
-                rules.insert(denied.judged.finding.rule.to_string());
+            for denied in findings.iter().filter(|finding| finding.action == Action::Deny) {
+                rules.insert(denied.finding.rule.to_string());
             }
         }
     }

@@ -1,5 +1,5 @@
-//! A finding with all the engine's data about it. An `Assessment` becomes the public [`Finding`] only when it leaves
-//! the engine.
+//! A finding with all the engine's data about it. An `Assessment` becomes a [`Finding`] only when it leaves the
+//! engine.
 
 use serde_json::Value;
 
@@ -82,7 +82,7 @@ impl<'p> Assessment<'p> {
         self.violation
     }
 
-    /// Converts into the public `Finding`.
+    /// Converts into a `Finding`.
     pub(crate) fn into_finding(self) -> Finding {
         self.into_violation().into_finding()
     }

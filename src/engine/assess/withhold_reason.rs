@@ -65,7 +65,7 @@ impl WithholdReason {
         matches!(self, Self::Risk(_) | Self::OptedOut | Self::ContainerReadsRequest)
     }
 
-    /// Returns the value for the public field `Fix::withheld`, if this reason has one.
+    /// Returns the value for `Fix::withheld`, if this reason has one.
     pub(crate) fn to_withheld(&self) -> Option<Withheld> {
         match self {
             Self::Risk(withheld) | Self::MissedMutation(withheld) => Some(withheld.clone()),
@@ -74,7 +74,7 @@ impl WithholdReason {
         }
     }
 
-    /// Returns the message for the public field `Fix::no_room`, if this reason is a lack of capacity.
+    /// Returns the message for `Fix::no_room`, if this reason is a lack of capacity.
     pub(super) fn capacity_shortage_reason(&self) -> Option<&str> {
         match self {
             Self::NoCapacity(why) | Self::Unschedulable(why) => Some(why),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::detailed_finding::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
+use super::assumptions::MessageWithAssumptions;
 use super::ignore::suppress_findings_and_report_unused_ignores;
 use super::resource::ResourceComponent;
 use crate::engine::assess::assessment::Assessment;
@@ -21,7 +21,7 @@ pub(crate) fn judge_manifest_change(
     changed: ResourceComponent,
     before: WorkloadBeforeChange,
     inventory: &dyn Inventory,
-) -> Vec<DetailedFinding> {
+) -> Vec<Judged> {
     let component_model = match changed.component {
         Some(component) => ComponentModel::from_component(component.clone(), changed.workload.clone(), Vec::new()),
         None => ComponentModel::from_plain_workload(Arc::new(changed.workload.clone())),
@@ -48,10 +48,8 @@ pub(crate) fn judge_manifest_change(
         if let Some(assuming) = changed.provenance.assuming {
             assessment.violation.remarks.push(ViolationRemark::Assumption(assuming.to_owned()));
         }
-        let mut weight = FailAdjustments::default();
-        if assessment.violation.severity >= Severity::Medium {
-            weight.counted_action = Some(Action::Deny); // A harmful change also fails a run with `--fail-on`.
-        }
+        // A harmful change also fails a run with `--fail-on`.
+        let counted_action = (assessment.violation.severity >= Severity::Medium).then_some(Action::Deny);
         let assumed = MessageWithAssumptions::from_violation(&assessment.violation);
         let exception = assessment.find_exception_title(policies);
         let mut judged = Judged::new(
@@ -59,9 +57,13 @@ pub(crate) fn judge_manifest_change(
             changed.provenance.cap_action_if_unserved_or_assumed(action),
             exception,
         );
-        suppress_findings_and_report_unused_ignores(vec![&mut judged], changed.workload, changed.resource);
+        suppress_findings_and_report_unused_ignores(
+            std::slice::from_mut(&mut judged),
+            changed.workload,
+            changed.resource,
+        );
         changed.provenance.suppress_if_ignored(&mut judged);
-        findings.push(DetailedFinding { fail_adjustments: weight, assumed, ..judged.into() });
+        findings.push(Judged { counted_action, assumed, ..judged });
     }
     findings
 }

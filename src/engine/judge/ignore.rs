@@ -5,7 +5,6 @@ use serde_json::Value;
 
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Pointer, json, to_printable_line};
-use crate::policy::Action;
 use crate::rules::{self, Finding, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FACT};
 use crate::workload::Workload;
 
@@ -19,17 +18,10 @@ const MAX_REASON_CHARS: usize = 200;
 /// The wildcard that matches all rules.
 const ALL_RULES: &str = "*";
 
-/// Suppresses the findings that the ignore annotation of `object` lists, and adds a finding for each listed rule id
-/// that suppresses nothing.
-pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
-    let unused = suppress_findings_and_report_unused_ignores(judged.iter_mut().collect(), workload, object);
-    judged.extend(unused.into_iter().map(|finding| Judged::new(finding, Action::Audit, None)));
-}
-
 /// Sets `suppressed_by` on the findings that the ignore annotation of `object` lists. Returns a new finding for each
 /// listed rule id that suppresses nothing.
 pub(super) fn suppress_findings_and_report_unused_ignores(
-    mut judged: Vec<&mut Judged>,
+    judged: &mut [Judged],
     workload: &Workload,
     object: &Value,
 ) -> Vec<Finding> {

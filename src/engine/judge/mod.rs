@@ -1,9 +1,9 @@
 //! Judges objects outside admission: manifests in files, and objects that are stored in a cluster.
 
 pub(super) mod alternatives;
+pub(super) mod assumptions;
 pub(super) mod change;
 mod creation;
-pub(super) mod detailed_finding;
 pub(super) mod exceptions;
 pub(super) mod fixable;
 pub(super) mod ignore;

@@ -5,7 +5,6 @@ use serde_json::Value;
 use super::ignore::ignore_item_matches_rule;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, IgnoredRule};
-use crate::rules::Ruleset;
 use crate::workload::{ParentChart, RenderingFacts};
 
 /// The origin of a manifest. An object from a cluster has `Provenance::default()`.
@@ -24,8 +23,6 @@ pub(crate) struct Provenance<'a> {
     /// The top-level keys of the Helm values that look like settings for a server, but have no effect on any server.
     pub(crate) unread_keys: &'a [&'static str],
     pub(crate) rendering: Option<&'a RenderingFacts>,
-    /// The minimum ruleset that the policy has to select before findings on this manifest fail a run.
-    pub(crate) minimum_ruleset: Option<Ruleset>,
 }
 
 impl Provenance<'_> {

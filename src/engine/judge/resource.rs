@@ -2,7 +2,6 @@
 
 use serde_json::Value;
 
-use super::detailed_finding::DetailedFinding;
 use super::ignore::suppress_findings_and_report_unused_ignores;
 use super::outside_admission::with_assessor_outside_admission;
 use super::provenance::Provenance;
@@ -36,7 +35,7 @@ pub(crate) fn judge_component(
     policies: &Policies,
     resource_component: ResourceComponent,
     inventory: &dyn Inventory,
-) -> Vec<DetailedFinding> {
+) -> Vec<Judged> {
     let mut findings = match resource_component.component {
         Some(component) => judge_operator_component(policies, resource_component, component, inventory),
         None => judge_plain_workload(
@@ -47,11 +46,12 @@ pub(crate) fn judge_component(
             &resource_component.provenance,
         ),
     };
-    findings.retain(|finding| resource_component.owner_relation.should_report_rule(&finding.judged.finding.rule));
-    let judged = findings.iter_mut().map(|finding| &mut finding.judged).collect();
-    for mut unused in
-        suppress_findings_and_report_unused_ignores(judged, resource_component.workload, resource_component.resource)
-    {
+    findings.retain(|finding| resource_component.owner_relation.should_report_rule(&finding.finding.rule));
+    for mut unused in suppress_findings_and_report_unused_ignores(
+        &mut findings,
+        resource_component.workload,
+        resource_component.resource,
+    ) {
         if let Some(component) = resource_component.component {
             if component.is_twin {
                 break;
@@ -59,10 +59,10 @@ pub(crate) fn judge_component(
             unused.at = component.translate_place_to_resource(&unused.at);
             unused.workload = component.resource.clone();
         }
-        findings.push(Judged::new(unused, Action::Audit, None).into());
+        findings.push(Judged::new(unused, Action::Audit, None));
     }
     for finding in &mut findings {
-        resource_component.provenance.suppress_if_ignored(&mut finding.judged);
+        resource_component.provenance.suppress_if_ignored(finding);
     }
     findings
 }
@@ -72,7 +72,7 @@ fn judge_operator_component(
     resource_component: ResourceComponent,
     component: &Component,
     inventory: &dyn Inventory,
-) -> Vec<DetailedFinding> {
+) -> Vec<Judged> {
     let ResourceComponent { resource: object, workload, .. } = resource_component;
     if component.is_twin && workload.live.is_empty() {
         return Vec::new();
@@ -87,21 +87,20 @@ fn judge_operator_component(
     let mut findings = with_assessor_outside_admission(policies, resource, inventory, |assessor| {
         judge_first_component(&assessor, resource, &resource_component.provenance)
     });
-    findings.retain(|finding| !component.is_twin || is_from_live_server_query(&finding.judged.finding));
+    findings.retain(|finding| !component.is_twin || is_from_live_server_query(&finding.finding));
     findings
 }
 
 /// Keeps one finding for each unused item of the ignore annotation, and only if the item is unused in all components.
 /// `findings_per_component` has the findings on each component of one resource, except twins (workloads that differ from another
 /// component only in name).
-pub(crate) fn deduplicate_unused_ignore_findings(findings_per_component: &mut [Vec<DetailedFinding>]) {
+pub(crate) fn deduplicate_unused_ignore_findings(findings_per_component: &mut [Vec<Judged>]) {
     let Some((first, others)) = findings_per_component.split_first_mut() else { return };
     for other in others {
-        first.retain(|DetailedFinding { judged, .. }| {
-            judged.finding.rule != IGNORE_UNUSED
-                || other.iter().any(|finding| finding.judged.finding.is_same(&judged.finding))
+        first.retain(|judged| {
+            judged.finding.rule != IGNORE_UNUSED || other.iter().any(|finding| finding.finding.is_same(&judged.finding))
         });
-        other.retain(|finding| finding.judged.finding.rule != IGNORE_UNUSED);
+        other.retain(|finding| finding.finding.rule != IGNORE_UNUSED);
     }
 }
 

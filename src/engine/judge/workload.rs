@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::assumptions::MessageWithAssumptions;
 use super::creation::SimulatedCreate;
-use super::detailed_finding::{DetailedFinding, FailAdjustments, MessageWithAssumptions};
 use super::outside_admission::with_assessor_outside_admission;
 use super::provenance::Provenance;
 use super::unapplied::explain_unapplied_safe_fix;
@@ -28,8 +28,7 @@ use crate::workload::Workload;
 /// was read from. Each action is the action that admission would take if the object were created.
 #[must_use]
 pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<Judged> {
-    let findings = judge_plain_workload(policies, workload, object, inventory, &Provenance::default());
-    findings.into_iter().map(|finding| finding.judged).collect()
+    judge_plain_workload(policies, workload, object, inventory, &Provenance::default())
 }
 
 /// Judges a workload that is not an operator's custom resource.
@@ -39,7 +38,7 @@ pub(super) fn judge_plain_workload(
     object: &Value,
     inventory: &dyn Inventory,
     provenance: &Provenance,
-) -> Vec<DetailedFinding> {
+) -> Vec<Judged> {
     let component_model =
         ComponentModel::from_plain_workload(Arc::new(with_operator_settings_unknown(workload, object).into_owned()));
     let policy = Some(policies.of(&Target::workload(workload, object)));
@@ -51,11 +50,7 @@ pub(super) fn judge_plain_workload(
 
 /// Judges the first component of `resource`. The other components are passed too, because they may share fields of the
 /// resource with the first.
-pub(super) fn judge_first_component(
-    assessor: &Assessor,
-    resource: Resource,
-    provenance: &Provenance,
-) -> Vec<DetailedFinding> {
+pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, provenance: &Provenance) -> Vec<Judged> {
     let (policies, object) = (assessor.policies, resource.object);
     let with_rendering = Assessor { rendering: provenance.rendering, ..*assessor };
     let mut assessments = with_rendering.assess(resource);
@@ -98,18 +93,29 @@ pub(super) fn judge_first_component(
         let suppressed_by = assessment.find_exception_title(policies);
         let action = provenance.cap_action_if_unserved_or_assumed(action);
         let assumed = MessageWithAssumptions::add_rendering_assumption(&mut assessment.violation, provenance.assuming);
-        let weight = FailAdjustments::for_finding(policies, &assessment, action);
+        let counts_as_denied = action != Action::Mutate && is_proved_denial(policies, &assessment);
         let violation = assessment.into_violation();
         let brief = violation.format_brief_text();
-        let judged = Judged { patches, unapplied, ..Judged::new(violation.into_finding(), action, suppressed_by) };
-        findings.push(DetailedFinding {
-            judged: judged.mark_fix_unsafe_if_over_capacity(),
-            fail_adjustments: weight,
+        let judged = Judged {
+            patches,
+            unapplied,
+            counted_action: counts_as_denied.then_some(Action::Deny),
             assumed,
             brief,
-        });
+            ..Judged::new(violation.into_finding(), action, suppressed_by)
+        };
+        findings.push(judged.mark_fix_unsafe_if_over_capacity());
     }
     findings
+}
+
+/// Returns true if an enforcing policy denies a proved finding, even one that only files show.
+fn is_proved_denial(policies: &Policies, assessment: &Assessment) -> bool {
+    let Assessment { policy, violation, .. } = assessment;
+    violation.needs.is_none()
+        && assessment.assumed_fact.is_none()
+        && policy.action_and_fallback_for(violation).0 == Action::Deny
+        && policies.effective_mode_of_policy(policy).cap() == Action::Deny
 }
 
 /// Returns the reason why the webhook would not apply a safe fix to the manifest; `None` if there is no such reason.

@@ -146,7 +146,7 @@ impl SavedFinding {
     /// Converts a finding into its saved form. `workload_location` is `None` unless the finding's workload is in a
     /// file.
     pub(super) fn new(checked: &CheckedFinding, workload_location: Option<&Location>, position_in_run: usize) -> Self {
-        let judged = &checked.detailed.judged;
+        let judged = &checked.judged;
         let finding = &judged.finding;
         let related = finding.related.iter().zip(&checked.related).map(|(related, spot)| SavedRelated {
             object: related.place.object.clone(),
@@ -179,11 +179,11 @@ impl SavedFinding {
             fix: finding.fix.as_ref().map(|fix| SavedFix::new(fix, checked)),
             action: judged.action,
             suppressed_by: judged.suppressed_by.clone(),
-            counts_as: checked.detailed.fail_adjustments.counted_action,
+            counts_as: checked.judged.counted_action,
             advisory: false,
             counted_with: None,
             position_in_run: Some(position_in_run),
-            assumed: checked.detailed.assumed.clone(),
+            assumed: checked.judged.assumed.clone(),
         }
     }
 
@@ -285,7 +285,7 @@ impl SavedFix {
     /// environment variable that contains one, all patches and edits are omitted: applying a redacted patch would do
     /// harm.
     fn new(fix: &Fix, checked: &CheckedFinding) -> Self {
-        let patches = json!(checked.detailed.judged.patches);
+        let patches = json!(checked.judged.patches);
         let has_no_secret = *Redacted::object(&patches).value() == patches;
         Self {
             applicability: fix.applicability,

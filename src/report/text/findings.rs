@@ -183,7 +183,7 @@ impl Page<'_> {
         }
         for (index, checked) in findings.iter().enumerate() {
             // A chart's caveat applies to the whole workload, so only the first finding's message includes it.
-            let later = checked.detailed.assumed.as_ref().filter(|_| index > 0);
+            let later = checked.judged.assumed.as_ref().filter(|_| index > 0);
             let message =
                 later.and_then(|assumed| assumed.without_caveat.as_deref()).unwrap_or(checked.brief_message());
             self.write_brief_finding(checked, message, text, repeats)?;
@@ -302,7 +302,7 @@ impl Page<'_> {
         }
         // A lack of capacity is not repeated as the reason, since the fix's description already mentions it.
         let no_room = finding.fix.as_ref().and_then(|fix| fix.no_room.as_ref());
-        if let Some(why) = checked.detailed.judged.unapplied.as_ref().filter(|why| Some(*why) != no_room) {
+        if let Some(why) = checked.judged.unapplied.as_ref().filter(|why| Some(*why) != no_room) {
             self.write_wrapped(&format!("not applied at admission: {why}"), INDENT)?;
         }
         for sentence in repeats.describe_same_cause_findings(checked) {

@@ -114,7 +114,7 @@ fn suppress_findings_settled_by_adoption(checked: &mut CheckedWorkload, rollout:
     let is_limit = |rule: &str| rules::entry(rule).is_some_and(|entry| entry.traits.with_first_limit.is_some());
     let gets_limit = rollout.patched.iter().any(|rule| is_limit(rule));
     for finding in &mut checked.findings {
-        let judged = &mut finding.detailed.judged;
+        let judged = &mut finding.judged;
         let Some(entry) = rules::entry(&judged.finding.rule) else { continue };
         let is_request =
             entry.info.stage == Some(Stage::Request) && checked.adopted_maxmemory.contains_key(&judged.finding.subject);
