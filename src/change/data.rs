@@ -160,7 +160,7 @@ fn is_pod_pinned_to_same_node(scene: &Scene) -> bool {
 pub(super) fn worsen_outcome_for_finding(change: &mut RedisChange, harmful_finding: &Judged) {
     let finding = &harmful_finding.finding;
     let is_certain = finding.severity == Severity::High;
-    let outcome = match rules::entry(&finding.rule).and_then(|entry| entry.traits.change_harm) {
+    let outcome = match rules::entry(&finding.rule).and_then(|entry| entry.info.change_harm) {
         Some(ChangeHarm::Refused) => {
             change.refused |= is_certain;
             if !is_certain {

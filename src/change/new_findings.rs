@@ -55,13 +55,13 @@ fn is_shown_in_report(judged: &Judged) -> bool {
 fn is_milder_replacement_of(finding: &Finding, resolved_finding: &Finding) -> bool {
     finding.severity < resolved_finding.severity
         && rules::entry(&finding.rule)
-            .is_some_and(|entry| entry.traits.replaces.contains(&resolved_finding.rule.as_str()))
+            .is_some_and(|entry| entry.info.replaces.contains(&resolved_finding.rule.as_str()))
 }
 
 /// Returns true if a finding is about the Redis version, and the change only pins a moving image tag to that version.
 /// The old tag may have pointed to the same version, so the finding is not new.
 fn is_revealed_by_pinning_image_tag(finding: &Finding, old: &Workload, new: &Workload) -> bool {
-    let stops_server = rules::entry(&finding.rule).is_none_or(|entry| entry.traits.harm.is_some());
+    let stops_server = rules::entry(&finding.rule).is_none_or(|entry| entry.info.harm.is_some());
     let mut containers = old.redis_containers().zip(new.redis_containers());
     !stops_server
         && containers.any(|(old, new)| {
@@ -100,7 +100,7 @@ pub(super) fn drop_fresh_volume_ownership_findings(decisions: &mut Vec<Judged>, 
 }
 
 fn find_harm_of_rule(finding: &Finding) -> Option<Harm> {
-    rules::entry(&finding.rule)?.traits.harm
+    rules::entry(&finding.rule)?.info.harm
 }
 
 /// Adds `harms`, the findings about the change itself, ahead of the other findings of the same urgency.

@@ -109,7 +109,7 @@ impl UnfixedFinding {
 
     /// Returns a decision for a finding that does not fail `check`; `None` unless its rule asks to be listed.
     pub(super) fn if_always_listed(fixable: &FixableFinding, file: &str, selection: &FixSelection) -> Option<Self> {
-        if selection.suggestions.is_none() || !rules::entry(&fixable.finding.rule)?.traits.is_always_listed {
+        if selection.suggestions.is_none() || !rules::entry(&fixable.finding.rule)?.info.is_always_listed {
             return None;
         }
         Some(Self {

@@ -68,7 +68,7 @@ impl FixSelection {
                 Some(name) => name == MAXMEMORY || OutputBufferClass::from_directive_name(name).is_some(),
                 None => entry.info.group == "memory" && matches!(entry.info.stage, Some(Stage::Limit | Stage::Request)),
             };
-            if writes_memory || entry.traits.follows_data_size {
+            if writes_memory || entry.info.follows_data_size {
                 self.rules.push(entry.info.id.to_owned());
             }
         }
@@ -134,7 +134,7 @@ impl FixSelection {
             (Some(Gate::Action(least)), Some(action)) => action >= least,
             (None, Some(_)) if self.only_resizes => {
                 fixable.finding.severity >= Severity::Medium
-                    && rules::entry(&fixable.finding.rule).is_some_and(|entry| entry.traits.follows_data_size)
+                    && rules::entry(&fixable.finding.rule).is_some_and(|entry| entry.info.follows_data_size)
             }
             _ => false,
         }

@@ -156,7 +156,7 @@ impl EditedWorkload<'_> {
             // A rejected update counts at any severity: the severity is lower if the files don't show how they are
             // deployed.
             let is_refused =
-                rules::entry(&finding.rule).is_some_and(|entry| entry.traits.change_harm == Some(ChangeHarm::Refused));
+                rules::entry(&finding.rule).is_some_and(|entry| entry.info.change_harm == Some(ChangeHarm::Refused));
             if is_refused || finding.severity >= Severity::Medium {
                 let step = finding.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
                 let (id, message) = (FindingId::from_finding(finding), finding.message.clone());

@@ -11,8 +11,8 @@ use super::custom_rules::CustomRule;
 use super::memory_size::MemorySize;
 use crate::purpose::{Purpose, PurposeSource};
 use crate::rules::{
-    self, ConfiguredRule, Derivation, Door, GivenMemory, OutputBufferClass, RuleInfo, RuleTraits, Ruleset, Severity,
-    Violation, Writes,
+    self, ConfiguredRule, Derivation, Door, GivenMemory, OutputBufferClass, RuleInfo, Ruleset, Severity, Violation,
+    Writes,
 };
 
 /// A loaded and validated `RedisPolicy` or profile.
@@ -53,7 +53,6 @@ pub struct Policy {
 #[derive(Debug, Clone)]
 pub(crate) struct RuleSetting {
     pub(crate) info: &'static RuleInfo,
-    pub(crate) traits: &'static RuleTraits,
     pub(crate) check: Arc<dyn ConfiguredRule>,
     pub(super) response: FindingActions,
     pub(super) severities: BTreeMap<Severity, FindingActions>,
@@ -164,7 +163,7 @@ impl Policy {
 
     /// Lists the enabled rules that compare two versions of a workload, which `check --before` runs.
     pub(crate) fn list_enabled_rules_comparing_old_and_new_workload(&self) -> impl Iterator<Item = &RuleSetting> {
-        let comparing = rules::entries().filter(|entry| entry.traits.change_harm.is_some());
+        let comparing = rules::entries().filter(|entry| entry.info.change_harm.is_some());
         comparing
             .filter_map(|entry| self.rules.get(entry.info.id))
             .filter(|setting| !setting.is_off_for_all_severities())
@@ -192,9 +191,9 @@ impl Policy {
     pub(super) fn settle_unnamed_rules(&mut self, named: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
         for setting in self.rules.values_mut().filter(|setting| !named.iter().any(|id| id == setting.info.id)) {
-            if setting.traits.is_opt_in && !is_derived {
+            if setting.info.is_opt_in && !is_derived {
                 setting.response = FindingActions { action: Action::Off, otherwise: Action::Off };
-            } else if setting.traits.always_fixes_caches && setting.is_off_for_all_severities() {
+            } else if setting.info.always_fixes_caches && setting.is_off_for_all_severities() {
                 setting.response = FindingActions { action: Action::Mutate, otherwise: Action::Warn };
                 setting.is_only_for_caches = true;
             }
@@ -205,7 +204,7 @@ impl Policy {
     pub(crate) fn with_given_memory(&self, memory: GivenMemory) -> Self {
         let mut policy = self.clone();
         for entry in rules::entries() {
-            if let Some(configure) = entry.traits.with_first_limit
+            if let Some(configure) = entry.info.with_first_limit
                 && let Some(setting) = policy.rules.get_mut(entry.info.id)
             {
                 setting.check = configure(memory);

@@ -73,7 +73,7 @@ mod tests {
     /// essential.
     fn list_lowered_rules() -> String {
         let mut text = "  rules:\n".to_owned();
-        for entry in rules::entries().filter(|entry| !entry.traits.is_essential) {
+        for entry in rules::entries().filter(|entry| !entry.info.is_essential) {
             // The parameters are omitted, because `bounded` inherits them.
             let strict = format_setting(&entry.info.profiles.production.params(&[]));
             if strict.contains("deny") {
@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn bounded_denies_all_that_baseline_denies() {
         for entry in rules::entries().filter(|entry| format_setting(&entry.info.profiles.baseline).contains("deny")) {
-            assert!(entry.traits.is_essential, "{}", entry.info.id);
+            assert!(entry.info.is_essential, "{}", entry.info.id);
         }
     }
 

@@ -141,7 +141,7 @@ impl<'a> ShownFinding<'a> {
     }
 
     fn declared_cause_relation(&self) -> Option<SameCause> {
-        rules::entry(self.rule)?.traits.same_cause
+        rules::entry(self.rule)?.info.same_cause
     }
 
     /// Returns true if this finding disappears when `cause` is fixed, or can't be fixed until then.

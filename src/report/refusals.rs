@@ -33,7 +33,7 @@ pub(super) fn describe_denied_creation_total(refusals: &[DeniedCreation], worklo
 /// Returns a sentence that suggests the profile `bounded`; `None` unless that profile only warns of a rule that now
 /// denies a workload.
 pub(super) fn suggest_bounded_profile(refusals: &[DeniedCreation]) -> Option<String> {
-    let only_warns_in_bounded = |rule: &String| rules::entry(rule).is_some_and(|entry| !entry.traits.is_essential);
+    let only_warns_in_bounded = |rule: &String| rules::entry(rule).is_some_and(|entry| !entry.info.is_essential);
     if !refusals.iter().flat_map(|refusal| &refusal.rules).any(only_warns_in_bounded) {
         return None;
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// A cause of an outage that the audit observed on a running server, in a log or in a status. Each rule lists in
-/// `RuleTraits::explains` the causes that its findings can lead to.
+/// `RuleInfo::explains` the causes that its findings can lead to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum OutageCause {

@@ -1,7 +1,7 @@
 //! The harm that a rule's findings lead to. The audit uses it to rank workloads, and to link an observed incident to
 //! the finding that probably caused it.
 
-/// The kind of failure that a finding can lead to. Each rule declares its harm in its `RuleTraits`.
+/// The kind of failure that a finding can lead to. Each rule declares its harm in its `RuleInfo`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Harm {
     /// The kernel kills the container for lack of memory.

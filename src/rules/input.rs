@@ -4,7 +4,7 @@
 use super::scene::{Scene, Tristate};
 use crate::workload::FactName;
 
-/// The input without which a rule reports nothing. Each rule declares it in its `RuleTraits`.
+/// The input without which a rule reports nothing. Each rule declares it in its `RuleInfo`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum RequiredRuleInput {
     Fact(FactName),

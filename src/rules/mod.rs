@@ -1,5 +1,5 @@
 //! The rules, which find the faults of a workload. Each rule has one file with its documentation page, parameters,
-//! check and fix, and with the metadata that other modules need ([`RuleInfo`] and `RuleTraits`).
+//! check and fix, and with the metadata that other modules need ([`RuleInfo`] ).
 //!
 //! To add a rule, write its file in the folder of its group, and add `mod x;` and one line of `RULES` to that folder's
 //! `mod.rs`. Rules read the model and the `Scene`. They have no access to policies, the code of the doors or the
@@ -40,7 +40,6 @@ mod precaution;
 mod probes;
 mod profile;
 mod proposal;
-mod public_rule;
 mod registry;
 mod releases;
 mod remark;
@@ -64,7 +63,6 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 mod topology;
-mod traits;
 mod transition;
 mod violation;
 mod weak_points;
@@ -88,6 +86,7 @@ pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Re
 pub(crate) use self::gap::is_made_worse;
 pub(crate) use self::harm::Harm;
 pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};
+pub(crate) use self::info::{GivenMemory, SettingGroup};
 pub(crate) use self::live::describe_refused_writes;
 pub(crate) use self::live_check::describe_what_fills_server;
 pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
@@ -105,13 +104,11 @@ pub use self::notice::{
 pub(crate) use self::precaution::Precaution;
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
 pub(crate) use self::proposal::ProposedFix;
-pub use self::public_rule::{Check, Rule};
-pub use self::registry::{Entry, ParamError};
+pub use self::registry::Entry;
 pub(crate) use self::remark::ViolationRemark;
 pub(crate) use self::remedy::{AdviceOption, Decision, Suggestion, format_advice_options};
 pub(crate) use self::resource_fix::ResourceFix;
 pub(crate) use self::rule::ConfiguredRule;
-pub use self::rule::Described;
 pub use self::rule_id::RuleId;
 pub(crate) use self::ruleset::Ruleset;
 pub(crate) use self::same_cause::SameCause;
@@ -122,7 +119,6 @@ pub(crate) use self::scene::{
 };
 pub(crate) use self::step::AdviceStep;
 pub(crate) use self::step_edits::SuggestionTarget;
-pub(crate) use self::traits::{GivenMemory, RuleTraits, SettingGroup};
 pub(crate) use self::transition::{
     ApplyMode, DeployOptions, DeployTool, DroppedObject, RefusedUpdateAction, Relocation, Teardown, TeardownCause,
     Transition,
@@ -168,7 +164,7 @@ pub(crate) fn resolve_rule_alias(id_or_alias: &str) -> &str {
 /// Returns the group of settings that a rule checks; `None` for a custom rule, and for a rule that belongs to no such
 /// group.
 pub(crate) fn setting_group_of_rule(rule_id: &str) -> Option<SettingGroup> {
-    entry(rule_id)?.traits.settings
+    entry(rule_id)?.info.settings
 }
 
 /// Returns the registry entry of the built-in rule with this id or alias.
@@ -178,7 +174,7 @@ pub fn entry(id_or_alias: &str) -> Option<&'static Entry> {
         let mut by_id = HashMap::new();
         for entry in entries() {
             by_id.insert(entry.info.id, entry);
-            if let Some(alias) = entry.traits.alias {
+            if let Some(alias) = entry.info.alias {
                 by_id.insert(alias, entry);
             }
         }
@@ -202,7 +198,7 @@ pub(crate) enum Urgency {
 impl Urgency {
     pub(crate) fn from_rule_and_severity(rule_id: &str, severity: Severity) -> Self {
         if severity == Severity::High
-            && entry(rule_id).and_then(|entry| entry.traits.harm).is_some_and(Harm::prevents_serving)
+            && entry(rule_id).and_then(|entry| entry.info.harm).is_some_and(Harm::prevents_serving)
         {
             return Self::Fatal;
         }

@@ -7,14 +7,12 @@ use serde_json::Value;
 
 use super::chart_fix::{ChartFix, HelmAdvice};
 use super::info::RuleInfo;
-use super::public_rule::{Check, InternalRuleAdapter, PublicCheckAdapter, Rule};
 use super::rule::{ConfiguredRule, ModelRule, SceneRule, SceneRuleAdapter};
-use super::traits::{HasTraits, RuleTraits};
 
 /// The error for invalid rule parameters. Its message names the invalid parameter and what the rule accepts.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct ParamError(String);
+pub(crate) struct ParamError(String);
 
 /// One rule in the registry: its metadata, its constructor and the schema of its parameters.
 #[derive(Debug, Clone, Copy)]
@@ -23,48 +21,33 @@ pub struct Entry {
     pub info: &'static RuleInfo,
     build: RuleConstructor,
     schema: fn(&mut SchemaGenerator) -> Schema,
-    pub(crate) traits: &'static RuleTraits,
 }
 
 type RuleConstructor = fn(Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError>;
 
 impl Entry {
-    /// Returns the registry entry for the rule `R`.
-    #[must_use]
-    pub const fn new<R: Rule>() -> Self {
-        Self { info: &R::INFO, traits: &RuleTraits::DEFAULT, build: build_public_rule::<R>, schema: R::json_schema }
-    }
-
     /// Returns the registry entry for a rule that needs only the model.
-    pub(crate) const fn for_model_rule<R: ModelRule + HasTraits>() -> Self {
-        Self { info: &R::INFO, traits: &R::TRAITS, build: build_model_rule::<R>, schema: R::json_schema }
+    pub(crate) const fn for_model_rule<R: ModelRule>() -> Self {
+        Self { info: &R::INFO, build: build_model_rule::<R>, schema: R::json_schema }
     }
 
     /// Returns the registry entry for a rule that reads a scene.
-    pub(crate) const fn for_scene_rule<R: SceneRule + HasTraits>() -> Self {
-        Self { info: &R::INFO, traits: &R::TRAITS, build: build_scene_rule::<R>, schema: R::json_schema }
+    pub(crate) const fn for_scene_rule<R: SceneRule>() -> Self {
+        Self { info: &R::INFO, build: build_scene_rule::<R>, schema: R::json_schema }
     }
 
     /// Returns advice on the Helm values that fix a finding of this rule; `None` if there is none for the chart.
     pub(crate) fn advise_chart_values(&self, fix: &ChartFix) -> Option<HelmAdvice> {
-        match self.traits.in_values {
+        match self.info.in_values {
             Some(in_values) => in_values(fix),
             None => fix
                 .translate_fix_to_helm_advice()
-                .or_else(|| fix.note_referring_to_key_for_topic(self.traits.chart_topic?)),
+                .or_else(|| fix.note_referring_to_key_for_topic(self.info.chart_topic?)),
         }
     }
 
     /// Builds the rule with these parameters, or with its defaults if `params` is `None`.
-    ///
-    /// # Errors
-    /// Fails if a parameter is unknown or has the wrong type.
-    pub fn build(&self, params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> {
-        Ok(Box::new(PublicCheckAdapter(self.build_configured_rule(params)?)))
-    }
-
-    /// Builds the rule with these parameters, as the internal trait object that the engine runs.
-    pub(crate) fn build_configured_rule(&self, params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
+    pub(crate) fn build(&self, params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
         (self.build)(params)
     }
 
@@ -73,10 +56,6 @@ impl Entry {
     pub fn schema(&self, generator: &mut SchemaGenerator) -> Schema {
         (self.schema)(generator)
     }
-}
-
-fn build_public_rule<R: Rule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
-    Ok(Box::new(InternalRuleAdapter(Box::new(deserialize_params_or_default::<R>(params)?))))
 }
 
 fn build_model_rule<R: ModelRule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
@@ -96,14 +75,13 @@ fn deserialize_params_or_default<R: Default + DeserializeOwned>(params: Option<&
 
 /// Declares a rule. The doc comment becomes the rule's documentation page, and its first line the summary.
 ///
-/// The first five fields of [`RuleInfo`] are required; the other fields and the [`RuleTraits`] block have defaults.
+/// The first five fields of [`RuleInfo`] are required; the others have defaults.
 /// With `struct` before the name, the macro also defines an empty type for a rule without parameters. A rule with
 /// parameters declares its type above the macro call.
 macro_rules! rule {
     (
         $(#[doc = $doc:literal])*
         pub(crate) struct $type:ident = RuleInfo $info:tt
-        $(RuleTraits $traits:tt)?
     ) => {
         /// No parameters.
         #[derive(Debug, Default, serde::Deserialize, schemars::JsonSchema)]
@@ -113,7 +91,6 @@ macro_rules! rule {
         $crate::rules::registry::rule! {
             $(#[doc = $doc])*
             $type = RuleInfo $info
-            $(RuleTraits $traits)?
         }
     };
     (
@@ -127,15 +104,7 @@ macro_rules! rule {
             profiles: $profiles:expr,
             $($field:ident: $value:expr,)*
         }
-        $(RuleTraits { $($trait_field:ident: $trait_value:expr,)* })?
     ) => {
-        impl $crate::rules::traits::HasTraits for $type {
-            const TRAITS: $crate::rules::traits::RuleTraits = $crate::rules::traits::RuleTraits {
-                $($($trait_field: $trait_value,)*)?
-                ..$crate::rules::traits::RuleTraits::DEFAULT
-            };
-        }
-
         impl $crate::rules::rule::Described for $type {
             const INFO: $crate::rules::info::RuleInfo = $crate::rules::info::RuleInfo {
                 id: $id,

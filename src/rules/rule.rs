@@ -17,7 +17,7 @@ use crate::kubernetes::{ObjectRef, Place};
 use crate::workload::{Container, Workload};
 
 /// A type that carries the metadata of a rule. The `rule!` macro implements this trait.
-pub trait Described {
+pub(crate) trait Described {
     /// The rule's metadata, such as its id and severity.
     const INFO: RuleInfo;
 }
@@ -101,9 +101,6 @@ pub(super) fn new_violation(
 pub(crate) trait ConfiguredRule: Debug + Send + Sync {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>);
 
-    /// Adds the findings that need only the model. A rule that reads a scene adds none.
-    fn check_model(&self, _context: &Context, _findings: &mut Vec<Violation>, _workload: &Workload) {}
-
     /// Adds the findings on a new object to which no workload refers yet, as [`ModelRule::check_object_without_workload`] does.
     fn check_object_without_workload(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
 
@@ -132,12 +129,6 @@ impl<R: SceneRule> ConfiguredRule for SceneRuleAdapter<R> {
 }
 
 impl<R: ModelRule> ConfiguredRule for R {
-    fn check_model(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        if rule_applies_to_workload(&R::INFO, workload) {
-            ModelRule::check(self, context, findings, workload);
-        }
-    }
-
     fn check_object_without_workload(&self, findings: &mut Vec<Violation>, object: &Value) {
         ModelRule::check_object_without_workload(self, findings, object);
     }

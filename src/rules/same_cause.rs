@@ -1,6 +1,6 @@
 //! The relations between findings that share one cause. Human-readable reports show such findings as one.
 
-/// The relation between a rule's findings and other findings with the same cause. A rule declares it in `RuleTraits`.
+/// The relation between a rule's findings and other findings with the same cause. A rule declares it in `RuleInfo`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SameCause {
     /// The finding is a consequence of the named rule's finding on the same container.

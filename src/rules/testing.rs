@@ -198,7 +198,7 @@ fn parse_live_server(document: &Value) -> LiveServer {
 }
 
 fn findings<R: Described>(fragment: &str) -> Vec<Finding> {
-    Fixture::new(fragment).findings(&*super::entry(R::INFO.id).unwrap().build_configured_rule(None).unwrap())
+    Fixture::new(fragment).findings(&*super::entry(R::INFO.id).unwrap().build(None).unwrap())
 }
 
 #[track_caller]

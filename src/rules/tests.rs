@@ -117,7 +117,7 @@ fn is_allowed_by_fix_safety(safety: FixSafety, trust: Option<Applicability>) -> 
 fn failing_examples_fail_and_fixed_examples_pass() {
     // The examples of the group `releases` need Helm and Kustomize, so the tests in `tests/it` run them.
     for entry in entries().filter(|entry| entry.info.group != "releases") {
-        let rule = entry.build_configured_rule(None).unwrap();
+        let rule = entry.build(None).unwrap();
         let fails = Fixture::from_failing_example(entry.info.page).findings(&*rule);
         assert_eq!(fails.len(), 1, "{} fails: {fails:#?}", entry.info.id);
         let trust = fails[0].fix.as_ref().map(|fix| fix.applicability);
@@ -132,7 +132,7 @@ fn a_rule_lists_only_the_kinds_that_it_declares() {
     for entry in entries() {
         let fixture = Fixture::from_failing_example(entry.info.page);
         let recorder = LookupRecorder::new(&fixture.inventory);
-        fixture.findings_with_inventory(&*entry.build_configured_rule(None).unwrap(), &recorder);
+        fixture.findings_with_inventory(&*entry.build(None).unwrap(), &recorder);
         for lookup in recorder.list_lookups_worth_fetching() {
             let kind = lookup.kind().filter(|kind| kind.role == KindRole::Neighbour && kind.listed);
             assert!(kind.is_none_or(|kind| entry.info.needs.contains(&kind.name)), "{}: {lookup:?}", entry.info.id);

@@ -168,7 +168,7 @@ fn change_gate_passes_the_fixed_example_of_each_rule() {
     let settings = LAW_SETTINGS.map(|settings| Setting::new(settings, None));
     for (fails, fixed) in list_examples("Fails").iter().zip(&list_examples("Fixed")) {
         // The examples of these rules are changes themselves.
-        if rules::entry(&fails.name).is_some_and(|entry| entry.traits.change_harm.is_none()) {
+        if rules::entry(&fails.name).is_some_and(|entry| entry.info.change_harm.is_none()) {
             for setting in &settings {
                 tally.follow_decision(fails, fixed, setting);
             }

@@ -97,7 +97,7 @@ impl Outcome<'_> {
                 return Some("it turns persistence off where data must stay".to_owned());
             }
             let mut next = self.after.list_new(self.before).into_iter().filter_map(|it| rules::entry(&it.finding.rule));
-            if let Some(entry) = next.find(|entry| entry.traits.is_about_durability) {
+            if let Some(entry) = next.find(|entry| entry.info.is_about_durability) {
                 return Some(format!("it leads in a circle: {} follows", entry.info.id));
             }
         }

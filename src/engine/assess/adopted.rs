@@ -100,6 +100,6 @@ impl AdoptedServer<'_> {
     fn is_missing_limit(&self, assessment: &Assessment) -> bool {
         assessment.violation.subject == self.server.name
             && !assessment.fix_edits().is_empty()
-            && rules::entry(&assessment.violation.rule).is_some_and(|entry| entry.traits.with_first_limit.is_some())
+            && rules::entry(&assessment.violation.rule).is_some_and(|entry| entry.info.with_first_limit.is_some())
     }
 }

@@ -81,7 +81,7 @@ pub(super) fn remark_on_findings_advice_would_cause<'p>(
 }
 
 fn is_advice_shown(violation: &Violation, shown: ShownAdvice) -> bool {
-    let has_harm = || rules::entry(&violation.rule).is_some_and(|entry| entry.traits.harm.is_some());
+    let has_harm = || rules::entry(&violation.rule).is_some_and(|entry| entry.info.harm.is_some());
     shown == ShownAdvice::All || (shown == ShownAdvice::Urgent && violation.severity == Severity::High && has_harm())
 }
 

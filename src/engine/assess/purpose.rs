@@ -172,7 +172,7 @@ pub(super) fn drop_findings_waived_by_purpose(
         violation.purpose_source.is_some() && policy.denies_violation_if_unfixed(violation)
     });
     assessments.retain(|Assessment { violation, .. }| {
-        let is_about_durability = rules::entry(&violation.rule).is_some_and(|entry| entry.traits.is_about_durability);
+        let is_about_durability = rules::entry(&violation.rule).is_some_and(|entry| entry.info.is_about_durability);
         let is_needless = is_cache && is_about_durability;
         if !violation.is_waived && !is_needless {
             return true;

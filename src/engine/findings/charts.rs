@@ -97,7 +97,7 @@ impl<'a> ChartMessages<'a> {
     /// because the advice would otherwise fit the server to that default size without saying so.
     fn add_resource_preset_remark(&self, finding: &mut Violation) {
         let is_about_memory = rules::entry(&finding.rule)
-            .is_some_and(|entry| entry.info.group == "memory" && entry.traits.harm != Some(Harm::FailedStart));
+            .is_some_and(|entry| entry.info.group == "memory" && entry.info.harm != Some(Harm::FailedStart));
         if is_about_memory
             && finding.severity == Severity::High
             && let Some(preset) = self.build_chart_fix(finding).and_then(|fix| fix.find_resources_preset())
@@ -150,7 +150,7 @@ impl<'a> ChartMessages<'a> {
         {
             finding.remarks.push(ViolationRemark::IgnoredValue(format!("{prefix}{ignored}")));
         }
-        if !entry.traits.follows_resources {
+        if !entry.info.follows_resources {
             return;
         }
         let Some(ignored) = self.release.find_resources_under_key_the_chart_ignores(values, prefix, ineffective_keys)

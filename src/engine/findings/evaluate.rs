@@ -51,16 +51,14 @@ impl Scope<'_> {
             Self::All | Self::Builtin | Self::Changes => true,
             Self::Staged => rule.stage.is_some(),
             Self::Denying => setting.denies_findings_of_some_severity(),
-            Self::FailedStart => {
-                setting.traits.harm == Some(Harm::FailedStart) && setting.traits.finds_more_in_files(rule)
-            }
+            Self::FailedStart => setting.info.harm == Some(Harm::FailedStart) && setting.info.finds_more_in_files(),
             Self::Patching => {
                 rule.reported_with.is_some()
                     || setting.actions_match_for_any_severity(|response| response.action == Action::Mutate)
             }
             Self::Outcome(ids) => {
                 rule.adds_directive.is_some()
-                    || setting.traits.settings == Some(SettingGroup::Request)
+                    || setting.info.settings == Some(SettingGroup::Request)
                     || setting.actions_match_for_any_severity(|response| {
                         matches!(response.action, Action::Mutate | Action::Deny)
                     })
@@ -251,7 +249,7 @@ fn list_rules_with_unknown_input(
     for setting in policy.list_rules_active_at(scene.context().door) {
         let id = setting.info.id;
         let is_hidden =
-            setting.traits.input.is_some_and(|input| input.is_unknown_for_same_reason_as(unknown_facts, scene));
+            setting.info.input.is_some_and(|input| input.is_unknown_for_same_reason_as(unknown_facts, scene));
         if is_hidden && assessments.iter().all(|assessment| assessment.violation.rule != id) {
             unchecked_rules.push(id);
         }

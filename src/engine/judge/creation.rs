@@ -121,7 +121,7 @@ fn simulation_options<'a>(extra_rule_ids: &'a [&'a str], prior: PriorSource) -> 
 fn can_be_fixed_at_admission(rule_id: &str) -> bool {
     rules::entry(rule_id).is_none_or(|entry| {
         entry.info.doors.admission > Strongest::Never
-            && (entry.info.fix.is_ever_safe() || entry.traits.is_fixed_by_other_rules)
+            && (entry.info.fix.is_ever_safe() || entry.info.is_fixed_by_other_rules)
     })
 }
 

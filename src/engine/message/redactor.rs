@@ -224,7 +224,7 @@ mod tests {
         for entry in rules::entries().filter(|entry| entry.info.group != "releases") {
             let fixture = Fixture::from_failing_example(entry.info.page);
             let own: Value = fixture.objects.iter().map(|object| Value::clone(object)).collect();
-            for mut finding in fixture.findings(&*entry.build_configured_rule(None).unwrap()) {
+            for mut finding in fixture.findings(&*entry.build(None).unwrap()) {
                 let written = message_and_fix(&finding);
                 redactor_for(&own).redact_finding(&mut finding);
                 assert_eq!(message_and_fix(&finding), written, "{}", entry.info.id);
@@ -246,7 +246,7 @@ mod tests {
         ] {
             let fixture = Fixture::new(&with_file(container, key, text));
             for entry in rules::entries() {
-                for mut finding in fixture.findings(&*entry.build_configured_rule(None).unwrap()) {
+                for mut finding in fixture.findings(&*entry.build(None).unwrap()) {
                     hidden += usize::from(message_and_fix(&finding).contains("canary"));
                     redactor_for(&fixture.objects[0]).redact_finding(&mut finding);
                     assert!(!message_and_fix(&finding).contains("canary"), "{}", message_and_fix(&finding));

@@ -253,7 +253,7 @@ pub(crate) fn find_field_enabling_missing_feature<'c>(
     finding: &Finding,
     component: &'c Component,
 ) -> Option<&'c FeatureSwitch> {
-    let feature = rules::entry(&finding.rule)?.traits.feature?;
+    let feature = rules::entry(&finding.rule)?.info.feature?;
     component.switches.iter().find(|switch| switch.feature == feature)
 }
 

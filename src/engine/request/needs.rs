@@ -74,7 +74,7 @@ impl LookupNeeds {
             policy.list_rules_active_at(Door::Admission).filter(|setting| setting.denies_findings_of_some_severity())
         {
             self.kinds.extend(setting.info.needs);
-            self.services |= setting.traits.lists_services;
+            self.services |= setting.info.lists_services;
         }
         self.custom_rules = policy.custom.iter().any(|rule| rule.action() == Action::Deny);
     }
@@ -87,7 +87,7 @@ impl LookupNeeds {
         for setting in policy.list_rules_active_at(Door::Admission) {
             if setting.actions_match_for_any_severity(|response| response.action != Action::Off) {
                 needs.kinds.extend(setting.info.needs);
-                needs.services |= setting.traits.lists_services;
+                needs.services |= setting.info.lists_services;
             }
             needs.pods |= setting.actions_match_for_any_severity(|response| match response.action {
                 Action::Mutate => response.otherwise == Action::Deny,
@@ -169,7 +169,7 @@ fn has_fixes_safe_only_on_create(policy: &Policy) -> bool {
 pub(crate) fn fixes_requests_or_limits(policy: &Policy) -> bool {
     policy
         .list_rules_that_mutate_workloads()
-        .any(|setting| matches!(setting.traits.settings, Some(SettingGroup::Limit | SettingGroup::Request)))
+        .any(|setting| matches!(setting.info.settings, Some(SettingGroup::Limit | SettingGroup::Request)))
 }
 
 #[cfg(test)]

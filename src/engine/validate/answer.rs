@@ -98,7 +98,7 @@ pub(super) fn find_violation<'v>(violations: &'v [Violation], finding: &Finding)
 
 /// Returns true if a finding goes away when `cause` is fixed.
 pub(super) fn is_caused_by(finding: &Finding, cause: &Finding) -> bool {
-    let is_linked = match rules::entry(&finding.rule).and_then(|entry| entry.traits.same_cause) {
+    let is_linked = match rules::entry(&finding.rule).and_then(|entry| entry.info.same_cause) {
         Some(SameCause::AsInContainer(rule)) => cause.rule == *rule && cause.subject == finding.subject,
         Some(SameCause::AsInWorkload(rule)) => cause.rule == *rule,
         Some(SameCause::After(_) | SameCause::AmongItself) | None => false,

@@ -42,7 +42,7 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
 /// warn of a missing file, because another webhook may still add the file. No webhook adds files to a workload that is
 /// already stored.
 pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment: &Assessment) -> bool {
-    rules::entry(&assessment.violation.rule).is_some_and(|entry| entry.traits.finds_more_in_files(entry.info))
+    rules::entry(&assessment.violation.rule).is_some_and(|entry| entry.info.finds_more_in_files())
         && assessment.assumed_fact.is_none()
         && prevents_server_start(&assessment.violation)
         && can_deny_config_map(review, assessment)
@@ -64,7 +64,7 @@ fn is_maxmemory_finding(finding: &Finding) -> bool {
 }
 
 fn prevents_server_start(finding: &Finding) -> bool {
-    let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
+    let harm = rules::entry(&finding.rule).and_then(|entry| entry.info.harm);
     harm == Some(Harm::FailedStart) && finding.severity == Severity::High
 }
 

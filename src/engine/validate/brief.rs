@@ -127,18 +127,18 @@ fn is_only_reported_at_admission(finding: &Finding) -> bool {
 /// Returns true if the finding may keep the server from starting. Without proof its severity is below high, but the
 /// user must still see the finding.
 fn may_prevent_server_start(finding: &Finding) -> bool {
-    let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
+    let harm = rules::entry(&finding.rule).and_then(|entry| entry.info.harm);
     finding.severity >= Severity::Medium && harm == Some(Harm::FailedStart)
 }
 
 /// Returns true if the finding can stop a server or lose its data, rather than only slow the server down.
 fn can_cause_outage_or_data_loss(finding: &Finding) -> bool {
-    rules::entry(&finding.rule).is_some_and(|entry| entry.traits.harm.is_some() || entry.info.group == "storage")
+    rules::entry(&finding.rule).is_some_and(|entry| entry.info.harm.is_some() || entry.info.group == "storage")
 }
 
 /// Returns true if another reported finding is the cause of `finding`.
 fn is_implied_by_another_finding(finding: &Finding, reported: &[&Finding]) -> bool {
-    match rules::entry(&finding.rule).and_then(|entry| entry.traits.same_cause) {
+    match rules::entry(&finding.rule).and_then(|entry| entry.info.same_cause) {
         Some(SameCause::After(rule)) => reported.iter().any(|cause| cause.rule == *rule),
         _ => reported.iter().any(|cause| is_caused_by(finding, cause)),
     }

@@ -85,7 +85,7 @@ fn is_unsuppressed_warning(judged: &Judged) -> bool {
 }
 
 fn predicts_failed_start(rule: &str) -> bool {
-    rules::entry(rule).is_some_and(|entry| entry.traits.harm == Some(Harm::FailedStart))
+    rules::entry(rule).is_some_and(|entry| entry.info.harm == Some(Harm::FailedStart))
 }
 
 /// Returns a copy of `object` with a change that restarts its Pods; `None` if the object has no Pod template to change.

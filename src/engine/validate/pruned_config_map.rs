@@ -31,7 +31,7 @@ pub(super) fn describe_risk_after_pruning(review: &Review, warned: &[&Finding]) 
     let target = &review.request.target;
     let name = object_name_or_kind(target);
     let may_not_load = warned.iter().any(|finding| {
-        rules::entry(&finding.rule).is_some_and(|entry| entry.traits.change_harm == Some(ChangeHarm::NotLoaded))
+        rules::entry(&finding.rule).is_some_and(|entry| entry.info.change_harm == Some(ChangeHarm::NotLoaded))
     });
     if may_not_load {
         return Some(vec![

@@ -274,6 +274,6 @@ fn should_skip_sizing_suggestion(
     let finding = &suggested.fixable.finding;
     let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
     let has_stand_in = containers.iter().any(|((id, _), container)| *id == suggested.owner && container.has_stand_in);
-    let is_sized = rules::entry(&finding.rule).is_some_and(|entry| entry.traits.follows_resources);
+    let is_sized = rules::entry(&finding.rule).is_some_and(|entry| entry.info.follows_resources);
     is_sized && (has_stand_in || (is_safe && stage_of_finding(finding) != Some(Stage::Request)))
 }

@@ -278,18 +278,12 @@ fn apply_rule_setting_and_return_errors(
     }));
     let check = match (profile, &rule.params) {
         (Some(profile), None) => Ok(Arc::clone(&profile.check)),
-        (_, params) => rule_definition.build_configured_rule(params.as_ref()).map(Arc::from),
+        (_, params) => rule_definition.build(params.as_ref()).map(Arc::from),
     };
     match check {
         Ok(check) => {
-            let setting = RuleSetting {
-                info: rule_definition.info,
-                traits: rule_definition.traits,
-                check,
-                response,
-                severities,
-                is_only_for_caches: false,
-            };
+            let setting =
+                RuleSetting { info: rule_definition.info, check, response, severities, is_only_for_caches: false };
             policy.rules.insert(rule_definition.info.id, setting);
         }
         Err(error) => diagnostics.push(Diagnostic::new(field_path.key("params"), error.to_string())),

@@ -278,7 +278,7 @@ fn rules_schema(generator: &mut SchemaGenerator) -> Schema {
         properties.insert(entry.info.id.to_owned(), build_rule_entry_schema(entry.info.summary.trim(), &params));
     }
     for entry in rules::entries() {
-        let Some(alias) = entry.traits.alias else { continue };
+        let Some(alias) = entry.info.alias else { continue };
         let params = entry.schema(generator);
         properties
             .insert(alias.to_owned(), build_rule_entry_schema(&format!("Another name for {}", entry.info.id), &params));

@@ -44,14 +44,14 @@ pub(in crate::report) struct ConcernTotals {
 
 impl Concern {
     pub(super) fn for_finding(rule: &str, severity: Severity) -> Option<Self> {
-        let traits = rules::entry(rule)?.traits;
-        if traits.harm == Some(Harm::Intrusion) && severity == Severity::High {
+        let info = rules::entry(rule)?.info;
+        if info.harm == Some(Harm::Intrusion) && severity == Severity::High {
             return Some(Self::OpenToOutside);
         }
-        if traits.loses_data.is_some_and(|lowest| severity >= lowest) {
+        if info.loses_data.is_some_and(|lowest| severity >= lowest) {
             return Some(Self::DataLoss);
         }
-        traits.finds_no_password.then_some(Self::NoPassword)
+        info.finds_no_password.then_some(Self::NoPassword)
     }
 
     /// Returns the name of this concern in the links of the HTML report.

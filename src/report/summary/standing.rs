@@ -62,7 +62,7 @@ pub(in crate::report) fn count_workloads_by_concern<'a, 'r: 'a>(
     let mut totals =
         ConcernTotals::new(if report.sections.audit.is_some() { Concern::Down } else { Concern::CannotServe });
     let chosen = report.rules_selected_for_audit();
-    let finds_no_password = |rule: &String| rules::entry(rule).is_some_and(|entry| entry.traits.finds_no_password);
+    let finds_no_password = |rule: &String| rules::entry(rule).is_some_and(|entry| entry.info.finds_no_password);
     // The totals for passwords and data loss come only from findings, so they are omitted if `--rule` may have filtered
     // those out.
     if !chosen.is_empty() && !chosen.iter().any(finds_no_password) {

@@ -65,7 +65,7 @@ pub(in crate::report) fn choose_most_useful_tasks<'a>(summaries: &[&WorkloadSumm
 
 /// Returns true if the task for one of the workload's concerns also resolves `finding`.
 fn is_covered_by_concern_task(summary: &WorkloadSummary, finding: &SavedFinding) -> bool {
-    let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
+    let harm = rules::entry(&finding.rule).and_then(|entry| entry.info.harm);
     Concern::for_finding(&finding.rule, finding.severity).is_some_and(|concern| summary.concerns.contains(&concern))
         || (harm == Some(Harm::OomKill) && (summary.is_adopted() || summary.concerns.contains(&Concern::OutOfMemory)))
         || (finding.is_fatal() && summary.concerns.contains(&Concern::CannotServe))

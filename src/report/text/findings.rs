@@ -520,5 +520,5 @@ fn is_minor_finding(checked: &CheckedFinding, gate: Gate, worst_failing_severity
 }
 
 fn is_rule_always_listed(checked: &CheckedFinding) -> bool {
-    rules::entry(&checked.finding().rule).is_some_and(|entry| entry.traits.is_never_minor)
+    rules::entry(&checked.finding().rule).is_some_and(|entry| entry.info.is_never_minor)
 }

@@ -36,8 +36,7 @@ impl ToText for ExplainPage {
 fn describe_how_to_suppress(rule: &RuleInfo) -> String {
     let id = rule.id;
     let mut paragraphs = Vec::new();
-    let is_in_files =
-        rule.doors.files || crate::rules::entry(id).is_some_and(|entry| entry.traits.change_harm.is_some());
+    let is_in_files = rule.doors.files || crate::rules::entry(id).is_some_and(|entry| entry.info.change_harm.is_some());
     if is_in_files {
         paragraphs.push(format!(
             "In your files, add this to plimsoll.toml. Without `paths` it holds everywhere.\n\
@@ -104,7 +103,7 @@ fn describe_fix_safety(fix: FixSafety) -> &'static str {
 
 fn describe_where_rule_is_checked(rule: &RuleInfo) -> String {
     let doors = describe_doors(rule.doors);
-    match crate::rules::entry(rule.id).and_then(|entry| entry.traits.change_harm) {
+    match crate::rules::entry(rule.id).and_then(|entry| entry.info.change_harm) {
         None => doors,
         Some(_) if doors.is_empty() => "by `check --before`".to_owned(),
         Some(_) => format!("{doors}, by `check --before`"),

@@ -15,7 +15,7 @@ pub(in crate::report) struct CauseSummary<'a> {
 }
 
 pub(super) fn find_harm_of_rule(finding: &Finding) -> Option<Harm> {
-    rules::entry(&finding.rule)?.traits.harm
+    rules::entry(&finding.rule)?.info.harm
 }
 
 /// Lists the findings that are neither suppressed nor unknown facts.
@@ -71,7 +71,7 @@ fn can_explain_incident(checked: &CheckedWorkload, finding: &Finding, incident: 
     if let Some(fault) = incident.fault.filter(|fault| *fault != OutageCause::ProbeFailed) {
         let is_doubtful_line = finding.needs.is_some() && finding.fact.is_none() && finding.rule == UNKNOWN_FACT;
         return (is_doubtful_line && fault == OutageCause::ConfigRefused)
-            || rules::entry(&finding.rule).is_some_and(|entry| entry.traits.explains.contains(&fault));
+            || rules::entry(&finding.rule).is_some_and(|entry| entry.info.explains.contains(&fault));
     }
     let is_harm_proved =
         matches!(incident.kind, IncidentKind::OomKilled | IncidentKind::SentinelsOnOneNode) || incident.fault.is_some();
@@ -126,9 +126,9 @@ pub(in crate::report) fn group_findings_by_cause(checked: &CheckedWorkload) -> V
 
 fn cause_grouping_key(finding: &Finding) -> &str {
     match rules::entry(&finding.rule) {
-        Some(entry) if entry.traits.harm == Some(Harm::OomKill) => "memory",
+        Some(entry) if entry.info.harm == Some(Harm::OomKill) => "memory",
         Some(entry)
-            if entry.traits.harm != Some(Harm::FailedStart) && SINGLE_CAUSE_RULE_GROUPS.contains(&entry.info.group) =>
+            if entry.info.harm != Some(Harm::FailedStart) && SINGLE_CAUSE_RULE_GROUPS.contains(&entry.info.group) =>
         {
             entry.info.group
         }

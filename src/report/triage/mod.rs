@@ -111,7 +111,7 @@ impl RunReport {
 
 /// Suppresses the findings on the memory of an adopted workload that its next rollout repairs.
 fn suppress_findings_settled_by_adoption(checked: &mut CheckedWorkload, rollout: &NextRollout) {
-    let is_limit = |rule: &str| rules::entry(rule).is_some_and(|entry| entry.traits.with_first_limit.is_some());
+    let is_limit = |rule: &str| rules::entry(rule).is_some_and(|entry| entry.info.with_first_limit.is_some());
     let gets_limit = rollout.patched.iter().any(|rule| is_limit(rule));
     for finding in &mut checked.findings {
         let judged = &mut finding.judged;

@@ -19,7 +19,7 @@ impl WorkloadRisk {
     ) -> Self {
         let mut risk = self;
         for (rule, _) in findings.filter(|(_, severity)| *severity == Severity::High && self != Self::Idle) {
-            let is_open = rules::entry(rule).is_some_and(|entry| entry.traits.harm == Some(Harm::Intrusion));
+            let is_open = rules::entry(rule).is_some_and(|entry| entry.info.harm == Some(Harm::Intrusion));
             risk = risk.min(if is_open { Self::Open } else { Self::Endangered });
         }
         risk

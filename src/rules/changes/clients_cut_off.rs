@@ -75,8 +75,6 @@ rule! {
         doors: Doors::CHANGED_FILES,
         needs: &["Service", "NetworkPolicy"],
         since: (0, 4),
-    }
-    RuleTraits {
         harm: Some(Harm::Unreachable),
         change_harm: Some(ChangeHarm::Other),
     }

@@ -66,8 +66,6 @@ rule! {
         doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
         at_scale: Strongest::Warn,
         since: (0, 4),
-    }
-    RuleTraits {
         change_harm: Some(ChangeHarm::PartLost),
         loses_data: Some(Severity::Medium),
     }

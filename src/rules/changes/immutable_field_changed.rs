@@ -81,8 +81,6 @@ rule! {
         doors: Doors::CHANGED_FILES,
         needs: &["NetworkPolicy"],
         since: (0, 4),
-    }
-    RuleTraits {
         change_harm: Some(ChangeHarm::Refused),
     }
 }

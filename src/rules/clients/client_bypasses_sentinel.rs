@@ -90,8 +90,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 2),
-    }
-    RuleTraits {
         explains: &[OutageCause::ServiceMissesMaster],
     }
 }

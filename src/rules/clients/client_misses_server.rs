@@ -100,8 +100,6 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["Service"],
         since: (0, 4),
-    }
-    RuleTraits {
         harm: Some(Harm::Unreachable),
     }
 }

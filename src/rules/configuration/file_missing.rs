@@ -69,8 +69,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 4),
-    }
-    RuleTraits {
         explains: &[OutageCause::ConfigMissing],
         harm: Some(Harm::FailedStart),
         is_essential: true,

@@ -97,8 +97,6 @@ rule! {
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         doors: Doors::ADMISSION,
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::FailedStart),
         change_harm: Some(ChangeHarm::NotLoaded),
         is_essential: true,

@@ -63,8 +63,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 4),
-    }
-    RuleTraits {
         harm: Some(Harm::FailedStart),
     }
 }

@@ -77,8 +77,6 @@ rule! {
         profiles: Profiles::all(WARN).cache(AUDIT),
         doors: Doors::ADMISSION,
         since: (0, 2),
-    }
-    RuleTraits {
         change_harm: Some(ChangeHarm::NotLoaded),
     }
 }

@@ -60,8 +60,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         since: (0, 3),
-    }
-    RuleTraits {
         harm: Some(Harm::FailedStart),
     }
 }

@@ -54,8 +54,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(DENY),
         since: (0, 2),
-    }
-    RuleTraits {
         explains: &[OutageCause::SentinelFileUnwritable],
         harm: Some(Harm::FailedStart),
         is_essential: true,

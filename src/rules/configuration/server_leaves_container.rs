@@ -51,8 +51,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(DENY),
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::FailedStart),
         is_essential: true,
     }

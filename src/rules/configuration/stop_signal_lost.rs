@@ -59,8 +59,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).cache(AUDIT),
         since: (0, 3),
-    }
-    RuleTraits {
         is_about_durability: true,
     }
 }

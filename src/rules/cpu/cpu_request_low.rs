@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::parameters::CpuParam;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::proposal::ProposedFix;
@@ -14,7 +14,6 @@ use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Millicores, Scene};
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::FactName;
 
@@ -76,8 +75,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         stage: Some(Stage::Request),
         since: (0, 2),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::Request),
         follows_resources: true,
     }
@@ -156,7 +153,7 @@ mod tests {
 
     #[test]
     fn a_missing_request_is_assumed_if_limit_ranges_are_unknown() {
-        let rule = crate::rules::entry("cpu-request-low").unwrap().build_configured_rule(None).unwrap();
+        let rule = crate::rules::entry("cpu-request-low").unwrap().build(None).unwrap();
         for (fragment, is_assumed) in [("{}", true), ("resources: {requests: {cpu: 10m}}", false)] {
             let findings = Fixture::new(fragment).findings_with_inventory(&*rule, &Snapshot::new());
             assert_eq!(findings[0].depends_on_assumed_fact(), is_assumed, "{fragment}");

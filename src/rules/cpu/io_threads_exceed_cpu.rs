@@ -50,8 +50,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         since: (0, 2),
-    }
-    RuleTraits {
         follows_resources: true,
     }
 }

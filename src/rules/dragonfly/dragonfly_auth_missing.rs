@@ -50,8 +50,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 3),
-    }
-    RuleTraits {
         finds_no_password: true,
     }
 }

@@ -56,8 +56,6 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY_UNLESS_PRIVATE).cache(DENY_UNLESS_PRIVATE),
         needs: &["Service"],
         since: (0, 3),
-    }
-    RuleTraits {
         harm: Some(Harm::Intrusion),
         lists_services: true,
     }

@@ -52,8 +52,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 3),
-    }
-    RuleTraits {
         harm: Some(Harm::OomKill),
         is_essential: true,
     }

@@ -9,7 +9,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::{AdviceOption, Suggestion};
-use crate::rules::rule::{Described, SceneRule};
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, DragonflyThreadCount, EffectiveMaxmemory, Scene};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -58,8 +58,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         since: (0, 3),
-    }
-    RuleTraits {
         harm: Some(Harm::OomKill),
         is_essential: true,
         replaces: &[DragonflyLimitMissing::INFO.id],

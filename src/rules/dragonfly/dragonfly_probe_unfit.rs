@@ -57,8 +57,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 3),
-    }
-    RuleTraits {
         harm: Some(Harm::ProbeKill),
     }
 }

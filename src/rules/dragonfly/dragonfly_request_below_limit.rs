@@ -7,7 +7,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::{Described, SceneRule};
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -53,8 +53,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         since: (0, 3),
-    }
-    RuleTraits {
         replaces: &[DragonflyLimitMissing::INFO.id],
     }
 }

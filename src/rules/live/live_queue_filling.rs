@@ -61,8 +61,6 @@ rule! {
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
         since: (0, 4),
-    }
-    RuleTraits {
         harm: Some(Harm::Outage),
     }
 }

@@ -52,8 +52,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
-    }
-    RuleTraits {
         harm: Some(Harm::Outage),
     }
 }

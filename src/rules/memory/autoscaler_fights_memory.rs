@@ -79,8 +79,6 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["VerticalPodAutoscaler", "HorizontalPodAutoscaler"],
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::OomKill),
     }
 }

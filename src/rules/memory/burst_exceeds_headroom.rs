@@ -7,7 +7,7 @@ use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::{Described, SceneRule};
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::rules::weak_points::ServerAtMaxmemory;
@@ -65,8 +65,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 3),
-    }
-    RuleTraits {
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),
         follows_resources: true,

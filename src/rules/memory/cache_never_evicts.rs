@@ -2,14 +2,13 @@
 
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::finding::Severity;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
@@ -55,8 +54,6 @@ rule! {
         adds_directive: Some(MAXMEMORY_POLICY),
         reported_with: Some(MAXMEMORY),
         since: (0, 4),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::MaxmemoryDirective),
     }
 }

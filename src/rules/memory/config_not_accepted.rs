@@ -86,8 +86,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(DENY),
         at_config_map: Strongest::Deny,
-    }
-    RuleTraits {
         is_fixed_by_other_rules: true,
         explains: &[OutageCause::ConfigRefused],
         harm: Some(Harm::FailedStart),
@@ -302,7 +300,7 @@ mod tests {
     use crate::rules::testing::{Fixture, advises, finds, passes};
 
     fn finding_severities(fragment: &str) -> Vec<Severity> {
-        let rule = crate::rules::entry("config-not-accepted").unwrap().build_configured_rule(None).unwrap();
+        let rule = crate::rules::entry("config-not-accepted").unwrap().build(None).unwrap();
         Fixture::new(fragment).findings(&*rule).iter().map(|finding| finding.severity).collect()
     }
 
@@ -336,7 +334,7 @@ mod tests {
 
     #[test]
     fn a_finding_points_at_its_option_although_the_entrypoint_adds_a_file() {
-        let rule = crate::rules::entry("config-not-accepted").unwrap().build_configured_rule(None).unwrap();
+        let rule = crate::rules::entry("config-not-accepted").unwrap().build(None).unwrap();
         let [compat, official] = ["dhi.io/redis:8.8-compat", "redis:8.8"].map(|image| {
             let container = format!("{{image: '{image}', args: [--hz, '20', --maxmemory, 1Gi]}}");
             Fixture::new(&container).findings(&*rule).remove(0).at

@@ -4,13 +4,12 @@ use crate::purpose::Purpose;
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::existing_data::has_no_maxmemory;
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, find_evicting_maxmemory_policy};
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
@@ -57,8 +56,6 @@ rule! {
         // This fix must run before the fix that adds a maxmemory, because eviction starts once there is one.
         stage: Some(Stage::Limit),
         since: (0, 4),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::Limit),
         loses_data: Some(Severity::Low),
     }

@@ -9,17 +9,16 @@ use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::{Applicability, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::{Described, SceneRule};
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::rules::weak_points::ServerAtMaxmemory;
 use crate::workload::Container;
@@ -84,8 +83,6 @@ rule! {
             .production(WARN.by_severity(&[(Severity::Info, ProfileAction::Audit)]).params(&[("critical", "true")])),
         stage: Some(Stage::Maxmemory),
         since: (0, 2),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::MaxmemoryValue),
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),

@@ -6,7 +6,7 @@ use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
-use crate::rules::info::{AtResize, FixSafety, Stage, Strongest};
+use crate::rules::info::{AtResize, FixSafety, SettingGroup, Stage, Strongest};
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
@@ -14,9 +14,8 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::{Described, ModelRule};
+use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 use crate::workload::{Container, FactName, Workload};
 
@@ -65,8 +64,6 @@ rule! {
         stage: Some(Stage::Maxmemory),
         // A resize is denied only for a high finding, which means that even an idle, full server exceeds the limit.
         at_resize: AtResize { high: Strongest::Deny, lower: Strongest::Warn },
-    }
-    RuleTraits {
         settings: Some(SettingGroup::MaxmemoryValue),
         harm: Some(Harm::OomKill),
         input: Some(RequiredRuleInput::Fact(FactName::MaxmemoryBytes)),

@@ -56,8 +56,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
         since: (0, 2),
-    }
-    RuleTraits {
         is_always_listed: true,
     }
 }

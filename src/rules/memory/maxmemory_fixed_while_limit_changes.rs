@@ -3,7 +3,7 @@
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
-use crate::rules::info::{AtResize, Doors, FixSafety, Stage, Strongest};
+use crate::rules::info::{AtResize, Doors, FixSafety, SettingGroup, Stage, Strongest};
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
@@ -11,7 +11,6 @@ use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Workload};
 
@@ -66,8 +65,6 @@ rule! {
         follows_limit: Some(size::MAXMEMORY),
         doors: Doors::ADMISSION,
         at_resize: AtResize { high: Strongest::Warn, lower: Strongest::Warn },
-    }
-    RuleTraits {
         settings: Some(SettingGroup::MaxmemoryValue),
     }
 }

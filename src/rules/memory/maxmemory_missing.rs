@@ -7,7 +7,7 @@ use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
-use crate::rules::info::{Door, FixSafety, Stage};
+use crate::rules::info::{Door, FixSafety, SettingGroup, Stage};
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::reserved::ReservedMemory;
@@ -17,11 +17,10 @@ use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::{Decision, Suggestion};
-use crate::rules::rule::{Described, ModelRule};
+use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 use crate::workload::{Container, Fact, FactName, Topology, Workload, Wrong};
 
@@ -84,8 +83,6 @@ rule! {
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Maxmemory),
         adds_directive: Some("maxmemory"),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::MaxmemoryDirective),
         harm: Some(Harm::OomKill),
         input: Some(RequiredRuleInput::Fact(FactName::MaxmemoryBytes)),

@@ -9,16 +9,15 @@ use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
 use crate::rules::cost::FixSideEffect;
 use crate::rules::finding::Severity;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::rule::{Described, ModelRule};
+use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Workload};
 
@@ -112,8 +111,6 @@ rule! {
         adds_directive: Some(DIRECTIVE),
         // Report this when a maxmemory is added: from then on a full server refuses writes instead of being OOMKilled.
         reported_with: Some(size::MAXMEMORY),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::MaxmemoryDirective),
         same_cause: Some(SameCause::After(MaxmemoryMissing::INFO.id)),
         chart_topic: Some(ChartTopic::Directive(DIRECTIVE)),

@@ -111,8 +111,6 @@ rule! {
         reported_with: Some(size::MAXMEMORY),
         doors: Doors::ADMISSION,
         since: (0, 3),
-    }
-    RuleTraits {
         change_harm: Some(ChangeHarm::NotLoaded),
         is_essential: true,
     }

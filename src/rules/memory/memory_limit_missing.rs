@@ -12,7 +12,7 @@ use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::FixSideEffect;
 use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::harm::Harm;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, GivenMemory, SettingGroup, Stage};
 use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::size;
 use crate::rules::maxmemory::unwritten_limit::{
@@ -29,7 +29,6 @@ use crate::rules::resize::list_resize_edits;
 use crate::rules::rule::{ConfiguredRule, ModelRule};
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::{GivenMemory, SettingGroup};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Storage, Workload};
 
@@ -107,8 +106,6 @@ rule! {
         fix: FixSafety::SafeOnCreate,
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Limit),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::Limit),
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),

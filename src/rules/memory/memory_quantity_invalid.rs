@@ -54,8 +54,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-    }
-    RuleTraits {
         is_fixed_by_other_rules: true,
         harm: Some(Harm::FailedStart),
         chart_topic: Some(ChartTopic::Field),

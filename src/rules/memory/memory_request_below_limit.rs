@@ -6,16 +6,15 @@ use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::{Described, ModelRule};
+use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role, Workload};
 
@@ -69,8 +68,6 @@ rule! {
         fix: FixSafety::SafeOnCreate,
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Request),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::Request),
         follows_resources: true,
         is_essential: true,

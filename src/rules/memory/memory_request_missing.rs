@@ -3,15 +3,14 @@
 use super::memory_limit_missing::MemoryLimitMissing;
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Decision;
-use crate::rules::rule::{Described, ModelRule};
+use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::step::AdviceStep;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Role, Workload};
 
@@ -55,8 +54,6 @@ rule! {
         fix: FixSafety::SafeOnCreate,
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Request),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::Request),
         same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
         follows_resources: true,

@@ -3,7 +3,7 @@
 use crate::redis::REPLICA_BUFFER;
 use crate::rules::cost::FixSideEffect;
 use crate::rules::finding::Severity;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
 use crate::rules::maxmemory::size;
@@ -12,7 +12,6 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::rules::weak_points::ServerAtMaxmemory;
 use crate::workload::{Container, Topology};
@@ -69,8 +68,6 @@ rule! {
         adds_directive: Some(REPLICA_BUFFER),
         reported_with: Some(size::MAXMEMORY),
         since: (0, 3),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::MaxmemoryDirective),
         follows_resources: true,
     }

@@ -88,8 +88,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::OomKill),
         follows_resources: true,
     }

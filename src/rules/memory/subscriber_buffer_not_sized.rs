@@ -2,14 +2,13 @@
 
 use crate::redis::SUBSCRIBER_BUFFER;
 use crate::rules::finding::Severity;
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::resilient::{DEFAULT_SUBSCRIBER_BYTES, OutputBufferClass};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
@@ -66,8 +65,6 @@ rule! {
         adds_directive: Some(SUBSCRIBER_BUFFER),
         reported_with: Some(size::MAXMEMORY),
         since: (0, 3),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::MaxmemoryDirective),
         follows_resources: true,
         is_opt_in: true,

@@ -87,8 +87,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN.params(&[("required", "true")])),
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 2),
-    }
-    RuleTraits {
         feature: Some(OperatorFeature::Exporter),
     }
 }

@@ -72,8 +72,6 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["NetworkPolicy"],
         since: (0, 2),
-    }
-    RuleTraits {
         explains: &[OutageCause::NodesCutOff],
     }
 }

@@ -65,8 +65,6 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY),
         needs: &["Service"],
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::Unreachable),
     }
 }

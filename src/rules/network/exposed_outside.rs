@@ -77,8 +77,6 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY_UNLESS_PRIVATE).cache(DENY_UNLESS_PRIVATE),
         needs: &["Service"],
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::Intrusion),
         lists_services: true,
     }

@@ -76,8 +76,6 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["NetworkPolicy", "Service"],
         since: (0, 3),
-    }
-    RuleTraits {
         harm: Some(Harm::Unreachable),
     }
 }

@@ -83,8 +83,6 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["NetworkPolicy"],
         since: (0, 2),
-    }
-    RuleTraits {
         in_values: Some(advise_chart_values),
     }
 }

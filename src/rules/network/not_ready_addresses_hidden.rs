@@ -73,8 +73,6 @@ rule! {
         stage: Some(Stage::Network),
         needs: &["Service"],
         since: (0, 2),
-    }
-    RuleTraits {
         in_values: Some(advise_chart_values),
     }
 }

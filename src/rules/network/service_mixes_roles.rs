@@ -69,8 +69,6 @@ rule! {
         profiles: Profiles::all(WARN),
         needs: &["Service"],
         since: (0, 2),
-    }
-    RuleTraits {
         explains: &[OutageCause::ServiceMissesMaster],
     }
 }

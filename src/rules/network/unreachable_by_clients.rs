@@ -62,8 +62,6 @@ rule! {
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         needs: &["Service"],
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::Unreachable),
         is_essential: true,
     }

@@ -64,8 +64,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::FailedStart),
         is_essential: true,
     }

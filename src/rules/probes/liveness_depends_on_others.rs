@@ -66,8 +66,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::ProbeKill),
         in_values: Some(advise_chart_values),
     }

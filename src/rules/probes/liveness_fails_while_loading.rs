@@ -91,8 +91,6 @@ rule! {
         // After `Stage::Probes`: the copy must have the raised timeouts, or a second fix would change an owned value.
         stage: Some(Stage::Network),
         since: (0, 2),
-    }
-    RuleTraits {
         follows_data_size: true,
         harm: Some(Harm::ProbeKill),
         explains: &[OutageCause::Loading],

@@ -64,8 +64,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         since: (0, 4),
-    }
-    RuleTraits {
         harm: Some(Harm::FailedStart),
     }
 }

@@ -70,8 +70,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::ProbeKill),
         is_essential: true,
     }

@@ -72,8 +72,6 @@ rule! {
         fix: FixSafety::Safe,
         profiles: Profiles::all(MUTATE_OR_WARN),
         stage: Some(Stage::Probes),
-    }
-    RuleTraits {
         harm: Some(Harm::ProbeKill),
         chart_topic: Some(ChartTopic::Probes),
     }

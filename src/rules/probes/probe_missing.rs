@@ -56,8 +56,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         stage: Some(Stage::Probes),
         since: (0, 2),
-    }
-    RuleTraits {
         chart_topic: Some(ChartTopic::Probes),
     }
 }

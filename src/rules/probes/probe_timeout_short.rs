@@ -90,8 +90,6 @@ rule! {
         fix: FixSafety::Safe,
         profiles: Profiles::all(MUTATE_OR_WARN),
         stage: Some(Stage::Probes),
-    }
-    RuleTraits {
         harm: Some(Harm::ProbeKill),
         same_cause: Some(SameCause::AmongItself),
         chart_topic: Some(ChartTopic::Probes),

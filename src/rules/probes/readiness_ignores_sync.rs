@@ -69,8 +69,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 2),
-    }
-    RuleTraits {
         in_values: Some(advise_chart_values),
     }
 }

@@ -56,8 +56,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 2),
-    }
-    RuleTraits {
         follows_data_size: true,
         is_about_durability: true,
     }

@@ -80,8 +80,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
-    }
-    RuleTraits {
         input: Some(RequiredRuleInput::Password),
         finds_no_password: true,
     }

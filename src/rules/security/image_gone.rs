@@ -51,8 +51,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::FailedPull),
         in_values: Some(advise_as_helm_values),
     }

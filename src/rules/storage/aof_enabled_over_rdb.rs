@@ -74,8 +74,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
         since: (0, 2),
-    }
-    RuleTraits {
         change_harm: Some(ChangeHarm::Other),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),

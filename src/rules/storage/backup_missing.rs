@@ -8,7 +8,7 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::{Described, SceneRule};
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Persistence, Topology, VolumeSource};
@@ -90,8 +90,6 @@ rule! {
         doors: Doors::CLUSTER,
         needs: &["CronJob", "Schedule", "VolumeSnapshot"],
         since: (0, 2),
-    }
-    RuleTraits {
         is_about_durability: true,
         replaces: &[StorageEphemeral::INFO.id],
     }

@@ -56,8 +56,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         since: (0, 4),
-    }
-    RuleTraits {
         loses_data: Some(Severity::Medium),
     }
 }

@@ -55,8 +55,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::OomKill),
         loses_data: Some(Severity::Medium),
     }

@@ -74,8 +74,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-    }
-    RuleTraits {
         is_fixed_by_other_rules: true,
         is_about_durability: true,
         loses_data: Some(Severity::Medium),

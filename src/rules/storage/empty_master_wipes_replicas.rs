@@ -65,8 +65,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(DENY),
         since: (0, 2),
-    }
-    RuleTraits {
         is_about_durability: true,
         loses_data: Some(Severity::Medium),
     }

@@ -52,8 +52,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(OFF).production(WARN),
         since: (0, 2),
-    }
-    RuleTraits {
         chart_topic: Some(ChartTopic::Directive("appendonly")),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),

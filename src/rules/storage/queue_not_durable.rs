@@ -61,8 +61,6 @@ rule! {
         profiles: Profiles::all(WARN.by_severity(&[(Severity::Info, ProfileAction::Audit)]))
             .production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         since: (0, 4),
-    }
-    RuleTraits {
         is_never_minor: true,
         loses_data: Some(Severity::Low),
     }

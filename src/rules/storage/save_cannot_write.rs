@@ -83,8 +83,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-    }
-    RuleTraits {
         is_fixed_by_other_rules: true,
         explains: &[OutageCause::NotWritable],
         harm: Some(Harm::FailedStart),

@@ -6,14 +6,13 @@ use crate::redis::{EMPTY_WORD, Server};
 use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
 use crate::rules::finding::{Applicability, Severity};
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
 use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::traits::SettingGroup;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Delivery, Persistence, Topology, VolumeSource};
 
@@ -69,8 +68,6 @@ rule! {
         stage: Some(Stage::Limit),
         adds_directive: Some(SAVE),
         since: (0, 3),
-    }
-    RuleTraits {
         settings: Some(SettingGroup::Limit),
         always_fixes_caches: true,
     }

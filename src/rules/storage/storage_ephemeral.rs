@@ -103,8 +103,6 @@ rule! {
         profiles: Profiles::all(WARN)
             .production(DENY.by_severity(&[(Severity::Low, ProfileAction::Warn)]).params(&[("evenByDefault", "true")]))
             .cache(OFF),
-    }
-    RuleTraits {
         is_fixed_by_other_rules: true,
         input: Some(RequiredRuleInput::Fact(FactName::Persistence)),
         feature: Some(OperatorFeature::Claim),

@@ -12,7 +12,7 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::{Described, SceneRule};
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::Persistence;
@@ -89,8 +89,6 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["StorageClass"],
         since: (0, 2),
-    }
-    RuleTraits {
         is_about_durability: true,
         replaces: &[StorageEphemeral::INFO.id],
     }

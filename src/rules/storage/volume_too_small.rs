@@ -13,7 +13,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::{Described, ModelRule};
+use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
@@ -92,8 +92,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN).cache(OFF),
         needs: &["PersistentVolumeClaim"],
-    }
-    RuleTraits {
         is_fixed_by_other_rules: true,
         explains: &[OutageCause::VolumeFull],
         in_values: Some(advise_claim_size_in_helm_values),

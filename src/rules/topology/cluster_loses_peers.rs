@@ -78,8 +78,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::WARN_AT_ADMISSION,
         since: (0, 2),
-    }
-    RuleTraits {
         explains: &[OutageCause::OldAddresses],
         feature: Some(OperatorFeature::NodesFileClaim),
     }

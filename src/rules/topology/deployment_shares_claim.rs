@@ -85,8 +85,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         needs: &["PersistentVolumeClaim"],
-    }
-    RuleTraits {
         is_fixed_by_other_rules: true,
         loses_data: Some(Severity::Medium),
     }

@@ -59,8 +59,6 @@ rule! {
         doors: Doors::WARN_AT_ADMISSION,
         at_scale: Strongest::Warn,
         since: (0, 2),
-    }
-    RuleTraits {
         explains: &[OutageCause::TooFewReplicas],
         is_essential: true,
     }

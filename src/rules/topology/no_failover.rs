@@ -52,8 +52,6 @@ rule! {
         profiles: Profiles::all(OFF).production(WARN),
         doors: Doors::WARN_AT_ADMISSION,
         since: (0, 2),
-    }
-    RuleTraits {
         in_values: Some(advise_failover_in_helm_values),
     }
 }

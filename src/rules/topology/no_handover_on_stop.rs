@@ -100,8 +100,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
         since: (0, 2),
-    }
-    RuleTraits {
         chart_topic: Some(ChartTopic::Hook),
     }
 }

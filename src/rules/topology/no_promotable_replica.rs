@@ -73,8 +73,6 @@ rule! {
         profiles: Profiles::all(WARN).cache(AUDIT),
         doors: Doors::WARN_AT_ADMISSION,
         since: (0, 2),
-    }
-    RuleTraits {
         explains: &[OutageCause::DeadMaster],
     }
 }

@@ -68,8 +68,6 @@ rule! {
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["PodDisruptionBudget", "HorizontalPodAutoscaler"],
         since: (0, 2),
-    }
-    RuleTraits {
         in_values: Some(advise_pdb_in_helm_values),
     }
 }

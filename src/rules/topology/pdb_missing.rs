@@ -73,8 +73,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["PodDisruptionBudget"],
-    }
-    RuleTraits {
         feature: Some(OperatorFeature::DisruptionBudget),
     }
 }

@@ -8,7 +8,7 @@ use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::{Described, ModelRule};
+use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::sentinel_set::likely_has_sentinels_elsewhere;
 use crate::rules::step::AdviceStep;
@@ -90,8 +90,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])).cache(WARN),
         at_scale: Strongest::Deny,
-    }
-    RuleTraits {
         input: Some(RequiredRuleInput::Fact(FactName::Quorum)),
         same_cause: Some(SameCause::AsInWorkload(TooFewSentinels::INFO.id)),
         is_essential: true,

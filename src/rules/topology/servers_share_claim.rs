@@ -76,8 +76,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         at_scale: Strongest::Deny,
-    }
-    RuleTraits {
         is_fixed_by_other_rules: true,
         loses_data: Some(Severity::Medium),
     }

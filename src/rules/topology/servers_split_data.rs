@@ -69,8 +69,6 @@ rule! {
         at_scale: Strongest::Warn,
         needs: &["Service"],
         since: (0, 2),
-    }
-    RuleTraits {
         alias: Some("deployment-splits-data"),
     }
 }

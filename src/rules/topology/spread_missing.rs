@@ -70,8 +70,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         stage: Some(Stage::Topology),
         since: (0, 2),
-    }
-    RuleTraits {
         harm: Some(Harm::NodeLoss),
         chart_topic: Some(ChartTopic::Affinity),
         feature: Some(OperatorFeature::ShardSpread),

@@ -52,7 +52,7 @@ fn render_server_memory_details(row: &WorkloadRow, server: &SavedServer) -> Mark
     let mut violated_rules =
         row.standing.list_unsuppressed_known_findings().filter_map(|finding| rules::entry(&finding.rule));
     let is_disputed =
-        server.headroom() == Headroom::Enough && violated_rules.any(|entry| entry.traits.harm == Some(Harm::OomKill));
+        server.headroom() == Headroom::Enough && violated_rules.any(|entry| entry.info.harm == Some(Harm::OomKill));
     let amount_or_none = |bytes: Option<u64>| bytes.map_or_else(|| "none".to_owned(), format_bytes);
     let amount_or_unknown = |bytes: Option<u64>| {
         if bytes.is_none() && server.needs.is_some() { "unknown".to_owned() } else { amount_or_none(bytes) }

@@ -80,8 +80,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         since: (0, 3),
-    }
-    RuleTraits {
         harm: Some(Harm::FailedStart),
         is_essential: true,
     }

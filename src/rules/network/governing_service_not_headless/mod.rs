@@ -118,8 +118,6 @@ rule! {
         stage: Some(Stage::Network),
         fixes_kind: Some("Service"),
         needs: &["Service"],
-    }
-    RuleTraits {
         is_essential: true,
     }
 }

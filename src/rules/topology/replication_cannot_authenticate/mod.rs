@@ -74,8 +74,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         since: (0, 2),
-    }
-    RuleTraits {
         explains: &[fault::OutageCause::MasterRefusesLogin, fault::OutageCause::SentinelsCutOff],
         chart_topic: Some(ChartTopic::SentinelLogin),
     }
