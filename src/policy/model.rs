@@ -189,7 +189,7 @@ impl Policy {
 
     /// Sets the actions that depend on more than the profile, for the rules that the policy does not name.
     pub(super) fn settle_unnamed_rules(&mut self, named: &[String]) {
-        let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
+        let is_derived = self.derivation.is_resilient() || self.derivation.headroom().is_some();
         for setting in self.rules.values_mut().filter(|setting| !named.iter().any(|id| id == setting.info.id)) {
             if setting.info.is_opt_in && !is_derived {
                 setting.response = FindingActions { action: Action::Off, otherwise: Action::Off };

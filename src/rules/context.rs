@@ -83,7 +83,7 @@ impl<'a> Context<'a> {
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
         let derived = self.derivation.maxmemory_for(workload, server, limit_bytes)?;
         if let Some(owned) = self.owned.maxmemory(&server.name).filter(|owned| owned.limit_bytes == limit_bytes)
-            && self.derivation.headroom.is_some()
+            && self.derivation.headroom().is_some()
             && self.owned.derivations.contains(&(server.name.clone(), self.derivation.name()))
         {
             return Some(owned.bytes); // An earlier Plimsoll release may have used another formula for this value.

@@ -91,6 +91,7 @@ pub(crate) use self::live::describe_refused_writes;
 pub(crate) use self::live_check::describe_what_fills_server;
 pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
 pub use self::maxmemory::derivation::Derivation;
+pub(crate) use self::maxmemory::derivation::DeriveMethod;
 pub use self::maxmemory::existing::Existing;
 pub use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub use self::maxmemory::ratio::Ratio;

@@ -91,7 +91,7 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
         }
         let is_too_busy =
             self.max_safe_write_rate_during_snapshot().is_some_and(|borne| u64::from(writes.per_second) > borne.0);
-        is_too_busy || self.demand.feeds_replicas() || self.scene.context().derivation.headroom.is_some()
+        is_too_busy || self.demand.feeds_replicas() || self.scene.context().derivation.headroom().is_some()
     }
 
     /// Lists the events that can get the server OOM-killed, the most serious first.

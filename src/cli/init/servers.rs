@@ -13,8 +13,8 @@ use crate::manifests::{
 use crate::policy::{ImageAlias, Policies};
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::report::{Page, format_count_with_noun};
-use crate::rules::Derivation;
 use crate::rules::maxmemory::size;
+use crate::rules::{Derivation, DeriveMethod};
 use crate::workload::{Workload, guess_public_image_behind_private_copy, split_repository_and_tag};
 
 const EXAMPLE_LIMIT: u64 = 1 << 30;
@@ -281,7 +281,7 @@ impl MaxmemoryEstimate {
             limit,
             limit_text,
             usual: derive_maxmemory(usual)?,
-            resilient: derive_maxmemory(usual.with_resilient_mode(true))?,
+            resilient: derive_maxmemory(Derivation { method: DeriveMethod::Resilient, ..usual })?,
         })
     }
 }

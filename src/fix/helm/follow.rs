@@ -2,7 +2,7 @@
 
 use crate::kubernetes::Quantity;
 use crate::rules::maxmemory::size;
-use crate::rules::{Derivation, Derived};
+use crate::rules::{Derivation, DeriveMethod, Derived};
 
 const HELPER: &str = include_str!("maxmemory.tpl");
 const MIB: u128 = 1 << 20;
@@ -42,7 +42,7 @@ fn format_maxmemory_helper_name(chart_name: &str) -> String {
 fn format_maxmemory_to_limit_ratio(maxmemory: u64, derived: &Derived) -> Option<String> {
     let limit = Quantity::parse(&derived.limit).ok()?.bytes()?;
     if let Some(derivation) = Derivation::parse(&derived.by)
-        && derivation.with_resilient_mode(false).maxmemory(limit) == Some(maxmemory)
+        && (Derivation { method: DeriveMethod::Ratio, ..derivation }).maxmemory(limit) == Some(maxmemory)
     {
         return Some(derivation.ratio.to_string());
     }

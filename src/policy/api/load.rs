@@ -16,7 +16,7 @@ use crate::policy::action::Action;
 use crate::policy::custom_rules::{self};
 use crate::policy::model::{FindingActions, Policy, RuleSetting};
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
-use crate::rules::{self, Derivation, RuleInfo, Writes};
+use crate::rules::{self, Derivation, DeriveMethod, RuleInfo, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_did_you_mean_or_choices};
 
 /// Loads a shipped profile, such as `baseline`.
@@ -108,7 +108,7 @@ fn build_policy_from_spec_on_top_of_profile(
         matches: spec.matches,
         mode: spec.mode.unwrap_or(base.mode),
         derivation,
-        writes: derivation.headroom.or(spec.maxmemory.writes_per_second.map(|_| writes)),
+        writes: derivation.headroom().or(spec.maxmemory.writes_per_second.map(|_| writes)),
         delivery: spec.delivery.unwrap_or(base.delivery),
         write_to: spec.write_to.unwrap_or(base.write_to),
         purpose: spec.purpose,
@@ -206,14 +206,15 @@ fn merge_maxmemory_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writ
     Derivation {
         ratio: raw.ratio.unwrap_or(base.ratio),
         override_: raw.override_.unwrap_or(base.override_),
-        headroom: match raw.derive {
-            Some(Derive::Headroom) => Some(writes),
-            Some(Derive::Ratio | Derive::Resilient) => None,
-            None => base.headroom.map(|_| writes),
+        method: match raw.derive {
+            Some(Derive::Ratio) => DeriveMethod::Ratio,
+            Some(Derive::Headroom) => DeriveMethod::Headroom(writes),
+            Some(Derive::Resilient) => DeriveMethod::Resilient,
+            None => base.headroom().map_or(base.method, |_| DeriveMethod::Headroom(writes)),
         },
+        asked_percent: None,
         existing: raw.existing.unwrap_or(base.existing),
     }
-    .with_resilient_mode(raw.derive.map_or(base.is_resilient(), |derive| derive == Derive::Resilient))
 }
 
 /// The prefix of every service account's user name.

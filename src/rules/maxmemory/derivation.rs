@@ -15,15 +15,32 @@ pub struct Derivation {
     pub ratio: Ratio,
     /// True if Plimsoll may lower a maxmemory that the user has set above the ratio.
     pub override_: bool,
-    /// The write load that a snapshot must survive under `derive: headroom`; `None` under `derive: ratio`.
-    pub headroom: Option<Writes>,
+    pub(crate) method: DeriveMethod,
+    /// The percentage of the limit that an operator's resource asks for. It replaces the policy's method.
+    pub(crate) asked_percent: Option<u8>,
     /// The treatment of existing servers that run without a maxmemory set by Plimsoll.
     pub existing: Existing,
 }
 
+/// The policy's `derive`. No method gives more than the ratio.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DeriveMethod {
+    Ratio,
+    /// Leaves room for a snapshot under this write load.
+    Headroom(Writes),
+    /// Leaves room for a fork under any writes.
+    Resilient,
+}
+
 impl Default for Derivation {
     fn default() -> Self {
-        Self { ratio: Ratio::GUIDE, override_: false, headroom: None, existing: Existing::Keep }
+        Self {
+            ratio: Ratio::GUIDE,
+            override_: false,
+            method: DeriveMethod::Ratio,
+            asked_percent: None,
+            existing: Existing::Keep,
+        }
     }
 }
 
@@ -40,29 +57,25 @@ impl Derivation {
 
     /// Returns true under `derive: resilient`.
     pub(crate) fn is_resilient(&self) -> bool {
-        self.ratio.is_resilient
+        self.method == DeriveMethod::Resilient
     }
 
-    /// Turns `derive: resilient` on or off.
-    pub(crate) fn with_resilient_mode(mut self, is_resilient: bool) -> Self {
-        self.ratio.is_resilient = is_resilient;
-        self
+    /// Returns the write load that a snapshot must survive under `derive: headroom`.
+    pub(crate) fn headroom(&self) -> Option<Writes> {
+        match self.method {
+            DeriveMethod::Headroom(writes) if self.asked_percent.is_none() => Some(writes),
+            _ => None,
+        }
     }
 
     /// Derives this percentage of the limit, but at most the allowed ratio.
-    pub(crate) fn with_asked_percent(mut self, percent: u64) -> Self {
-        self.ratio.asked_percent = u8::try_from(percent.min(100)).ok();
-        Self { headroom: None, ..self }
-    }
-
-    pub(crate) fn without_asked_percent(mut self) -> Self {
-        self.ratio.asked_percent = None;
-        self
+    pub(crate) fn with_asked_percent(self, percent: u64) -> Self {
+        Self { asked_percent: u8::try_from(percent.min(100)).ok(), ..self }
     }
 
     /// Returns the share of the limit that an operator's resource asks for, as far as the policy allows it.
     pub(crate) fn asked_share(&self) -> Option<Ratio> {
-        let asked = Ratio::try_from(f64::from(self.ratio.asked_percent?) / 100.0).ok()?;
+        let asked = Ratio::try_from(f64::from(self.asked_percent?) / 100.0).ok()?;
         Some(asked.min(self.ratio))
     }
 
@@ -80,7 +93,7 @@ impl Derivation {
     #[must_use]
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
         let derived = self.derive_maxmemory_from_limit(ForkBehavior::for_server(workload, server), limit_bytes)?;
-        let Some(writes) = self.headroom else { return Some(derived) };
+        let Some(writes) = self.headroom() else { return Some(derived) };
         let fitting = Demand::of(workload, server, writes).maxmemory(limit_bytes, self.ratio);
         (fitting > 0).then(|| fitting.min(derived))
     }
@@ -133,10 +146,13 @@ impl Derivation {
     /// which depends on more than the memory limit.
     #[must_use]
     pub fn parse(name_in_mark: &str) -> Option<Self> {
-        let (method, ratio) =
-            name_in_mark.split_once(':').filter(|(method, _)| ["ratio", RESILIENT].contains(method))?;
+        let (method, ratio) = match name_in_mark.split_once(':')? {
+            ("ratio", ratio) => (DeriveMethod::Ratio, ratio),
+            (RESILIENT, ratio) => (DeriveMethod::Resilient, ratio),
+            _ => return None,
+        };
         let ratio = Ratio::try_from(ratio.parse::<f64>().ok()?).ok()?;
-        Some(Self { ratio, ..Self::default() }.with_resilient_mode(method == RESILIENT))
+        Some(Self { ratio, method, ..Self::default() })
     }
 
     /// Returns the derivation as the mark stores it: `ratio:0.75`, `resilient:0.75`, or `headroom:0.75` followed by the
@@ -146,7 +162,7 @@ impl Derivation {
         if let Some(share) = self.asked_share() {
             return format!("ratio:{share}");
         }
-        match self.headroom {
+        match self.headroom() {
             None if self.is_resilient() => format!("{RESILIENT}:{}", self.ratio),
             None => format!("ratio:{}", self.ratio),
             Some(writes) => {
@@ -170,9 +186,9 @@ impl Derivation {
         maxmemory: u64,
         limit_text: &str,
     ) -> Vec<ViolationRemark> {
-        let demand = Demand::of(workload, server, self.headroom.unwrap_or(Writes::ASSUMED));
+        let demand = Demand::of(workload, server, self.headroom().unwrap_or(Writes::ASSUMED));
         let (peak, limit_bytes) = (demand.peak(maxmemory), server.memory.limit_bytes().unwrap_or(u64::MAX));
-        let origin = match self.headroom {
+        let origin = match self.headroom() {
             _ if let Some(share) = self.asked_share() => {
                 format!("{share} of the limit {limit_text}, after the resource's percentage")
             }

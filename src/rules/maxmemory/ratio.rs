@@ -12,18 +12,13 @@ use serde::{Deserialize, Serialize};
 #[serde(try_from = "f64", into = "f64")]
 pub struct Ratio {
     millionths: u32,
-    /// True if the share is only the upper bound of `derive: resilient`. The flag is here because a new field in the
-    /// public `Derivation` would break the released API.
-    pub(super) is_resilient: bool,
-    /// The percentage of the limit that an operator's resource asks for. It replaces the policy's method.
-    pub(super) asked_percent: Option<u8>,
 }
 
 impl Ratio {
     const ONE: u32 = 1_000_000;
 
     /// The commonly recommended ratio, 0.75.
-    pub const GUIDE: Self = Self { millionths: 750_000, is_resilient: false, asked_percent: None };
+    pub const GUIDE: Self = Self { millionths: 750_000 };
 
     /// Returns `bytes` multiplied by this ratio, rounded down.
     #[must_use]
@@ -51,7 +46,7 @@ impl TryFrom<f64> for Ratio {
     fn try_from(ratio: f64) -> Result<Self, RatioError> {
         let millionths = (ratio * f64::from(Self::ONE)).round();
         if millionths >= 1.0 && ratio <= 1.0 {
-            Ok(Self { millionths: millionths as u32, is_resilient: false, asked_percent: None })
+            Ok(Self { millionths: millionths as u32 })
         } else {
             Err(RatioError(ratio))
         }

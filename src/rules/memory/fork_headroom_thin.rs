@@ -180,7 +180,7 @@ fn advise_higher_limit_or_lower_maxmemory(
     // An owned maxmemory is never lowered while the memory limit stays the same.
     let is_derived = context.maxmemory_for(scene.workload(), server, limit) == Some(lower_maxmemory);
     match server.memory.limit_text() {
-        Some(text) if is_derived && context.derivation.headroom.is_some() => {
+        Some(text) if is_derived && context.derivation.headroom().is_some() => {
             let value =
                 DirectiveValue::from(size::format_redis_size(lower_maxmemory)).derived(text, context.derivation.name());
             ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new())

@@ -8,6 +8,7 @@ use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{AtResize, FixSafety, SettingGroup, Stage, Strongest};
 use crate::rules::input::RequiredRuleInput;
+use crate::rules::maxmemory::derivation::Derivation;
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{DENY, Profiles, WARN};
@@ -89,7 +90,7 @@ impl ModelRule for MaxmemoryAboveRatio {
             let is_owned = context.owned.contains(&server.name, size::MAXMEMORY);
             // The maxmemory of `derive: resilient` is advised, but only the ratio is enforced.
             let resilient = if context.derivation.is_resilient() && !is_owned {
-                context.derivation.without_asked_percent().maxmemory_for(workload, server, limit)
+                Derivation { asked_percent: None, ..context.derivation }.maxmemory_for(workload, server, limit)
             } else {
                 None
             };

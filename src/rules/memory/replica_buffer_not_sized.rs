@@ -115,7 +115,7 @@ fn estimate_write_rate_that_restarts_sync(scene: &Scene, server: &Container) -> 
 /// Returns true if the server needs a limit on its replica buffer. Under `derive: headroom`, the default stays if it
 /// fits the memory limit, or if the new buffer limit would be no lower.
 fn needs_replica_buffer_limit(scene: &Scene, server: &Container) -> bool {
-    scene.context().derivation.headroom.is_none()
+    scene.context().derivation.headroom().is_none()
         || ServerAtMaxmemory::for_container(scene, server).is_some_and(|full| {
             let is_lower = full.limit / OutputBufferClass::Replica.memory_limit_divisor()
                 < full.demand.output_buffer_limits().replica_buffer_bytes();
