@@ -139,7 +139,7 @@ impl<'a> ChartFix<'a> {
 
     /// Translates the fix's steps into advice on Helm values. For a fix without steps, translates its suggestions.
     pub(super) fn translate_fix_to_helm_advice(&self) -> Option<HelmAdvice> {
-        match self.finding.steps.as_slice() {
+        match self.finding.steps() {
             [] => self.translate_own_suggestions_to_helm_advice(),
             // A password inside a Secret with configuration lines would reach neither the probes nor the exporter.
             [AdviceStep::Password(None)]
@@ -184,11 +184,11 @@ impl<'a> ChartFix<'a> {
     /// Returns the finding's snippets, with Helm values instead of manifest fields. The finding's suggestions must
     /// already be translated into Helm values.
     pub(crate) fn build_helm_values_snippets(&self) -> Vec<AdviceSnippet> {
-        let edits: Option<Vec<HelmValueEdit>> = match self.finding.steps.as_slice() {
+        let edits: Option<Vec<HelmValueEdit>> = match self.finding.steps() {
             [AdviceStep::Password(None)] => self.build_password_value_edits(),
             [step] => self.keys.translate_step_to_value_edits(step),
             _ => {
-                let first = self.finding.remedies.iter().find_map(AdviceOption::as_suggestion);
+                let first = self.finding.options().iter().find_map(AdviceOption::as_suggestion);
                 first.map(|first| first.steps.iter().flat_map(AdviceStep::helm_value_edits).cloned().collect())
             }
         };
@@ -238,7 +238,7 @@ impl<'a> ChartFix<'a> {
 
     /// Translates the fix's suggestions into advice on Helm values; `None` if the chart has a value for none of them.
     pub(super) fn translate_own_suggestions_to_helm_advice(&self) -> Option<HelmAdvice> {
-        self.translate_suggestions_to_helm_advice(&self.finding.remedies)
+        self.translate_suggestions_to_helm_advice(self.finding.options())
     }
 
     /// Translates one suggestion into advice on Helm values; `None` if the chart has no value for the suggestion.

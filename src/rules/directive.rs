@@ -3,7 +3,6 @@
 use super::context::Context;
 use super::cost::FixSideEffect;
 use super::finding::{Applicability, Derived, Edit, Fix};
-use super::proposal::ProposedFix;
 use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks};
 use super::step::AdviceStep;
 use crate::workload::{Container, Delivery, Fact, format_assuming_that_phrase};
@@ -53,19 +52,7 @@ impl Fix {
     ///
     /// The fix is `Safe` on a create, if Plimsoll already owns the directive, or if the policy allows it for existing
     /// servers. Otherwise it is `Unsafe`, because the server may have data. It is `Display` if there is no delivery
-    /// that Plimsoll may write to.
-    #[must_use]
-    pub fn directive(context: &Context, server: &Container, name: &str, value: impl Into<DirectiveValue>) -> Self {
-        let ProposedFix { fix, mut remarks, .. } =
-            ProposedFix::for_setting_directive(context, server, name, value.into(), Vec::new());
-        remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
-        Self { description: format_advice_with_remarks(fix.description, &remarks, ReasonStyle::Parenthesis), ..fix }
-    }
-}
-
-impl ProposedFix {
-    /// Builds the fix that sets a directive, like [`Fix::directive`], but keeps its reasons, side effect and
-    /// assumptions as separate remarks. The given `remarks` explain the value.
+    /// that Plimsoll may write to. The given `remarks` explain the value.
     pub(crate) fn for_setting_directive(
         context: &Context,
         server: &Container,
@@ -91,15 +78,14 @@ impl ProposedFix {
             Delivery::Overlay(overlay) => format!("append `{line}` to {}", overlay.key),
             Delivery::Display(reason) => {
                 remarks.push(ViolationRemark::Caveat(reason.clone()));
-                return Self { remarks, ..Fix::display(&format!("set `{line}`")).into() };
+                return Self { remarks, ..Self::display(&format!("set `{line}`")) };
             }
             Delivery::Unknown(needs) => {
                 remarks.push(ViolationRemark::Caveat(format!(
                     "where it takes effect is unknown: {}",
                     needs.format_reason_for_unknown_fact()
                 )));
-                let fix = Fix { needs: Some(needs.clone()), ..Fix::display(&format!("set `{line}`")) };
-                return Self { remarks, ..fix.into() };
+                return Self { needs: Some(needs.clone()), remarks, ..Self::display(&format!("set `{line}`")) };
             }
         };
         if !server.delivery_assumptions().is_empty() {
@@ -107,13 +93,13 @@ impl ProposedFix {
         }
         let withheld = context.check_directive_is_safe_for_existing_data(server, name, &text).err();
         let applicability = if withheld.is_none() { Applicability::Safe } else { Applicability::Unsafe };
-        let mut fix = Fix::new(applicability, &description);
+        let mut fix = Self::new(applicability, &description);
         fix.withheld = withheld;
         fix.by_hand = Some(by_hand);
         fix.replaces = is_directive_set(server, name);
         let steps = vec![AdviceStep::set_directive(name, &text)];
         fix.edits.push(Edit::Directive { container: server.name.clone(), name: name.to_owned(), value: text, derived });
-        Self { steps, remarks, ..fix.into() }
+        Self { steps, remarks, ..fix }
     }
 }
 
@@ -149,6 +135,7 @@ mod tests {
     use crate::rules::finding::{Applicability, Edit, Fix};
     use crate::rules::info::Door;
     use crate::rules::maxmemory::derivation::Derivation;
+    use crate::rules::remark::{ReasonStyle, format_advice_with_remarks};
     use crate::workload::Workload;
     use serde_json::json;
 
@@ -163,7 +150,10 @@ mod tests {
             "containers": [{"name": "redis", "image": "redis:7.4", "args": args}],
         }});
         let workload = Workload::read(&object, &Snapshot::new()).unwrap();
-        Fix::directive(context, &workload.containers[0], POLICY, "allkeys-lru")
+        let mut fix =
+            Fix::for_setting_directive(context, &workload.containers[0], POLICY, "allkeys-lru".into(), Vec::new());
+        fix.description = format_advice_with_remarks(fix.description, &fix.remarks, ReasonStyle::Parenthesis);
+        fix
     }
 
     #[test]

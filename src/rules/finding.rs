@@ -8,7 +8,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
+use super::remark::ViolationRemark;
+use super::remedy::{AdviceOption, format_advice_options};
 use super::rule_id::RuleId;
+use super::step::{AdviceStep, format_steps_as_sentence};
 use super::withheld::Withheld;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::workload::{FactName, Needs};
@@ -234,6 +237,12 @@ pub struct Fix {
     pub needs: Option<Needs>,
     /// The edits that the fix makes, in order.
     pub edits: Vec<Edit>,
+    /// The changes that the fix makes or describes; empty if `options` contain them.
+    pub(crate) steps: Vec<AdviceStep>,
+    /// The options that the description offers; empty if the only option is the edits or one decision of the user.
+    pub(crate) options: Vec<AdviceOption>,
+    /// The reasons, costs and caveats, until the violation that gets the fix adds them to its own remarks.
+    pub(crate) remarks: Vec<ViolationRemark>,
 }
 
 impl Fix {
@@ -277,15 +286,10 @@ impl Fix {
             needs: None,
             replaces: false,
             edits: Vec::new(),
+            steps: Vec::new(),
+            options: Vec::new(),
+            remarks: Vec::new(),
         }
-    }
-
-    /// Replaces the fix's description, and clears the alternative advice in `by_hand`.
-    #[must_use]
-    pub fn described(mut self, description: &str) -> Self {
-        description.clone_into(&mut self.description);
-        self.by_hand = None;
-        self
     }
 
     /// Downgrades a `Safe` fix to `Unsafe`, and clears the reason in `withheld`.
@@ -317,6 +321,59 @@ impl Fix {
         self.edits.reserve_exact(1); // Most fixes have a single edit, and a report can contain thousands of fixes.
         self.edits.push(edit);
         self
+    }
+
+    /// Returns a manual fix that lists options from which the user has to choose.
+    pub(crate) fn manual_from_options(options: Vec<AdviceOption>) -> Self {
+        let description = format_advice_options(&options, None);
+        Self { options, ..Self::display(&description) }
+    }
+
+    /// Returns a fix that consists of one step and is described by that step's text.
+    pub(super) fn from_step(applicability: Applicability, step: AdviceStep) -> Self {
+        Self::new(applicability, &format_steps_as_sentence(std::slice::from_ref(&step), None)).with_step(step)
+    }
+
+    /// Adds a step that replaces no value that the user wrote. The step's edits are added too, unless the fix is manual.
+    pub(super) fn with_step(mut self, step: AdviceStep) -> Self {
+        if self.applicability != Applicability::Display {
+            self = step.to_edits_if_self_contained().into_iter().flatten().fold(self, Self::edit);
+        }
+        self.steps.push(step);
+        self
+    }
+
+    /// Sets whether the fix replaces a value that the user wrote.
+    pub(super) fn with_replaces_user_value(mut self, replaces_user_value: bool) -> Self {
+        self.replaces = replaces_user_value;
+        self
+    }
+
+    /// Replaces the fix's description with a list of options, of which the fix's edits implement the first.
+    pub(crate) fn with_advice_options(mut self, options: Vec<AdviceOption>) -> Self {
+        self.description = format_advice_options(&options, None);
+        self.by_hand = None;
+        self.steps.clear();
+        self.options = options;
+        self.remarks.retain(|remark| remark.as_cost().is_some());
+        self
+    }
+
+    pub(crate) fn with_remark(mut self, remark: ViolationRemark) -> Self {
+        self.remarks.push(remark);
+        self
+    }
+
+    /// Turns the fix into advice with this description and no edits.
+    pub(crate) fn make_manual(&mut self, description: &str) {
+        let old = std::mem::replace(self, Self::display(description));
+        (self.needs, self.steps, self.options) = (old.needs, old.steps, old.options);
+    }
+}
+
+impl<R: Into<AdviceOption>> From<R> for Fix {
+    fn from(option: R) -> Self {
+        Self::manual_from_options(vec![option.into()])
     }
 }
 

@@ -39,7 +39,6 @@ mod parameters;
 mod precaution;
 mod probes;
 mod profile;
-mod proposal;
 mod registry;
 mod releases;
 mod remark;
@@ -104,7 +103,6 @@ pub use self::notice::{
 };
 pub(crate) use self::precaution::Precaution;
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
-pub(crate) use self::proposal::ProposedFix;
 pub use self::registry::Entry;
 pub(crate) use self::remark::ViolationRemark;
 pub(crate) use self::remedy::{AdviceOption, Decision, Suggestion, format_advice_options};

@@ -3,7 +3,6 @@
 use super::directive::DirectiveValue;
 use super::finding::{Applicability, Fix};
 use super::maxmemory::size::{self, MAXMEMORY};
-use super::proposal::ProposedFix;
 use super::scene::Scene;
 use super::step::AdviceStep;
 use super::violation::ViolationMessage;
@@ -15,7 +14,7 @@ pub(super) struct ResizeEdit {
     pub(super) subject: String,
     pub(super) at: Pointer,
     pub(super) message: ViolationMessage,
-    pub(super) fix: ProposedFix,
+    pub(super) fix: Fix,
 }
 
 /// Raises the limit, the request and a written maxmemory. A missing maxmemory is left to its own rule.
@@ -26,7 +25,7 @@ pub(super) fn list_resize_edits(scene: &Scene, server: &Container, limit: u64) -
         return Vec::new();
     }
     let text = Quantity::of_bytes(limit).to_string();
-    let edit = |subject: String, fix: ProposedFix| {
+    let edit = |subject: String, fix: Fix| {
         let message = format!("its memory limit {} is below --memory {text}", Quantity::of_bytes(old));
         let message = ViolationMessage::with_container_label(&server.name, message);
         ResizeEdit { subject, at: server.at.join("resources"), message, fix }
@@ -42,7 +41,7 @@ pub(super) fn list_resize_edits(scene: &Scene, server: &Container, limit: u64) -
         && (1..derived).contains(&written)
     {
         let value = DirectiveValue::from(size::format_redis_size(derived)).derived(text.clone(), derivation.name());
-        let fix = ProposedFix::for_setting_directive(scene.context(), server, MAXMEMORY, value, Vec::new());
+        let fix = Fix::for_setting_directive(scene.context(), server, MAXMEMORY, value, Vec::new());
         edits.push(edit(format!("{}/{MAXMEMORY}", server.name), fix));
     }
     edits

@@ -8,8 +8,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::context::Context;
+use super::finding::Fix;
 use super::info::RuleInfo;
-use super::proposal::ProposedFix;
 use super::resource_fix::ResourceFix;
 use super::scene::Scene;
 use super::violation::{Violation, ViolationMessage};
@@ -48,7 +48,7 @@ pub(crate) trait ModelRule:
     }
 
     /// Returns a fix that uses the scene to improve on the model-only fix of a finding; `None` to keep that fix.
-    fn refine_fix_with_scene(_scene: &Scene, _server: &Container, _finding: &Violation) -> Option<ProposedFix> {
+    fn refine_fix_with_scene(_scene: &Scene, _server: &Container, _finding: &Violation) -> Option<Fix> {
         None
     }
 

@@ -151,6 +151,6 @@ fn unknown_parameters_are_refused() {
 #[test]
 fn a_rule_that_adds_a_directive_is_safe_only_on_create() {
     for info in entries().map(|entry| entry.info).filter(|info| info.adds_directive.is_some()) {
-        assert_eq!(info.fix, FixSafety::SafeOnCreate, "{}: `Fix::directive` is unsafe on a running server", info.id);
+        assert_eq!(info.fix, FixSafety::SafeOnCreate, "{}: a new directive is unsafe on a running server", info.id);
     }
 }

@@ -1,5 +1,4 @@
-//! `Violation`, the form in which rules return a finding. It is converted to the public [`Finding`] when it leaves the
-//! engine.
+//! `Violation`, the form in which rules return a finding. It is converted to a [`Finding`] when it leaves the engine.
 
 use std::borrow::{Borrow, Cow};
 use std::ops::{Deref, DerefMut};
@@ -10,7 +9,6 @@ use super::finding::{Finding, Fix, Identity, Severity};
 use super::info::{Door, RuleInfo};
 use super::lines::AdviceSnippet;
 use super::precaution::Precaution;
-use super::proposal::ProposedFix;
 use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks, format_message_with_remarks};
 use super::remedy::{AdviceOption, format_advice_options};
 use super::rule_id::RuleId;
@@ -52,10 +50,6 @@ pub(crate) struct Violation {
     pub(crate) needs_user_decision: bool,
     /// True if nothing is wrong, and the violation only carries an edit of `fix --memory`.
     pub(crate) is_resize: bool,
-    /// The steps of the change that the fix makes or describes; empty if the steps are in `remedies`.
-    pub(crate) steps: Vec<AdviceStep>,
-    /// The alternatives that the advice offers; empty if the only option is the fix's edits or one user decision.
-    pub(crate) remedies: Vec<AdviceOption>,
     pub(crate) remarks: Vec<ViolationRemark>,
     /// The manifest or script lines that implement the advice, shown for the user to copy.
     pub(crate) lines: Vec<AdviceSnippet>,
@@ -153,7 +147,7 @@ impl Violation {
         self
     }
 
-    pub(crate) fn with_fix(mut self, fix: impl Into<ProposedFix>) -> Self {
+    pub(crate) fn with_fix(mut self, fix: impl Into<Fix>) -> Self {
         self.set_fix(fix.into());
         self
     }
@@ -170,12 +164,18 @@ impl Violation {
         self
     }
 
-    pub(crate) fn set_fix(&mut self, proposal: ProposedFix) {
-        self.finding.fix = Some(proposal.fix);
-        self.steps = proposal.steps;
-        self.remedies = proposal.options;
+    pub(crate) fn set_fix(&mut self, mut fix: Fix) {
         self.remarks.retain(|remark| !remark.is_about_fix());
-        self.remarks.extend(proposal.remarks);
+        self.remarks.extend(std::mem::take(&mut fix.remarks));
+        self.finding.fix = Some(fix);
+    }
+
+    pub(crate) fn steps(&self) -> &[AdviceStep] {
+        self.finding.fix.as_ref().map_or(&[], |fix| &fix.steps)
+    }
+
+    pub(crate) fn options(&self) -> &[AdviceOption] {
+        self.finding.fix.as_ref().map_or(&[], |fix| &fix.options)
     }
 
     /// Puts the steps that make each suggestion safe before that suggestion. `workload` is `None` if an operator or a
@@ -192,8 +192,9 @@ impl Violation {
         {
             self.remarks.push(ViolationRemark::Risk(risk.into_owned()));
         }
+        let Some(fix) = &mut self.finding.fix else { return };
         let mut is_changed = false;
-        for remedy in &mut self.remedies {
+        for remedy in &mut fix.options {
             if let AdviceOption::Suggestion(suggestion) = remedy {
                 is_changed |= !suggestion.precautions.is_empty();
                 suggestion.add_required_precautions(context, workload);
@@ -203,8 +204,8 @@ impl Violation {
                 is_changed |= !suggestion.precautions.is_empty();
             }
         }
-        if is_changed && let Some(fix) = &mut self.finding.fix {
-            fix.description = format_advice_options(&self.remedies, None);
+        if is_changed {
+            fix.description = format_advice_options(&fix.options, None);
         }
     }
 
@@ -223,9 +224,10 @@ impl Violation {
         &[]
     }
 
-    /// Replaces the description of the fix with `advice`, which names the Helm values to set.
-    pub(crate) fn set_helm_values_advice(&mut self, advice: String) {
+    /// Replaces the description of the fix with `advice`, which names the Helm values to set, and its options.
+    pub(crate) fn set_helm_values_advice(&mut self, advice: String, options: Vec<AdviceOption>) {
         if let Some(fix) = &mut self.finding.fix {
+            fix.options = options;
             fix.description = advice;
         }
         self.reason_style = ReasonStyle::Clause;
@@ -259,8 +261,9 @@ impl Violation {
         if fix.by_hand.is_some() {
             self.remarks.retain(|remark| !remark.is_about_fix()); // The `by_hand` text already gives the reasons.
         }
-        self.steps.clear();
-        *fix = Fix { needs: fix.needs.take(), ..Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description)) };
+        fix.steps.clear();
+        let description = fix.by_hand.take().unwrap_or_else(|| fix.description.clone());
+        fix.make_manual(&description);
     }
 
     /// Replaces the fix with the text `advice`, for cases in which its edits would not help. The policy's action for
@@ -269,7 +272,7 @@ impl Violation {
         let Some(fix) = &mut self.finding.fix else { return };
         fix.description = advice;
         fix.edits.clear();
-        self.steps.clear();
+        fix.steps.clear();
         self.remarks.retain(|remark| !remark.is_about_fix());
     }
 
@@ -330,6 +333,8 @@ impl Violation {
         if let Some(fix) = &mut self.finding.fix {
             fix.description =
                 format_advice_with_remarks(std::mem::take(&mut fix.description), &self.remarks, self.reason_style);
+            // The description says it all, and a report can contain thousands of fixes.
+            (fix.steps, fix.options) = (Vec::new(), Vec::new());
         }
         self.finding
     }
@@ -400,8 +405,6 @@ impl From<Finding> for Violation {
             is_never_denied: false,
             needs_user_decision: false,
             is_resize: false,
-            steps: Vec::new(),
-            remedies: Vec::new(),
             remarks: Vec::new(),
             lines: Vec::new(),
             risk: None,

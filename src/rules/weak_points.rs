@@ -2,6 +2,7 @@
 //! and the advice against them. Several rules share this analysis.
 
 use super::context::Lifecycle;
+use super::finding::Fix;
 use super::gap::fraction_of;
 use super::info::Door;
 use super::maxmemory::buffers::BufferBound;
@@ -9,7 +10,6 @@ use super::maxmemory::disk::SaveLoadSpeed;
 use super::maxmemory::headroom::{Demand, SafeWriteRate, Writes, measure_write_rate, memory_needed_without_fork};
 use super::maxmemory::resilient::OutputBufferClass;
 use super::maxmemory::size::{self, MAXMEMORY};
-use super::proposal::ProposedFix;
 use super::remedy::AdviceOption;
 use super::scene::Scene;
 use super::violation::{Violation, ViolationMessage};
@@ -164,7 +164,7 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
         let others: Vec<&str> = others.iter().map(|scenario| scenario.display_name()).collect();
         let others = if others.is_empty() { String::new() } else { format!(", as can {}", others.join(" or ")) };
         let message = ViolationMessage::with_container_label(&self.server.name, format!("{cause}{others}"));
-        Some(new_violation(message).with_gap_to_allowed_value(gap).with_fix(ProposedFix::manual_from_options(advice)))
+        Some(new_violation(message).with_gap_to_allowed_value(gap).with_fix(Fix::manual_from_options(advice)))
     }
 
     fn bytes_between_maxmemory_and_limit(&self) -> u64 {

@@ -7,7 +7,7 @@ use super::withhold_reason::{FieldBlocker, WithholdReason};
 use crate::operators::ResourceField;
 use crate::policy::{Action, DeliveryMode, Exception, Mode, Policies, Policy, Replaces};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Applicability, Derived, Edit, Finding, OwnedValues, ProposedFix, Violation, Withheld};
+use crate::rules::{self, Applicability, Derived, Edit, Finding, Fix, OwnedValues, Violation, Withheld};
 use crate::workload::FactName;
 
 /// A finding on one component.
@@ -120,7 +120,7 @@ impl<'p> Assessment<'p> {
     }
 
     /// Replaces the fix, and replaces the old fix's risks with those of `proposal`.
-    pub(crate) fn replace_fix(&mut self, proposal: ProposedFix) {
+    pub(crate) fn replace_fix(&mut self, proposal: Fix) {
         self.remove_risk_reasons();
         self.violation.set_fix(proposal);
         self.withhold_reasons.extend(take_withhold_reasons(&mut self.violation));

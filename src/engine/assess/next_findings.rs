@@ -99,13 +99,13 @@ fn list_edits_affecting_other_rules(
     let mut alternatives = Vec::new();
     // A fix that adds a directive leads to no new finding: the other rules already calculate with its value.
     let adds_directive = rules::entry(&violation.rule).is_some_and(|entry| entry.info.adds_directive.is_some());
-    if violation.remedies.is_empty() && !adds_directive {
+    if violation.options().is_empty() && !adds_directive {
         alternatives.extend(violation.fix.as_ref().map(|fix| fix.edits.clone()));
     }
     if let Some(recipient) =
         SuggestionTarget::new(&component_model.model, object, surroundings.inventory, violation.container.as_deref())
     {
-        let suggestions = violation.remedies.iter().filter_map(AdviceOption::as_suggestion);
+        let suggestions = violation.options().iter().filter_map(AdviceOption::as_suggestion);
         alternatives.extend(suggestions.filter_map(|suggestion| recipient.list_edits_for_steps(&suggestion.steps)));
     }
     for edits in &mut alternatives {

@@ -70,8 +70,7 @@ impl<'a> ChartMessages<'a> {
         match self.advice_as_helm_values(finding) {
             Some(HelmAdvice::SetValues { message: words, remedies }) => {
                 finding.drop_remarks_explaining_fix();
-                finding.set_helm_values_advice(words);
-                finding.remedies = remedies;
+                finding.set_helm_values_advice(words, remedies);
             }
             Some(HelmAdvice::Note(note)) => finding.remarks.push(ViolationRemark::Caveat(note)),
             None => {}
@@ -90,7 +89,7 @@ impl<'a> ChartMessages<'a> {
         if finding.fix.as_ref().is_some_and(|fix| fix.applicability != Applicability::Safe) {
             finding.drop_remarks_explaining_fix();
         }
-        finding.set_helm_values_advice(values);
+        finding.set_helm_values_advice(values, finding.options().to_vec());
     }
 
     /// Adds a remark to a high-severity memory finding if the container's resources come from a preset of the chart,
@@ -163,12 +162,9 @@ impl<'a> ChartMessages<'a> {
         // The usual advice fits the chart's default size and would shrink the server, so advise moving the ignored
         // value first.
         let chart = self.installed_chart_name();
-        finding.remedies.clear();
         finding.remarks.retain(|remark| !remark.is_about_fix());
-        finding.set_helm_values_advice(format!(
-            "first move `{}` to {} (Helm values of {chart})",
-            ignored.key, ignored.correct_key
-        ));
+        let advice = format!("first move `{}` to {} (Helm values of {chart})", ignored.key, ignored.correct_key);
+        finding.set_helm_values_advice(advice, Vec::new());
     }
 
     fn subchart_values_prefix(&self) -> &str {

@@ -190,7 +190,7 @@ fn list_operator_fields_to_set(assessment: &Assessment) -> Vec<(ResourceField, V
 }
 
 fn list_suggestions<'a>(assessment: &'a Assessment) -> impl Iterator<Item = &'a Suggestion> {
-    assessment.violation.remedies.iter().filter_map(AdviceOption::as_suggestion)
+    assessment.violation.options().iter().filter_map(AdviceOption::as_suggestion)
 }
 
 fn list_alternatives_as_helm_values(assessment: &Assessment, component_model: &ComponentModel) -> Vec<Alternative> {

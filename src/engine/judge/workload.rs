@@ -20,7 +20,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::with_fields_written;
 use crate::policy::{Action, Policies, ShownAdvice, Target};
-use crate::rules::{Applicability, Edit, Fix};
+use crate::rules::{Applicability, Edit};
 use crate::workload::Workload;
 
 /// Judges a workload outside admission. A manifest is judged as if it were being created. An object that a cluster has
@@ -82,9 +82,10 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
         if let (Some(chart), Some(values)) = (&chart, provenance.values) {
             chart.remark_on_helm_values_chart_ignores(&mut assessment.violation, values, provenance.unread_keys);
         }
-        if find_managing_owner_kind(object).is_some() {
-            assessment.violation.fix =
-                assessment.violation.fix.take().map(|fix| Fix { needs: fix.needs, ..Fix::display(&fix.description) });
+        if find_managing_owner_kind(object).is_some()
+            && let Some(fix) = &mut assessment.violation.fix
+        {
+            fix.make_manual(&fix.description.clone());
         }
         let patches = match policies.shown_advice {
             ShownAdvice::None => Vec::new(),

@@ -7,8 +7,7 @@ use crate::patch::{Entry, Key, Mark};
 use crate::policy::{Action, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{
-    Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Lifecycle, OutputBufferClass, ProposedFix,
-    SAVE,
+    Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Fix, Lifecycle, OutputBufferClass, SAVE,
 };
 use crate::workload::{Container, Workload};
 
@@ -159,7 +158,7 @@ impl MaxmemoryValue {
             value = value.derived(limit, by);
         }
         let trusted = Context::new(Door::Admission, Lifecycle::Creating, assessment.policy.derivation);
-        assessment.replace_fix(ProposedFix::for_setting_directive(&trusted, server, MAXMEMORY, value, Vec::new()));
+        assessment.replace_fix(Fix::for_setting_directive(&trusted, server, MAXMEMORY, value, Vec::new()));
         assessment.violation.take_cost_remarks(); // The server already ran with a maxmemory, so the fix adds no cost.
     }
 }

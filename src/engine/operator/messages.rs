@@ -12,7 +12,7 @@ use crate::kubernetes::{Place, Pointer, json, scalar_to_string};
 use crate::operators::{Component, FeatureSwitch, ResourceField, format_field_path};
 use crate::patch::start_file::StartFilePlan;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, FixSideEffect, ResourceFix, Violation, ViolationRemark};
+use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, FixSideEffect, ResourceFix, Violation, ViolationRemark};
 
 impl Assessor<'_, '_> {
     /// Rewrites a finding's location and text in terms of the operator's resource. The edits of its fix still refer to
@@ -33,11 +33,11 @@ impl Assessor<'_, '_> {
             assessment.field_writes.clear();
         }
         if let (Some(fix), Some(description)) = (&mut assessment.violation.fix, description) {
-            *fix = if assessment.field_writes.is_empty() {
-                Fix { needs: fix.needs.take(), ..Fix::display(&description) }
+            if assessment.field_writes.is_empty() {
+                fix.make_manual(&description);
             } else {
-                Fix { description, by_hand: None, ..fix.clone() }
-            };
+                (fix.description, fix.by_hand) = (description, None);
+            }
         }
         // At admission, the message omits the field if the fix already names it, because the API server truncates long
         // warnings.
@@ -133,7 +133,7 @@ impl Assessor<'_, '_> {
                 Some(format!("set `{name} {value}`"))
             }
             (Some(FieldBlocker::Other(_)), _) => None,
-            (None, []) if assessment.violation.remedies.iter().any(|remedy| remedy.as_suggestion().is_some()) => None,
+            (None, []) if assessment.violation.options().iter().any(|remedy| remedy.as_suggestion().is_some()) => None,
             (None, _) => format_fields_to_set(assessment, component_model.component()?),
         };
         if in_fields.is_some() {
@@ -167,7 +167,7 @@ impl Assessor<'_, '_> {
             .list_rules_active_at(self.door)
             .find(|setting| assessment.violation.rule == *setting.info.id);
         let rule_description = setting.and_then(|setting| setting.check.describe_fix_for_custom_resource(&terms));
-        Some(match (rule_description, assessment.violation.remedies.as_slice()) {
+        Some(match (rule_description, assessment.violation.options()) {
             (Some(rule_description), _) => rule_description,
             (None, []) => format!("{}{field_suffix}", fix.description),
             (None, [first, others @ ..]) if !field_suffix.is_empty() && !others.is_empty() => {

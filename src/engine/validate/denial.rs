@@ -12,8 +12,8 @@ use crate::engine::verdict::Operation;
 use crate::kubernetes::{Pointer, Quantity, string_in_map, to_printable_line};
 use crate::policy::Policies;
 use crate::rules::{
-    ADOPT, AdviceOption, AdviceStep, Decision, Finding, Lifecycle, ProposedFix, SettingGroup, SuggestionTarget,
-    Violation, ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory, setting_group_of_rule,
+    ADOPT, AdviceOption, AdviceStep, Decision, Finding, Fix, Lifecycle, SettingGroup, SuggestionTarget, Violation,
+    ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory, setting_group_of_rule,
 };
 use crate::workload::{ChartRelease, Container, Workload};
 
@@ -84,17 +84,17 @@ impl DenialFormatter<'_> {
     fn split_by_remedy(&self, violation: &Violation) -> Vec<Violation> {
         let mut original = violation.clone();
         original.remarks.retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Reason(_)));
-        if original.remedies.is_empty() || self.find_workload_unless_chart_or_operator().is_none() {
+        if original.options().is_empty() || self.find_workload_unless_chart_or_operator().is_none() {
             return vec![original];
         }
         let mut alternatives = Vec::new();
-        for mut remedy in original.remedies.clone() {
+        for mut remedy in original.options().iter().cloned() {
             // The denial doesn't show the findings that depend on the limit, so the advice must not refer to them.
             if let AdviceOption::Decision(Decision::ChooseLimit { is_first, .. }) = &mut remedy {
                 *is_first = false;
             }
             let mut alternative = original.clone();
-            alternative.set_fix(ProposedFix::manual_from_options(vec![remedy]));
+            alternative.set_fix(Fix::manual_from_options(vec![remedy]));
             alternative.remarks.clone_from(&original.remarks);
             alternatives.push(alternative);
         }
@@ -122,13 +122,13 @@ impl DenialFormatter<'_> {
             return snippets;
         }
         let Some(workload) = self.find_workload_unless_chart_or_operator() else { return Vec::new() };
-        let mut steps = match violation.remedies.first() {
+        let mut steps = match violation.options().first() {
             Some(AdviceOption::Suggestion(suggestion)) => suggestion.steps.clone(),
             Some(AdviceOption::Decision(Decision::ChooseLimit { bytes, .. })) => {
                 list_steps_for_limit(workload, &violation.subject, bytes.unwrap_or(EXAMPLE_LIMIT))
             }
             Some(AdviceOption::Decision(_)) => return Vec::new(),
-            None => violation.steps.clone(),
+            None => violation.steps().to_vec(),
         };
         if !steps.iter().all(is_step_safe_to_show_unredacted) {
             return Vec::new();

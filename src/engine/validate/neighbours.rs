@@ -123,9 +123,9 @@ fn add_findings_of_resources_behind_service<'a>(
 fn replace_maxmemory_fixes_with_advice(review: &Review, findings: &mut [Assessment]) {
     for assessment in findings.iter_mut().filter(|assessment| assessment.missing_directive() == Some(MAXMEMORY)) {
         if is_in_reviewed_config_map(review, assessment) && assessment.violation.when_loaded.is_some() {
-            assessment.replace_fix(Fix::display("correct the line").into());
+            assessment.replace_fix(Fix::display("correct the line"));
         } else if review.kind == RequestKind::ConfigMap && review.client == Client::LoneEdit {
-            assessment.replace_fix(Fix::display("keep the maxmemory line").into());
+            assessment.replace_fix(Fix::display("keep the maxmemory line"));
         }
     }
 }

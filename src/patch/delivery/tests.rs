@@ -99,7 +99,7 @@ fn list_findings_for_unset_directives(
         at: workload.place(Pointer::root()),
         quoted: None,
         related: Vec::new(),
-        fix: Some(Fix::directive(&context, server, name, *value)),
+        fix: Some(Fix::for_setting_directive(&context, server, name, (*value).into(), Vec::new())),
         gap: 0.0,
         needs: None,
         fact: None,

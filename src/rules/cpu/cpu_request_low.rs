@@ -3,12 +3,11 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::parameters::CpuParam;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
@@ -104,9 +103,10 @@ impl SceneRule for CpuRequestLow {
             let mut suggestion = Suggestion::new(steps);
             // Leave the edit to the user if they wrote a CPU request, or if the server must first get a memory limit.
             suggestion.is_left_to_user = at.find(scene.object()).is_some() || server.memory.most_bytes().is_none();
-            let mut proposal = ProposedFix::from(suggestion);
+            let mut proposal = Fix::from(suggestion);
             if low_limit.is_none() {
-                proposal.fix = Fix::unsafe_(&proposal.fix.description).replace(at.clone(), minimum.to_string());
+                proposal.applicability = Applicability::Unsafe;
+                proposal = proposal.replace(at.clone(), minimum.to_string());
             }
             let mut finding = Self::finding(workload, &server.name, workload.place(at), message);
             if request >= SMALL_CACHE_REQUEST && minimum <= DEFAULT_MINIMUM {

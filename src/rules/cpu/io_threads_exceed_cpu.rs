@@ -1,10 +1,9 @@
 //! A Redis server with more threads than cores.
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, ThreadDirective};
@@ -77,7 +76,7 @@ impl SceneRule for IoThreadsExceedCpu {
                 0 => vec![AdviceStep::CpuLimit(1), AdviceStep::set_directive(directive, "1")],
                 cores => vec![AdviceStep::set_directive(directive, cores.to_string())],
             };
-            let fix = ProposedFix::manual_from_options(vec![AdviceStep::CpuLimit(count).into(), fewer_threads.into()]);
+            let fix = Fix::manual_from_options(vec![AdviceStep::CpuLimit(count).into(), fewer_threads.into()]);
             findings.push(
                 Self::finding(workload, &server.name, origin, message)
                     .with_gap_to_allowed_value(fraction_of(needed_millicores - limit.0, needed_millicores))

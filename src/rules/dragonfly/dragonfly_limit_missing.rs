@@ -77,7 +77,7 @@ impl SceneRule for DragonflyLimitMissing {
                 None => server.build_manual_fix(&format!(
                     "set {0}.requests.memory and {0}.limits.memory to the data set and a quarter more, and at least 320Mi for \
                      each thread (`--proactor_threads` in {1})",
-                    server.keys.resources, server.keys.args )).into(),
+                    server.keys.resources, server.keys.args )),
             };
             let at = workload.place(server.container.at.key("resources"));
             let finding = Self::finding(

@@ -1,11 +1,10 @@
 //! A Dragonfly without a readiness probe, or with a liveness probe that restarts a healthy server.
 
 use crate::kubernetes::{Pointer, array_at, strings_at};
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene};
@@ -90,9 +89,7 @@ impl SceneRule for DragonflyProbeUnfit {
                     ),
                 );
                 let fix = if server.keys.are_helm_values {
-                    server
-                        .build_manual_fix(&format!("set {prefix}livenessProbe.timeoutSeconds to {TIMEOUT_SECONDS}"))
-                        .into()
+                    server.build_manual_fix(&format!("set {prefix}livenessProbe.timeoutSeconds to {TIMEOUT_SECONDS}"))
                 } else {
                     server.build_manual_advice(vec![
                         AdviceStep::set_workload_field(probe.at.key("timeoutSeconds"), TIMEOUT_SECONDS).into(),
@@ -121,10 +118,10 @@ impl SceneRule for DragonflyProbeUnfit {
     }
 }
 
-fn propose_readiness_probe(server: &DragonflyServer, port: u16) -> ProposedFix {
+fn propose_readiness_probe(server: &DragonflyServer, port: u16) -> Fix {
     if server.keys.are_helm_values {
         let prefix = server.keys.probes_prefix;
-        return server.build_manual_fix(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}")).into();
+        return server.build_manual_fix(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"));
     }
     let at = server.container.at.key("readinessProbe");
     server.build_manual_advice(vec![AdviceStep::ReadinessProbe { at, port: Some(port), ping_port: None }.into()])

@@ -6,7 +6,6 @@ use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
@@ -143,10 +142,8 @@ fn check_autoscaler_keeps_enough_sentinels(scene: &Scene) -> Option<Violation> {
         Pointer::new("/spec/minReplicas"),
         fewest_pods + ENOUGH_SENTINELS - fewest_sentinels,
     );
-    let fix = ProposedFix::manual_from_options(vec![
-        raise_minimum.into(),
-        AdviceOption::from_decision_text("remove the autoscaler"),
-    ]);
+    let fix =
+        Fix::manual_from_options(vec![raise_minimum.into(), AdviceOption::from_decision_text("remove the autoscaler")]);
     let place = Place::new(autoscaler, Pointer::new("/spec/scaleTargetRef"));
     Some(AutoscalerFightsMemory::finding(workload, "replicas", place, message).with_fix(fix))
 }

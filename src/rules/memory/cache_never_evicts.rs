@@ -76,7 +76,7 @@ impl SceneRule for CacheNeverEvicts {
             if let Some(risk) = purpose.eviction_risk
                 && !scene.context().owned.contains(&server.name, MAXMEMORY_POLICY)
             {
-                advice.fix = advice.fix.at_most_unsafe();
+                advice = advice.at_most_unsafe();
                 advice = advice.with_remark(ViolationRemark::Caveat(risk.to_owned()));
             }
             let message = ViolationMessage::with_container_label(&server.name, text);

@@ -6,7 +6,6 @@ use crate::rules::existing_data::has_no_maxmemory;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, find_evicting_maxmemory_policy};
@@ -94,17 +93,17 @@ impl SceneRule for EvictionDropsData {
                 format!("{} evicts {lost} {when}", purpose.describe_as_purpose_with_evidence()),
             );
             let context = scene.context();
-            let mut suggestion = ProposedFix::for_setting_directive(
+            let mut suggestion = Fix::for_setting_directive(
                 context,
                 server,
                 MAXMEMORY_POLICY,
                 purpose.value.recommended_eviction_policy().into(),
                 Vec::new(),
             );
-            suggestion.fix = suggestion.fix.at_most_unsafe();
+            suggestion = suggestion.at_most_unsafe();
             if purpose.source.is_visible_to_webhook() && context.owned.contains(&server.name, MAXMEMORY_POLICY) {
                 let advice = "run `CONFIG SET maxmemory-policy noeviction`; the next rollout removes Plimsoll's policy";
-                suggestion = Fix::display(advice).into();
+                suggestion = Fix::display(advice);
             }
             let violation = Self::finding(workload, &server.name, policy.origin.clone(), message);
             findings.push(violation.with_fix(suggestion).depending_on_purpose(purpose));

@@ -6,14 +6,13 @@ use serde::Deserialize;
 use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Applicability, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
@@ -114,7 +113,7 @@ impl SceneRule for ForkHeadroomThin {
             };
             let advice = advise_higher_limit_or_lower_maxmemory(scene, server, demand, maxmemory, limit);
             let mut finding = match full.report_worst_oom_scenario(new_finding) {
-                Some(fatal) if advice.fix.applicability == Applicability::Display => fatal,
+                Some(fatal) if advice.applicability == Applicability::Display => fatal,
                 Some(fatal) => fatal.with_fix(advice),
                 None => {
                     new_finding(describe_peak_memory_breakdown(server, &full, scene.expected_writes())).with_fix(advice)
@@ -168,7 +167,7 @@ fn advise_higher_limit_or_lower_maxmemory(
     demand: Demand,
     maxmemory: u64,
     limit: u64,
-) -> ProposedFix {
+) -> Fix {
     let context = scene.context();
     let sufficient_limit =
         size::format_quantity(demand.smallest_limit_for_maxmemory(maxmemory, context.derivation.ratio));
@@ -183,10 +182,10 @@ fn advise_higher_limit_or_lower_maxmemory(
         Some(text) if is_derived && context.derivation.headroom().is_some() => {
             let value =
                 DirectiveValue::from(size::format_redis_size(lower_maxmemory)).derived(text, context.derivation.name());
-            ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new())
+            Fix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new())
                 .with_advice_options(vec![AdviceStep::LowerMaxmemory(lower_maxmemory).into(), raise])
         }
-        _ => ProposedFix::manual_from_options(vec![raise, AdviceStep::LowerMaxmemory(lower_maxmemory).into()]),
+        _ => Fix::manual_from_options(vec![raise, AdviceStep::LowerMaxmemory(lower_maxmemory).into()]),
     }
 }
 

@@ -3,7 +3,7 @@
 use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{AtResize, FixSafety, SettingGroup, Stage, Strongest};
@@ -12,7 +12,6 @@ use crate::rules::maxmemory::derivation::Derivation;
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
@@ -142,7 +141,7 @@ fn is_limited_by_pod_level_limit(server: &Container) -> bool {
     written.is_some() && written == pod
 }
 
-fn advise_lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> ProposedFix {
+fn advise_lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Fix {
     let sufficient_limit =
         size::format_quantity(context.derivation.smallest_limit_for_server(workload, server, maxmemory));
     let limit = server.memory.limit_bytes().zip(server.memory.limit_text());
@@ -163,9 +162,9 @@ fn advise_lower_maxmemory(context: &Context, workload: &Workload, server: &Conta
         return AdviceOption::from_decision_text(advice).into();
     }
     let value = DirectiveValue::from(lower).derived(limit, context.derivation.name());
-    let mut suggestion = ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new());
+    let mut suggestion = Fix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new());
     if !context.derivation.override_ {
-        suggestion.fix = suggestion.fix.at_most_unsafe();
+        suggestion = suggestion.at_most_unsafe();
     }
     suggestion.with_advice_options(vec![
         AdviceStep::LowerMaxmemory(bytes).into(),

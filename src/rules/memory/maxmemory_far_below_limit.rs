@@ -1,12 +1,11 @@
 //! The rule for a maxmemory that leaves most of the memory limit unused.
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
@@ -96,7 +95,7 @@ impl SceneRule for MaxmemoryFarBelowLimit {
             let lower_limit = demand
                 .smallest_limit_for_maxmemory(maxmemory, derivation.ratio)
                 .max(derivation.smallest_limit_for_server(workload, server, maxmemory));
-            let fix = ProposedFix::manual_from_options(vec![
+            let fix = Fix::manual_from_options(vec![
                 AdviceStep::set_directive(size::MAXMEMORY, higher_maxmemory).into(),
                 AdviceStep::Memory(size::format_quantity(lower_limit)).into(),
             ]);

@@ -109,7 +109,7 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
                 ),
             );
             let fix = if context.is_update_of_existing_pod(workload) {
-                Fix::display(&advise_maxmemory_for_in_place_resize(maxmemory.0, derived, limit.0)).into()
+                Fix::display(&advise_maxmemory_for_in_place_resize(maxmemory.0, derived, limit.0))
             } else {
                 let value = size::format_redis_size(derived);
                 Fix::display(&format!("set maxmemory to {value} with it"))

@@ -5,7 +5,7 @@ use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Door, FixSafety, SettingGroup, Stage};
 use crate::rules::input::RequiredRuleInput;
@@ -13,7 +13,6 @@ use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::{Decision, Suggestion};
@@ -204,12 +203,7 @@ fn describe_outdated_owned_maxmemory(context: &Context, server: &Container) -> O
     })
 }
 
-fn suggest_derived_maxmemory(
-    context: &Context,
-    workload: &Workload,
-    server: &Container,
-    scene: Option<&Scene>,
-) -> ProposedFix {
+fn suggest_derived_maxmemory(context: &Context, workload: &Workload, server: &Container, scene: Option<&Scene>) -> Fix {
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
         let request =
             server.memory.request.as_ref().filter(|request| context.derivation.maxmemory(request.bytes).is_some());
@@ -245,7 +239,7 @@ fn suggest_derived_maxmemory(
     };
     let reasons = context.derivation.explain_derived_maxmemory(workload, server, bytes, &text);
     let value = DirectiveValue::from(size::format_redis_size(bytes)).derived(text, context.derivation.name());
-    let fix = ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, reasons);
+    let fix = Fix::for_setting_directive(context, server, size::MAXMEMORY, value, reasons);
     let reserved = ReservedMemory::for_server(workload, server);
     if reserved.lowest_maxmemory() <= bytes {
         return fix;
@@ -268,7 +262,7 @@ fn suggest_derived_maxmemory(
             steps.extend(bytes.map(|bytes| AdviceStep::set_directive(size::MAXMEMORY, size::format_redis_size(bytes))));
         }
         let advice = Suggestion::new(steps).with_note("that leaves half of maxmemory for data");
-        return ProposedFix::from(advice).with_remark(ViolationRemark::Detail(reason));
+        return Fix::from(advice).with_remark(ViolationRemark::Detail(reason));
     }
     fix.with_remark(ViolationRemark::Cost(FixSideEffect::LeavesLittleForData { reserved, needed_limit }))
 }

@@ -8,11 +8,10 @@ use crate::purpose::KnownPurpose;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
 use crate::rules::cost::FixSideEffect;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
@@ -138,7 +137,7 @@ impl ModelRule for MaxmemoryPolicyMissing {
             }
             let fix = match self.default {
                 Some(policy) => {
-                    ProposedFix::for_setting_directive(context, server, DIRECTIVE, policy.name().into(), Vec::new())
+                    Fix::for_setting_directive(context, server, DIRECTIVE, policy.name().into(), Vec::new())
                 }
                 None => suggest_eviction_policies(server),
             };
@@ -192,10 +191,10 @@ impl MaxmemoryPolicyMissing {
 
 /// Suggests `allkeys-lru` and `noeviction`. The latter comes first for a server with persistence, whose keys most
 /// likely must not be evicted.
-fn suggest_eviction_policies(server: &Container) -> ProposedFix {
+fn suggest_eviction_policies(server: &Container) -> Fix {
     let evict = AdviceStep::set_directive(DIRECTIVE, "allkeys-lru").suggest_with_condition("it is a cache").into();
     let keep = AdviceStep::set_directive(DIRECTIVE, "noeviction");
-    ProposedFix::manual_from_options(match Scene::intended_persistence(server) {
+    Fix::manual_from_options(match Scene::intended_persistence(server) {
         Some(Persistence::None) | None => vec![evict, keep.suggest_with_condition("not").into()],
         Some(_) => vec![keep.into(), evict],
     })

@@ -5,10 +5,9 @@ use serde::Deserialize;
 
 use crate::purpose::KnownPurpose;
 use crate::rules::cost::{EvictableKeys, FixSideEffect, MAXMEMORY_POLICY};
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::AdviceOption;
@@ -144,16 +143,16 @@ impl SceneRule for MaxmemoryPolicyUnfit {
     }
 }
 
-fn suggest_allkeys_lru() -> ProposedFix {
-    ProposedFix::from(AdviceStep::set_directive(MAXMEMORY_POLICY, "allkeys-lru"))
+fn suggest_allkeys_lru() -> Fix {
+    Fix::from(AdviceStep::set_directive(MAXMEMORY_POLICY, "allkeys-lru"))
         .with_remark(ViolationRemark::Cost(FixSideEffect::Evicts(EvictableKeys::All)))
         .with_remark(ViolationRemark::Caveat("a queue needs another profile, or an exception".to_owned()))
 }
 
-fn advise_declaring_purpose(inferred: &KnownPurpose) -> ProposedFix {
+fn advise_declaring_purpose(inferred: &KnownPurpose) -> Fix {
     let declare = AdviceStep::Purpose(inferred.value)
         .suggest_with_note(format!("it is {}", inferred.describe_as_purpose_with_evidence()));
-    ProposedFix::manual_from_options(vec![declare.into(), AdviceOption::from_decision_text("use another profile")])
+    Fix::manual_from_options(vec![declare.into(), AdviceOption::from_decision_text("use another profile")])
 }
 
 #[cfg(test)]

@@ -21,7 +21,6 @@ use crate::rules::maxmemory::unwritten_limit::{
 };
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
@@ -236,13 +235,13 @@ impl MemoryLimitMissing {
         server: &Container,
         default_limit: Option<u64>,
         scene: Option<&Scene>,
-    ) -> ProposedFix {
+    ) -> Fix {
         let limit_guideline = context.derivation.describe_recommended_limit();
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
         if let Some(needs) = maxmemory.and_then(|maxmemory| maxmemory.needs()) {
             let mut advice =
                 advise_choosing_limit(format!("{limit_guideline}, and above any maxmemory that it has"), None);
-            advice.fix.needs = Some(needs.clone());
+            advice.needs = Some(needs.clone());
             return advice;
         }
         let maxmemory = maxmemory.and_then(|maxmemory| maxmemory.value()).map_or(0, |setting| setting.value);
@@ -276,8 +275,7 @@ impl MemoryLimitMissing {
         if needed == 0 && context.derivation.maxmemory(bytes).is_none() {
             return Fix::display(&format!(
                 "set the memory limit and the request to {limit_guideline}: {text} is too small for a server"
-            ))
-            .into();
+            ));
         }
         let required = RequiredLimit { bytes: needed, reason: needed_reason, maxmemory };
         self.fix_by_setting_memory_limit(context, workload, server, bytes, text, required)
@@ -293,7 +291,7 @@ impl MemoryLimitMissing {
         chosen_bytes: u64,
         chosen_text: String,
         required: RequiredLimit,
-    ) -> ProposedFix {
+    ) -> Fix {
         let RequiredLimit { bytes: needed, reason: needed_reason, maxmemory } = required;
         let needed = if was_maxmemory_derived_from_owned_limit(context, workload, server, chosen_bytes) {
             chosen_bytes
@@ -383,24 +381,19 @@ impl MemoryLimitMissing {
     }
 }
 
-fn advise_choosing_limit_with_example(context: &Context) -> ProposedFix {
+fn advise_choosing_limit_with_example(context: &Context) -> Fix {
     let derivation = context.derivation;
     let amount = format!("{}: {}", derivation.describe_recommended_limit(), derivation.example());
     Decision::ChooseLimit { amount, bytes: None, is_first: true }.into()
 }
 
-fn suggest_limit_for_maxmemory(
-    context: &Context,
-    workload: &Workload,
-    server: &Container,
-    maxmemory: u64,
-) -> ProposedFix {
+fn suggest_limit_for_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Fix {
     let limit = size::format_quantity(context.derivation.smallest_limit_for_server(workload, server, maxmemory));
     let reason = format!("maxmemory {} needs {limit}", size::format_maxmemory_as_configured(server, maxmemory));
     AdviceStep::Memory(limit).suggest_with_note(reason).into()
 }
 
-fn advise_choosing_limit(amount: String, bytes: Option<u64>) -> ProposedFix {
+fn advise_choosing_limit(amount: String, bytes: Option<u64>) -> Fix {
     Decision::ChooseLimit { amount, bytes, is_first: false }.into()
 }
 

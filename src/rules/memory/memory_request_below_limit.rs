@@ -8,7 +8,6 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::AdviceOption;
@@ -106,7 +105,7 @@ impl ModelRule for MemoryRequestBelowLimit {
                     ),
                 );
                 let step = if uses_limit_range_default_limit(redis) { AdviceStep::Memory(text) } else { step };
-                Self::finding(workload, name, place, message).with_fix(ProposedFix::from(step.clone()).with_step(step))
+                Self::finding(workload, name, place, message).with_fix(Fix::from(step.clone()).with_step(step))
             } else {
                 let message = ViolationMessage::with_container_label(
                     name,
@@ -181,7 +180,7 @@ fn uses_limit_range_default_limit(redis: &Container) -> bool {
 
 /// Returns the fix that sets both the request and the limit, for a container whose limit is a LimitRange's default. The
 /// request must be the first edit, because the engine reads it from that position.
-fn fix_by_setting_request_and_limit(redis: &Container, limit_text: &str) -> ProposedFix {
+fn fix_by_setting_request_and_limit(redis: &Container, limit_text: &str) -> Fix {
     let set =
         |kind: &str| AdviceStep::set_workload_field(redis.at.join(&format!("resources/{kind}/memory")), limit_text);
     Fix::safe(&format!("set the memory request and the limit to {limit_text}"))

@@ -5,7 +5,6 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Decision;
 use crate::rules::rule::ModelRule;
@@ -83,7 +82,7 @@ impl ModelRule for MemoryRequestMissing {
                         .with_replaces_user_value(true)
                 }
                 (_, None) if redis.role == Role::Sentinel => AdviceStep::Memory(SENTINEL_MEMORY.to_owned()).into(),
-                (_, None) => ProposedFix::from(Decision::EqualRequestAndLimit),
+                (_, None) => Fix::from(Decision::EqualRequestAndLimit),
             };
             let message = ViolationMessage::with_container_as_subject(&redis.name, "has no memory request");
             let place = workload.place(redis.at.join("resources"));

@@ -6,13 +6,12 @@ use super::probe_cannot_pass::probe_always_fails;
 use crate::redis::Redacted;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
@@ -143,7 +142,7 @@ fn report_startup_failure_during_load(scene: &Scene, server: &Container) -> Opti
         AdviceStep::set_workload_field(at, tries).into()
     } else {
         let step = AdviceStep::ProbeTiming { at, seconds: tries.into(), command: None };
-        ProposedFix::from_step(context.safe_on_create(&server.name, "startupProbe.failureThreshold"), step)
+        Fix::from_step(context.safe_on_create(&server.name, "startupProbe.failureThreshold"), step)
             .with_replaces_user_value(startup.declared.get("failureThreshold").is_some())
     };
     let message = ViolationMessage::with_container_label(&server.name, text);
@@ -248,12 +247,7 @@ fn compute_startup_probe_delay(scene: &Scene, server: &Container) -> Option<Star
     Some(StartupProbeDelay { seconds, waits_for_load: waits })
 }
 
-fn propose_probe_that_waits_for_load(
-    scene: &Scene,
-    server: &Container,
-    liveness: &Probe,
-    wait_seconds: u64,
-) -> ProposedFix {
+fn propose_probe_that_waits_for_load(scene: &Scene, server: &Container, liveness: &Probe, wait_seconds: u64) -> Fix {
     let tries = wait_seconds.div_ceil(PERIOD_SECONDS).min(u64::from(u16::MAX));
     let seconds = tries * PERIOD_SECONDS;
     if scene.custom_resource_kind().is_some() {
@@ -276,7 +270,7 @@ fn propose_probe_that_waits_for_load(
         "failureThreshold": tries,
     });
     let step = AdviceStep::StartupProbe { at: server.at.key(STARTUP_PROBE_FIELD), probe, seconds };
-    ProposedFix::from_step(scene.context().safe_on_create(&server.name, STARTUP_PROBE_FIELD), step)
+    Fix::from_step(scene.context().safe_on_create(&server.name, STARTUP_PROBE_FIELD), step)
 }
 
 #[cfg(test)]

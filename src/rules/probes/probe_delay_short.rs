@@ -5,11 +5,10 @@ use serde::Deserialize;
 
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
-use crate::rules::finding::{Applicability, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
@@ -93,7 +92,7 @@ impl ModelRule for ProbeDelayShort {
             );
             let step = AdviceStep::ProbeTiming { at: at.clone(), seconds: minimum, command: None };
             let is_declared = probe.declared.get("initialDelaySeconds").is_some_and(|value| !value.is_null());
-            let fix = ProposedFix::from_step(Applicability::Safe, step).with_replaces_user_value(is_declared);
+            let fix = Fix::from_step(Applicability::Safe, step).with_replaces_user_value(is_declared);
             #[expect(clippy::cast_precision_loss, reason = "delays are small")]
             let gap = (minimum - delay) as f64 / minimum.max(1) as f64;
             let retries = probe.period_seconds.saturating_mul(probe.failure_threshold.saturating_sub(1));

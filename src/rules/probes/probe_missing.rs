@@ -2,10 +2,9 @@
 
 use crate::kubernetes::array_at;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::finding::{Applicability, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
@@ -78,7 +77,7 @@ impl SceneRule for ProbeMissing {
             let ping_port =
                 if is_guessed { Some(SENTINEL_PORT) } else { known_port.filter(|port| *port != SERVER_PORT) };
             let step = AdviceStep::ReadinessProbe { at: redis.at.key("readinessProbe"), port, ping_port };
-            let mut fix = ProposedFix::from_step(applicability, step);
+            let mut fix = Fix::from_step(applicability, step);
             if is_guessed {
                 fix = fix.with_remark(ViolationRemark::FixAssumption("if that is its port".to_owned()));
             }

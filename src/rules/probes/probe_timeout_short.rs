@@ -11,7 +11,6 @@ use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::ModelRule;
@@ -147,12 +146,12 @@ fn choose_severity(probe_kind: &str, probe: &Probe, timeout_seconds: i64) -> Sev
     }
 }
 
-fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> ProposedFix {
+fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> Fix {
     if let Some(mesh) = probe.find_service_mesh_that_rewrote_probe() {
         return Fix::display(&format!(
             "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum_seconds} before the sidecar is \
              injected"
-        )).into();
+        ));
     }
     let short_inner = probe.inner.as_ref().filter(|inner| inner.seconds < minimum_seconds);
     let wanted = match &probe.inner {
@@ -163,12 +162,12 @@ fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> Proposed
     let raise = |command: Option<(Pointer, Value)>| {
         let replaces = is_declared || command.is_some();
         let step = AdviceStep::ProbeTiming { at: probe.at.join("timeoutSeconds"), seconds: wanted, command };
-        ProposedFix::from_step(Applicability::Safe, step).with_replaces_user_value(replaces)
+        Fix::from_step(Applicability::Safe, step).with_replaces_user_value(replaces)
     };
     if let Some(script) = short_inner.and_then(InnerTimeout::mounted_script_path) {
         let manual_step = format!("raise the `timeout` in {script} to {minimum_seconds} s");
         if probe.timeout_seconds >= minimum_seconds {
-            return Fix::display(&manual_step).into();
+            return Fix::display(&manual_step);
         }
         return raise(None)
             .with_remark(ViolationRemark::Caveat(format!("the script keeps its own timeout: {manual_step}")));
@@ -177,7 +176,7 @@ fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> Proposed
         // `timeoutSeconds` is already long enough, so only the timeout inside the probe's command is raised.
         Some((at, text)) if probe.timeout_seconds >= wanted => {
             let both = raise(Some((at.clone(), text.clone())));
-            Fix::safe(&both.fix.description)
+            Fix::safe(&both.description)
                 .with_step(AdviceStep::set_workload_field(at, text))
                 .with_replaces_user_value(true)
         }

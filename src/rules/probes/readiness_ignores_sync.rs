@@ -2,11 +2,10 @@
 
 use crate::kubernetes::{json, text_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
@@ -126,7 +125,7 @@ impl SceneRule for ReadinessIgnoresSync {
                         .into(),
                 );
             }
-            let fix = ProposedFix::manual_from_options(options);
+            let fix = Fix::manual_from_options(options);
             let is_of_chart = runs_bitnami_probe_script(readiness)
                 || ChartRelease::recognise_from_workload(scene.object(), &server.name).is_some();
             let finding = Self::finding(workload, &server.name, workload.place(readiness.at.clone()), message);
@@ -188,7 +187,7 @@ fn advise_chart_values(chart: &ChartFix) -> Option<HelmAdvice> {
     }
     // Bitnami's liveness probe accepts the reply `MASTERDOWN`, which would restart the replicas of other charts.
     if let Some(advice) =
-        chart.finding.remedies.iter().find_map(|option| chart.translate_suggestion_to_helm_advice(option.clone()))
+        chart.finding.options().iter().find_map(|option| chart.translate_suggestion_to_helm_advice(option.clone()))
     {
         return Some(advice);
     }

@@ -3,9 +3,8 @@
 use super::lists::Scene;
 use crate::rules::context::{Context, Lifecycle};
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::Applicability;
+use crate::rules::finding::{Applicability, Fix};
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
-use crate::rules::proposal::ProposedFix;
 use crate::workload::Container;
 
 impl Scene<'_> {
@@ -29,10 +28,10 @@ impl Scene<'_> {
         server: &Container,
         directive_name: &str,
         value: DirectiveValue,
-    ) -> ProposedFix {
+    ) -> Fix {
         let context = self.context();
         let as_new = Context::new(context.door, Lifecycle::Creating, context.derivation);
-        ProposedFix::for_setting_directive(&as_new, server, directive_name, value, Vec::new())
+        Fix::for_setting_directive(&as_new, server, directive_name, value, Vec::new())
     }
 
     /// Returns the safe fix that sizes a Redis buffer as a share of the memory limit; `None` if the buffer's directive
@@ -41,7 +40,7 @@ impl Scene<'_> {
         &self,
         server: &Container,
         buffer: OutputBufferClass,
-    ) -> Option<ProposedFix> {
+    ) -> Option<Fix> {
         let name = buffer.directive_name();
         let (value, derived) = buffer.derive_directive_value(server)?;
         let goes_with_maxmemory =
@@ -54,6 +53,6 @@ impl Scene<'_> {
         let share = format!("1/{} of the limit", buffer.memory_limit_divisor());
         let value = DirectiveValue::from(value).because(share).derived(derived.limit, derived.by);
         Some(self.propose_directive_as_for_new_server(server, name, value))
-            .filter(|proposed| proposed.fix.applicability == Applicability::Safe)
+            .filter(|proposed| proposed.applicability == Applicability::Safe)
     }
 }

@@ -8,7 +8,6 @@ use super::lists::Scene;
 use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, string_in_map, text_at};
 use crate::operators::format_field_path;
 use crate::rules::finding::Fix;
-use crate::rules::proposal::ProposedFix;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::step::AdviceStep;
 use crate::workload::{Container, DragonflyFlags, Fact, split_repository_and_tag};
@@ -290,10 +289,9 @@ impl DragonflyServer<'_> {
     }
 
     /// Combines suggestions into advice that the user applies manually. The text names the Helm chart if there is one.
-    pub(crate) fn build_manual_advice(&self, suggestions: Vec<AdviceOption>) -> ProposedFix {
-        let mut advice = ProposedFix::manual_from_options(suggestions);
-        advice.fix = self.build_manual_fix(&advice.fix.description);
-        advice
+    pub(crate) fn build_manual_advice(&self, suggestions: Vec<AdviceOption>) -> Fix {
+        let advice = Fix::manual_from_options(suggestions);
+        Fix { options: advice.options, ..self.build_manual_fix(&advice.description) }
     }
 
     /// Returns a manual fix with the text `advice`. The text names the Helm chart if the settings are Helm values.

@@ -9,11 +9,11 @@ use crate::redis::EMPTY_WORD;
 use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
+use crate::rules::finding::Fix;
 use crate::rules::info::Door;
 use crate::rules::maxmemory::disk::max_data_copies_on_disk;
 use crate::rules::maxmemory::size;
 use crate::rules::precaution::Precaution;
-use crate::rules::proposal::ProposedFix;
 use crate::rules::remedy::{AdviceOption, Suggestion};
 use crate::rules::step::AdviceStep;
 use crate::workload::{ChartRelease, Container, Persistence, Strategy, Topology, VolumeSource};
@@ -31,13 +31,9 @@ impl Scene<'_> {
 
     /// Returns `keep_data_advice`, the suggestion to turn persistence off, or both with the better fit first. Turning
     /// persistence off is offered only if it is harmless.
-    pub(crate) fn advise_keeping_data_or_not_saving(
-        &self,
-        server: &Container,
-        keep_data_advice: AdviceOption,
-    ) -> ProposedFix {
+    pub(crate) fn advise_keeping_data_or_not_saving(&self, server: &Container, keep_data_advice: AdviceOption) -> Fix {
         let Some(stop_saving) = self.suggest_disabling_persistence(server) else { return keep_data_advice.into() };
-        ProposedFix::manual_from_options(match self.purpose() {
+        Fix::manual_from_options(match self.purpose() {
             Some(purpose) if purpose.is_cache_by_declaration_or_labels() => vec![stop_saving.into()],
             _ if Self::has_disposable_data(self.workload(), server) && self.loses_files_with_pod(server) => {
                 vec![stop_saving.into(), keep_data_advice]

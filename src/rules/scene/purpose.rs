@@ -13,8 +13,8 @@ use crate::purpose::{
 };
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::existing_data::has_no_maxmemory;
+use crate::rules::finding::Fix;
 use crate::rules::info::Door;
-use crate::rules::proposal::ProposedFix;
 use crate::workload::{Container, Setting};
 
 const HIDDEN_CLIENT: &str = "a client in another namespace";
@@ -37,13 +37,13 @@ impl Scene<'_> {
 
     /// Returns the fix that sets a server's `maxmemory-policy`. A user who declares the server a cache consents to this
     /// fix even if the server already has data.
-    pub(crate) fn advise_eviction_policy(&self, server: &Container, eviction_policy: &str) -> ProposedFix {
+    pub(crate) fn advise_eviction_policy(&self, server: &Container, eviction_policy: &str) -> Fix {
         let is_declared =
             self.purpose().is_some_and(|purpose| purpose.is_declared() && purpose.is_cache_by_declaration_or_labels());
         if is_declared && !has_no_maxmemory(server) {
             return self.propose_directive_as_for_new_server(server, MAXMEMORY_POLICY, eviction_policy.into());
         }
-        ProposedFix::for_setting_directive(self.context(), server, MAXMEMORY_POLICY, eviction_policy.into(), Vec::new())
+        Fix::for_setting_directive(self.context(), server, MAXMEMORY_POLICY, eviction_policy.into(), Vec::new())
     }
 
     /// Returns the pointers to `plimsoll.dev/purpose` in the workload and its Pod template. `metadata_field` is

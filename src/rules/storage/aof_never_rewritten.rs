@@ -3,10 +3,9 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ClientFacts, Kind, NamedClient, array_at, json, text_at};
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
@@ -83,7 +82,7 @@ impl SceneRule for AofNeverRewritten {
                 &server.name,
                 format!("{DIRECTIVE} is 0, so the append-only file grows until the claim is full and writes fail"),
             );
-            let fix = ProposedFix::manual_from_options(vec![
+            let fix = Fix::manual_from_options(vec![
                 AdviceStep::set_directive(DIRECTIVE, "100").into(),
                 AdviceOption::from_decision_text("run BGREWRITEAOF on a schedule"),
             ]);

@@ -5,7 +5,6 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
@@ -87,7 +86,7 @@ impl ModelRule for DataOnMemoryVolume {
         }
     }
 
-    fn refine_fix_with_scene(scene: &Scene, server: &Container, _finding: &Violation) -> Option<ProposedFix> {
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, _finding: &Violation) -> Option<Fix> {
         Some(scene.advise_keeping_data_or_not_saving(server, scene.suggest_durable_storage(server)))
     }
 }

@@ -4,7 +4,6 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
@@ -103,7 +102,7 @@ impl ModelRule for DirOffVolume {
         }
     }
 
-    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Violation) -> Option<ProposedFix> {
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Violation) -> Option<Fix> {
         Some(scene.advise_keeping_data_or_not_saving(
             server,
             scene.suggest_mount_as_data_directory(server, &finding.at.at)?.into(),

@@ -3,11 +3,10 @@
 use crate::rules::context::Context;
 use crate::rules::directive::has_data_directory_on_no_volume;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
@@ -141,12 +140,12 @@ impl ModelRule for SaveCannotWrite {
         }
     }
 
-    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Violation) -> Option<ProposedFix> {
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Violation) -> Option<Fix> {
         let keep_data_advice = match server.storage.as_ref()?.obstacle? {
             Obstacle::ReadOnlyRoot if has_data_directory_on_no_volume(server) && !has_persistence_disabled(server) => {
                 scene.suggest_durable_storage(server)
             }
-            Obstacle::ReadOnlyRoot | Obstacle::ReadOnlyMount => finding.remedies.first()?.clone(),
+            Obstacle::ReadOnlyRoot | Obstacle::ReadOnlyMount => finding.options().first()?.clone(),
             Obstacle::OwnedByRoot { .. } => return None,
         };
         Some(scene.advise_keeping_data_or_not_saving(server, keep_data_advice))

@@ -5,10 +5,9 @@ use crate::purpose::Purpose;
 use crate::redis::{EMPTY_WORD, Server};
 use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
-use crate::rules::finding::{Applicability, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
@@ -84,7 +83,7 @@ impl SceneRule for SnapshotNotKept {
             let (fault, severity, fix) = if has_data_directory_on_no_volume(server) {
                 let proposal = suggest_turning_snapshots_off(scene, server);
                 let severity =
-                    if proposal.fix.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
+                    if proposal.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
                 ("it saves to no volume: that costs memory, and a restart still loses all data", severity, proposal)
             } else if volume
                 .is_some_and(|volume| matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory))
@@ -115,7 +114,7 @@ fn may_pod_copy_snapshot_elsewhere(scene: &Scene) -> bool {
     scene.may_have_durable_volume() || json::mentions(scene.pod_spec(), ".rdb")
 }
 
-fn suggest_turning_snapshots_off(scene: &Scene, server: &Container) -> ProposedFix {
+fn suggest_turning_snapshots_off(scene: &Scene, server: &Container) -> Fix {
     if scene.must_keep_persistence(server) {
         return advise_adding_volume_or_disabling_saves(scene, server);
     }
@@ -139,7 +138,7 @@ fn suggest_turning_snapshots_off(scene: &Scene, server: &Container) -> ProposedF
     advise_adding_volume_or_disabling_saves(scene, server)
 }
 
-fn advise_adding_volume_or_disabling_saves(scene: &Scene, server: &Container) -> ProposedFix {
+fn advise_adding_volume_or_disabling_saves(scene: &Scene, server: &Container) -> Fix {
     scene.advise_keeping_data_or_not_saving(server, scene.suggest_durable_storage(server))
 }
 

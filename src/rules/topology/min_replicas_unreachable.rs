@@ -2,11 +2,10 @@
 
 use crate::kubernetes::Place;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
@@ -91,7 +90,7 @@ impl SceneRule for MinReplicasUnreachable {
             format!("{DIRECTIVE} is {min_replicas} and the master has {replicas} {noun}, so {outcome} (NOREPLICAS)"),
         );
         let lower = AdviceStep::set_directive(DIRECTIVE, replicas.saturating_sub(1).to_string());
-        let fix = ProposedFix::manual_from_options(match workload.replicas.value() {
+        let fix = Fix::manual_from_options(match workload.replicas.value() {
             Some(pods) if scene.find_startup_role() == Some(StartupRole::Both) => {
                 vec![AdviceStep::set_replicas(pods + min_replicas + 1 - replicas).into(), lower.into()]
             }

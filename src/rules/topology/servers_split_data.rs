@@ -3,10 +3,9 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Pointer, text_at};
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
@@ -99,7 +98,7 @@ impl SceneRule for ServersSplitData {
             "Service {} spreads connections over {pods} servers that don't replicate: each has other keys",
             text_at(service, "/metadata/name")
         );
-        let fix = ProposedFix::manual_from_options(vec![
+        let fix = Fix::manual_from_options(vec![
             AdviceStep::set_replicas(1).suggest_with_condition("the other Pods' keys may go").into(),
             AdviceOption::from_decision_text(
                 "run a master with replicas and Sentinels, or a Cluster (each replica loses its own keys)",

@@ -9,7 +9,6 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
@@ -145,12 +144,12 @@ fn find_master_workload<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     Some(master)
 }
 
-fn suggest_anti_affinity(scene: &Scene, workload_to_avoid: &Value) -> ProposedFix {
+fn suggest_anti_affinity(scene: &Scene, workload_to_avoid: &Value) -> Fix {
     if let Some(field) = scene.resource_field_for_pod_field("spec/affinity") {
-        return Fix::display(&format!("add {ANTI_AFFINITY} to {field}")).into();
+        return Fix::display(&format!("add {ANTI_AFFINITY} to {field}"));
     }
     let Some(selector) = scene.selector_without_guessed_release_name(workload_to_avoid) else {
-        return Fix::display(&format!("add {ANTI_AFFINITY}")).into();
+        return Fix::display(&format!("add {ANTI_AFFINITY}"));
     };
     let at = scene.pointer_in_pod_template(&format!("spec{PREFERRED}"));
     // `Step::Spread` may become a Helm value, which would replace existing terms. So if there are any, the new term is

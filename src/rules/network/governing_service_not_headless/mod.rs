@@ -9,10 +9,9 @@ use serde_json::Value;
 use crate::kubernetes::{ClientRole, ObjectRef, Place, Pointer, json};
 use crate::rules::context::Context;
 use crate::rules::cost::FixSideEffect;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::info::{Door, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::AdviceOption;
@@ -252,14 +251,14 @@ fn propose_headless_service_fix(
     workload: &Workload,
     governing: &GoverningService,
     service: &Service,
-) -> ProposedFix {
+) -> Fix {
     let name = &service.object.name;
     // The API server allocates a cluster IP before validation, so at admission the user may not have written the IP.
     let may_be_allocated_ip = context.door == Door::Admission && service.allocated;
     if (!context.service_is_new || may_be_allocated_ip) && is_single_pod_without_need_of_dns_name(workload, governing) {
         return Fix::display(
             "leave it while there is one Pod, which clients reach through it; more replicas need a headless Service as serviceName",
-        ).into();
+        );
     }
     if let Some(exposure) = &service.exposed {
         return propose_switch_to_other_headless_service(
@@ -290,29 +289,27 @@ fn propose_headless_service_fix(
         let ports = service.mapped_ports.join(", ");
         return Fix::display(&format!(
             "a headless Service ignores its port mapping {ports}: first move its clients to the targetPort, and make port equal it"
-        ))
-        .into();
+        ));
     }
     if context.service_is_new {
         let ports = service.unresolved_ports.join(", ");
         return Fix::display(&format!(
             "write clusterIP: None, and numbers as targetPort: a headless Service ignores the mapping to {ports}"
-        ))
-        .into();
+        ));
     }
     propose_switch_to_other_headless_service(governing, step.into())
 }
 
 /// Returns a fix that points `serviceName` at another headless Service of the same Pods; `fallback` if there is none.
-fn propose_switch_to_other_headless_service(governing: &GoverningService, fallback: AdviceOption) -> ProposedFix {
+fn propose_switch_to_other_headless_service(governing: &GoverningService, fallback: AdviceOption) -> Fix {
     let Some(headless_name) = &governing.other_headless else { return fallback.into() };
     let at = Pointer::new("/spec/serviceName");
-    let mut proposed = ProposedFix::from(
+    let mut proposed = Fix::from(
         AdviceStep::set_workload_field(at.clone(), headless_name.clone())
             .suggest_with_note("it is headless and selects the same Pods"),
     );
-    proposed.fix = Fix::unsafe_(&proposed.fix.description).replace(at, headless_name.clone());
-    proposed
+    proposed.applicability = Applicability::Unsafe;
+    proposed.replace(at, headless_name.clone())
 }
 
 #[cfg(test)]
