@@ -82,8 +82,10 @@ pub struct Finding {
     pub gap: f64,
     /// For an [`UNKNOWN_FACT`](super::UNKNOWN_FACT) notice, the missing input that would make the fact known.
     pub needs: Option<Needs>,
-    /// The fact of the model that is unknown, if any. If `needs` is `None`, the finding assumed a value for this fact.
+    /// The fact of the model that is unknown, if any.
     pub fact: Option<FactName>,
+    /// The fact that the finding assumes without proof. Such a finding is never denied.
+    pub assumed_fact: Option<FactName>,
 }
 
 /// The fields that identify a finding across runs and across changes to the workload.
@@ -115,6 +117,7 @@ impl Finding {
             gap: 0.0,
             needs: None,
             fact: None,
+            assumed_fact: None,
         }
     }
 
@@ -132,11 +135,6 @@ impl Finding {
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
         self.rule == other.rule && self.workload == other.workload && self.subject == other.subject
-    }
-
-    /// Returns true if the finding depends on an assumed fact. Such a finding never causes a denial.
-    pub(crate) fn depends_on_assumed_fact(&self) -> bool {
-        self.fact.is_some() && self.needs.is_none()
     }
 
     /// Adds a related place with its label.

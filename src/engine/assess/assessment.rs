@@ -8,7 +8,6 @@ use crate::operators::ResourceField;
 use crate::policy::{Action, DeliveryMode, Exception, Mode, Policies, Policy, Replaces};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, Applicability, Derived, Edit, Finding, Fix, OwnedValues, Violation, Withheld};
-use crate::workload::FactName;
 
 /// A finding on one component.
 #[derive(Clone)]
@@ -19,8 +18,6 @@ pub(crate) struct Assessment<'p> {
     /// The rule's finding. Its fix lacks `withheld` and `no_room`, which [`Assessment::into_violation`] derives from
     /// `withhold_reasons`.
     pub(crate) violation: Violation,
-    /// The fact that the finding assumes without proof. Such a finding is never denied.
-    pub(crate) assumed_fact: Option<FactName>,
     /// The reasons why the fix is withheld, in the order in which they were found.
     pub(crate) withhold_reasons: Vec<WithholdReason>,
     /// True for a master whose replicas are in another workload. Admission doesn't look up those replicas.
@@ -55,7 +52,6 @@ impl<'p> Assessment<'p> {
         Self {
             component_index: 0,
             policy,
-            assumed_fact: if violation.depends_on_assumed_fact() { violation.fact.take() } else { None },
             withhold_reasons: take_withhold_reasons(&mut violation),
             violation,
             has_replicas_in_other_workload: false,
@@ -63,10 +59,8 @@ impl<'p> Assessment<'p> {
         }
     }
 
-    /// Converts into the violation, with the withhold reasons copied into its fix. In the result, a `fact` without
-    /// `needs` is an assumed fact.
+    /// Converts into the violation, with the withhold reasons copied into its fix.
     pub(crate) fn into_violation(mut self) -> Violation {
-        self.violation.fact = self.assumed_fact.or(self.violation.fact);
         // A fix without edits is only advice, so there is nothing to withhold.
         if let Some(fix) = &mut self.violation.fix
             && !fix.edits.is_empty()

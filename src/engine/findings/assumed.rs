@@ -16,16 +16,14 @@ pub(super) fn run_check_and_flag_unproven_findings<'p>(
     let Some(proven) = workload.to_model_with_assumed_facts_unknown() else { return findings };
     let proven = check(&proven);
     let assuming = format_assuming_that_phrase(workload.list_assumed_facts().flat_map(|assumed| &assumed.assumptions));
-    for Assessment { violation, assumed_fact: assumed, .. } in
-        findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none())
-    {
+    for Assessment { violation, .. } in findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none()) {
         // A policy may deny by severity, so the proven facts must give at least the same severity.
         if !proven
             .iter()
             .any(|other| other.needs.is_none() && other.is_same(violation) && other.severity >= violation.severity)
         {
             violation.remarks.push(ViolationRemark::Assumption(assuming.clone()));
-            *assumed = workload.list_assumed_facts().next().map(|assumed| assumed.unknown.fact);
+            violation.assumed_fact = workload.list_assumed_facts().next().map(|assumed| assumed.unknown.fact);
         }
     }
     findings

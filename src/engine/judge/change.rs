@@ -73,7 +73,7 @@ fn find_strongest_action_on_update(policies: &Policies, policy: &Policy, assessm
     let strongest_at_admission =
         rules::entry(&assessment.violation.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
     let mut cap = strongest_at_admission.min(policies.effective_mode_of_policy(policy).cap()).max(Action::Audit);
-    if assessment.assumed_fact.is_some() {
+    if assessment.violation.assumed_fact.is_some() {
         cap = cap.min(Action::Warn);
     }
     policy.action_and_fallback_for(&assessment.violation).0.min(cap)

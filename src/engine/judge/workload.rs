@@ -114,7 +114,7 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
 fn is_proved_denial(policies: &Policies, assessment: &Assessment) -> bool {
     let Assessment { policy, violation, .. } = assessment;
     violation.needs.is_none()
-        && assessment.assumed_fact.is_none()
+        && violation.assumed_fact.is_none()
         && policy.action_and_fallback_for(violation).0 == Action::Deny
         && policies.effective_mode_of_policy(policy).cap() == Action::Deny
 }

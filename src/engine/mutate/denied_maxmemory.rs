@@ -41,7 +41,7 @@ pub(crate) fn find_excessive_external_maxmemory<'p>(
 /// Returns true if the policy's action for the finding is `deny`, regardless of the mode. A finding that is assumed or
 /// has an exception is not denied.
 pub(crate) fn is_denied_by_policy(policies: &Policies, assessment: &Assessment) -> bool {
-    let is_proved = assessment.assumed_fact.is_none() && assessment.find_exception_title(policies).is_none();
+    let is_proved = assessment.violation.assumed_fact.is_none() && assessment.find_exception_title(policies).is_none();
     is_proved && assessment.policy.action_and_fallback_for(&assessment.violation).0 == Action::Deny
 }
 

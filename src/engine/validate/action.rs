@@ -67,7 +67,9 @@ pub(super) fn action_for_unfixed_finding(assessment: &Assessment) -> Action {
         return Action::Audit;
     }
     let action = policy_action_or_fallback(assessment);
-    if assessment.assumed_fact.is_some() || assessment.withhold_reasons.contains(&WithholdReason::ExistingData) {
+    if assessment.violation.assumed_fact.is_some()
+        || assessment.withhold_reasons.contains(&WithholdReason::ExistingData)
+    {
         action.min(Action::Warn)
     } else {
         action

@@ -146,8 +146,8 @@ pub(super) fn select_findings_with_action<'j>(
 
 fn is_duplicate_finding(first: &Finding, second: &Finding) -> bool {
     let [first_advice, second_advice] = [first, second].map(|finding| finding.fix.as_ref().map(|fix| &fix.description));
-    (&first.rule, &first.at, first.gap.to_bits(), first.fact, first_advice)
-        == (&second.rule, &second.at, second.gap.to_bits(), second.fact, second_advice)
+    (&first.rule, &first.at, first.gap.to_bits(), first.fact, first.assumed_fact, first_advice)
+        == (&second.rule, &second.at, second.gap.to_bits(), second.fact, second.assumed_fact, second_advice)
 }
 
 /// Formats the denied findings, merging duplicates. `format_finding` gets a finding and a suffix that counts the other

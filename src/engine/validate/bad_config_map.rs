@@ -43,7 +43,7 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
 /// already stored.
 pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment: &Assessment) -> bool {
     rules::entry(&assessment.violation.rule).is_some_and(|entry| entry.info.finds_more_in_files())
-        && assessment.assumed_fact.is_none()
+        && assessment.violation.assumed_fact.is_none()
         && prevents_server_start(&assessment.violation)
         && can_deny_config_map(review, assessment)
 }

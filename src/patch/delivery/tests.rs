@@ -103,6 +103,7 @@ fn list_findings_for_unset_directives(
         gap: 0.0,
         needs: None,
         fact: None,
+        assumed_fact: None,
     });
     findings.take(if one_by_one { 1 } else { wanted.len() }).collect()
 }

@@ -113,7 +113,7 @@ impl SceneRule for CpuRequestLow {
                 finding.severity = Severity::Info;
             }
             // If a LimitRange may give a default, the finding assumes that none does, and so never causes a denial.
-            finding.fact = cpu.may_get_default.then_some(FactName::Memory);
+            finding.assumed_fact = cpu.may_get_default.then_some(FactName::Memory);
             findings.push(
                 finding.with_gap_to_allowed_value(fraction_of(minimum.0 - request.0, minimum.0)).with_fix(proposal),
             );
@@ -156,7 +156,7 @@ mod tests {
         let rule = crate::rules::entry("cpu-request-low").unwrap().build(None).unwrap();
         for (fragment, is_assumed) in [("{}", true), ("resources: {requests: {cpu: 10m}}", false)] {
             let findings = Fixture::new(fragment).findings_with_inventory(&*rule, &Snapshot::new());
-            assert_eq!(findings[0].depends_on_assumed_fact(), is_assumed, "{fragment}");
+            assert_eq!(findings[0].assumed_fact.is_some(), is_assumed, "{fragment}");
         }
     }
 
