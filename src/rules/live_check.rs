@@ -112,34 +112,22 @@ pub(crate) struct MeasuredLimit {
 /// if no server was queried.
 ///
 /// The sizes are rounded up in coarse steps, so that a continuous audit's report seldom changes.
-pub(crate) fn estimate_limit_from_used_memory(
-    context: &Context,
-    workload: &Workload,
-    container: &Container,
-    scene: Option<&Scene>,
-) -> Option<MeasuredLimit> {
-    const LIMIT_STEP: u64 = 32 << 20;
+pub(crate) fn estimate_limit_from_used_memory(scene: &Scene, container: &Container) -> Option<MeasuredLimit> {
+    let (context, workload) = (scene.context(), scene.workload());
     // The webhook cannot query running servers, so a simulation of admission must not use their replies.
     let servers =
         workload.live.iter().filter(|server| server.container == container.name && context.door == Door::Cluster);
     let (used, name) =
         servers.clone().filter_map(|server| Some((server.answers.info.number("used_memory")?, &server.name))).max()?;
     let used = used.checked_next_multiple_of((used.checked_next_power_of_two()? / 32).max(2 << 20))?;
-    let bytes = match scene {
-        Some(scene) => {
-            let mut maxmemory = 0;
-            for LiveServer { answers, .. } in servers {
-                let peak = answers.highest_possible_data_bytes();
-                let used =
-                    answers.bytes_counted_for_maxmemory().unwrap_or(0).saturating_add(answers.unfilled_backlog_bytes());
-                maxmemory =
-                    maxmemory.max(maxmemory_with_headroom(used, peak, ReservedMemory::for_running_server(answers)));
-            }
-            let needed = context.derivation.limit_that_derives(workload, container, maxmemory);
-            FirstLimit::for_server(container, needed, scene.default_memory_limit()).bytes()
-        }
-        None => context.derivation.limit_for(used.checked_add(used / 4)?).checked_next_multiple_of(LIMIT_STEP)?,
-    };
+    let mut maxmemory = 0;
+    for LiveServer { answers, .. } in servers {
+        let peak = answers.highest_possible_data_bytes();
+        let used = answers.bytes_counted_for_maxmemory().unwrap_or(0).saturating_add(answers.unfilled_backlog_bytes());
+        maxmemory = maxmemory.max(maxmemory_with_headroom(used, peak, ReservedMemory::for_running_server(answers)));
+    }
+    let needed = context.derivation.limit_that_derives(workload, container, maxmemory);
+    let bytes = FirstLimit::for_server(container, needed, scene.default_memory_limit()).bytes();
     Some(MeasuredLimit { bytes, reason: format!("{name} holds about {}", size::format_mi_rounded_up(used)) })
 }
 

@@ -16,7 +16,7 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::measurement::Measurement;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, has_persistence_disabled};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Fact, LiveServer, Topology, Workload};
@@ -72,12 +72,8 @@ rule! {
     }
 }
 
-impl ModelRule for LiveMaxmemoryDiffers {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running_servers::<Self>(findings, workload, |server| check_running_maxmemory(context, workload, server));
-    }
-
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+impl SceneRule for LiveMaxmemoryDiffers {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         check_running_servers::<Self>(findings, workload, |server| {
             let current_problem = check_running_maxmemory(scene.context(), workload, server);

@@ -23,7 +23,7 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::for_model_rule::<live_maxmemory_differs::LiveMaxmemoryDiffers>(),
+    Entry::for_scene_rule::<live_maxmemory_differs::LiveMaxmemoryDiffers>(),
     Entry::for_model_rule::<live_config_differs::LiveConfigDiffers>(),
     Entry::for_model_rule::<live_memory_near_limit::LiveMemoryNearLimit>(),
     Entry::for_model_rule::<live_memory_above_80::LiveMemoryAbove80>(),

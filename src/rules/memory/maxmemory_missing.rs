@@ -16,7 +16,7 @@ use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::{Decision, Suggestion};
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::SceneRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
@@ -92,38 +92,22 @@ rule! {
     }
 }
 
-impl ModelRule for MaxmemoryMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        Self::report_servers_without_maxmemory(context, findings, workload, None);
-    }
-
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        Self::report_servers_without_maxmemory(scene.context(), findings, scene.workload(), Some(scene));
-    }
-}
-
-impl MaxmemoryMissing {
-    fn report_servers_without_maxmemory(
-        context: &Context,
-        findings: &mut Vec<Violation>,
-        workload: &Workload,
-        scene: Option<&Scene>,
-    ) {
+impl SceneRule for MaxmemoryMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let (context, workload) = (scene.context(), scene.workload());
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             let place = match &config.maxmemory {
                 Fact::Set(setting) if setting.value > 0 => {
-                    findings.extend(scene.and_then(|scene| Self::bound_by_asked_share(scene, server)));
+                    findings.extend(Self::bound_by_asked_share(scene, server));
                     continue;
                 }
                 Fact::Set(setting) => setting.origin.clone(),
                 Fact::Unset => workload.place(server.at.clone()),
                 // The engine reports the missing input separately.
                 Fact::Unknown(_) => {
-                    if let Some(scene) = scene {
-                        findings.extend(Self::bound_before_unread_flags(scene, server));
-                        findings.extend(Self::bound_by_asked_share(scene, server));
-                    }
+                    findings.extend(Self::bound_before_unread_flags(scene, server));
+                    findings.extend(Self::bound_by_asked_share(scene, server));
                     continue;
                 }
             };
@@ -136,7 +120,7 @@ impl MaxmemoryMissing {
                     format!("runs a Redis server without maxmemory{zero}"),
                 ),
             };
-            let fix = suggest_derived_maxmemory(context, workload, server, scene);
+            let fix = suggest_derived_maxmemory(scene, server);
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .with_consequence("it can be OOMKilled as its data grows")
                 .with_fix(fix)
@@ -145,7 +129,9 @@ impl MaxmemoryMissing {
             findings.push(finding);
         }
     }
+}
 
+impl MaxmemoryMissing {
     /// Gives a new server a maxmemory that its unread flags override if they have one.
     fn bound_before_unread_flags(scene: &Scene, server: &Container) -> Option<Violation> {
         let (context, workload) = (scene.context(), scene.workload());
@@ -161,9 +147,9 @@ impl MaxmemoryMissing {
             &server.name,
             format!("has no maxmemory unless {variable} sets one"),
         );
-        let fix = suggest_derived_maxmemory(context, workload, server, Some(scene)).with_remark(
-            ViolationRemark::FixAssumption(format!("assuming that {variable} sets none; one in there wins")),
-        );
+        let fix = suggest_derived_maxmemory(scene, server).with_remark(ViolationRemark::FixAssumption(format!(
+            "assuming that {variable} sets none; one in there wins"
+        )));
         let mut finding =
             Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix);
         finding.is_never_denied = true;
@@ -183,7 +169,7 @@ impl MaxmemoryMissing {
             &server.name,
             "has no maxmemory unless the operator's feature gate is on".to_owned(),
         );
-        let fix = suggest_derived_maxmemory(context, workload, server, Some(scene));
+        let fix = suggest_derived_maxmemory(scene, server);
         let mut finding =
             Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix);
         finding.is_never_denied = true;
@@ -203,7 +189,8 @@ fn describe_outdated_owned_maxmemory(context: &Context, server: &Container) -> O
     })
 }
 
-fn suggest_derived_maxmemory(context: &Context, workload: &Workload, server: &Container, scene: Option<&Scene>) -> Fix {
+fn suggest_derived_maxmemory(scene: &Scene, server: &Container) -> Fix {
+    let (context, workload) = (scene.context(), scene.workload());
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
         let request =
             server.memory.request.as_ref().filter(|request| context.derivation.maxmemory(request.bytes).is_some());
@@ -211,7 +198,7 @@ fn suggest_derived_maxmemory(context: &Context, workload: &Workload, server: &Co
             || context.derivation.example(),
             |request| context.derivation.example_for(request.bytes, &request.text),
         );
-        let example = match estimate_limit_from_used_memory(context, workload, server, scene) {
+        let example = match estimate_limit_from_used_memory(scene, server) {
             Some(needed) if request.is_none_or(|request| request.bytes < needed.bytes) => {
                 format!(
                     "{}, and {}",
@@ -225,7 +212,7 @@ fn suggest_derived_maxmemory(context: &Context, workload: &Workload, server: &Co
     };
     // A replica's sync needs a fork. The webhook sees no other workloads, so it takes a name such as `cart-master` as
     // evidence of replicas.
-    let bytes = if context.derivation.is_resilient() && scene.is_some_and(Scene::has_role_or_shard_in_name) {
+    let bytes = if context.derivation.is_resilient() && scene.has_role_or_shard_in_name() {
         context
             .derivation
             .maxmemory(limit)
@@ -247,11 +234,9 @@ fn suggest_derived_maxmemory(context: &Context, workload: &Workload, server: &Co
     let lowest = reserved.lowest_maxmemory();
     let needed_limit =
         context.derivation.limit_that_derives(workload, server, lowest).max(context.derivation.limit_for(lowest));
-    let is_refused = scene.is_some_and(|scene| {
-        context.lifecycle == Lifecycle::Creating
-            && !context.owned.contains(&server.name, size::MAXMEMORY)
-            && (has_replicas(scene) || reserved.without_backlog().lowest_maxmemory() > bytes)
-    });
+    let is_refused = context.lifecycle == Lifecycle::Creating
+        && !context.owned.contains(&server.name, size::MAXMEMORY)
+        && (has_replicas(scene) || reserved.without_backlog().lowest_maxmemory() > bytes);
     if is_refused {
         let reason =
             format!("the present limit gives maxmemory {}, and {reserved} of that", size::format_redis_size(bytes));

@@ -25,7 +25,7 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
 use crate::rules::resize::list_resize_edits;
-use crate::rules::rule::{ConfiguredRule, ModelRule};
+use crate::rules::rule::{ConfiguredRule, SceneRule, SceneRuleAdapter};
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
@@ -51,12 +51,12 @@ pub(crate) struct MemoryLimitMissing {
 /// Returns this rule, configured to give a server at least this memory limit and an equal request.
 fn new_rule_with_minimum_limit(memory: GivenMemory) -> Arc<dyn ConfiguredRule> {
     let (GivenMemory::FirstLimit(bytes) | GivenMemory::Resize(bytes)) = memory;
-    Arc::new(MemoryLimitMissing {
+    Arc::new(SceneRuleAdapter(MemoryLimitMissing {
         default: None,
         floor: 0,
         given: Some(bytes),
         resizes: matches!(memory, GivenMemory::Resize(_)),
-    })
+    }))
 }
 
 rule! {
@@ -114,13 +114,9 @@ rule! {
     }
 }
 
-impl ModelRule for MemoryLimitMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        self.report_servers_without_limit(context, findings, workload, None);
-    }
-
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        self.report_servers_without_limit(scene.context(), findings, scene.workload(), Some(scene));
+impl SceneRule for MemoryLimitMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        self.report_servers_without_limit(scene, findings);
         if let Some(limit) = self.given.filter(|_| self.resizes) {
             for resize in scene.workload().servers().flat_map(|server| list_resize_edits(scene, server, limit)) {
                 let place = scene.workload().place(resize.at);
@@ -135,13 +131,8 @@ impl ModelRule for MemoryLimitMissing {
 }
 
 impl MemoryLimitMissing {
-    fn report_servers_without_limit(
-        &self,
-        context: &Context,
-        findings: &mut Vec<Violation>,
-        workload: &Workload,
-        scene: Option<&Scene>,
-    ) {
+    fn report_servers_without_limit(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let (context, workload) = (scene.context(), scene.workload());
         if workload.pod_memory.malformed.iter().any(|malformed| malformed.is_limit) {
             return; // The Pod has a limit, although it is malformed.
         }
@@ -156,16 +147,15 @@ impl MemoryLimitMissing {
             let message =
                 ViolationMessage::with_container_as_subject(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
-            let default_limit = scene.and_then(|scene| choose_default_memory_limit(scene, server));
-            let floor = scene.map_or(0, |scene| choose_floor(scene, server, self.default.map(QuantityParam::bytes)));
-            let rule = Self { floor, given: self.given.or_else(|| find_adopted_limit(scene?, server)), ..*self };
-            let fix = rule.suggest_memory_limit(context, workload, server, default_limit, scene);
+            let default_limit = choose_default_memory_limit(scene, server);
+            let floor = choose_floor(scene, server, self.default.map(QuantityParam::bytes));
+            let rule = Self { floor, given: self.given.or_else(|| find_adopted_limit(scene, server)), ..*self };
+            let fix = rule.suggest_memory_limit(scene, server, default_limit);
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .with_consequence("it can use up the memory of its node")
                 .with_fix(fix)
                 .with_gap_to_allowed_value(1.0);
-            if let (Some(scene), Some((limit, _))) =
-                (scene, rule.choose_limit_from_request_or_default(server, default_limit))
+            if let Some((limit, _)) = rule.choose_limit_from_request_or_default(server, default_limit)
                 && may_new_limit_be_too_small_for_data(scene, server, limit)
             {
                 finding = finding.with_risk_of_advice(
@@ -228,14 +218,8 @@ struct RequiredLimit {
 impl MemoryLimitMissing {
     /// Returns the fix or advice that gives `server` its first memory limit. The limit is never below the memory that
     /// the configuration may use, since the server would be OOMKilled.
-    fn suggest_memory_limit(
-        &self,
-        context: &Context,
-        workload: &Workload,
-        server: &Container,
-        default_limit: Option<u64>,
-        scene: Option<&Scene>,
-    ) -> Fix {
+    fn suggest_memory_limit(&self, scene: &Scene, server: &Container, default_limit: Option<u64>) -> Fix {
+        let (context, workload) = (scene.context(), scene.workload());
         let limit_guideline = context.derivation.describe_recommended_limit();
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
         if let Some(needs) = maxmemory.and_then(|maxmemory| maxmemory.needs()) {
@@ -251,7 +235,7 @@ impl MemoryLimitMissing {
             size::format_maxmemory_as_configured(server, maxmemory),
             size::format_quantity(needed)
         );
-        let (needed, needed_reason) = match estimate_limit_from_used_memory(context, workload, server, scene) {
+        let (needed, needed_reason) = match estimate_limit_from_used_memory(scene, server) {
             // The measured data size is used only without a maxmemory, which is the better guide because it bounds the
             // data.
             Some(measured) if maxmemory == 0 && self.given.is_none() => (measured.bytes, measured.reason),

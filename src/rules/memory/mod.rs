@@ -26,10 +26,10 @@ use super::registry::Entry;
 /// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[
     Entry::for_model_rule::<memory_quantity_invalid::MemoryQuantityInvalid>(),
-    Entry::for_model_rule::<memory_limit_missing::MemoryLimitMissing>(),
+    Entry::for_scene_rule::<memory_limit_missing::MemoryLimitMissing>(),
     Entry::for_model_rule::<memory_request_missing::MemoryRequestMissing>(),
     Entry::for_model_rule::<memory_request_below_limit::MemoryRequestBelowLimit>(),
-    Entry::for_model_rule::<maxmemory_missing::MaxmemoryMissing>(),
+    Entry::for_scene_rule::<maxmemory_missing::MaxmemoryMissing>(),
     Entry::for_model_rule::<maxmemory_policy_missing::MaxmemoryPolicyMissing>(),
     Entry::for_model_rule::<maxmemory_above_ratio::MaxmemoryAboveRatio>(),
     Entry::for_model_rule::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>(),

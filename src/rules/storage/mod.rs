@@ -20,7 +20,7 @@ use super::registry::Entry;
 
 /// The storage rules, in the order in which Plimsoll lists them in its output.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::for_model_rule::<storage_ephemeral::StorageEphemeral>(),
+    Entry::for_scene_rule::<storage_ephemeral::StorageEphemeral>(),
     Entry::for_model_rule::<dir_off_volume::DirOffVolume>(),
     Entry::for_model_rule::<volume_too_small::VolumeTooSmall>(),
     Entry::for_model_rule::<save_cannot_write::SaveCannotWrite>(),

@@ -6,13 +6,12 @@ use serde::Deserialize;
 use crate::kubernetes::{Pointer, string_in_map};
 use crate::operators::OperatorFeature;
 use crate::purpose::KnownPurpose;
-use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, FactName, Persistence, Storage, VolumeSource, Workload};
@@ -111,12 +110,8 @@ rule! {
     }
 }
 
-impl ModelRule for StorageEphemeral {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        self.report_servers_on_ephemeral_storage(findings, workload, false);
-    }
-
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+impl SceneRule for StorageEphemeral {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // The label `helm.sh/chart` proves nothing on an operator's workload, since operators copy it from their own
         // chart.
         let has_chart_label = string_in_map(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
@@ -284,15 +279,16 @@ mod tests {
     fn default_save_points_count_only_with_even_by_default() {
         let text = deployment("", "emptyDir: {}");
         passes::<StorageEphemeral>(&text);
-        let findings = Fixture::new(&text).findings(&StorageEphemeral { even_by_default: true });
+        let findings = Fixture::new(&text).findings_of_scene_rule(StorageEphemeral { even_by_default: true });
         assert_eq!(findings.len(), 1, "{findings:#?}");
-        let without_saving = Fixture::new("args: [--save, '']").findings(&StorageEphemeral { even_by_default: true });
+        let without_saving =
+            Fixture::new("args: [--save, '']").findings_of_scene_rule(StorageEphemeral { even_by_default: true });
         assert!(without_saving.is_empty(), "{without_saving:#?}");
     }
 
     #[test]
     fn is_low_for_a_replica_of_another_workload() {
-        let severity = |text: &str| Fixture::new(text).findings(&StorageEphemeral::default())[0].severity;
+        let severity = |text: &str| Fixture::new(text).findings_of_scene_rule(StorageEphemeral::default())[0].severity;
         let following = |host: &str| deployment(&format!("{AOF}, --replicaof, {host}, '6379'"), "emptyDir: {}");
         for host in ["cart-master", "cart-master-0.cart-master", "10.0.0.7"] {
             assert_eq!(severity(&following(host)), Severity::Low, "{host}");
