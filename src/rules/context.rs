@@ -84,7 +84,7 @@ impl<'a> Context<'a> {
         let derived = self.derivation.maxmemory_for(workload, server, limit_bytes)?;
         if let Some(owned) = self.owned.maxmemory(&server.name).filter(|owned| owned.limit_bytes == limit_bytes)
             && self.derivation.headroom().is_some()
-            && self.owned.derivations.contains(&(server.name.clone(), self.derivation.name()))
+            && self.owned.find_maxmemory_formula(&server.name) == Some(self.derivation.name().as_str())
         {
             return Some(owned.bytes); // An earlier Plimsoll release may have used another formula for this value.
         }
@@ -131,25 +131,12 @@ pub enum Lifecycle {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OwnedValues {
     values: Vec<OwnedValue>,
-    /// Pairs of a container with an owned maxmemory and the name of the formula that derived it, such as `ratio:0.75`.
-    derivations: Vec<(String, String)>,
-    /// The names of the containers whose owned memory limit came from a LimitRange's default.
-    default_limits: Vec<String>,
 }
 
 impl OwnedValues {
-    /// Records the formula that derived a container's maxmemory, under its name in the mark, such as `ratio:0.75`.
-    pub(crate) fn record_maxmemory_derivation(&mut self, container: &str, derivation_name: &str) {
-        self.derivations.push((container.to_owned(), derivation_name.to_owned()));
-    }
-
-    pub(crate) fn record_limit_from_limit_range(&mut self, container: &str) {
-        self.default_limits.push(container.to_owned());
-    }
-
     /// Returns true if Plimsoll wrote a container's limit from a LimitRange's default.
     pub(crate) fn is_limit_from_limit_range(&self, container: &str) -> bool {
-        self.default_limits.iter().any(|name| name == container)
+        self.values.iter().any(|value| value.container == container && value.is_from_limit_range && !value.is_waiting)
     }
 
     /// Returns true if Plimsoll owns the value at this path of a container.
@@ -165,6 +152,10 @@ impl OwnedValues {
         self.find_value(container, path).is_some_and(|value| value.is_waiting)
     }
 
+    fn find_maxmemory_formula(&self, container: &str) -> Option<&str> {
+        self.find_value(container, size::MAXMEMORY).filter(|value| !value.is_waiting)?.formula.as_deref()
+    }
+
     fn find_value(&self, container: &str, path: &str) -> Option<&OwnedValue> {
         self.values.iter().find(|value| value.container == container && value.path == path)
     }
@@ -178,7 +169,7 @@ impl OwnedValues {
 
 impl FromIterator<OwnedValue> for OwnedValues {
     fn from_iter<Values: IntoIterator<Item = OwnedValue>>(values: Values) -> Self {
-        Self { values: values.into_iter().collect(), ..Self::default() }
+        Self { values: values.into_iter().collect() }
     }
 }
 
@@ -194,6 +185,10 @@ pub struct OwnedValue {
     /// True if the value is an awaited directive: the object lacks it, and Plimsoll writes it once no other source sets
     /// it.
     pub is_waiting: bool,
+    /// The formula that derived the value, under its name in the mark, such as `ratio:0.75`.
+    pub formula: Option<String>,
+    /// True if the value is a memory limit that came from a LimitRange's default.
+    pub is_from_limit_range: bool,
 }
 
 /// A maxmemory that Plimsoll has set.
@@ -219,6 +214,8 @@ mod tests {
             path: "maxmemory".to_owned(),
             maxmemory: Some(OwnedMaxmemory { bytes: 800 * MIB, limit_bytes: GIB }),
             is_waiting: false,
+            formula: None,
+            is_from_limit_range: false,
         };
         let owned = std::iter::once(maxmemory).collect();
         let context = Context::new(Door::Admission, Lifecycle::MayHoldData, Derivation::default()).owned(owned);

@@ -158,8 +158,14 @@ mod tests {
 
     #[test]
     fn is_safe_on_create_and_for_an_owned_directive() {
-        let owned_value =
-            OwnedValue { container: "redis".into(), path: POLICY.into(), maxmemory: None, is_waiting: false };
+        let owned_value = OwnedValue {
+            container: "redis".into(),
+            path: POLICY.into(),
+            maxmemory: None,
+            is_waiting: false,
+            formula: None,
+            is_from_limit_range: false,
+        };
         let trust = |lifecycle, owned| fix(&context(lifecycle, owned), &["redis-server"]).applicability;
         assert_eq!(trust(Lifecycle::Creating, OwnedValues::default()), Applicability::Safe);
         assert_eq!(trust(Lifecycle::MayHoldData, OwnedValues::default()), Applicability::Unsafe);

@@ -140,13 +140,6 @@ impl Violation {
         Self::new(identity, rule.severity, at, message)
     }
 
-    /// Marks the violation as a case that `ruleset` added to an older rule. Until the user selects that ruleset, the
-    /// violation at most warns and fails no run.
-    pub(crate) fn since_ruleset(mut self, ruleset: Ruleset) -> Self {
-        self.since = Some(ruleset);
-        self
-    }
-
     pub(crate) fn with_fix(mut self, fix: impl Into<Fix>) -> Self {
         self.set_fix(fix.into());
         self

@@ -210,10 +210,7 @@ fn choose_maxmemory_line(
     if previous_line.is_none() && !lines.is_empty() {
         return None;
     }
-    let mut owned: OwnedValues = previous_line.iter().map(|line| line.owned_by(&server.name)).collect();
-    if let Some(derived) = previous_line.and_then(|line| line.derived.as_ref()) {
-        owned.record_maxmemory_derivation(&server.name, &derived.by);
-    }
+    let owned: OwnedValues = previous_line.iter().map(|line| line.owned_by(&server.name)).collect();
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
     let line = match (previous_line, derive_maxmemory_line(&context, &workload, server, key)) {
         (Some(previous_line), Some(derived))

@@ -138,7 +138,14 @@ impl Entry {
     pub(crate) fn to_owned_value(&self, key: &Key) -> OwnedValue {
         let sizes = self.maxmemory_bytes().zip(self.limit_bytes()).filter(|_| key.path == size::MAXMEMORY);
         let maxmemory = sizes.map(|(bytes, limit_bytes)| OwnedMaxmemory { bytes, limit_bytes });
-        OwnedValue { container: key.container.clone(), path: key.path.clone(), maxmemory, is_waiting: false }
+        OwnedValue {
+            container: key.container.clone(),
+            path: key.path.clone(),
+            maxmemory,
+            is_waiting: false,
+            formula: self.derive.clone(),
+            is_from_limit_range: self.is_limit_from_limit_range(),
+        }
     }
 
     /// Returns the directive's value in bytes; `None` if the entry is not a directive with a memory size.

@@ -7,24 +7,14 @@ use crate::patch::container_path;
 use crate::patch::delivery::delivered::DeliveredDirectives;
 use crate::patch::delivery::directive::Directive;
 use crate::patch::delivery::path::DeliveryPath;
-use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{OwnedValue, OwnedValues};
 
 /// Converts the `present` and the `waiting` entries to the form that rules read.
 pub(crate) fn build_owned_values(present: &Mark, waiting: &Mark) -> OwnedValues {
-    let maxmemory_entries = present.entries.iter().filter(|(key, _)| key.path == MAXMEMORY);
-    let default_limits = present.entries.iter().filter(|(_, entry)| entry.is_limit_from_limit_range());
     let present = present.entries.iter().map(|(key, entry)| entry.to_owned_value(key));
     let waiting =
         waiting.entries.iter().map(|(key, entry)| OwnedValue { is_waiting: true, ..entry.to_owned_value(key) });
-    let mut values: OwnedValues = present.chain(waiting).collect();
-    for (key, entry) in maxmemory_entries {
-        values.record_maxmemory_derivation(&key.container, entry.derive.as_deref().unwrap_or_default());
-    }
-    for (key, _) in default_limits {
-        values.record_limit_from_limit_range(&key.container);
-    }
-    values
+    present.chain(waiting).collect()
 }
 
 /// Returns true if `object` still has the value that `mark` lists under `key`.

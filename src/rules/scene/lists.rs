@@ -14,7 +14,6 @@ use crate::rules::before::WorkloadBeforeChange;
 use crate::rules::context::Context;
 use crate::rules::info::Door;
 use crate::rules::maxmemory::headroom::Writes;
-use crate::rules::ruleset::Ruleset;
 use crate::workload::{RenderingFacts, Workload};
 
 /// The context of a rule: one workload with the objects around it. The type is `pub` because
@@ -35,8 +34,6 @@ pub struct Scene<'a> {
     /// The memory limit in bytes for a new server that specifies no memory.
     default_memory: Option<u64>,
     may_go_back: bool,
-    /// The version of the rules that the policy pins.
-    ruleset: Option<Ruleset>,
     pub(super) purpose: Option<KnownPurpose>,
     /// The model of a deleted workload that last ran on the same data.
     pub(super) deleted_workload: Option<&'a Workload>,
@@ -70,7 +67,6 @@ impl<'a> Scene<'a> {
             writes: None,
             default_memory: None,
             may_go_back: false,
-            ruleset: None,
             purpose: None,
             deleted_workload: None,
             before: None,
@@ -144,10 +140,6 @@ impl<'a> Scene<'a> {
 
     pub(crate) fn default_memory_limit(&self) -> Option<u64> {
         self.default_memory
-    }
-
-    pub(crate) fn with_ruleset(self, ruleset: Option<Ruleset>) -> Self {
-        Self { ruleset, ..self }
     }
 
     pub(crate) fn context(&self) -> &'a Context<'a> {
