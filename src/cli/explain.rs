@@ -7,9 +7,9 @@ use clap::Args;
 use super::failure::CliError;
 use super::output::print_text;
 use super::rules::{load_profile, load_shipped_profiles};
-use crate::policy::PROFILE_NAMES;
+use crate::policy::{PROFILE_NAMES, Ruleset};
 use crate::report::{ExplainPage, RulePage};
-use crate::rules::{self, NOTICES, Ruleset};
+use crate::rules::{self, NOTICES};
 
 #[derive(Debug, Args)]
 pub(crate) struct ExplainCommand {

@@ -25,7 +25,7 @@ use crate::manifests::{
     ManifestSet, MessageLevel, STDIN, add_namespaces_purposes_and_clients_to_policies, read_stdin_unless_too_large,
 };
 use crate::policy::MemorySize;
-use crate::policy::Policies;
+use crate::policy::{Policies, Ruleset};
 use crate::report::Page;
 use crate::report::RunSettings;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -110,7 +110,6 @@ impl FixCommand {
             .with_defaults_from_settings(&settings)?
             .load_policies()?
             .with_ignored_rules(&settings.file.ignored);
-        let ruleset = policies.newest_ruleset_named_by_any_policy();
         match selection.memory {
             Some(bytes) if !self.workload.is_empty() => {
                 policies = policies.with_given_memory(GivenMemory::Resize(bytes));
@@ -250,7 +249,7 @@ fn read_stdin_if_requested(input: &ProjectInput) -> Result<Option<Vec<u8>>, CliE
 
 /// A stream has no mark to keep the values of the last deploy. So its user must accept each ruleset by its number.
 fn explain_ruleset_of_stream() -> String {
-    let ruleset = rules::Ruleset::CURRENT;
+    let ruleset = Ruleset::CURRENT;
     format!(
         "`fix -` needs `--ruleset {ruleset}` on its command line, because another version may write other values, \
          and a changed value restarts a server.\n\

@@ -14,8 +14,7 @@ use super::args::policies::ModeArg;
 use super::args::text_file;
 use super::failure::CliError;
 use crate::kubernetes::{is_dns_label, text_at};
-use crate::policy::{EnforceLabel, ImageAlias, MemorySize, PROFILE_NAMES, Policies};
-use crate::rules::Ruleset;
+use crate::policy::{EnforceLabel, ImageAlias, MemorySize, PROFILE_NAMES, Policies, Ruleset};
 
 const NAMESPACE: &str = include_str!("../../deploy/manifests/namespace.yaml");
 const RBAC: &str = include_str!("../../deploy/manifests/rbac.yaml");

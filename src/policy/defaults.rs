@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::api::images::ImageAlias;
 use super::api::schema::FixDestination;
 use super::memory_size::MemorySize;
-use crate::rules::ruleset::Ruleset;
+use super::ruleset::Ruleset;
 use crate::yaml::{Diagnostic, Path};
 
 const BASELINE: &str = "baseline";

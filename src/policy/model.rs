@@ -9,10 +9,10 @@ use super::api::matching::RawMatch;
 use super::api::schema::{DeliveryMode, FixDestination, OnBudget, OnError, OnRecovery, RawExceptions, Replaces};
 use super::custom_rules::CustomRule;
 use super::memory_size::MemorySize;
+use super::ruleset::Ruleset;
 use crate::purpose::{Purpose, PurposeSource};
 use crate::rules::{
-    self, ConfiguredRule, Derivation, Door, GivenMemory, OutputBufferClass, RuleInfo, Ruleset, Severity, Violation,
-    Writes,
+    self, ConfiguredRule, Derivation, Door, GivenMemory, OutputBufferClass, RuleInfo, Severity, Violation, Writes,
 };
 
 /// A loaded and validated `RedisPolicy` or profile.

@@ -16,9 +16,10 @@ use super::exception::Exception;
 use super::ignored::IgnoredRule;
 use super::model::Policy;
 use super::purposes::{PurposeDeclaration, RepositoryPurposes};
+use super::ruleset::Ruleset;
 use crate::kubernetes::{Inventory, ObjectRef, text_at};
 use crate::purpose::RepositoryEvidence;
-use crate::rules::{self, Finding, GivenMemory, Ruleset};
+use crate::rules::{self, Finding, GivenMemory};
 use crate::workload::{ImageAliases, Surroundings, Workload};
 use crate::yaml::format_did_you_mean_or_choices;
 

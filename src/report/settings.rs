@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::gate::Gate;
-use crate::policy::{Action, Mode, Policies};
-use crate::rules::{Ruleset, Severity};
+use crate::policy::{Action, Mode, Policies, Ruleset};
+use crate::rules::Severity;
 
 /// The maximum number of policies that a description of the settings lists by name.
 const MAX_LISTED_POLICIES: usize = 5;
@@ -55,7 +55,7 @@ impl RunSettings {
         Self {
             profile: defaults.profile,
             profile_from: None,
-            ruleset: Some(defaults.ruleset_in_force().to_string()),
+            ruleset: Some(Ruleset::in_force(defaults.ruleset).to_string()),
             ruleset_from: None,
             mode: policies.mode,
             policies: used,

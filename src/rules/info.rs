@@ -12,7 +12,6 @@ use super::harm::Harm;
 use super::input::RequiredRuleInput;
 use super::profile::{AUDIT, Profiles};
 use super::rule::ConfiguredRule;
-use super::ruleset::Ruleset;
 use super::same_cause::SameCause;
 use crate::operators::OperatorFeature;
 
@@ -59,9 +58,6 @@ pub struct RuleInfo {
     pub at_config_map: Strongest,
     /// The kinds of objects to look up for the rule, besides the workload, its ConfigMaps and its LimitRanges.
     pub needs: &'static [&'static str],
-    /// The major and minor version of Plimsoll that introduced the rule. A policy with an older `ruleset` only audits
-    /// the rule.
-    pub since: (u16, u16),
     /// An alternative id that users may write for the rule.
     pub(crate) alias: Option<&'static str>,
     /// The group of settings that the rule checks and fixes.
@@ -91,9 +87,8 @@ pub struct RuleInfo {
     /// True if the rule's findings mean that a server can't work or that its memory is unbounded. The profile `bounded`
     /// denies only the findings of such rules.
     pub(crate) is_essential: bool,
-    /// The ruleset from which admission denies the findings that one request proves, for a rule that finds more in files.
-    /// Under every older ruleset the profiles warn, and that warning counts for no `--fail-on`.
-    pub(crate) denies_proved_part_since: Option<Ruleset>,
+    /// True if admission reports only the findings that one request proves, and files can show more.
+    pub(crate) is_partial_at_admission: bool,
     /// True if the rule has no safe fix, but that of another rule, such as `save ""`, can resolve its findings.
     pub(crate) is_fixed_by_other_rules: bool,
     /// True if the rule is on only in a policy that names it, or whose `derive` is `resilient` or `headroom`.
@@ -141,7 +136,6 @@ impl RuleInfo {
         at_resize: AtResize { high: Strongest::Audit, lower: Strongest::Audit },
         at_config_map: Strongest::Warn,
         needs: &[],
-        since: (0, 1),
         alias: None,
         settings: None,
         harm: None,
@@ -155,7 +149,7 @@ impl RuleInfo {
         feature: None,
         with_first_limit: None,
         is_essential: false,
-        denies_proved_part_since: None,
+        is_partial_at_admission: false,
         is_fixed_by_other_rules: false,
         is_opt_in: false,
         always_fixes_caches: false,
@@ -171,7 +165,7 @@ impl RuleInfo {
 
     /// Returns true if admission reports only some of the rule's findings, or none.
     pub(crate) fn finds_more_in_files(&self) -> bool {
-        !self.doors.include(Door::Admission) || self.denies_proved_part_since.is_some()
+        !self.doors.include(Door::Admission) || self.is_partial_at_admission
     }
 }
 

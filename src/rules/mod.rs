@@ -49,7 +49,6 @@ mod resize;
 mod resource_fix;
 mod rule;
 mod rule_id;
-pub(crate) mod ruleset;
 mod same_cause;
 mod scene;
 mod security;
@@ -109,7 +108,6 @@ pub(crate) use self::remedy::{AdviceOption, Decision, Suggestion, format_advice_
 pub(crate) use self::resource_fix::ResourceFix;
 pub(crate) use self::rule::ConfiguredRule;
 pub use self::rule_id::RuleId;
-pub(crate) use self::ruleset::Ruleset;
 pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{
     BusProtectionCause, ClientEndpoint, DataCompatibility, DurableVolume, MemoryAutoscaler, Port, PredictedDataOutcome,

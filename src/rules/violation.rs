@@ -12,7 +12,6 @@ use super::precaution::Precaution;
 use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks, format_message_with_remarks};
 use super::remedy::{AdviceOption, format_advice_options};
 use super::rule_id::RuleId;
-use super::ruleset::Ruleset;
 use super::step::AdviceStep;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::purpose::{KnownPurpose, PurposeSource};
@@ -25,8 +24,6 @@ use crate::purpose::{KnownPurpose, PurposeSource};
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Violation {
     finding: Finding,
-    /// The ruleset in which the rule began to report this case, if that is later than the ruleset that added the rule.
-    pub(crate) since: Option<Ruleset>,
     /// The source of the server's purpose (declared or inferred), if the violation applies only because of that
     /// purpose.
     pub(crate) purpose_source: Option<PurposeSource>,
@@ -387,7 +384,6 @@ impl From<Finding> for Violation {
     fn from(finding: Finding) -> Self {
         Self {
             finding,
-            since: None,
             purpose_source: None,
             is_waived: false,
             is_only_in_files: false,

@@ -30,7 +30,6 @@ impl Setting {
         let profile = settings.profile;
         let defaults = InstallationDefaults {
             profile: profile.to_owned(),
-            ruleset: settings.ruleset.map(|ruleset| ruleset.parse().unwrap()),
             default_memory: settings.default_memory.map(|size| size.parse().unwrap()),
             ..InstallationDefaults::default()
         };

@@ -4,8 +4,7 @@ use clap::Args;
 
 use super::diagnostics::warn_of_unknown_rulesets;
 use super::policies::WriteToArg;
-use crate::policy::{InstallationDefaults, MemorySize, PROFILE_NAMES};
-use crate::rules::Ruleset;
+use crate::policy::{InstallationDefaults, MemorySize, PROFILE_NAMES, Ruleset};
 
 /// The settings of the webhook that the policies are for.
 #[derive(Debug, Args)]

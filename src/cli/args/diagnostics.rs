@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 
 use crate::cli::progress;
 use crate::kubernetes::to_printable_line;
-use crate::rules::Ruleset;
+use crate::policy::Ruleset;
 use crate::yaml::Diagnostic;
 
 /// The most diagnostics printed from one list. A folder of templates can produce many that are alike.

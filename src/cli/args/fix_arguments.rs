@@ -8,7 +8,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 use super::policies::PolicyArgs;
 use super::project::ProjectArgs;
 use crate::kubernetes::quote_for_shell;
-use crate::rules::Ruleset;
+use crate::policy::Ruleset;
 
 /// The project and policy options as the user typed them. Flatten this field first, because clap removes each argument
 /// from the matches as it reads it.

@@ -12,8 +12,7 @@ use super::settings::{ExplicitArguments, Settings};
 use super::text_file::{self, POLICY_FILE_DESCRIPTION};
 use crate::cli::failure::CliError;
 use crate::kubernetes::{is_dns_label, quote_for_shell};
-use crate::policy::{self, EnforceLabel, ImageAlias, InstallationDefaults, MemorySize, Policies};
-use crate::rules::Ruleset;
+use crate::policy::{self, EnforceLabel, ImageAlias, InstallationDefaults, MemorySize, Policies, Ruleset};
 
 /// The profile that `init` chooses.
 pub(crate) const RECOMMENDED_PROFILE: &str = "bounded";

@@ -14,10 +14,9 @@ use super::text_file;
 use crate::cli::failure::CliError;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Capabilities, Excludes, PathBoundary, UserChartValues, normalize_path_lexically};
-use crate::policy::{IgnoredRule, ImageAlias, InstallationDefaults, MemorySize, Policies, PurposeDeclaration};
+use crate::policy::{IgnoredRule, ImageAlias, InstallationDefaults, MemorySize, Policies, PurposeDeclaration, Ruleset};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
-use crate::rules::Ruleset;
 use crate::yaml::Position;
 
 /// The validated contents of plimsoll.toml. Paths are relative to the working directory.

@@ -11,8 +11,8 @@ use crate::cli::args::diagnostics::warn_of_unknown_rulesets;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;
 use crate::manifests::{PathBoundary, find_all_as_plain_files, quote_toml_string, read_file_unless_too_large};
+use crate::policy::Ruleset;
 use crate::report::format_count_with_noun;
-use crate::rules::Ruleset;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
 

@@ -34,8 +34,7 @@ use super::failure::CliError;
 use super::output::print_to_stdout;
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{find_repository_root, parent_folder};
-use crate::policy::{ImageAlias, MemorySize, PROFILE_NAMES};
-use crate::rules::Ruleset;
+use crate::policy::{ImageAlias, MemorySize, PROFILE_NAMES, Ruleset};
 
 /// The arguments.
 #[derive(Debug, Args)]

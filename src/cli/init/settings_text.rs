@@ -9,9 +9,8 @@ use super::questions::OFFERED_MEMORY;
 use super::servers::DiscoveredServer;
 use crate::kubernetes::to_printable_line;
 use crate::manifests::{SettingsChartEntry, quote_toml_string};
-use crate::policy::MemorySize;
+use crate::policy::{MemorySize, Ruleset};
 use crate::purpose::Purpose;
-use crate::rules::Ruleset;
 
 /// The settings that plimsoll.toml shares with the webhook.
 pub(super) struct WebhookSettings<'a> {

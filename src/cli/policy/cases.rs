@@ -20,9 +20,8 @@ use crate::cli::failure::CliError;
 use crate::engine::{Outcome, simulate_admission};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, Snapshot};
 use crate::manifests::{self, ManifestDocument, Manifests};
-use crate::policy::{Labels, Policies, Typed};
+use crate::policy::{Labels, Policies, Ruleset, Typed};
 use crate::report::CaseResult;
-use crate::rules::Ruleset;
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Path as YamlPath};
 

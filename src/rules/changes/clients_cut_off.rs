@@ -74,7 +74,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::CHANGED_FILES,
         needs: &["Service", "NetworkPolicy"],
-        since: (0, 4),
         harm: Some(Harm::Unreachable),
         change_harm: Some(ChangeHarm::Other),
     }

@@ -65,7 +65,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
         at_scale: Strongest::Warn,
-        since: (0, 4),
         change_harm: Some(ChangeHarm::PartLost),
         loses_data: Some(Severity::Medium),
     }

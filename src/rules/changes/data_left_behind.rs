@@ -72,7 +72,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
-        since: (0, 4),
         change_harm: Some(ChangeHarm::Other),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),

@@ -80,7 +80,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::CHANGED_FILES,
         needs: &["NetworkPolicy"],
-        since: (0, 4),
         change_harm: Some(ChangeHarm::Refused),
     }
 }

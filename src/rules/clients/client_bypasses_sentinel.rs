@@ -89,7 +89,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
         doors: Doors::FILES_AND_CLUSTER,
-        since: (0, 2),
         explains: &[OutageCause::ServiceMissesMaster],
     }
 }

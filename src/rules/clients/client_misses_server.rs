@@ -99,7 +99,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["Service"],
-        since: (0, 4),
         harm: Some(Harm::Unreachable),
     }
 }

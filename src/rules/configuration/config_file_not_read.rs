@@ -54,7 +54,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        since: (0, 2),
     }
 }
 

@@ -11,7 +11,6 @@ use crate::rules::info::{Door, FixSafety};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, StartVariant};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container};
@@ -68,11 +67,10 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 4),
         explains: &[OutageCause::ConfigMissing],
         harm: Some(Harm::FailedStart),
         is_essential: true,
-        denies_proved_part_since: Some(Ruleset::V0_11),
+        is_partial_at_admission: true,
     }
 }
 

@@ -96,7 +96,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         doors: Doors::ADMISSION,
-        since: (0, 2),
         harm: Some(Harm::FailedStart),
         change_harm: Some(ChangeHarm::NotLoaded),
         is_essential: true,

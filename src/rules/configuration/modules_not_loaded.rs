@@ -48,7 +48,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        since: (0, 3),
     }
 }
 

@@ -48,7 +48,6 @@ rule! {
         fix: FixSafety::Safe,
         profiles: Profiles::all(WARN),
         stage: Some(Stage::Topology),
-        since: (0, 4),
     }
 }
 

@@ -76,7 +76,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).cache(AUDIT),
         doors: Doors::ADMISSION,
-        since: (0, 2),
         change_harm: Some(ChangeHarm::NotLoaded),
     }
 }

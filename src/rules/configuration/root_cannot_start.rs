@@ -59,7 +59,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        since: (0, 3),
         harm: Some(Harm::FailedStart),
     }
 }

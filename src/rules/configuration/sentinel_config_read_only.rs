@@ -53,7 +53,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(DENY),
-        since: (0, 2),
         explains: &[OutageCause::SentinelFileUnwritable],
         harm: Some(Harm::FailedStart),
         is_essential: true,

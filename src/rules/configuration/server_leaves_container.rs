@@ -50,7 +50,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(DENY),
-        since: (0, 2),
         harm: Some(Harm::FailedStart),
         is_essential: true,
     }

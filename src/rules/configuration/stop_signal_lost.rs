@@ -58,7 +58,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).cache(AUDIT),
-        since: (0, 3),
         is_about_durability: true,
     }
 }

@@ -73,7 +73,6 @@ rule! {
         fix: FixSafety::Unsafe,
         profiles: Profiles::all(AUDIT).production(WARN),
         stage: Some(Stage::Request),
-        since: (0, 2),
         settings: Some(SettingGroup::Request),
         follows_resources: true,
     }

@@ -48,7 +48,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
-        since: (0, 2),
         follows_resources: true,
     }
 }

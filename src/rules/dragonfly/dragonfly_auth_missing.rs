@@ -49,7 +49,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 3),
         finds_no_password: true,
     }
 }

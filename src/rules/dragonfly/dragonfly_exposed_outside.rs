@@ -55,7 +55,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY_UNLESS_PRIVATE).cache(DENY_UNLESS_PRIVATE),
         needs: &["Service"],
-        since: (0, 3),
         harm: Some(Harm::Intrusion),
         lists_services: true,
     }

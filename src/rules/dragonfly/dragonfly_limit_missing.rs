@@ -51,7 +51,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 3),
         harm: Some(Harm::OomKill),
         is_essential: true,
     }

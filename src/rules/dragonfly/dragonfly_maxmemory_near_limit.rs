@@ -57,7 +57,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
-        since: (0, 3),
         harm: Some(Harm::OomKill),
         is_essential: true,
         replaces: &[DragonflyLimitMissing::INFO.id],

@@ -50,7 +50,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
-        since: (0, 3),
     }
 }
 

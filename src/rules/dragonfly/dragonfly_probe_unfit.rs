@@ -55,7 +55,6 @@ rule! {
         severity: Severity::Low,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
-        since: (0, 3),
         harm: Some(Harm::ProbeKill),
     }
 }

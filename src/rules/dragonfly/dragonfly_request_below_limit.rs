@@ -52,7 +52,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        since: (0, 3),
         replaces: &[DragonflyLimitMissing::INFO.id],
     }
 }

@@ -60,7 +60,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
-        since: (0, 2),
         harm: Some(Harm::OomKill),
     }
 }

@@ -48,7 +48,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
-        since: (0, 9),
     }
 }
 

@@ -77,7 +77,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["VerticalPodAutoscaler", "HorizontalPodAutoscaler"],
-        since: (0, 2),
         harm: Some(Harm::OomKill),
     }
 }

@@ -64,7 +64,6 @@ rule! {
         severity: Severity::Low,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
-        since: (0, 3),
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),
         follows_resources: true,

@@ -53,7 +53,6 @@ rule! {
         stage: Some(Stage::Maxmemory),
         adds_directive: Some(MAXMEMORY_POLICY),
         reported_with: Some(MAXMEMORY),
-        since: (0, 4),
         settings: Some(SettingGroup::MaxmemoryDirective),
     }
 }

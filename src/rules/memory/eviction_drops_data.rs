@@ -54,7 +54,6 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY),
         // This fix must run before the fix that adds a maxmemory, because eviction starts once there is one.
         stage: Some(Stage::Limit),
-        since: (0, 4),
         settings: Some(SettingGroup::Limit),
         loses_data: Some(Severity::Low),
     }

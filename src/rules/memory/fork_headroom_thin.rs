@@ -81,7 +81,6 @@ rule! {
         profiles: Profiles::all(AUDIT)
             .production(WARN.by_severity(&[(Severity::Info, ProfileAction::Audit)]).params(&[("critical", "true")])),
         stage: Some(Stage::Maxmemory),
-        since: (0, 2),
         settings: Some(SettingGroup::MaxmemoryValue),
         harm: Some(Harm::OomKill),
         chart_topic: Some(ChartTopic::Resources),

@@ -54,7 +54,6 @@ rule! {
         severity: Severity::Info,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
-        since: (0, 2),
         is_always_listed: true,
     }
 }

@@ -77,7 +77,6 @@ rule! {
         profiles: Profiles::all(AUDIT)
             .production(WARN.params(&[("purpose", "store")]))
             .cache(DENY.by_severity(&[(Severity::Info, ProfileAction::Audit)]).params(&[("purpose", "cache")])),
-        since: (0, 2),
     }
 }
 

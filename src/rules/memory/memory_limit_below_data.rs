@@ -110,7 +110,6 @@ rule! {
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         reported_with: Some(size::MAXMEMORY),
         doors: Doors::ADMISSION,
-        since: (0, 3),
         change_harm: Some(ChangeHarm::NotLoaded),
         is_essential: true,
     }

@@ -67,7 +67,6 @@ rule! {
         stage: Some(Stage::Maxmemory),
         adds_directive: Some(REPLICA_BUFFER),
         reported_with: Some(size::MAXMEMORY),
-        since: (0, 3),
         settings: Some(SettingGroup::MaxmemoryDirective),
         follows_resources: true,
     }

@@ -87,7 +87,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
-        since: (0, 2),
         harm: Some(Harm::OomKill),
         follows_resources: true,
     }

@@ -64,7 +64,6 @@ rule! {
         stage: Some(Stage::Maxmemory),
         adds_directive: Some(SUBSCRIBER_BUFFER),
         reported_with: Some(size::MAXMEMORY),
-        since: (0, 3),
         settings: Some(SettingGroup::MaxmemoryDirective),
         follows_resources: true,
         is_opt_in: true,

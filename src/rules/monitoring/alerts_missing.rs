@@ -77,7 +77,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         doors: Doors::CLUSTER,
         needs: &["PodMonitor", "PrometheusRule", "ServiceMonitor"],
-        since: (0, 2),
     }
 }
 

@@ -86,7 +86,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN.params(&[("required", "true")])),
         doors: Doors::FILES_AND_CLUSTER,
-        since: (0, 2),
         feature: Some(OperatorFeature::Exporter),
     }
 }

@@ -68,7 +68,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["PodMonitor", "ServiceMonitor"],
-        since: (0, 2),
     }
 }
 

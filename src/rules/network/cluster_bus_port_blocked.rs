@@ -71,7 +71,6 @@ rule! {
         stage: Some(Stage::Network),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["NetworkPolicy"],
-        since: (0, 2),
         explains: &[OutageCause::NodesCutOff],
     }
 }

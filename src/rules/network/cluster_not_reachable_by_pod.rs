@@ -64,7 +64,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         needs: &["Service"],
-        since: (0, 2),
         harm: Some(Harm::Unreachable),
     }
 }

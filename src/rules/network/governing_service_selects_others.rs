@@ -59,7 +59,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["Service"],
-        since: (0, 2),
     }
 }
 

@@ -75,7 +75,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["NetworkPolicy", "Service"],
-        since: (0, 3),
         harm: Some(Harm::Unreachable),
     }
 }

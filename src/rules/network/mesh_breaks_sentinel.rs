@@ -53,7 +53,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        since: (0, 2),
     }
 }
 

@@ -82,7 +82,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN.params(&[("required", "true")])),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["NetworkPolicy"],
-        since: (0, 2),
         in_values: Some(advise_chart_values),
     }
 }

@@ -72,7 +72,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
         stage: Some(Stage::Network),
         needs: &["Service"],
-        since: (0, 2),
         in_values: Some(advise_chart_values),
     }
 }

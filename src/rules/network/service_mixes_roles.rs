@@ -68,7 +68,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         needs: &["Service"],
-        since: (0, 2),
         explains: &[OutageCause::ServiceMissesMaster],
     }
 }

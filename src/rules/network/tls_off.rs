@@ -43,7 +43,6 @@ rule! {
         severity: Severity::Info,
         fix: FixSafety::Display,
         profiles: Profiles::all(OFF),
-        since: (0, 2),
     }
 }
 

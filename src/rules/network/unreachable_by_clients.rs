@@ -61,7 +61,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
         needs: &["Service"],
-        since: (0, 2),
         harm: Some(Harm::Unreachable),
         is_essential: true,
     }

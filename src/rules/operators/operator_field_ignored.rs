@@ -71,7 +71,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         doors: Doors::WARN_AT_ADMISSION,
-        since: (0, 2),
     }
 }
 

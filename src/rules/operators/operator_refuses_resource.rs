@@ -63,7 +63,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 2),
         harm: Some(Harm::FailedStart),
         is_essential: true,
     }

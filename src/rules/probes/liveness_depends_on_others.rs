@@ -65,7 +65,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
-        since: (0, 2),
         harm: Some(Harm::ProbeKill),
         in_values: Some(advise_chart_values),
     }

@@ -89,7 +89,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(MUTATE_OR_WARN).cache(WARN),
         // After `Stage::Probes`: the copy must have the raised timeouts, or a second fix would change an owned value.
         stage: Some(Stage::Network),
-        since: (0, 2),
         follows_data_size: true,
         harm: Some(Harm::ProbeKill),
         explains: &[OutageCause::Loading],

@@ -63,7 +63,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
-        since: (0, 4),
         harm: Some(Harm::FailedStart),
     }
 }

@@ -69,7 +69,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 2),
         harm: Some(Harm::ProbeKill),
         is_essential: true,
     }

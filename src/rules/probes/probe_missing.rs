@@ -54,7 +54,6 @@ rule! {
         fix: FixSafety::Unsafe,
         profiles: Profiles::all(AUDIT).production(WARN),
         stage: Some(Stage::Probes),
-        since: (0, 2),
         chart_topic: Some(ChartTopic::Probes),
     }
 }

@@ -67,7 +67,6 @@ rule! {
         severity: Severity::Low,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
-        since: (0, 2),
         in_values: Some(advise_chart_values),
     }
 }

@@ -55,7 +55,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
-        since: (0, 2),
         follows_data_size: true,
         is_about_durability: true,
     }

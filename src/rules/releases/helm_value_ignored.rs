@@ -70,7 +70,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         doors: Doors::FILES,
-        since: (0, 4),
     }
 }
 

@@ -79,7 +79,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 2),
         input: Some(RequiredRuleInput::Password),
         finds_no_password: true,
     }

@@ -50,7 +50,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
-        since: (0, 2),
         harm: Some(Harm::FailedPull),
         in_values: Some(advise_as_helm_values),
     }

@@ -46,7 +46,6 @@ rule! {
         severity: Severity::Low,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
-        since: (0, 2),
     }
 }
 

@@ -73,7 +73,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
-        since: (0, 2),
         change_harm: Some(ChangeHarm::Other),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),

@@ -62,7 +62,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["CronJob"],
-        since: (0, 2),
     }
 }
 

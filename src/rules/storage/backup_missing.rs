@@ -89,7 +89,6 @@ rule! {
         profiles: Profiles::all(OFF).production(WARN),
         doors: Doors::CLUSTER,
         needs: &["CronJob", "Schedule", "VolumeSnapshot"],
-        since: (0, 2),
         is_about_durability: true,
         replaces: &[StorageEphemeral::INFO.id],
     }

@@ -55,7 +55,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        since: (0, 4),
         loses_data: Some(Severity::Medium),
     }
 }

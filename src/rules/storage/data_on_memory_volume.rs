@@ -53,7 +53,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 2),
         harm: Some(Harm::OomKill),
         loses_data: Some(Severity::Medium),
     }

@@ -64,7 +64,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(DENY),
-        since: (0, 2),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),
     }

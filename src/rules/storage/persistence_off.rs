@@ -51,7 +51,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(OFF).production(WARN),
-        since: (0, 2),
         chart_topic: Some(ChartTopic::Directive("appendonly")),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),

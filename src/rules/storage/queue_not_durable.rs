@@ -60,7 +60,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN.by_severity(&[(Severity::Info, ProfileAction::Audit)]))
             .production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
-        since: (0, 4),
         is_never_minor: true,
         loses_data: Some(Severity::Low),
     }

@@ -66,7 +66,6 @@ rule! {
         // A maxmemory may depend on whether the server forks, as it does on the limit.
         stage: Some(Stage::Limit),
         adds_directive: Some(SAVE),
-        since: (0, 3),
         settings: Some(SettingGroup::Limit),
         always_fixes_caches: true,
     }

@@ -88,7 +88,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN).cache(OFF),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["StorageClass"],
-        since: (0, 2),
         is_about_durability: true,
         replaces: &[StorageEphemeral::INFO.id],
     }

@@ -77,7 +77,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
         doors: Doors::WARN_AT_ADMISSION,
-        since: (0, 2),
         explains: &[OutageCause::OldAddresses],
         feature: Some(OperatorFeature::NodesFileClaim),
     }

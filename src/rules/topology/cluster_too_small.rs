@@ -58,7 +58,6 @@ rule! {
         // Admission only warns, because the workloads of the other shards may be applied later.
         doors: Doors::WARN_AT_ADMISSION,
         at_scale: Strongest::Warn,
-        since: (0, 2),
     }
 }
 

@@ -57,7 +57,6 @@ rule! {
         // Admission only warns, because the workload of the replicas may be applied later.
         doors: Doors::WARN_AT_ADMISSION,
         at_scale: Strongest::Warn,
-        since: (0, 2),
         explains: &[OutageCause::TooFewReplicas],
         is_essential: true,
     }

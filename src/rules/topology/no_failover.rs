@@ -51,7 +51,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(OFF).production(WARN),
         doors: Doors::WARN_AT_ADMISSION,
-        since: (0, 2),
         in_values: Some(advise_failover_in_helm_values),
     }
 }

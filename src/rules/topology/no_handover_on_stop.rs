@@ -99,7 +99,6 @@ rule! {
         severity: Severity::Low,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
-        since: (0, 2),
         chart_topic: Some(ChartTopic::Hook),
     }
 }

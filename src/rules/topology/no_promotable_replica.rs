@@ -72,7 +72,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).cache(AUDIT),
         doors: Doors::WARN_AT_ADMISSION,
-        since: (0, 2),
         explains: &[OutageCause::DeadMaster],
     }
 }

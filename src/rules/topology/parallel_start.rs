@@ -61,7 +61,6 @@ rule! {
         severity: Severity::Medium,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT).production(WARN),
-        since: (0, 2),
     }
 }
 

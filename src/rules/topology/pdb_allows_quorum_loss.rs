@@ -67,7 +67,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["PodDisruptionBudget", "HorizontalPodAutoscaler"],
-        since: (0, 2),
         in_values: Some(advise_pdb_in_helm_values),
     }
 }

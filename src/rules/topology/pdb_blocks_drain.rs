@@ -63,7 +63,6 @@ rule! {
         profiles: Profiles::all(AUDIT).production(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["PodDisruptionBudget", "HorizontalPodAutoscaler"],
-        since: (0, 2),
     }
 }
 

@@ -71,7 +71,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 2),
     }
 }
 

@@ -63,7 +63,6 @@ rule! {
         profiles: Profiles::all(WARN),
         doors: Doors::FILES_AND_CLUSTER,
         needs: &["Service"],
-        since: (0, 4),
     }
 }
 

@@ -89,7 +89,6 @@ rule! {
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
         needs: &["Service"],
-        since: (0, 2),
     }
 }
 

@@ -67,7 +67,6 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY).cache(DENY),
         at_scale: Strongest::Warn,
         needs: &["Service"],
-        since: (0, 2),
         alias: Some("deployment-splits-data"),
     }
 }

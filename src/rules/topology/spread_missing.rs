@@ -68,7 +68,6 @@ rule! {
         fix: FixSafety::Unsafe,
         profiles: Profiles::all(AUDIT).production(WARN),
         stage: Some(Stage::Topology),
-        since: (0, 2),
         harm: Some(Harm::NodeLoss),
         chart_topic: Some(ChartTopic::Affinity),
         feature: Some(OperatorFeature::ShardSpread),

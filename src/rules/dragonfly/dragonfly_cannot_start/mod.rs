@@ -79,7 +79,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
-        since: (0, 3),
         harm: Some(Harm::FailedStart),
         is_essential: true,
     }

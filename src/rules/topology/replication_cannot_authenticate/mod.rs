@@ -73,7 +73,6 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
-        since: (0, 2),
         explains: &[fault::OutageCause::MasterRefusesLogin, fault::OutageCause::SentinelsCutOff],
         chart_topic: Some(ChartTopic::SentinelLogin),
     }
