@@ -275,7 +275,7 @@ fn modules_do_not_reexport_items_of_other_modules() {
         let foreign: Vec<String> = offered
             .filter(|used| used.path.get(1).is_some_and(|other| other != module))
             .map(|used| used.path.join("::"))
-            // Released as `workload::Needs` and `workload::Name`.
+            // The model's facts hold these.
             .filter(|path| !(path_in_crate == "workload" && path.starts_with("crate::needs::")))
             .collect();
         assert!(foreign.is_empty(), "{path_in_crate} offers {foreign:?}");
