@@ -3,44 +3,36 @@
 
 use std::path::PathBuf;
 
-/// The settings that `plimsoll init` writes. `policy.yaml` has them for the benchmarks that run in process.
-const NEWEST: Settings = Settings { profile: "bounded", ruleset: "0.11" };
-/// Those of the last release. Both builds run under them, so that they do the same work.
-const RELEASED: Settings = Settings { profile: "bounded", ruleset: "0.9" };
+/// The profile that `plimsoll init` writes. `policy.yaml` has it for the benchmarks that run in process.
+const PROFILE: &str = "--profile=bounded";
+/// Two builds that are compared run under the same ruleset, so that they do the same work.
+const COMPARED: &[&str] = &[PROFILE, "--ruleset=0.11"];
 
-#[derive(Clone, Copy)]
-struct Settings {
-    profile: &'static str,
-    ruleset: &'static str,
-}
-
-/// A binary under one profile and ruleset.
+/// A binary with its settings.
 pub(crate) struct Build {
     /// Its name in tables, which is also valid for a namespace.
     pub(crate) name: String,
     pub(crate) program: PathBuf,
-    settings: Settings,
+    options: &'static [&'static str],
 }
 
 impl Build {
-    /// Returns this build under the newest settings.
     pub(crate) fn current() -> Self {
         let program = std::env::var_os("MEASURED").unwrap_or_else(|| env!("CARGO_BIN_EXE_plimsoll").into());
-        Self::new("plimsoll", program.into(), NEWEST)
+        Self { name: "plimsoll".to_owned(), program: program.into(), options: &[PROFILE] }
     }
 
     /// Lists the builds to measure. The last is the current one.
     pub(crate) fn all() -> Vec<Self> {
         let Some(baseline) = std::env::var_os("BASELINE") else { return vec![Self::current()] };
-        vec![Self::new("baseline", baseline.into(), RELEASED), Self::new("plimsoll", Self::current().program, RELEASED)]
+        vec![
+            Self { name: "baseline".to_owned(), program: baseline.into(), options: COMPARED },
+            Self { options: COMPARED, ..Self::current() },
+        ]
     }
 
-    /// Returns the options that choose its ruleset and profile.
-    pub(crate) fn options(&self) -> [&'static str; 4] {
-        ["--ruleset", self.settings.ruleset, "--profile", self.settings.profile]
-    }
-
-    fn new(name: &str, program: PathBuf, settings: Settings) -> Self {
-        Self { name: format!("{name}-{}", settings.ruleset.replace('.', "-")), program, settings }
+    /// Returns the options that choose its settings.
+    pub(crate) fn options(&self) -> &'static [&'static str] {
+        self.options
     }
 }

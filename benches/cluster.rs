@@ -45,9 +45,9 @@ struct Hook {
     process: Option<Process>,
 }
 
-/// Returns the options of `serve`. The tests would switch most rules off if these began with `--profile`.
+/// Returns the options of `serve`.
 fn options(build: &Build) -> Serve {
-    Serve::default().flags(&build.options())
+    Serve::default().flags(build.options())
 }
 
 fn find_process(build: &Build) -> Process {

@@ -4,4 +4,3 @@ kind: RedisPolicy
 metadata: {name: benchmarks}
 spec:
   extends: bounded
-  ruleset: "0.11"

@@ -18,9 +18,6 @@ use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
-const POLICY: &str =
-    "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: all}, spec: {ruleset: '0.4'}}";
-
 /// Each release with its count. Raise one only for work that is worth its cost, and lower it after a gain.
 const COUNTS: [(&str, usize); 2] = [
     (include_str!("../benches/check/redis.yaml"), 4_500),
@@ -37,7 +34,7 @@ async fn a_create_allocates_within_five_percent_of_its_known_count() {
         let mut objects: Vec<Value> = serde_saphyr::from_multiple_with_options(&text, options).unwrap();
         let set = objects.extract_if(.., |object| object["kind"] == "StatefulSet").next().unwrap();
         let lookups = MemoryLookups::new(objects.into_iter().map(Arc::new).collect::<Vec<_>>());
-        let policies = Policies::parse(&[("policy.yaml".to_owned(), POLICY.to_owned())]).unwrap();
+        let policies = Policies::profile("baseline").unwrap();
         let reviewer = Reviewer::new(policies, Arc::new(lookups));
         // The first create also builds tables and starts threads.
         count_create(&reviewer, set.clone(), "first").await;

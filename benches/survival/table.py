@@ -25,7 +25,6 @@ import survive
 Json = dict[str, Any]
 UNPATCHED = "unpatched"
 PROFILES = [UNPATCHED, "production", "bounded"]
-RULESET = "0.11"
 LIMITS_MIB = [64, 128, 256]
 LARGE_MIB = 1024
 # The rule that names a server's weakest point.
@@ -129,7 +128,7 @@ def set_up(binary: Path, profile: str, load: Load, limit_mib: int) -> Setup:
     objects = workload("master", load, limit_mib, own)
     if load.has_replica:
         objects += workload("replica", load, limit_mib, ["--replicaof", "master-0.master", "6379"])
-    policy = ["--no-config", "--profile", profile, "--ruleset", RULESET]
+    policy = ["--no-config", "--profile", profile]
     with tempfile.TemporaryDirectory() as folder:
         for number, one in enumerate(objects):
             Path(folder, f"{number}.json").write_text(json.dumps(one, indent=2))

@@ -60,7 +60,7 @@ fn chart_table_entry_is_used_by_init_check_fix_size_and_generate() {
     assert_says(&run("init --yes"), &[pull]);
 
     pull_chart(folder);
-    let settings = "ruleset = '0.4'\nprofile = 'production'\n\n\
+    let settings = "profile = 'production'\n\n\
         [[chart]]\npath = 'vendor/example/tidepool'\nvalues = ['cart-values.yaml']\n";
     fs::write(folder.join("plimsoll.toml"), settings).unwrap();
     assert_says(

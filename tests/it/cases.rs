@@ -105,7 +105,7 @@ fn first_limit_is_withheld_if_maxmemory_is_unknown() {
     let (object, _) = case("baseline", "limit-onto-unknown-maxmemory");
     let (stored, warnings) = created("baseline", "limit-onto-unknown-maxmemory");
     assert_eq!(container(&stored)["resources"], container(&object)["resources"]);
-    assert!(warnings.iter().any(|warning| warning.starts_with("memory-limit-missing: ")), "{warnings:#?}");
+    assert!(warnings.iter().any(|warning| warning.starts_with("Plimsoll: memory-limit-missing: ")), "{warnings:#?}");
 }
 
 #[test]
@@ -136,8 +136,8 @@ fn raised_limit_with_unchanged_maxmemory_warns_on_update() {
     let [before, after, _] = <[Value; 3]>::try_from(objects("limit-raised-maxmemory-left")).unwrap();
     let before = Arc::new(before);
     let (_, verdict) = namespace.apply(&after, Some(&before));
-    let says = "maxmemory-fixed-while-limit-changes: container redis: the memory limit changes from 512Mi to 4Gi, maxmemory \
-                stays 384mb; set maxmemory to 3072mb with it";
+    let says = "Plimsoll: maxmemory-fixed-while-limit-changes: scale: container redis: the memory limit changes from \
+                512Mi to 4Gi, maxmemory stays 384mb; set maxmemory to 3072mb with it";
     assert!(verdict.warnings.iter().any(|warning| warning == says), "{:#?}", verdict.warnings);
 }
 
@@ -198,9 +198,10 @@ fn derived_maxmemory_comes_with_an_eviction_policy_or_a_warning() {
     let args = ["--save", "", "--appendonly", "no", "--maxmemory", "768mb", "--maxmemory-policy", "allkeys-lru"];
     assert_eq!(container(&stored)["args"], json!(args));
     let (_, warnings) = created("baseline", "cache-without-policy");
-    let says = "maxmemory-policy-missing: container redis: no maxmemory-policy is set: writes are refused once maxmemory is \
-                full, and a queue's workers stop until you raise it";
-    let advice = "maxmemory-policy-missing: if it is a cache, set `maxmemory-policy allkeys-lru`; or if not, set `maxmemory-policy noeviction`";
+    let says = "maxmemory-policy-missing: fragments: container redis: no maxmemory-policy is set: writes are refused \
+                once maxmemory is full, and a queue's workers stop until you raise it";
+    let advice = "maxmemory-policy-missing: to fix fragments: if it is a cache, set `maxmemory-policy allkeys-lru`; \
+                  or if not, set `maxmemory-policy noeviction`";
     assert!(warnings.iter().any(|warning| warning == advice), "{warnings:#?}");
     assert_eq!(warnings.iter().filter(|warning| *warning == says).count(), 1, "{warnings:#?}");
     let (_, warnings) = created("production", "cache-without-policy");
@@ -231,13 +232,14 @@ fn invalid_limit_quantity_is_reported_as_invalid_not_missing() {
 /// Whether a LimitRange of the namespace gives a limit is not known while LimitRanges can't be listed.
 #[test]
 fn limit_is_unknown_not_missing_if_limit_ranges_are_unreadable() {
-    let (mut object, mut namespace) = case("production", "args");
+    let mut object = objects("args").remove(0);
+    let mut namespace = Namespace::with_only("production", &["memory-limit-missing"]);
     object["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"memory": "1Gi"}});
     let ranges = Lookup::All(Kind::find("", "LimitRange").unwrap(), "shop".to_owned());
     namespace.snapshot.insert(ranges, Seen::Unknown("LimitRange objects of shop".to_owned()));
     let (stored, verdict) = namespace.apply(&object, None);
     assert_eq!(container(&stored)["resources"], container(&object)["resources"]);
-    assert!(!verdict.denial.unwrap_or_default().contains("memory-limit-missing"));
+    assert_eq!(verdict.denial, None);
     let says = "cannot determine memory: requires LimitRange objects of shop";
     assert!(verdict.warnings.iter().any(|warning| warning.contains(says)), "{:#?}", verdict.warnings);
 }

@@ -33,9 +33,8 @@ mod shapes;
 const RECOMMENDED: TestSettings = TestSettings::recommended();
 /// For the laws of denials, which would prove little under a profile that denies little.
 const STRICT: TestSettings = TestSettings::profile("production");
-/// Installations from before `init` chose the settings.
-const OLDER: [TestSettings; 3] =
-    [TestSettings::profile("production"), TestSettings::profile("resilient"), TestSettings::chart_default()];
+/// The profiles whose patches differ from those of the recommended settings.
+const OTHERS: [TestSettings; 2] = [STRICT, TestSettings::profile("baseline")];
 
 /// Our releases and cases; in `make test-all` also the corpus and the public charts, which take ten times as long.
 fn releases() -> Vec<Release> {
@@ -132,8 +131,8 @@ fn mutation_is_idempotent() {
 }
 
 #[test]
-fn older_settings_mutate_idempotently() {
-    OLDER.into_iter().for_each(assert_idempotent);
+fn other_profiles_mutate_idempotently() {
+    OTHERS.into_iter().for_each(assert_idempotent);
 }
 
 fn assert_idempotent(settings: TestSettings) {
@@ -204,9 +203,8 @@ fn done(finding: &Finding, mutated: &Verdict, validated: &Verdict) -> Action {
     if let Some(action) = judged.filter(|judged| judged.finding.is_same(finding)).map(|judged| judged.action).max() {
         return action;
     }
-    // Rules after 0.1 also speak of objects that admission does not look up: without a fix of theirs, gone is not fixed.
-    let may_be_fixed =
-        rules::entry(&finding.rule).is_none_or(|entry| entry.info.since == (0, 1) || entry.info.fix.is_ever_safe());
+    // Some rules also speak of objects that admission does not look up: without a fix of theirs, gone is not fixed.
+    let may_be_fixed = rules::entry(&finding.rule).is_none_or(|entry| entry.info.fix.is_ever_safe());
     let is_fixed =
         !mutated.patch.is_empty() && is_checked_at_admission(&finding.rule) && may_be_fixed && finding.needs.is_none();
     if is_fixed { Action::Mutate } else { Action::Audit }
@@ -265,8 +263,8 @@ fn reapplying_a_manifest_leaves_the_stored_object_unchanged() {
 }
 
 #[test]
-fn older_settings_leave_a_reapplied_manifest_unchanged() {
-    OLDER.into_iter().for_each(assert_reapplying_changes_nothing);
+fn other_profiles_leave_a_reapplied_manifest_unchanged() {
+    OTHERS.into_iter().for_each(assert_reapplying_changes_nothing);
 }
 
 fn assert_reapplying_changes_nothing(settings: TestSettings) {

@@ -34,15 +34,11 @@ fn adopted(set: StatefulSet, time: &str, data_mib: u64) -> Value {
     set
 }
 
-fn namespace_under(settings: TestSettings) -> Namespace {
-    let mut namespace = Namespace::new(settings);
-    namespace.policies = settings.policies().at(NOW.parse().unwrap());
+fn shop() -> Namespace {
+    let mut namespace = Namespace::new(TestSettings::recommended());
+    namespace.policies = namespace.policies.at(NOW.parse().unwrap());
     namespace.snapshot.insert_object(Arc::new(in_namespace(headless_service("cart"), "shop")));
     namespace
-}
-
-fn shop() -> Namespace {
-    namespace_under(TestSettings::recommended())
 }
 
 fn replace_pod(mut namespace: Namespace, set: &Value) -> Value {
@@ -107,14 +103,6 @@ fn replacement_pod_is_unchanged_if_the_maxmemory_is_unwanted_or_does_not_fit() {
 fn a_measurement_of_an_earlier_release_reaches_replacement_pods() {
     let set = read_json(file_of(RELEASE_0_3, "adopted.json"));
     assert_eq!(read_memory(&replace_pod(shop(), &set))[2], "96mb");
-}
-
-#[test]
-fn ruleset_0_7_ignores_the_recorded_limit_and_replacement_pods() {
-    let older = || namespace_under(TestSettings::pinned("bounded", "0.7"));
-    let set = adopted(with_volume(), NOW, 20);
-    assert_eq!(read_memory(&replace_pod(older(), &set)), ["-"; 3]);
-    assert_eq!(first_rollout(older(), &set).memory(), ["-"; 3]);
 }
 
 #[test]

@@ -21,8 +21,7 @@ const PLAIN: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: c
 
 pub(super) fn namespace_with(profile: &str, neighbours: &[Value]) -> Namespace {
     Namespace {
-        policies: policies_of(&json!({"extends": profile, "ruleset": "0.7"}))
-            .at("2026-06-01T00:00:00Z".parse().unwrap()),
+        policies: policies_of(&json!({"extends": profile})).at("2026-06-01T00:00:00Z".parse().unwrap()),
         snapshot: Snapshot::complete(&neighbours.iter().cloned().map(Arc::new).collect::<Vec<_>>()),
         ..Namespace::new(TestSettings::profile("baseline"))
     }
@@ -112,7 +111,6 @@ fn bounded_profile_only_warns_for_a_workload_on_an_existing_or_restored_pvc() {
     of_template["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}]);
     for (workload, claim) in [
         (&of_template, claim("data-cart-0", "{}")),
-        (&on_claim, claim("data", "{metadata: {creationTimestamp: '2026-01-01T00:00:00Z'}, status: {phase: Bound}}")),
         (&on_claim, claim("data", "metadata: {annotations: {volume.kubernetes.io/selected-node: one}}")),
         (&on_claim, claim("data", "metadata: {labels: {velero.io/restore-name: monday}}")),
         (&on_claim, claim("data", "spec: {dataSource: {kind: VolumeSnapshot, name: monday}}")),
@@ -123,15 +121,22 @@ fn bounded_profile_only_warns_for_a_workload_on_an_existing_or_restored_pvc() {
         assert!(verdict.warnings.concat().contains("only warnings"), "{:?}", verdict.warnings);
         assert!(namespace_with("resilient", &[claim]).apply(workload, None).1.denial.is_some());
     }
+    // Many storage classes bind a claim that no Pod has used.
+    let bound = claim("data", "{metadata: {creationTimestamp: '2026-01-01T00:00:00Z'}, status: {phase: Bound}}");
+    let verdict = namespace_with("bounded", &[bound]).apply(&on_claim, None).1;
+    assert_eq!(list_denied(&verdict), ["maxmemory-missing", "memory-limit-missing"]);
 }
 
 #[test]
-fn server_on_host_path_or_selector_pvc_is_denied_until_adopted() {
+fn evicting_server_on_host_path_or_selector_pvc_is_denied_until_adopted() {
     let selecting = claim("data", "spec: {selector: {matchLabels: {app: cart}}}");
     for volume in ["hostPath: {path: /srv/cart}", "persistentVolumeClaim: {claimName: data}"] {
         let mut namespace = namespace_with("bounded", std::slice::from_ref(&selecting));
         let mut workload = without_memory_on(volume);
         workload["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "1Gi"}});
+        let (stored, verdict) = namespace.apply(&workload, None);
+        assert!(verdict.denial.is_none() && stored["spec"].to_string().contains("481mb"), "{verdict:?}");
+        workload["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--maxmemory-policy", "allkeys-lru"]);
         assert_eq!(list_denied(&namespace.apply(&workload, None).1), ["maxmemory-missing"], "{volume}");
         let adopted = edited(&workload, "metadata: {annotations: {plimsoll.dev/adopt: 'true'}}");
         let (stored, verdict) = namespace.apply(&adopted, None);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use plimsoll::engine::{Hook, Verdict};
 use plimsoll::kubernetes::{Quantity, Seen, Snapshot};
 use plimsoll::patch::Mark;
+use plimsoll::policy::Mode;
 use plimsoll::workload::Workload;
 use serde_json::{Value, json};
 
@@ -29,6 +30,8 @@ fn servers(count: usize) -> Value {
 /// The verdict on a ConfigMap that gets a wrong line, beside these workloads.
 fn break_config_map(workloads: &Seen<Vec<Arc<Value>>>) -> Verdict {
     let mut namespace = Namespace::with_only("production", &["config-not-accepted"]);
+    // A denial would come without warnings.
+    namespace.policies = namespace.policies.capped(Mode::Warn);
     namespace.snapshot.insert_workloads("shop", workloads);
     let [old, new] = ["port 1", "port none"].map(|text| Arc::new(in_namespace(config_map("conf", text), "shop")));
     namespace.decide(Hook::Validate, &Namespace::request(&new, Some(&old)))
@@ -52,7 +55,7 @@ fn servers_beyond_16_per_pod_are_unknown_and_the_first_16_are_patched() {
 
 #[test]
 fn config_map_update_warns_of_unchecked_workloads() {
-    let is_told = |verdict: &Verdict| verdict.warnings.iter().any(|warning| warning.starts_with(UNCHECKED));
+    let is_told = |verdict: &Verdict| verdict.warnings.iter().any(|warning| warning.contains(UNCHECKED));
     assert!(!is_told(&break_config_map(&readers(100))));
     assert!(is_told(&break_config_map(&Seen::Unknown("an answer".to_owned()))));
     let crowded = break_config_map(&readers(1000));
@@ -66,7 +69,7 @@ fn denial_truncates_a_long_list_of_findings() {
     let options: Vec<String> = (0..60).flat_map(|at| [format!("--no{at}"), "1".to_owned()]).collect();
     let set = statefulset("a").namespace("shop").image("redis:7.0.15").container("args", json!(options)).build();
     let denial = namespace.apply(&set, None).1.denial.unwrap();
-    assert!(denial.ends_with("\nand 10 more"), "{denial}");
+    assert!(denial.contains("\nand 10 more\n"), "{denial}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The short answer of ruleset 0.4, and the costs that it must tell.
+//! The webhook's short answer, and the costs that it must tell.
 
 use std::fs;
 use std::sync::Arc;
@@ -24,23 +24,23 @@ struct Told {
     denial: String,
 }
 
-fn resilient(objects: &[Value]) -> Namespace {
+fn namespace(profile: &'static str, objects: &[Value]) -> Namespace {
     let neighbours = objects.iter().filter(|object| object.pointer("/spec/template").is_none());
     Namespace {
-        policies: policies_of(&json!({"extends": "resilient", "ruleset": "0.4"})),
         snapshot: Snapshot::complete(&neighbours.cloned().map(Arc::new).collect::<Vec<_>>()),
-        ..Namespace::new(TestSettings::profile("baseline"))
+        ..Namespace::new(TestSettings::profile(profile))
     }
 }
 
-/// Asks both hooks, and checks that they name each rule that patched, warned or denied.
+/// Asks both hooks, and checks that they name each rule that patched or warned, or else each that denied.
 fn ask(namespace: &mut Namespace, object: &Value, old: Option<&Arc<Value>>) -> Told {
     let mutated = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(object.clone()), old));
     let (stored, validated) = namespace.apply(object, old);
     let warnings = [mutated.warnings, validated.warnings].concat();
     let told = Told { stored, warnings, denial: validated.denial.unwrap_or_default() };
     let text = told.warnings.concat() + &told.denial;
-    for judged in mutated.judged.iter().chain(&validated.judged).filter(|judged| judged.action >= Action::Warn) {
+    let least = if told.denial.is_empty() { Action::Warn } else { Action::Deny };
+    for judged in mutated.judged.iter().chain(&validated.judged).filter(|judged| judged.action >= least) {
         assert!(text.contains(judged.finding.rule.as_str()), "no {}: {text}", judged.finding.rule);
     }
     told
@@ -50,7 +50,7 @@ fn fixture(name: &str) -> (Namespace, Value) {
     let objects = documents(&fs::read_to_string(root().join("tests/fixtures/engine/taken-over.yaml")).unwrap());
     let objects: Vec<Value> = objects.iter().map(|object| edited(object, "metadata: {namespace: shop}")).collect();
     let object = objects.iter().rfind(|object| object["metadata"]["name"] == name).unwrap();
-    (resilient(&objects[..1]), object.clone())
+    (namespace("resilient", &objects[..1]), object.clone())
 }
 
 fn with_server(object: &Value, change: &str) -> Value {
@@ -64,11 +64,18 @@ fn assert_short(releases: &[Release]) {
     let mut counts = Vec::new();
     for release in releases {
         let objects = release.objects();
-        let mut namespace = resilient(&objects);
+        // A denial comes without warnings, and this profile denies little.
+        let mut namespace = namespace("bounded", &objects);
         let workloads = objects.iter().filter(|object| object["apiVersion"] != "v1");
-        let warnings: Vec<String> = workloads.flat_map(|object| ask(&mut namespace, object, None).warnings).collect();
+        let mut warnings = Vec::new();
+        for object in workloads {
+            let told = ask(&mut namespace, object, None).warnings;
+            if !told.is_empty() {
+                counts.push(told.len());
+            }
+            warnings.extend(told);
+        }
         assert!(warnings.len() <= 12, "{}: {warnings:#?}", release.name);
-        counts.push(warnings.len());
     }
     counts.sort_unstable();
     assert!(counts.get(counts.len() / 2) <= Some(&5), "{counts:?}");
@@ -90,10 +97,10 @@ fn standalone_server_warnings_list_changes_and_costs_without_replica_advice() {
     let (mut namespace, pages) = fixture("pages");
     let warnings = ask(&mut namespace, &pages, None).warnings;
     assert!(
-        warnings[0].starts_with("changed: pages: memory limit 1Gi (memory-limit-missing), maxmemory 632mb "),
+        warnings[0].starts_with("Plimsoll changed pages: memory limit 1Gi (memory-limit-missing), maxmemory 632mb "),
         "{warnings:#?}"
     );
-    assert_eq!(warnings[1], "changed: pages: readinessProbe timeout 5s (probe-timeout-short)");
+    assert_eq!(warnings[1], "Plimsoll changed pages: readinessProbe timeout 5s (probe-timeout-short)");
     assert!(warnings[2].starts_with("cost: pages: ") && warnings[2].contains("evicts any key"), "{warnings:#?}");
     let buffer = "client-output-buffer-limit replica 256mb (replica-buffer-not-sized)";
     assert!(!warnings.concat().replace(buffer, "").contains("replica"), "{warnings:#?}");
@@ -102,7 +109,7 @@ fn standalone_server_warnings_list_changes_and_costs_without_replica_advice() {
 #[test]
 fn first_limit_for_a_large_maxmemory_names_the_added_request_once() {
     let (mut namespace, pages) = fixture("pages");
-    let pages = with_server(&edited(&pages, "spec: {replicas: 2}"), "args: [--maxmemory, 1gb]");
+    let pages = with_server(&edited(&pages, "spec: {replicas: 2}"), "args: [--requirepass, x, --maxmemory, 1gb]");
     let created = ask(&mut namespace, &pages, None);
     assert_eq!(created.stored.pointer(SERVER).unwrap()["resources"]["requests"]["memory"], "2163Mi");
     // Each of the two Pods asked for 1024Mi.
@@ -115,7 +122,7 @@ fn first_limit_for_a_large_maxmemory_names_the_added_request_once() {
 fn default_limit_raised_for_a_large_maxmemory_names_the_whole_request() {
     let (mut namespace, pages) = fixture("pages");
     let rules = json!({"memory-limit-missing": {"action": "mutate", "params": {"default": "512Mi"}}});
-    namespace.policies = policies_of(&json!({"extends": "bounded", "ruleset": "0.7", "rules": rules}));
+    namespace.policies = policies_of(&json!({"extends": "bounded", "rules": rules}));
     let pages = with_server(&edited(&pages, "spec: {replicas: 1}"), "{args: [--maxmemory, 1gb], resources: null}");
     let warnings = ask(&mut namespace, &pages, None).warnings;
     assert!(warnings.concat().contains("its Pods request 2163Mi more memory"), "{warnings:#?}");
@@ -125,7 +132,8 @@ fn default_limit_raised_for_a_large_maxmemory_names_the_whole_request() {
 fn missing_limit_denial_has_one_cause_and_a_working_exception_command() {
     let (mut namespace, pages) = fixture("pages");
     let denial = ask(&mut namespace, &with_server(&pages, "resources: null"), None).denial;
-    let [cause, offer] = denial.lines().collect::<Vec<_>>()[..] else { panic!("{denial}") };
+    let lines: Vec<&str> = denial.lines().filter(|line| !line.starts_with(' ')).collect();
+    let ["Plimsoll refused Deployment pages.", cause, offer] = lines[..] else { panic!("{denial}") };
     assert!(cause.starts_with("memory-limit-missing: "), "{denial}");
     let made = plimsoll(&offer.split_once(": plimsoll ").unwrap().1.split(' ').collect::<Vec<_>>());
     assert_eq!(made.code, 0, "{}", made.err);
@@ -140,7 +148,9 @@ fn lowered_maxmemory_warns_of_evictions_or_refused_writes() {
         let (mut namespace, cart) = fixture("cart");
         let cart = edited(&cart, &format!("metadata: {{annotations: {{plimsoll.dev/purpose: {purpose}}}}}"));
         let stored = ask(&mut namespace, &cart, None).stored;
-        for change in ["resources: {limits: {memory: 224Mi}}", "args: [--save, '', --maxmemory, 132mb]"] {
+        for change in
+            ["resources: {limits: {memory: 224Mi}}", "args: [--save, '', --requirepass, x, --maxmemory, 132mb]"]
+        {
             let lowered = ask(&mut namespace, &with_server(&cart, change), Some(&stored));
             let cost = format!("from 152mb to 132mb, and a server that holds more {effect}; `plimsoll adopt -n shop ");
             assert!(lowered.warnings.concat().contains(&cost), "{:#?}", lowered.warnings);
@@ -154,15 +164,15 @@ fn lowered_maxmemory_warns_of_evictions_or_refused_writes() {
 }
 
 #[test]
-fn opstree_no_maxmemory_warning_ends_once_its_config_map_sets_one() {
+fn opstree_maxmemory_gives_way_to_one_in_its_config_map() {
     let (mut namespace, replicated) = fixture("replicated");
     let created = ask(&mut namespace, &replicated, None);
-    assert!(created.warnings.concat().contains("no maxmemory, unless you set it in additionalRedisConfig"));
+    assert!(created.stored["spec"]["redisConfig"]["dynamicConfig"].to_string().contains("maxmemory 116mb"));
     namespace.snapshot.insert_object(Arc::new(json!({"apiVersion": "v1", "kind": "ConfigMap",
         "metadata": {"name": "memory", "namespace": "shop"}, "data": {"redis-additional.conf": "maxmemory 116mb\n"}})));
     let followed = edited(&replicated, "spec: {redisConfig: {additionalRedisConfig: memory}}");
     let updated = ask(&mut namespace, &followed, Some(&created.stored));
-    assert!(updated.denial.is_empty() && !updated.warnings.concat().contains("no maxmemory,"), "{updated:#?}");
+    assert_eq!(updated.denial, "");
     assert!(!updated.stored["spec"]["redisConfig"]["dynamicConfig"].to_string().contains("maxmemory"));
     let lowered = edited(&followed, "spec: {kubernetesConfig: {resources: {limits: {memory: 128Mi}}}}");
     let denial = ask(&mut namespace, &lowered, Some(&updated.stored)).denial;

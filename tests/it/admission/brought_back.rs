@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::support::namespace::{Namespace, warns_of};
 use crate::support::releases::working_setup;
-use crate::support::statefulset::statefulset;
+use crate::support::statefulset::{read_memory, statefulset};
 
 const RULES: [&str; 4] =
     ["maxmemory-missing", "maxmemory-above-ratio", "memory-request-below-limit", "storage-ephemeral"];
@@ -46,8 +46,7 @@ fn restored_pod_is_admitted_unpatched_with_warnings() {
     }
     for labels in [json!({"controller-revision-hash": "queue-7c9d8f6b5"}), json!({"backup.example/restore": "yes"})] {
         let (stored, verdict) = namespace.apply(&with_labels(&pod, labels), None);
-        assert_ne!(stored["spec"], pod["spec"]);
-        assert!(verdict.audit_annotations["existing"].starts_with("claim "), "{verdict:?}");
+        assert_eq!((read_memory(&stored), verdict.denial), (["1Gi", "1Gi", "768mb"], None));
     }
 }
 
@@ -98,16 +97,16 @@ fn restore_label_exempts_a_workload_only_for_the_velero_service_account() {
 }
 
 #[test]
-fn synced_pod_gets_no_guessed_maxmemory_over_its_old_claim() {
+fn synced_pod_gets_the_same_maxmemory_over_its_old_claim() {
     let [claim, pod] = <[Value; 2]>::try_from(working_setup("vcluster-pod-after-drain")).unwrap();
     let mut namespace = production();
     let (first, _) = namespace.apply(&pod, None);
     assert_eq!(first["spec"]["containers"][0]["args"].as_array().unwrap()[4..], ["--maxmemory", "768mb"]);
     namespace.snapshot.insert_object(Arc::new(claim));
     let (again, verdict) = namespace.apply(&pod, None);
-    assert_eq!((&*again, verdict.denial), (&pod, None));
+    assert_eq!((again, verdict.denial), (first, None));
     let checked = namespace.judge(&pod);
-    assert!(!checked.is_empty() && checked.iter().all(|judged| judged.action == Action::Warn), "{checked:#?}");
+    assert!(!checked.is_empty() && checked.iter().all(|judged| judged.action == Action::Mutate), "{checked:#?}");
 
     let mut wrong = pod.clone();
     wrong["spec"]["containers"][0]["args"] = json!(["--maxmemory", "1gb"]);

@@ -60,14 +60,24 @@ fn running_server_warning_names_helm_values_and_why_the_fix_is_withheld() {
     assert_eq!(namespace_of("baseline", &release).apply(&release[2], Some(&stored)).1.warnings, [""; 0]);
     Arc::make_mut(&mut stored)["metadata"]["labels"]["team"] = json!("web");
     let told = namespace_of("baseline", &release).apply(&release[2], Some(&stored)).1.warnings.join("\n");
+    assert!(told.contains("as before: ledger-master: maxmemory-missing, memory-request-below-limit;"), "{told}");
+
+    let mut namespace = namespace_of("baseline", &release);
+    let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "ledger-master-0", "namespace": "shop"}});
+    namespace.snapshot.insert_object(Arc::new(pod));
+    let told = namespace.apply(&release[2], None).1.warnings.join("\n");
     assert!(told.contains("set `maxmemory 768mb` in master.configuration (Helm values of redis)"), "{told}");
-    assert!(told.contains("set master.resources.requests.memory and master.resources.limits.memory to 1Gi"), "{told}");
-    assert!(!told.contains("` to master.conf") && told.contains("not applied: it may already hold data"), "{told}");
-    for way in ["or annotate plimsoll.dev/adopt=true", "or run `plimsoll adopt`"] {
-        assert_eq!(told.matches(way).count(), 1, "{told}");
-    }
-    // A warning holds 256 bytes, so the longer reason goes on in a second one.
-    assert!(told.contains("\nmemory-request-below-limit: not applied: it might then fit on no node"), "{told}");
+    assert!(!told.contains("` to master.conf") && told.contains("not applied: Pod ledger-master-0 runs"), "{told}");
+    assert_eq!(told.matches("or run `plimsoll adopt`").count(), 1, "{told}");
+
+    let mut larger = release[2].clone();
+    larger["spec"]["template"]["spec"]["containers"][0]["resources"]["limits"]["memory"] = json!("2Gi");
+    let told = namespace_of("baseline", &release).apply(&larger, Some(&stored)).1.warnings.join("\n");
+    assert!(told.contains("set master.resources.requests.memory and master.resources.limits.memory to 2Gi"), "{told}");
+    assert_eq!(told.matches("or annotate plimsoll.dev/adopt=true").count(), 1, "{told}");
+    // A warning holds 256 bytes, so the longer advice goes on in a second one.
+    assert_eq!(told.matches("\nmemory-request-below-limit: ").count(), 2, "{told}");
+    assert!(told.contains("not applied: it might then fit on no node"), "{told}");
 }
 
 #[test]

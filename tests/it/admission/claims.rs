@@ -11,8 +11,9 @@ use crate::support::namespace::{Namespace, first_lookups};
 use crate::support::policy::only;
 use crate::support::statefulset::{StatefulSet, statefulset};
 
-const SMALL: &str = "volume-too-small: Deployment cart: container redis: its volume of 1Gi is below 2 x maxmemory 768mb; \
-                     first set allowVolumeExpansion in the claim's StorageClass; then request 1536Mi or more";
+const SMALL: &str = "Plimsoll: volume-too-small: Deployment cart: container redis: its volume of 1Gi is below 2 x \
+                     maxmemory 768mb; first set allowVolumeExpansion in the claim's StorageClass; then request \
+                     1536Mi or more";
 
 fn claim(name: &str, storage: &str) -> Arc<Value> {
     Arc::new(json!({
@@ -123,7 +124,7 @@ fn statefulset_pvc_warns_only_if_smaller_than_its_template() {
     assert_eq!(told(&mut namespace("production", &[set("1Gi")]), &claim("redis-cart-0", "1Gi"), None), [""; 0]);
     assert_eq!(told(&mut namespace("production", &[set("2Gi")]), &claim("redis-cart-0", "2Gi"), None), [""; 0]);
     // Made by hand before the set could.
-    let small = "volume-too-small: StatefulSet cart: container redis: its volume of 1Gi is below 2 x maxmemory 768mb; \
+    let small = "Plimsoll: volume-too-small: StatefulSet cart: container redis: its volume of 1Gi is below 2 x maxmemory 768mb; \
                  first set allowVolumeExpansion in the claim's StorageClass; then request 1536Mi or more \
                  (expand each PersistentVolumeClaim of the StatefulSet)";
     for name in ["redis-cart-0", "redis-cart-2"] {
@@ -142,7 +143,7 @@ fn pvc_create_warns_of_a_rolling_deployment_that_mounts_it() {
     rolling["spec"].as_object_mut().unwrap().remove("strategy");
     let told = told(&mut namespace("baseline", &[rolling]), &claim("redis-data", "2Gi"), None);
     assert!(
-        told.len() == 1 && told[0].starts_with("deployment-shares-claim: Deployment cart: volume data: "),
+        told.len() == 1 && told[0].starts_with("Plimsoll: deployment-shares-claim: Deployment cart: volume data: "),
         "{told:?}"
     );
 }
@@ -151,12 +152,13 @@ fn pvc_create_warns_of_a_rolling_deployment_that_mounts_it() {
 fn workload_storage_is_checked_against_the_stored_pvc() {
     let mut namespace = namespace("production", &[]);
     let (_, verdict) = namespace.apply(&deployment(), None);
-    let unseen = "unknown-fact: cannot determine storage: PersistentVolumeClaim shop/redis-data does not exist (yet)";
+    let unseen =
+        "Plimsoll: unknown-fact: cannot determine storage: PersistentVolumeClaim shop/redis-data does not exist (yet)";
     assert_eq!((verdict.denial, verdict.warnings), (None, vec![unseen.to_owned()]));
     namespace.snapshot.insert_object(claim("redis-data", "1Gi"));
     namespace.snapshot.insert(Lookup::Object(ObjectRef::of(&deployment())), Seen::Absent);
     let (stored, verdict) = namespace.apply(&deployment(), None);
-    assert_eq!((verdict.denial, verdict.warnings), (None, vec![SMALL.replace("Deployment cart: ", "")]));
+    assert_eq!((verdict.denial, verdict.warnings), (None, vec![SMALL.replace("Deployment ", "")]));
     // A scale is no reason to speak of it.
     let mut scaled = (*stored).clone();
     scaled["spec"]["strategy"] = json!({"type": "RollingUpdate"});

@@ -107,7 +107,7 @@ fn rollout_is_denied_if_the_config_map_maxmemory_exceeds_the_limit() {
     let mut restarted = Value::clone(&running);
     restarted["spec"]["template"]["metadata"]["annotations"]["restartedAt"] = json!("now");
     let denial = namespace.apply(&restarted, Some(&running)).1.denial.unwrap();
-    assert!(denial.starts_with("maxmemory-above-ratio: "), "{denial}");
+    assert!(denial.contains("\nmaxmemory-above-ratio: "), "{denial}");
 }
 
 #[test]
@@ -163,17 +163,17 @@ fn workload_is_denied_unpatched_under_configmap_or_deny_delivery() {
         namespace.snapshot.insert_object(Arc::new(conf("appendonly no")));
         let (stored, verdict) = namespace.apply(&set("cache", "1Gi"), None);
         assert_eq!(without_record(&stored), set("cache", "1Gi"));
-        assert!(verdict.denial.is_some_and(|text| text.starts_with("maxmemory-missing: ")), "{delivery}");
+        assert!(verdict.denial.is_some_and(|text| text.contains("\nmaxmemory-missing: ")), "{delivery}");
     }
 }
 
 #[test]
-fn invalid_config_map_gets_one_denial_line_for_all_its_workloads() {
+fn invalid_config_map_is_denied_once_for_all_its_workloads() {
     let mut namespace = Namespace::new(TestSettings::profile("production"));
     let sets: Vec<Value> = (0..52).map(|number| set(&format!("cache-{number}"), "1Gi")).collect();
     stands(&mut namespace, &sets);
     let stored = Arc::new(conf("maxmemory 512mb"));
     let denial = namespace.apply(&conf("maxmemory 512Mi"), Some(&stored)).1.denial.unwrap();
-    assert!(denial.starts_with("config-not-accepted: StatefulSet cache-0: key redis.conf, line 1, "), "{denial}");
-    assert!(denial.ends_with("; the same for 51 more workloads") && denial.lines().count() == 1, "{denial}");
+    assert!(denial.contains("\nconfig-not-accepted: StatefulSet cache-0: key redis.conf, line 1, "), "{denial}");
+    assert!(denial.contains("; the same for 51 more workloads\n") && denial.lines().count() == 4, "{denial}");
 }

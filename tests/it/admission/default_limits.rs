@@ -53,7 +53,7 @@ struct Life {
 fn lives(profile: &str) -> impl Iterator<Item = Life> {
     subjects().into_iter().map(move |subject| {
         let mut namespace = Namespace::with_only(profile, &RULES);
-        namespace.policies = policies_with_only(profile, &RULES, &format!("ruleset: '0.6'\n{}", subject.spec));
+        namespace.policies = policies_with_only(profile, &RULES, subject.spec);
         set_range(&mut namespace, &default_of("1Gi"));
         let (stored, _) = namespace.apply(&subject.manifest, None);
         let life = Life { subject, namespace, stored };
@@ -156,7 +156,7 @@ fn request_owned_by_an_older_release_gets_a_limit_at_the_next_rollout() {
     ] {
         for mut life in lives("resilient").filter(|life| life.subject.spec.is_empty()) {
             life.forget_limit();
-            life.namespace.policies = policies_with_only("resilient", &RULES, &format!("ruleset: '0.6'\nmode: {mode}"));
+            life.namespace.policies = policies_with_only("resilient", &RULES, &format!("mode: {mode}"));
             set_range(&mut life.namespace, &default_of(default));
             life.assert_apply_changes_nothing();
             assert_eq!(life.roll_out(by_edit, "redis:8.0").denial, None);
@@ -205,7 +205,7 @@ fn denial_under_a_lowered_limit_range_default_names_both_remedies() {
     set_range(&mut life.namespace, &json!({"type": "Container", "default": {"memory": "256Mi"}}));
     let denial = life.roll_out(true, "redis:8.0").denial.unwrap();
     let ways = "default of LimitRange sizes: raise that to 1Gi, or write the limit 1Gi into the manifest";
-    assert!(denial.starts_with("memory-limit-below-data: ") && denial.contains(ways), "{denial}");
+    assert!(denial.contains("\nmemory-limit-below-data: ") && denial.contains(ways), "{denial}");
     life.subject.manifest.pointer_mut(life.subject.resources).unwrap()["limits"] = json!({"memory": "1Gi"});
     assert_eq!(life.roll_out(false, "redis:8.0").denial, None);
 }

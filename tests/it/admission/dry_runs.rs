@@ -82,10 +82,13 @@ async fn dry_run_is_denied_for_findings_in_the_object_itself() {
 }
 
 #[tokio::test]
-async fn dry_run_of_a_config_map_allows_directives_of_a_newer_redis() {
+async fn config_map_may_have_directives_of_a_newer_redis() {
     let mut old_version = set("256Mi", "a");
     old_version["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:6.2.14");
-    assert!(passes_only_as_dry_run(&conf("appenddirname aof"), &[&old_version]).await);
+    for is_dry_run in [true, false] {
+        let answer = validate(&conf("appenddirname aof"), None, &[&old_version], &json!({"dryRun": is_dry_run})).await;
+        assert!(answer["allowed"] == true && answer["warnings"].to_string().contains("appenddirname"), "{answer}");
+    }
     assert!(!passes_only_as_dry_run(&conf("maxmemory 1Gi"), &[&old_version]).await);
 }
 
@@ -128,7 +131,7 @@ fn rollout_denial_notes_that_the_changed_config_map_is_already_stored() {
         let note = "ConfigMap cart is already stored, and the next restart of any Pod will load it despite this denial. To go \
                     back, apply its previous content (maxmemory 100mb) or run `helm -n shop rollback`, then delete the Pods that have \
                     restarted since";
-        assert_eq!(denial.lines().last(), Some(note), "{line}");
+        assert_eq!(denial.lines().nth_back(1), Some(note), "{line}");
     }
 }
 

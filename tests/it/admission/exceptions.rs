@@ -49,7 +49,8 @@ spec:
 }
 
 fn ledger(args: &[&str]) -> Value {
-    let set = statefulset("ledger").namespace("shop").label("tier", "gold").args(args);
+    let set =
+        statefulset("ledger").namespace("shop").label("tier", "gold").args(&[&["--requirepass", "x"], args].concat());
     set.volume("data", "/data", json!({"persistentVolumeClaim": {"claimName": "data"}})).build()
 }
 

@@ -36,8 +36,8 @@ fn opstree(kind: &str, fields: &str) -> Value {
 }
 
 /// Validates an object beside stored ones, and tells whether the Services were listed.
-fn validate(ruleset: &str, object: &Value, old: Option<&Value>, stored: &[&Value]) -> (Verdict, bool) {
-    let policies = policies_with_only("production", &[RULE], &format!("ruleset: '{ruleset}'"));
+fn validate(object: &Value, old: Option<&Value>, stored: &[&Value]) -> (Verdict, bool) {
+    let policies = policies_with_only("production", &[RULE], "");
     let stored: Vec<Arc<Value>> = stored.iter().map(|object| Arc::new((*object).clone())).collect();
     let (snapshot, mut lists_services) = (Snapshot::complete(&stored), false);
     let request = Namespace::request(&Arc::new(object.clone()), old.cloned().map(Arc::new).as_ref());
@@ -54,36 +54,34 @@ fn exposed_server_without_password_warns_in_either_creation_order() {
     for kind in ["LoadBalancer", "NodePort"] {
         let front = service(kind, &selector);
         for (second, first) in [(&open, &front), (&front, &open)] {
-            let (verdict, _) = validate("0.3", second, None, &[first]);
+            let (verdict, _) = validate(second, None, &[first]);
             assert!(warns_of(&verdict, RULE) && verdict.denial.is_none(), "{kind}: {verdict:?}");
         }
     }
     let (inside, outside) = (service("ClusterIP", &selector), service("LoadBalancer", &selector));
-    assert!(warns_of(&validate("0.2", &outside, Some(&inside), &[&open, &inside]).0, RULE));
+    assert!(warns_of(&validate(&outside, Some(&inside), &[&open, &inside]).0, RULE));
     for quiet in [inside, service("LoadBalancer", &json!({"app": "web"}))] {
-        assert_eq!(validate("0.3", &quiet, None, &[&open]).0.warnings, [""; 0]);
-        assert_eq!(validate("0.3", &open, None, &[&quiet]).0.warnings, [""; 0]);
+        assert_eq!(validate(&quiet, None, &[&open]).0.warnings, [""; 0]);
+        assert_eq!(validate(&open, None, &[&quiet]).0.warnings, [""; 0]);
     }
 }
 
 #[test]
 fn services_are_listed_only_for_a_server_without_a_password() {
-    assert!(validate("0.3", &server(&[]), None, &[]).1);
-    assert!(!validate("0.3", &server(&["--requirepass", "x"]), None, &[]).1);
+    assert!(validate(&server(&[]), None, &[]).1);
+    assert!(!validate(&server(&["--requirepass", "x"]), None, &[]).1);
 }
 
 #[test]
-fn operator_service_type_without_password_is_denied_from_ruleset_0_3() {
+fn operator_service_type_without_password_is_denied() {
     for kind in ["Redis", "RedisReplication", "RedisCluster", "RedisSentinel"] {
         let open = opstree(kind, "service: {serviceType: LoadBalancer}");
-        let (before, _) = validate("0.2", &open, None, &[]);
-        assert!(warns_of(&before, RULE) && before.denial.is_none(), "{kind}: {before:?}");
-        assert!(validate("0.3", &open, None, &[]).0.denial.is_some_and(|denial| denial.contains("serviceType")));
+        assert!(validate(&open, None, &[]).0.denial.is_some_and(|denial| denial.contains("serviceType")));
         let locked = opstree(kind, "service: {serviceType: LoadBalancer}, redisSecret: {name: a, key: b}");
-        assert_eq!(validate("0.3", &locked, None, &[]).0.denial, None, "{kind}");
+        assert_eq!(validate(&locked, None, &[]).0.denial, None, "{kind}");
     }
     let without = opstree("Redis", "service: {serviceType: NodePort, additional: {enabled: false}}");
-    assert_eq!(validate("0.3", &without, None, &[]).0.denial, None);
+    assert_eq!(validate(&without, None, &[]).0.denial, None);
 }
 
 #[test]
@@ -94,7 +92,7 @@ fn custom_resource_behind_a_load_balancer_gets_a_warning() {
         ("valkey.io/v1alpha1", "ValkeyCluster", json!({"valkey.io/cluster": "cart"})),
     ] {
         let resource = json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": {}});
-        let (verdict, _) = validate("0.3", &resource, None, &[&service("LoadBalancer", &selector)]);
+        let (verdict, _) = validate(&resource, None, &[&service("LoadBalancer", &selector)]);
         assert!(warns_of(&verdict, RULE) && verdict.denial.is_none(), "{kind}: {verdict:?}");
     }
 }
@@ -111,23 +109,21 @@ fn load_balancer_for_operator_pods_is_checked_against_the_resources_auth() {
         let metadata = json!({"name": "cart", "namespace": "shop"});
         let resource =
             json!({"apiVersion": owner["apiVersion"], "kind": owner["kind"], "metadata": metadata, "spec": spec});
-        let (verdict, _) = validate("0.3", &service("LoadBalancer", &labels), None, &[&resource, &child]);
+        let (verdict, _) = validate(&service("LoadBalancer", &labels), None, &[&resource, &child]);
         assert_eq!((warns_of(&verdict, RULE), verdict.denial.is_some()), (is_open, false), "{verdict:?}");
     }
 }
 
 #[test]
-fn fail_on_deny_fails_for_exposed_outside_from_ruleset_0_3() {
+fn fail_on_deny_fails_for_exposed_outside() {
     let front = service("LoadBalancer", &json!({"app": "tokens"}));
     for (args, code) in [(&[][..], 14), (&["--requirepass", "x"], 13)] {
         let mut server = server(args);
         server["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "1Gi"}});
-        for (ruleset, code) in [("0.2", 0), ("0.3", code)] {
-            let arguments = ["check", "-", "--profile", "cache", "--ruleset", ruleset, "--fail-on", "deny"];
-            let answer = piped(&arguments, format!("{server}\n---\n{front}"));
-            assert_eq!(answer.code, code, "{ruleset}: {}{}", answer.out, answer.err);
-            assert_eq!(answer.err.contains("the policy denies exposed-outside"), code != 0, "{}", answer.err);
-        }
+        let arguments = ["check", "-", "--profile", "cache", "--fail-on", "deny"];
+        let answer = piped(&arguments, format!("{server}\n---\n{front}"));
+        assert_eq!(answer.code, code, "{}{}", answer.out, answer.err);
+        assert!(answer.err.contains("the policy denies exposed-outside"), "{}", answer.err);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Docker's hardened images, Chainguard's, and copies of them.
 
 use plimsoll::patch::MARK_ANNOTATION;
+use plimsoll::policy::Mode;
 use serde_json::{Value, json};
 
 use crate::support::api_in_memory::{ApiInMemory, Call};
@@ -54,11 +55,12 @@ fn advised_entry_for_a_copy_gives_a_start_that_works() {
 }
 
 #[test]
-fn server_that_cannot_start_or_be_reached_is_refused_from_ruleset_0_11() {
+fn server_that_cannot_start_or_be_reached_is_refused() {
     let entries = json!({"images": [
         {"match": "example/dhi-redis", "like": "dhi.io/redis"},
         {"match": "cgr.dev/example.com/valkey", "like": "cgr.dev/chainguard/valkey"},
     ]});
+    let policies = TestSettings::recommended().policies_with(entries);
     let (password, program) = (["--requirepass", "x"], ["valkey-server", "--requirepass", "x"]);
     for (set, rule) in [
         (server("dhi.io/redis:8.8"), "unreachable-by-clients"),
@@ -70,13 +72,11 @@ fn server_that_cannot_start_or_be_reached_is_refused_from_ruleset_0_11() {
         (server("cgr.dev/example.com/valkey:9.1").args(&program), "config-not-accepted"),
     ] {
         let object = set.build();
-        let [old, new] = ["0.9", "0.11"].map(|ruleset| {
-            let policies = TestSettings::pinned("bounded", ruleset).policies_with(entries.clone());
-            ApiInMemory::new(policies).admit(&object, Call::default())
-        });
-        let warnings = old.warnings.concat();
-        assert!(old.denial.is_none() && warnings.contains(rule) && !warnings.contains("auth-missing"), "{old:?}");
-        assert!(new.denial.as_ref().is_some_and(|denial| denial.contains(rule)), "{new:?}");
+        let refused = ApiInMemory::new(policies.clone()).admit(&object, Call::default());
+        assert!(refused.denial.as_ref().is_some_and(|denial| denial.contains(rule)), "{refused:?}");
+        let warning = ApiInMemory::new(policies.clone().capped(Mode::Warn));
+        let warnings = warning.admit(&object, Call::default()).warnings.concat();
+        assert!(warnings.contains(rule) && !warnings.contains("auth-missing"), "{warnings}");
     }
 }
 

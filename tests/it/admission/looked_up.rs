@@ -123,6 +123,11 @@ async fn answers(client: &Client, workload: &Value) -> String {
     said
 }
 
+/// Starts a server that mostly denies and one that mostly warns, since a denial comes without warnings.
+fn start_both(lookups: &Arc<MemoryLookups>) -> [Handle; 2] {
+    [start(Arc::clone(lookups), "production"), start(Arc::clone(lookups), "baseline")]
+}
+
 fn start(lookups: Arc<MemoryLookups>, profile: &str) -> Handle {
     Server::start(on_loopback(Policies::profile(profile).unwrap(), lookups)).unwrap()
 }
@@ -139,8 +144,8 @@ async fn responses_logs_and_metrics_do_not_leak_looked_up_values() {
     let _logged = tracing::subscriber::set_default(subscriber.finish());
     let scenes = scenes();
     let lookups = Arc::new(MemoryLookups::default());
-    let handle = start(Arc::clone(&lookups), "production");
-    let client = Client::of(&handle);
+    let handles = start_both(&lookups);
+    let clients = handles.each_ref().map(Client::of);
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let mut runner = TestRunner::new_with_rng(ProptestConfig::default(), rng);
     for _ in 0..CASES {
@@ -157,11 +162,15 @@ async fn responses_logs_and_metrics_do_not_leak_looked_up_values() {
         for object in scene.surroundings {
             lookups.put(Arc::new(object));
         }
-        let said = answers(&client, &scene.workload).await;
-        assert!(!said.contains(CANARY), "{hidden}\n{said}");
+        for client in &clients {
+            let said = answers(client, &scene.workload).await;
+            assert!(!said.contains(CANARY), "{hidden}\n{said}");
+        }
     }
-    let metrics = metrics(&handle).await;
-    assert!(metrics.contains("plimsoll_reviews_total") && !metrics.contains(CANARY), "{metrics}");
+    for handle in &handles {
+        let metrics = metrics(handle).await;
+        assert!(metrics.contains("plimsoll_reviews_total") && !metrics.contains(CANARY), "{metrics}");
+    }
     let log = String::from_utf8(log.0.lock().unwrap_or_else(PoisonError::into_inner).clone()).unwrap();
     assert!(log.contains("review") && !log.contains(CANARY), "{log}");
 }
@@ -175,7 +184,7 @@ async fn directive_name_from_a_config_map_is_redacted_in_responses() {
     });
     let lookups = Arc::new(MemoryLookups::default());
     lookups.put(Arc::new(words));
-    let handle = start(Arc::clone(&lookups), "production");
+    let handle = start(Arc::clone(&lookups), "baseline");
     let client = Client::of(&handle);
     let word = json!({"name": "WORD", "valueFrom": {"configMapKeyRef": {"name": "words", "key": "word"}}});
     for container in [
@@ -195,8 +204,8 @@ async fn directive_name_from_a_config_map_is_redacted_in_responses() {
 #[tokio::test]
 async fn start_script_cannot_leak_a_config_map_password_into_a_response() {
     let secret = in_namespace(config_map("words", "requirepass qzjqzj"), "shop");
-    let handle = start(Arc::new(MemoryLookups::new(vec![Arc::new(secret)])), "production");
-    let client = Client::of(&handle);
+    let handles = start_both(&Arc::new(MemoryLookups::new(vec![Arc::new(secret)])));
+    let clients = handles.each_ref().map(Client::of);
     for change in ["cat", "sed s/^/x/", "sed 's/^/x /'", "sed 's|.|&/|g'", "tr a-z A-Z"] {
         for start in [
             r#"exec redis-server "/$W""#,
@@ -217,8 +226,11 @@ async fn start_script_cannot_leak_a_config_map_password_into_a_response() {
             let script = format!("W=$(cut -d' ' -f2 /c/redis.conf | {change})\n{start} # j q z");
             let set =
                 statefulset("a").namespace("shop").command(&["bash", "-c", &script]).claim("data", "/data", "8Gi");
-            let said = answers(&client, &set.volume("c", "/c", json!({"configMap": {"name": "words"}})).build()).await;
-            assert!(!said.to_lowercase().replace('/', "").contains("qzj"), "{script}\n{said}");
+            let set = set.volume("c", "/c", json!({"configMap": {"name": "words"}})).build();
+            for client in &clients {
+                let said = answers(client, &set).await;
+                assert!(!said.to_lowercase().replace('/', "").contains("qzj"), "{script}\n{said}");
+            }
         }
     }
 }

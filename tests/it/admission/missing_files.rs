@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::api_in_memory::{Admitted, ApiInMemory, Call};
 use crate::support::command::piped;
-use crate::support::policy::{only, policy_file};
+use crate::support::policy::file_with_only;
 use crate::support::settings::TestSettings;
 use crate::support::statefulset::{StatefulSet, config_map, statefulset};
 
@@ -97,28 +97,18 @@ fn update_is_refused_only_if_its_own_template_loses_the_file() {
 }
 
 #[test]
-fn older_rulesets_name_the_file_in_their_first_warning() {
-    for (settings, spec) in [
-        (TestSettings::pinned("bounded", "0.9"), json!({})),
-        (TestSettings::pinned("bounded", "0.9"), json!({"rules": {"file-missing": "deny"}})),
-        (TestSettings::pinned("baseline", "0.4"), json!({})),
-        (TestSettings::chart_default(), json!({})),
-    ] {
-        let api = ApiInMemory::new(settings.policies_with(spec));
-        assert_warned_first(&api.admit(&server().image("valkey/valkey:9.1.0").build(), Call::default()));
-    }
+fn policy_that_only_warns_names_the_file_first() {
+    let api = ApiInMemory::new(TestSettings::recommended().policies_with(json!({"rules": {"file-missing": "warn"}})));
+    assert_warned_first(&api.admit(&server().image("valkey/valkey:9.1.0").build(), Call::default()));
 }
 
 #[test]
-fn fail_on_counts_the_answer_only_from_ruleset_0_11() {
+fn fail_on_counts_the_answer() {
     // This file leaves no fact unknown, which would be a warning too.
     let manifest = server().args(&["--include", "/usr/local/etc/cart.conf"]).build().to_string();
-    for (ruleset, fails) in [("0.9", false), ("0.11", true)] {
-        let text = only("bounded", &["file-missing"], &format!("ruleset: '{ruleset}'"));
-        let policy = policy_file(&format!("missing-file-{ruleset}"), &text);
-        for action in ["warn", "deny"] {
-            let answer = piped(&["check", "-", "--policy", &policy, "--fail-on", action], manifest.as_str());
-            assert_eq!(answer.code != 0, fails, "{ruleset} {action}: {}{}", answer.out, answer.err);
-        }
+    let policy = file_with_only("bounded", &["file-missing"]);
+    for action in ["warn", "deny"] {
+        let answer = piped(&["check", "-", "--policy", &policy, "--fail-on", action], manifest.as_str());
+        assert_eq!(answer.code, 14, "{action}: {}{}", answer.out, answer.err);
     }
 }

@@ -8,7 +8,6 @@ use plimsoll::policy::Action;
 use serde_json::{Value, json};
 
 use crate::support::namespace::{Namespace, warns_of};
-use crate::support::policy::policies_with_only;
 use crate::support::statefulset::{StatefulSet, statefulset};
 
 const LOWERED: &str = "memory-limit-below-data";
@@ -75,36 +74,38 @@ fn store(limit: &str, args: &[&str]) -> StatefulSet {
     statefulset("store").namespace("shop").limit(limit).args(args).claim("data", "/data", "1Gi")
 }
 
-fn under(profile: &str, ruleset: &str) -> Namespace {
-    let policies = policies_with_only(profile, &RULES, &format!("ruleset: '{ruleset}'"));
-    Namespace { policies, ..Namespace::with_only(profile, &RULES) }
+/// Returns the set with a new Pod that does not get ready.
+fn stuck(set: &Value) -> Arc<Value> {
+    let mut set = set.clone();
+    set["status"] = json!({"observedGeneration": 2, "replicas": 1, "updatedReplicas": 1});
+    Arc::new(set)
 }
 
 #[test]
 fn limit_below_existing_data_is_reported_and_not_called_fixed() {
-    for (profile, ruleset) in [("baseline", "0.3"), ("production", "0.2"), ("production", "0.3")] {
-        let mut namespace = under(profile, ruleset);
+    for profile in ["baseline", "production"] {
+        let mut namespace = Namespace::with_only(profile, &RULES);
         let (first, _) = namespace.apply(&store("256Mi", &[]).build(), None);
         let lower = store("128Mi", &[]).build();
         let mutated = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(lower.clone()), Some(&first)));
         let (_, validated) = namespace.apply(&lower, Some(&first));
-        assert_eq!(validated.denial.is_some(), (profile, ruleset) == ("production", "0.3"));
+        assert_eq!(validated.denial.is_some(), profile == "production");
         let told = [mutated.warnings, validated.warnings, Vec::from_iter(validated.denial)].concat().join("\n");
         for words in [
-            "maxmemory 192mb was for the limit 256Mi; changed: add `--maxmemory 96mb`",
             "up to 192mb of data can't be loaded under the limit 128Mi",
             "keep the limit 256Mi in the manifest or the Helm values; or first lower maxmemory to 96mb in a rollout",
             "then lower the limit",
         ] {
-            assert_eq!(told.matches(words).count(), 1, "{profile} {ruleset}: {told}");
+            assert_eq!(told.matches(words).count(), 1, "{profile}: {told}");
         }
+        assert_eq!(told.contains("maxmemory falls from 192mb to 96mb"), profile == "baseline", "{told}");
         assert!(!told.contains("fixed") && !told.contains("without maxmemory"), "{told}");
     }
 }
 
 #[test]
 fn a_lower_limit_by_delete_and_create_warns() {
-    let mut namespace = under("production", "0.3");
+    let mut namespace = Namespace::with_only("production", &RULES);
     let (first, _) = namespace.apply(&store("256Mi", &[]).build(), None);
     let metadata = |name: &str| json!({"name": name, "namespace": "shop"});
     let spec = json!({"volumeName": "old"});
@@ -125,30 +126,33 @@ fn a_lower_limit_by_delete_and_create_warns() {
         assert_eq!(validated.denial, None);
         let told = [mutated.warnings, validated.warnings].concat().join("\n");
         assert_eq!(told.contains("up to 192mb of data can't be loaded"), is_too_low, "{told}");
-        assert_eq!(told.contains("fixed: add `--maxmemory"), !is_too_low, "{told}");
+        assert_eq!(told.contains("maxmemory 192mb (maxmemory-missing)"), !is_too_low, "{told}");
     }
 }
 
 #[test]
-fn two_step_shrink_and_return_to_an_earlier_limit_are_admitted() {
+fn two_step_shrink_and_return_from_a_stuck_rollout_are_admitted() {
     for (limit, maxmemory) in [("128Mi", "96mb"), ("64Mi", "48mb")] {
-        let mut namespace = under("production", "0.3");
+        let mut namespace = Namespace::with_only("production", &RULES);
         let (mut stored, _) = namespace.apply(&store("256Mi", &[]).build(), None);
         for next in [store("256Mi", &["--maxmemory", maxmemory]), store(limit, &[]), store("1Gi", &[])] {
             let (next, verdict) = namespace.apply(&next.build(), Some(&stored));
             assert!(verdict.denial.is_none() && !warns_of(&verdict, LOWERED), "{verdict:?}");
             stored = next;
         }
-        let (_, back) = namespace.apply(&store(limit, &[]).build(), Some(&stored));
+        let earlier = store(limit, &[]).build();
+        assert!(namespace.apply(&earlier, Some(&stored)).1.denial.unwrap().contains(LOWERED));
+        let (_, back) = namespace.apply(&stuck(&earlier), Some(&stuck(&stored)));
         assert!(back.denial.is_none() && warns_of(&back, LOWERED), "{back:?}");
     }
 }
 
 #[test]
-fn undoing_a_raised_limit_passes() {
-    let mut namespace = under("production", "0.3");
+fn undoing_a_raised_limit_passes_if_its_rollout_is_stuck() {
+    let mut namespace = Namespace::with_only("production", &RULES);
     let (first, _) = namespace.apply(&store("128Mi", &[]).build(), None);
     let (raised, _) = namespace.apply(&store("1Gi", &[]).build(), Some(&first));
+    let raised = stuck(&raised);
     let mut undone = (*raised).clone();
     undone["spec"]["template"] = first["spec"]["template"].clone();
     let (stored, verdict) = namespace.apply(&undone, Some(&raised));
@@ -169,7 +173,8 @@ fn limit_below_data_denies_only_servers_that_load_data() {
         ]
     };
     for ((old, _), (new, is_denied)) in sets("256Mi", "192mb").into_iter().zip(sets("128Mi", "96mb")) {
-        let (stored, verdict) = under("production", "0.3").apply(&new.build(), Some(&Arc::new(old.build())));
+        let (stored, verdict) =
+            Namespace::with_only("production", &RULES).apply(&new.build(), Some(&Arc::new(old.build())));
         assert_eq!((verdict.denial.is_some(), warns_of(&verdict, LOWERED)), (is_denied, false), "{stored}");
     }
 }
@@ -185,10 +190,10 @@ fn lowered_custom_resource_limit_is_denied_unless_it_may_be_a_rollback() {
         })
     };
     for generation in [1, 2] {
-        let mut namespace = under("production", "0.3");
+        let mut namespace = Namespace::with_only("production", &RULES);
         let (first, _) = namespace.apply(&failover("256Mi", generation), None);
         let (_, verdict) = namespace.apply(&failover("128Mi", generation), Some(&first));
         assert_eq!(warns_of(&verdict, LOWERED), generation == 2, "{verdict:?}");
-        assert_eq!(verdict.denial.is_some_and(|denial| denial.starts_with(LOWERED)), generation == 1);
+        assert_eq!(verdict.denial.is_some_and(|denial| denial.contains(LOWERED)), generation == 1);
     }
 }

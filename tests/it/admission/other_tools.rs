@@ -52,9 +52,9 @@ fn terraform_is_not_refused_for_a_recovery_or_an_old_finding() {
 }
 
 #[test]
-fn terraform_keeps_the_values_of_ruleset_0_8() {
+fn terraform_keeps_values_that_are_already_stored() {
     let manifest = statefulset("cart").build();
-    let stored = ApiInMemory::new(TestSettings::pinned("bounded", "0.8").policies()).admit(&manifest, TERRAFORM).object;
+    let stored = recommended().admit(&manifest, Call::default()).object;
     assert_eq!(read_memory(&stored["spec"]["template"])[2], "481mb");
     assert_eq!(recommended().admit(&manifest, Call::update(&stored, "Terraform")).object, stored);
 }

@@ -86,7 +86,7 @@ fn words_of(workload: &Value) -> Vec<String> {
 fn compare_ways(profile: &str, releases: &[Release]) -> Vec<String> {
     let mut deliveries = Vec::new();
     let [direct, planned] =
-        ["workload", "pods"].map(|place| policies_of(&json!({"extends": profile, "writeTo": place, "ruleset": "0.3"})));
+        ["workload", "pods"].map(|place| policies_of(&json!({"extends": profile, "writeTo": place})));
     for release in releases {
         let objects = release.objects();
         let mut namespace = Namespace::new(TestSettings::profile("cache"));

@@ -54,7 +54,7 @@ fn bare_pod_is_patched_and_validated_on_create_only() {
     let (stored, verdict) = namespace.apply(&pod(&[], "1Gi", None), None);
     assert_eq!((args(&stored), &verdict.denial), (&json!(OURS), &None));
     let (_, verdict) = namespace.apply(&pod(&["--maxmemory", "1gb"], "1Gi", None), None);
-    assert!(verdict.denial.is_some_and(|text| text.starts_with("maxmemory-above-ratio: ")));
+    assert!(verdict.denial.is_some_and(|text| text.contains("\nmaxmemory-above-ratio: ")));
     let before = Arc::new(pod(&[], "1Gi", None));
     let (stored, verdict) = namespace.apply(&before, Some(&before));
     assert_eq!((stored, verdict.denial), (before, None), "what a Pod runs can't be changed any more");
@@ -164,7 +164,7 @@ fn pod_resize_below_maxmemory_plus_overhead_is_denied() {
     let mut validate = |request: &Request| namespace.decide(Hook::Validate, request);
     let denied = validate(&resize("1Gi", "800Mi", "768mb"));
     let denial = denied.denial.unwrap();
-    assert!(denial.starts_with("maxmemory-above-ratio: ") && !denied.warnings.concat().contains("CONFIG SET"));
+    assert!(denial.contains("\nmaxmemory-above-ratio: ") && !denial.contains("CONFIG SET"));
     assert!(
         denial.contains("resize to 1024Mi or more, or first roll out `maxmemory 600mb` in the Pod template"),
         "{denial}"

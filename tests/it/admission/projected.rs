@@ -4,14 +4,11 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use crate::support::namespace::{Namespace, warns_of};
-use crate::support::policy::policies_with_only;
+use crate::support::namespace::Namespace;
 use crate::support::statefulset::{config_map, in_namespace, statefulset};
 
-fn namespace(ruleset: &str, conf: &str) -> Namespace {
-    let rules = ["maxmemory-missing", "config-not-accepted"];
-    let mut namespace = Namespace::with_only("baseline", &rules);
-    namespace.policies = policies_with_only("baseline", &rules, &format!("ruleset: '{ruleset}'"));
+fn namespace(conf: &str) -> Namespace {
+    let mut namespace = Namespace::with_only("baseline", &["maxmemory-missing", "config-not-accepted"]);
     namespace.snapshot.insert_object(Arc::new(in_namespace(config_map("cart", conf), "shop")));
     namespace
 }
@@ -49,9 +46,9 @@ fn projected_source_makes_config_unknown_only_if_it_may_supply_the_file() {
         (secret_at("${FILE}"), false),
         (json!({"secret": {"name": "users"}}), false),
     ] {
-        let (stored, _) = namespace("0.7", "dir /data\n").apply(&beside(&source), None);
+        let (stored, _) = namespace("dir /data\n").apply(&beside(&source), None);
         assert_eq!(is_bounded(&stored), is_seen, "{source}");
-        let (_, verdict) = namespace("0.7", "maxmemory 1Gi\n").apply(&beside(&source), None);
+        let (_, verdict) = namespace("maxmemory 1Gi\n").apply(&beside(&source), None);
         assert_eq!(verdict.denial.is_some(), is_seen, "{source}: {verdict:?}");
     }
 }
@@ -59,28 +56,18 @@ fn projected_source_makes_config_unknown_only_if_it_may_supply_the_file() {
 #[test]
 fn config_file_shadowed_by_a_projected_token_causes_no_denial() {
     let set = beside(&json!({"serviceAccountToken": {"path": "redis.conf"}}));
-    assert_eq!(namespace("0.7", "maxmemory 1Gi\n").apply(&set, None).1.denial, None);
+    assert_eq!(namespace("maxmemory 1Gi\n").apply(&set, None).1.denial, None);
 }
 
 #[test]
-fn older_ruleset_only_warns_for_config_projected_beside_a_secret() {
+fn rollout_neither_adds_nor_removes_maxmemory_on_a_running_server() {
     let set = beside(&secret_at("users.acl"));
-    let (stored, verdict) = namespace("0.2", "dir /data\n").apply(&set, None);
-    assert_eq!(stored["spec"], set["spec"]);
-    assert!(warns_of(&verdict, "maxmemory-missing"), "{verdict:?}");
-    let (_, verdict) = namespace("0.2", "maxmemory 1Gi\n").apply(&set, None);
-    assert!(verdict.denial.is_none() && warns_of(&verdict, "config-not-accepted"), "{verdict:?}");
-}
-
-#[test]
-fn ruleset_change_neither_adds_nor_removes_maxmemory_on_a_running_server() {
-    let set = beside(&secret_at("users.acl"));
-    let (unbounded, _) = namespace("0.6", "dir /data\n").apply(&set, None);
+    let unbounded = Arc::new(set.clone());
     for next in [set.clone(), restarted(&set)] {
-        let (stored, verdict) = namespace("0.7", "dir /data\n").apply(&next, Some(&unbounded));
+        let (stored, verdict) = namespace("dir /data\n").apply(&next, Some(&unbounded));
         assert_eq!((&stored["spec"], verdict.denial), (&next["spec"], None));
     }
-    let (bounded, _) = namespace("0.7", "dir /data\n").apply(&set, None);
-    let (stored, _) = namespace("0.6", "dir /data\n").apply(&restarted(&set), Some(&bounded));
+    let (bounded, _) = namespace("dir /data\n").apply(&set, None);
+    let (stored, _) = namespace("dir /data\n").apply(&restarted(&set), Some(&bounded));
     assert!(is_bounded(&stored), "{stored}");
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use plimsoll::engine::{Hook, Verdict};
-use plimsoll::kubernetes::Seen;
+use plimsoll::kubernetes::{Lookup, ObjectRef, Seen};
 use plimsoll::patch::MARK_ANNOTATION;
 use serde_json::{Value, json};
 
@@ -45,7 +45,7 @@ fn upgrade(namespace: &mut Namespace, maxmemory: &str, old: Option<&Arc<Value>>)
 #[track_caller]
 fn assert_denied(verdict: &Verdict) {
     let denial = verdict.denial.as_deref().unwrap_or_default();
-    assert!(denial.starts_with("maxmemory-above-ratio: "), "{verdict:#?}");
+    assert!(denial.contains("\nmaxmemory-above-ratio: "), "{verdict:#?}");
 }
 
 #[track_caller]
@@ -87,7 +87,7 @@ fn removed_maxmemory_is_derived_under_raise_and_denied_under_keep() {
     assert_eq!((args, verdict.denial), (json!(["/conf/redis.conf", "--maxmemory", "192mb"]), None));
     let (args, verdict) = take_out("keep");
     assert_eq!(args, json!(["/conf/redis.conf"]));
-    assert!(verdict.denial.is_some_and(|denial| denial.starts_with("maxmemory-missing: ")));
+    assert!(verdict.denial.is_some_and(|denial| denial.contains("\nmaxmemory-missing: ")));
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn config_map_update_warns_that_the_next_rollout_will_be_denied() {
     let before = Arc::new(conf("100mb"));
     let (_, verdict) = namespace.apply(&conf("1gb"), Some(&before));
     assert_warned(&verdict);
-    let next = "maxmemory-above-ratio: the next rollout of StatefulSet/cart will be denied";
+    let next = "maxmemory-above-ratio: the next rollout of StatefulSet/cart will be denied unless it raises the limit";
     assert!(verdict.warnings.iter().any(|warning| warning == next), "{:#?}", verdict.warnings);
     // It is true, and whoever only labels or scales is left alone.
     let mut labelled = (*stored).clone();
@@ -233,7 +233,7 @@ fn restart_does_not_excuse_scaling_to_too_few_sentinels() {
     let mut fewer = votes(1);
     fewer["spec"]["template"]["metadata"]["annotations"]["restartedAt"] = json!("now");
     let (_, verdict) = namespace.apply(&fewer, Some(&stored));
-    assert!(verdict.denial.is_some_and(|denial| denial.starts_with("too-few-sentinels")));
+    assert!(verdict.denial.is_some_and(|denial| denial.contains("\ntoo-few-sentinels")));
 }
 
 #[test]
@@ -326,6 +326,8 @@ fn rollout_record_is_unchanged_until_the_next_rollout() {
 #[test]
 fn previously_unknown_config_downgrades_a_denial_to_a_warning() {
     let mut namespace = production();
+    let unreadable = Lookup::Object(ObjectRef::of(&conf("1gb")));
+    namespace.snapshot.insert(unreadable, Seen::Unknown("its rights".to_owned()));
     let (stored, verdict) = namespace.apply(&set("none"), None);
     assert!(warns_of(&verdict, "unknown-fact"), "{:#?}", verdict.warnings);
     assert_warned(&namespace.apply(&with_args(&["--maxmemory", "1gb"]), Some(&stored)).1);

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use plimsoll::patch::MARK_ANNOTATION;
 use serde_json::{Value, json};
 
 use super::bounded::{list_denied, namespace_with};
 use crate::support::namespace::Namespace;
 use crate::support::operators::edited;
-use crate::support::plans::policies_of;
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 
 const GOOD: &str = "requirepass only-an-example\nsave \"\"\n";
 
@@ -73,7 +74,7 @@ fn finding_recorded_at_the_last_rollout_is_not_denied() {
 #[test]
 fn finding_from_a_stricter_policy_is_not_attributed_to_the_config_map() {
     let (mut namespace, stored) = install("bounded", "save \"\"\n");
-    namespace.policies = policies_of(&json!({"extends": "resilient", "ruleset": "0.7"}));
+    namespace.policies = TestSettings::profile("resilient").policies();
     store_config(&mut namespace, "save \"\"\ntimeout 300\n");
     assert_eq!(deny_rollouts(&mut namespace, &stored), [""; 0]);
 }
@@ -90,12 +91,13 @@ fn finding_from_a_changed_service_is_not_attributed_to_the_config_map() {
 }
 
 #[test]
-fn ruleset_0_6_records_no_findings_and_allows_the_rollout() {
-    let mut namespace = namespace_with("resilient", &[service("{}")]);
-    namespace.policies = policies_of(&json!({"extends": "resilient", "ruleset": "0.6"}));
-    store_config(&mut namespace, GOOD);
-    let stored = namespace.apply(&documents(SET)[0], None).0;
-    assert!(!stored["metadata"].to_string().contains("found"), "{stored}");
+fn mark_without_recorded_findings_allows_the_rollout() {
+    let (mut namespace, stored) = install("resilient", GOOD);
+    let mut stored = Value::clone(&stored);
+    let mark = &mut stored["metadata"]["annotations"][MARK_ANNOTATION];
+    let mut content: Value = serde_json::from_str(mark.as_str().unwrap()).unwrap();
+    content["revisions"].as_object_mut().unwrap().remove("found").unwrap();
+    *mark = content.to_string().into();
     store_config(&mut namespace, "save \"\"\n");
-    assert_eq!(deny_rollouts(&mut namespace, &stored), [""; 0]);
+    assert_eq!(deny_rollouts(&mut namespace, &Arc::new(stored)), [""; 0]);
 }

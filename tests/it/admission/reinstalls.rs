@@ -17,7 +17,6 @@ use crate::support::statefulset::{in_namespace, read_memory};
 const START: &str = "2030-01-01T00:00:00Z";
 
 struct Release {
-    settings: TestSettings,
     workload: Value,
     claim: Value,
     now: Timestamp,
@@ -32,12 +31,7 @@ impl Release {
             claim = edited(template, "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-cart-0}}");
         }
         claim["metadata"]["creationTimestamp"] = json!(START);
-        Self {
-            settings: TestSettings::recommended(),
-            workload,
-            claim: in_namespace(claim, "shop"),
-            now: START.parse().unwrap(),
-        }
+        Self { workload, claim: in_namespace(claim, "shop"), now: START.parse().unwrap() }
     }
 
     fn over_old_claim(fixture: &str) -> Self {
@@ -57,8 +51,8 @@ impl Release {
 
     /// Returns the patched Pod template, and the validation's verdict with the warnings of both webhooks.
     fn install(&self) -> (Value, Verdict) {
-        let mut namespace = Namespace::new(self.settings);
-        namespace.policies = self.settings.policies().at(self.now);
+        let mut namespace = Namespace::new(TestSettings::recommended());
+        namespace.policies = namespace.policies.at(self.now);
         namespace.snapshot = Snapshot::complete(&[Arc::new(self.claim.clone())]);
         let mutation = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(self.workload.clone()), None));
         let (stored, mut verdict) = namespace.apply(&self.workload, None);
@@ -111,15 +105,6 @@ fn maxmemory_over_old_data_comes_with_the_way_back() {
         warnings.contains("holds over 481mb, it is full from the start until you raise its memory limit"),
         "{warnings}"
     );
-}
-
-#[test]
-fn ruleset_0_7_neither_bounds_a_reinstall_nor_refuses_a_late_retry() {
-    for (fixture, maxmemory) in [("reinstall", "-"), ("retry", "2gb")] {
-        let release = Release { settings: TestSettings::pinned("bounded", "0.7"), ..Release::over_old_claim(fixture) };
-        let (pod, verdict) = release.install();
-        assert_eq!((read_memory(&pod)[2], verdict.denial), (maxmemory, None));
-    }
 }
 
 #[test]

@@ -20,12 +20,10 @@ fn server_is_refused_with_the_limit_that_it_needs() {
 }
 
 #[test]
-fn older_ruleset_or_lone_server_is_bounded_with_a_warning() {
-    for (ruleset, args) in [("0.8", &BACKLOG[..]), ("0.9", &BACKLOG[..2])] {
-        let api = ApiInMemory::new(TestSettings::pinned("bounded", ruleset).policies());
-        let set = statefulset("cart").namespace("shop").args(args).limit("256Mi").request("256Mi");
-        let admitted = api.admit(&set.build(), Call::default());
-        assert_eq!(read_memory(&admitted.object["spec"]["template"])[2], "116mb");
-        assert!(admitted.warnings.concat().contains("takes up to 128mb of maxmemory"), "{admitted:?}");
-    }
+fn lone_server_is_bounded_with_a_warning() {
+    let api = ApiInMemory::new(TestSettings::recommended().policies());
+    let set = statefulset("cart").namespace("shop").args(&BACKLOG[..2]).limit("256Mi").request("256Mi");
+    let admitted = api.admit(&set.build(), Call::default());
+    assert_eq!(read_memory(&admitted.object["spec"]["template"])[2], "116mb");
+    assert!(admitted.warnings.concat().contains("takes up to 128mb of maxmemory"), "{admitted:?}");
 }

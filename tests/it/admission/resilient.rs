@@ -1,4 +1,4 @@
-//! `derive: resilient` and the directives of ruleset 0.3: what is written where, and how it follows a workload's life.
+//! `derive: resilient` and the directives that come with it: what is written where, and how it follows a workload's life.
 
 use std::fs;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use plimsoll::workload::Workload;
 use serde_json::{Value, json};
 
 use crate::servers::live::servers_at_hand;
-use crate::support::command::{piped, root};
+use crate::support::command::{fix_stream, piped, root};
 use crate::support::namespace::{Namespace, warns_of};
 use crate::support::operators::{edited, resource};
 use crate::support::policy::policies_with_only;
@@ -25,7 +25,7 @@ const DIRECTIVES: [&str; 4] =
     ["maxmemory", "client-output-buffer-limit replica", "client-output-buffer-limit pubsub", "save"];
 const CONTAINER: &str = "/spec/template/spec/containers/0";
 /// A cache with all that this file is about.
-const EVERYTHING: &str = "ruleset: '0.3'\nmaxmemory: {derive: resilient}";
+const EVERYTHING: &str = "maxmemory: {derive: resilient}";
 
 fn namespace(profile: &str, spec: &str) -> Namespace {
     let mut namespace = Namespace {
@@ -75,9 +75,9 @@ fn restarted(object: &Value) -> Value {
 }
 
 fn fix(text: &str, options: &[&str]) -> Vec<Value> {
-    let answer = piped(&[&["fix", "-"], options].concat(), text);
+    let answer = fix_stream(options, text);
     assert_eq!(answer.code, 0, "{}", answer.err);
-    assert_eq!(piped(&[&["fix", "-"], options].concat(), answer.out.as_str()).out, answer.out, "fixed twice");
+    assert_eq!(fix_stream(options, answer.out.as_str()).out, answer.out, "fixed twice");
     documents(&answer.out)
 }
 
@@ -108,16 +108,14 @@ fn real_servers_apply_the_maxmemory_and_buffers_from_fix_and_webhook() {
 #[test]
 fn cache_without_persistent_storage_gets_snapshots_disabled() {
     let text = fixture("saves-to-nowhere.yaml");
-    let fixed = fix(&text, &["--profile", "cache", "--ruleset", "0.3"]);
+    let fixed = fix(&text, &["--profile", "cache"]);
     let added = &args(&fixed[1])[2..];
     assert_eq!(added, ["--save", "", "--maxmemory", "384mb", "--maxmemory-policy", "allkeys-lru"]);
     for (name, program) in servers_at_hand("cache_without_persistent_storage_gets_snapshots_disabled") {
         assert_eq!(Redis::start_as(&program, added, "").cli(&["config", "get", "save"]).trim(), "save", "{name}");
     }
-    for options in
-        [&["--profile", "cache"][..], &["--ruleset", "0.2"], &["--profile", "production", "--ruleset", "0.3"]]
-    {
-        assert!(!args(&fix(&text, options)[1]).contains(&"--save"), "{options:?}");
+    for profile in ["baseline", "production"] {
+        assert!(!args(&fix(&text, &["--profile", profile])[1]).contains(&"--save"), "{profile}");
     }
     assert!(piped(&["check", "-", "--profile", "cache"], text).out.contains("queues can lose jobs"));
 }
@@ -179,8 +177,7 @@ fn fix_writes_maxmemory_and_buffer_limits_through_every_delivery() {
         let text = [&manifest.build(), &conf].map(|object| serde_saphyr::to_string(object).unwrap()).join("---\n");
         for (options, wanted) in [
             (["--profile", "resilient"], "55mb | 32mb 0 0 | 12mb 3mb 60 | -"),
-            (["--ruleset", "0.3"], "96mb | - | 12mb 3mb 60 | "),
-            (["--profile", "baseline"], "96mb | - | - | -"),
+            (["--profile", "baseline"], "96mb | - | - | "),
         ] {
             let (fixed, mut namespace) = (fix(&text, &options), namespace("baseline", ""));
             namespace.snapshot.insert_object(Arc::new(fixed[1].clone()));
@@ -247,7 +244,7 @@ fn an_unseen_configuration_lowers_no_maxmemory_and_keeps_the_buffers() {
 
 #[test]
 fn snapshots_stay_enabled_on_running_servers_and_mounted_volumes() {
-    let mut namespace = namespace("cache", "ruleset: '0.3'");
+    let mut namespace = namespace("cache", "");
     let running = Arc::new(set("128Mi").build());
     let (updated, verdict) = namespace.apply(&restarted(&running), Some(&running));
     assert_eq!((effective(&namespace, &updated).as_str(), verdict.warnings.len()), ("96mb | - | - | -", 0));
@@ -404,23 +401,17 @@ fn size_offers_the_buffers_in_place_of_a_larger_limit() {
 }
 
 #[test]
-fn from_ruleset_0_6_an_own_maxmemory_is_denied_only_above_the_ratio() {
+fn an_own_maxmemory_is_denied_only_above_the_ratio() {
     const RULE: &str = "maxmemory-above-ratio";
-    let under = |ruleset: &str| Namespace {
-        policies: policies_with_only("resilient", &[RULE, "maxmemory-missing"], &format!("ruleset: '{ruleset}'")),
-        ..Namespace::new(TestSettings::profile("baseline"))
-    };
+    let namespace = || Namespace::with_only("resilient", &[RULE, "maxmemory-missing"]);
     let with = |args: &[&str]| with_claim(set("2Gi")).args(args).build();
     let guide = with(&["--maxmemory", "1536mb"]);
-    for ruleset in ["0.4", "0.5"] {
-        assert!(under(ruleset).apply(&guide, None).1.denial.is_some(), "{ruleset}");
-    }
-    let (stored, verdict) = under("0.6").apply(&guide, None);
+    let (stored, verdict) = namespace().apply(&guide, None);
     assert!(verdict.denial.is_none() && warns_of(&verdict, RULE), "{verdict:?}");
-    assert_eq!(args(&under("0.6").apply(&with(&[]), None).0), ["--maxmemory", "969mb"]);
+    assert_eq!(args(&namespace().apply(&with(&[]), None).0), ["--maxmemory", "969mb"]);
     // Without snapshots the excess over the advised value shrinks, which must not excuse it.
     let above = with(&["--maxmemory", "1537mb", "--save", ""]);
     for old in [None, Some(&stored)] {
-        assert!(under("0.6").apply(&above, old).1.denial.is_some_and(|denial| denial.contains("allows 1536mb")));
+        assert!(namespace().apply(&above, old).1.denial.is_some_and(|denial| denial.contains("allows 1536mb")));
     }
 }

@@ -12,6 +12,7 @@ use crate::support::policy::policies_with_only;
 use crate::support::statefulset::{StatefulSet, statefulset};
 
 const RULES: [&str; 3] = ["memory-limit-missing", "memory-request-below-limit", "maxmemory-missing"];
+const RAISED: &str = "(memory-request-below-limit)";
 const POD_SPEC: &str = "/spec/template/spec";
 
 /// The objects of a cluster under the profile `production`.
@@ -145,7 +146,7 @@ fn no_request_is_raised_above_the_largest_node() {
     for (manifest, _) in subjects("32Gi") {
         let why = "not fixed: a Pod of 32Gi does not fit the largest node that it may use, which has 4096Mi";
         cluster.admit(&manifest, None).has("32Mi", why);
-        cluster.admit(&with_limit(&manifest, "4Gi"), None).has("4Gi", "fixed");
+        cluster.admit(&with_limit(&manifest, "4Gi"), None).has("4Gi", RAISED);
     }
     assert!(!cluster.listed.contains("Pod"), "a new Pod may wait for free memory");
     let mut two = cache("4Gi").build();
@@ -193,8 +194,8 @@ fn running_statefulset_request_is_raised_only_if_node_memory_is_free() {
             let larger = with_limit(base, "8Gi");
             let kept = Cluster::of(&full).admit(&larger, Some(&first));
             kept.has("128Mi", "not fixed: a Pod of 8Gi does not fit the free memory of its nodes");
-            Cluster::of(&full).admit(&with_limit(base, "6Gi"), Some(&first)).has("6Gi", "fixed");
-            Cluster::of(&roomy).admit(&larger, Some(&first)).has("8Gi", "fixed");
+            Cluster::of(&full).admit(&with_limit(base, "6Gi"), Some(&first)).has("6Gi", RAISED);
+            Cluster::of(&roomy).admit(&larger, Some(&first)).has("8Gi", RAISED);
             let late = Cluster::of(&roomy).decide(Hook::Validate, &kept.stored, Some(&first));
             assert_eq!(late.denial, None, "memory became free between the hooks");
         }
@@ -248,7 +249,8 @@ fn node_and_vpa_checks_are_skipped_without_rbac_permissions() {
         cluster.forbidden = &["Node", "VerticalPodAutoscaler"];
         let admitted = cluster.admit(&with_limit(&first, "8Gi"), Some(&first));
         admitted.has("8Gi", "");
-        assert!(admitted.warnings.lines().all(|line| line.contains("; fixed: ")), "{}", admitted.warnings);
+        let is_of_fix = |line: &str| line.starts_with("Plimsoll changed ") || line.starts_with("cost: ");
+        assert!(admitted.warnings.lines().all(is_of_fix), "{}", admitted.warnings);
         assert!(!cluster.listed.contains("Pod"));
     }
 }
@@ -259,7 +261,7 @@ fn request_is_not_raised_if_a_vpa_controls_memory() {
     for (manifest, set) in subjects("512Mi") {
         let for_cpu = autoscaler(set, &json!({"controlledResources": ["cpu"]}));
         let raised = Cluster::of(&[for_cpu.clone(), autoscaler("other", &json!({}))]).admit(&manifest, None);
-        raised.has("512Mi", "fixed");
+        raised.has("512Mi", RAISED);
         let mut cluster = Cluster::of(&[for_cpu, autoscaler(set, &json!({}))]);
         cluster.admit(&manifest, None).has("32Mi", WHY);
         // One that appears later restarts nothing.
@@ -272,24 +274,28 @@ fn request_is_not_raised_if_a_vpa_controls_memory() {
 }
 
 #[test]
-fn first_limit_is_withheld_if_a_vpa_controls_limits() {
-    let manifest = cache("1Gi").container("resources", json!({"requests": {"memory": "256Mi"}})).build();
-    for (values, limit) in [("RequestsAndLimits", Value::Null), ("RequestsOnly", json!("256Mi"))] {
+fn first_limit_is_withheld_if_it_needs_a_higher_request_and_a_vpa_controls_limits() {
+    for (args, values, limit) in [
+        (&[][..], "RequestsAndLimits", json!("256Mi")),
+        (&["--maxmemory", "1gb"], "RequestsAndLimits", Value::Null),
+        (&["--maxmemory", "1gb"], "RequestsOnly", json!("1366Mi")),
+    ] {
+        let manifest = cache("1Gi").args(args).container("resources", json!({"requests": {"memory": "256Mi"}})).build();
         let admitted = Cluster::of(&[autoscaler("cache", &json!({"controlledValues": values}))]).admit(&manifest, None);
-        assert_eq!(admitted.resources()["limits"]["memory"], limit);
+        assert_eq!(admitted.resources()["limits"]["memory"], limit, "{args:?} {values}");
     }
 }
 
 #[test]
-fn a_pod_that_loads_data_never_gets_a_lower_maxmemory() {
-    let set = Cluster::default().admit(&cache("512Mi").claim("data", "/data", "1Gi").build(), None).stored;
+fn a_pod_that_loads_data_gets_a_lower_maxmemory_only_if_its_limit_must_stay() {
+    let set =
+        Cluster::default().admit(&cache("512Mi").request("512Mi").claim("data", "/data", "1Gi").build(), None).stored;
     let scaled = [set.clone(), autoscaler("cache", &json!({}))];
     for (objects, request, limit, maxmemory) in [
         (&scaled[..], "290Mi", "290Mi", "384mb"),
-        (&scaled[..1], "290Mi", "290Mi", "384mb"),
+        (&scaled[..1], "290Mi", "290Mi", "217mb"),
         (&scaled, "290Mi", "1160Mi", "870mb"),
-        // The Pod before may have used 870Mi of this request.
-        (&scaled, "1000Mi", "1000Mi", "898mb"),
+        (&scaled, "1000Mi", "1000Mi", "750mb"),
     ] {
         let claim = json!({"persistentVolumeClaim": {"claimName": "data-cache-0"}});
         let child = cache(limit).request(request).args(&["--maxmemory", "384mb"]).volume("data", "/data", claim);

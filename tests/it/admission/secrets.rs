@@ -105,9 +105,9 @@ fn release(place: &str, holding: &Value) -> [Value; 2] {
 }
 
 /// Everything that is said of a release, but for the patch, which goes to the API server alone.
-fn said(release: &[Value; 2]) -> String {
+fn said(profile: &'static str, release: &[Value; 2]) -> String {
     let mut said = String::new();
-    let mut namespace = Namespace::new(TestSettings::profile("production"));
+    let mut namespace = Namespace::new(TestSettings::profile(profile));
     for object in release {
         let (stored, verdict) = namespace.apply(object, None);
         let judged = namespace.judge(&stored);
@@ -131,8 +131,11 @@ proptest! {
     fn passwords_never_appear_in_output(before in "|[ -#%-~][ -~\u{e9}\u{3b1}]{0,6}", after in "[ -~\u{e9}]{0,6}") {
         let password = format!("{before}{CANARY}{after}");
         for (place, holding) in places(&password) {
-            let said = said(&release(place, &holding));
-            prop_assert!(!said.contains(CANARY), "{place} {holding}: {said}");
+            // A denial comes without warnings.
+            for profile in ["production", "baseline"] {
+                let said = said(profile, &release(place, &holding));
+                prop_assert!(!said.contains(CANARY), "{place} {holding}: {said}");
+            }
         }
     }
 }

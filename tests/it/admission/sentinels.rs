@@ -63,7 +63,7 @@ fn sentinels_of_another_master_do_not_count() {
     assert!(create(&node, &[&config]).denial.is_some());
     for [own_config, witness] in [witness_with("main", "other"), witness_with("node-0.node", "cart-0.cart")] {
         let denial = create(&node, &[&config, &own_config, &witness]).denial.unwrap();
-        assert!(denial.starts_with("too-few-sentinels: 2 Sentinels watch"), "{denial}");
+        assert!(denial.contains("\ntoo-few-sentinels: 2 Sentinels watch"), "{denial}");
     }
 }
 

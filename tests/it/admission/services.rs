@@ -26,8 +26,8 @@ fn service_named_headless_with_a_cluster_ip_warns_only_on_create() {
     assert_eq!(
         verdict.warnings,
         [format!(
-            "{RULE}: Service cart-headless has a cluster IP, but is named like a headless Service; if a StatefulSet is to name it, write \
-             clusterIP: None: it can't be changed later"
+            "Plimsoll: {RULE}: Service cart-headless has a cluster IP, but is named like a headless Service; if a \
+             StatefulSet is to name it, write clusterIP: None: it can't be changed later"
         )]
     );
     let mut labelled = service("cart-headless");
@@ -45,7 +45,7 @@ fn governing_service_warning_names_its_existing_statefulset() {
     let mut service = service("cart-headless");
     service["spec"].as_object_mut().unwrap().remove("clusterIP");
     let told = namespace.apply(&service, None).1.warnings;
-    assert!(told.len() == 1 && told[0].starts_with(&format!("{RULE}: StatefulSet cart: ")), "{told:?}");
+    assert!(told.len() == 1 && told[0].starts_with(&format!("Plimsoll: {RULE}: StatefulSet cart: ")), "{told:?}");
 }
 
 /// Every Service of a release, sent before its workloads and without what makes it headless.

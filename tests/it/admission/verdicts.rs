@@ -86,7 +86,7 @@ fn a_maxmemory_above_the_ratio_is_denied_in_production_and_warned_of_in_baseline
     let object = cache(&["--maxmemory", "1gb"], "1Gi");
     let (_, verdict) = namespace("production").apply(&object, None);
     denies(&verdict, "maxmemory-above-ratio: container redis: maxmemory 1gb is above 0.75 of the memory limit 1Gi");
-    denies(&verdict, "plimsoll explain maxmemory-above-ratio");
+    denies(&verdict, "Fix: lower maxmemory to 768mb");
     let (_, verdict) = namespace("baseline").apply(&object, None);
     assert_eq!(verdict.denial, None);
     assert!(warns_of(&verdict, "maxmemory-above-ratio"), "{:?}", verdict.warnings);
@@ -121,8 +121,7 @@ fn limit_change_with_an_unchanged_user_maxmemory_warns() {
     let mut namespace = namespace("baseline");
     let (stored, _) = namespace.apply(&cache(&["--maxmemory", "500mb"], "1Gi"), None);
     let (_, verdict) = namespace.apply(&cache(&["--maxmemory", "500mb"], "2Gi"), Some(&stored));
-    let told = verdict.warnings.iter().any(|warning| warning.starts_with("maxmemory-fixed-while-limit-changes: "));
-    assert!(told, "{:?}", verdict.warnings);
+    assert!(warns_of(&verdict, "maxmemory-fixed-while-limit-changes"), "{:?}", verdict.warnings);
 }
 
 #[test]
@@ -174,18 +173,18 @@ fn statefulset_with_existing_pods_gets_no_maxmemory() {
 }
 
 #[test]
-fn missing_config_map_gets_one_warning_and_no_denial() {
-    let mut namespace = namespace("production");
+fn missing_config_map_is_denied_in_production_and_gets_one_warning_in_baseline() {
     let mut object = mounted();
     object["spec"]["template"]["spec"]["volumes"][0]["configMap"]["name"] = json!("later");
-    let (stored, verdict) = namespace.apply(&object, None);
+    denies(&namespace("production").apply(&object, None).1, "Fix: apply ConfigMap later first");
+    let (stored, verdict) = namespace("baseline").apply(&object, None);
     assert_eq!(stored["spec"], object["spec"]);
     assert_eq!(verdict.denial, None);
     let about: Vec<&String> =
         verdict.warnings.iter().filter(|warning| warning.contains("ConfigMap shop/later")).collect();
     assert_eq!(about.len(), 1, "{:?}", verdict.warnings);
     let facts = "unknown-fact: cannot determine maxmemory, maxmemory-policy, persistence: ";
-    assert!(about[0].starts_with(facts), "{about:?}");
+    assert!(about[0].contains(facts), "{about:?}");
 }
 
 fn sentinels(replicas: u64) -> Value {
@@ -284,7 +283,7 @@ fn config_map_maxmemory_shadowed_by_an_owned_value_warns_and_wins_at_rollout() {
     with_workload(&mut namespace, &stored);
     let theirs = Arc::new(conf("appendonly no\nmaxmemory 300mb\n"));
     let verdict = namespace.decide(Hook::Validate, &Namespace::request(&theirs, Some(&empty)));
-    let told = "maxmemory takes effect at the next rollout of StatefulSet/cache";
+    let told = "Plimsoll: maxmemory takes effect at the next rollout of StatefulSet/cache";
     assert!(verdict.warnings.iter().any(|warning| warning == told), "{:?}", verdict.warnings);
     // And so it does: at the rollout ours makes room for the user's.
     namespace.snapshot.insert_object(theirs);

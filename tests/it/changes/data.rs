@@ -71,10 +71,10 @@ fn data_loss_passes_for_a_declared_cache() {
 }
 
 #[test]
-fn harmful_change_fails_under_any_ruleset_and_fail_on_unless_ignored() {
+fn harmful_change_fails_under_any_fail_on_unless_ignored() {
     let moved = edited(&deployment(), &[("data-queue-0", "other")]);
     let repository = Repository::new(&[("old.yaml", &deployment()), ("new.yaml", &moved)]);
-    for options in ["--ruleset 0.2", "--fail-on deny"] {
+    for options in ["", "--fail-on deny"] {
         assert_eq!(repository.check(&format!("new.yaml --before old.yaml {options}")).code, 14, "{options}");
     }
     repository.write(

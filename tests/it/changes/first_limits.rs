@@ -1,7 +1,6 @@
 //! The first memory limit of a server whose data had no bound.
 
-use super::{Compared, edited};
-use crate::support::repository::Repository;
+use super::{compare, edited};
 
 const UNBOUNDED: &str = include_str!("../../data/gate/first-limit/redis.yaml");
 const RULE: &str = "memory-limit-below-data";
@@ -11,31 +10,24 @@ fn with_memory(manifest: &str, size: &str) -> String {
     edited(manifest, &[("{requests: {cpu: 100m}}", &resources)])
 }
 
-fn compare_under(ruleset: &str, before: &str, after: &str) -> Compared {
-    let repository = Repository::new(&[("old.yaml", before), ("new.yaml", after)]);
-    Compared::of(&repository.check(&format!("new.yaml --before old.yaml --ruleset {ruleset} -o json")))
-}
-
 #[test]
 fn a_first_limit_fails_if_it_is_small_or_below_the_old_request() {
     for size in ["128Mi", "192Mi"] {
-        let compared = compare_under("0.7", UNBOUNDED, &with_memory(UNBOUNDED, size));
+        let compared = compare(UNBOUNDED, &with_memory(UNBOUNDED, size));
         compared.fails_for(&format!("medium {RULE}"), "is small");
         assert_eq!(compared.changes[0]["data"], "at-risk");
     }
     let requesting = edited(UNBOUNDED, &[("cpu: 100m", "cpu: 100m, memory: 1Gi")]);
-    compare_under("0.7", &requesting, &with_memory(UNBOUNDED, "512Mi"))
+    compare(&requesting, &with_memory(UNBOUNDED, "512Mi"))
         .fails_for(&format!("medium {RULE}"), "below the old request 1Gi");
-    compare_under("0.7", &requesting, &with_memory(UNBOUNDED, "1Gi")).passes_as(&["restarted"]);
+    compare(&requesting, &with_memory(UNBOUNDED, "1Gi")).passes_as(&["restarted"]);
 }
 
 #[test]
 fn passing_first_limit_reports_the_data_outcome_as_unknown() {
     let replica = edited(UNBOUNDED, &[(r#"--appendonly, "yes""#, r#"--replicaof, master, "6379""#)]);
-    for (ruleset, before, size) in
-        [("0.7", UNBOUNDED, "512Mi"), ("0.6", UNBOUNDED, "128Mi"), ("0.7", &replica, "512Mi")]
-    {
-        let compared = compare_under(ruleset, before, &with_memory(before, size));
+    for before in [UNBOUNDED, &replica] {
+        let compared = compare(before, &with_memory(before, "512Mi"));
         compared.passes_as(&["restarted"]);
         assert_eq!(compared.changes[0]["data"], "unknown");
         assert!(compared.changes[0]["dataReason"].to_string().contains("used_memory"), "{compared:#?}");
@@ -44,12 +36,12 @@ fn passing_first_limit_reports_the_data_outcome_as_unknown() {
 
 #[test]
 fn a_maxmemory_helps_only_if_it_is_deployed_before_the_limit() {
-    let advised = compare_under("0.7", UNBOUNDED, &with_memory(UNBOUNDED, "128Mi")).advised.remove(0);
+    let advised = compare(UNBOUNDED, &with_memory(UNBOUNDED, "128Mi")).advised.remove(0);
     let bounded = edited(UNBOUNDED, &[("args: [", &format!("args: [--{}, ", advised.replace(' ', ", ")))]);
     let limited = with_memory(&bounded, "128Mi");
-    assert!(compare_under("0.7", UNBOUNDED, &limited).has(RULE));
-    compare_under("0.7", UNBOUNDED, &bounded).passes_as(&["restarted"]);
-    let compared = compare_under("0.7", &bounded, &limited);
+    assert!(compare(UNBOUNDED, &limited).has(RULE));
+    compare(UNBOUNDED, &bounded).passes_as(&["restarted"]);
+    let compared = compare(&bounded, &limited);
     compared.passes_as(&["restarted"]);
     assert_eq!(compared.changes[0]["data"], "unknown");
 }
@@ -57,5 +49,5 @@ fn a_maxmemory_helps_only_if_it_is_deployed_before_the_limit() {
 #[test]
 fn a_server_that_starts_empty_may_get_any_first_limit() {
     let empty = edited(UNBOUNDED, &[(r#"--appendonly, "yes""#, r#"--save, """#)]);
-    compare_under("0.7", &empty, &with_memory(&empty, "128Mi")).passes_as(&["restarted"]);
+    compare(&empty, &with_memory(&empty, "128Mi")).passes_as(&["restarted"]);
 }

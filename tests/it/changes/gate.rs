@@ -70,16 +70,16 @@ fn an_old_side_that_fails_to_render_is_not_compared() {
     for side in ["before", "after"] {
         repository.write(&format!("{side}/.git/HEAD"), "");
     }
-    let answer = repository.check("after --before before --charts charts --ruleset 0.7");
+    let answer = repository.check("after --before before --charts charts");
     assert!(answer.code == 1 && answer.out.contains("The Redis subchart is gone"), "{}", answer.out);
     assert!(answer.out.contains("not compared: in before, "), "{}", answer.out);
-    let answer = repository.check("after --before before --ruleset 0.7");
+    let answer = repository.check("after --before before");
     assert!(answer.code == 1 && answer.out.contains("photos 1.0.0 must be downloaded"), "{}", answer.out);
     // The change does not reach the release.
     for file in ["photos/Chart.yaml", "photos/values.yaml"] {
         repository.write(&format!("after/{file}"), &read(&repository, &format!("before/{file}")));
     }
-    assert_eq!(repository.check("after --before before --charts charts --ruleset 0.7").code, 0);
+    assert_eq!(repository.check("after --before before --charts charts").code, 0);
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn init_pairs_values_with_the_chart_that_fits_them() {
         }
         keep_state(&repository);
         edit(&repository, VALUES, "replicas: 1", "replicas: 3");
-        let compare = || repository.check(&format!(". --before ../old --ruleset 0.7{option}"));
+        let compare = || repository.check(&format!(". --before ../old{option}"));
         assert!(compare().code == 1 && compare().out.contains(line), "{}", compare().out);
 
         let answer = repository.plimsoll(&format!("init -y{option}"));
@@ -126,10 +126,10 @@ fn init_pairs_no_values_with_a_chart_that_would_hide_their_server() {
 #[test]
 fn template_with_a_missing_dependency_is_skipped_unless_it_defines_redis() {
     let Some(repository) = open("helper-of-dependency") else { return };
-    let answer = repository.check(". --ruleset 0.7");
+    let answer = repository.check(".");
     assert!(answer.code == 14 && answer.err.contains("judged without templates/api.yaml"), "{}", answer.err);
     edit(&repository, "templates/redis.yaml", ".Release.Name", r#"include "postgresql.v1.primary.fullname" ."#);
-    let answer = repository.check(". --ruleset 0.7");
+    let answer = repository.check(".");
     assert!(answer.code == 1 && answer.err.contains("postgresql 15.5.38 must be downloaded"), "{}", answer.err);
     assert!(repository.plimsoll("init -y").out.starts_with("Judged no Redis."));
 }
@@ -154,23 +154,21 @@ fn init_warns_if_the_gitlab_job_cannot_block_a_merge() {
 #[test]
 fn exposing_a_copied_redis_image_fails_the_check_without_a_denial() {
     let Some(repository) = open("copied-image") else { return };
-    let answer = repository.check("after --before before --ruleset 0.6 --profile production -o json");
+    let answer = repository.check("after --before before --profile production -o json");
     Compared::of(&answer).fails_for("high exposed-outside", "looks like a copy of redis");
     assert_ne!(answer.json()["findings"][0]["action"], "deny");
     let on_node =
         read(&repository, "before/redis.yaml").replace("containerPort: 6379", "containerPort: 6379, hostPort: 6379");
     repository.write("node.yaml", &on_node);
-    let report = repository.check("node.yaml --ruleset 0.6 --profile production -o json").json();
+    let report = repository.check("node.yaml --profile production -o json").json();
     let mut findings = report["findings"].as_array().unwrap().iter();
     assert_eq!(findings.find(|found| found["rule"] == "exposed-outside").unwrap()["action"], "warn");
-    assert_eq!(repository.check("after --before before --ruleset 0.4").code, 0);
 }
 
 #[test]
 fn template_with_missing_values_is_skipped_unless_it_defines_redis() {
     const REDIS: &str = "chart/templates/redis.yaml";
     let Some(repository) = open("pipeline-values") else { return };
-    assert_eq!(repository.check(". --ruleset 0.4").code, 1);
     assert_eq!(init(&repository), "`check --before` compares every server.\n");
     let answer = repository.check(".");
     assert!(answer.code == 14 && answer.err.contains("judged without templates/web.yaml"), "{}", answer.err);
@@ -209,9 +207,9 @@ fn init_excludes_test_terraform_and_only_suggests_excluding_other_terraform() {
     let Some(repository) = open("terraform") else { return };
     keep_state(&repository);
     edit(&repository, "charts/docs/values.yaml", "tag: 1", "tag: 2");
-    assert_eq!(repository.check(". --before ../old --ruleset 0.6").code, 0);
+    assert_eq!(repository.check(". --before ../old").code, 0);
     edit(&repository, "test/values.yaml", "false", "true");
-    let answer = repository.check(". --before ../old --ruleset 0.6");
+    let answer = repository.check(". --before ../old");
     assert!(answer.code == 1 && answer.out.contains(r#"`exclude = ["/test/"]`"#), "{}", answer.out);
 
     copy(&repository.root().join("test"), &repository.root().join("infra"));
@@ -238,7 +236,7 @@ fn init_turns_on_a_server_that_is_off_by_default() {
     edit(&repository, "charts/shop/values.yaml", "enabled: true", "enabled: false");
     keep_state(&repository);
     edit(&repository, "charts/shop/values.yaml", "1.0.0", "1.0.1");
-    let answer = repository.check(". --before ../old --ruleset 0.6");
+    let answer = repository.check(". --before ../old");
     assert!(answer.code == 1 && answer.out.contains(r#"`set = ["redis.enabled=true"]`"#), "{}", answer.out);
     assert_eq!(init(&repository), "`check --before` compares every server.\n");
     assert_eq!(repository.check(". --before ../old").code, 0);
@@ -247,24 +245,24 @@ fn init_turns_on_a_server_that_is_off_by_default() {
 #[test]
 fn a_fragment_of_a_flux_kustomization_deploys_nothing() {
     let Some(repository) = open("flux-fragment") else { return };
-    let answer = repository.check(". --ruleset 0.6");
+    let answer = repository.check(".");
     assert!(answer.code == 14 && answer.err.is_empty(), "{}", answer.err);
     // The two overlays are identical.
     assert_eq!(answer.out.matches("high    memory-limit-missing").count(), 1, "{}", answer.out);
     assert!(answer.out.contains("in 2 overlays: apps/"), "{}", answer.out);
-    assert_eq!(repository.check(". --ruleset 0.6 --all").out.matches("high    memory-limit-missing").count(), 2);
+    assert_eq!(repository.check(". --all").out.matches("high    memory-limit-missing").count(), 2);
 }
 
 #[test]
 fn the_messages_on_an_application_set_name_each_application() {
     let Some(repository) = open("applicationset") else { return };
-    let messages = repository.check(". --ruleset 0.6").err;
+    let messages = repository.check(".").err;
     for name in ["blog", "wiki"] {
         assert!(messages.contains(&format!("ApplicationSet apps ({name} in apps/{name})")), "{messages}");
         repository.write(&format!("apps/{name}/Chart.yaml"), super::CHART);
         repository.write(&format!("apps/{name}/templates/redis.yaml"), crate::support::repository::REDIS);
     }
-    let report = repository.check(". --ruleset 0.6 -o json").json();
+    let report = repository.check(". -o json").json();
     let namespaces = [0, 1].map(|index| &report["workloads"][index]["object"]["namespace"]);
     assert_eq!(namespaces, ["blog", "wiki"], "{report}");
 }
@@ -275,12 +273,12 @@ fn server_is_detected_behind_a_retry_loop_in_its_start_script() {
     let manifest = read(&repository, "redis.yaml");
     for head in ["for attempt in $(seq 1 60); do", "n=0; while [ $n -lt 60 ]; do n=$((n+1))"] {
         repository.write("redis.yaml", &manifest.replace("for attempt in $(seq 1 60); do", head));
-        assert_eq!(repository.places(". --ruleset 0.6", "maxmemory-missing").len(), 1, "{head}");
+        assert_eq!(repository.places(".", "maxmemory-missing").len(), 1, "{head}");
     }
     let large = "for a in $(seq 200); do for b in $(seq 200); do echo $a$b >/tmp/a; done; done; role=none";
     repository.write("redis.yaml", &manifest.replacen("role=none", large, 1));
-    assert!(repository.check(". --ruleset 0.6").out.contains("too large to analyse"));
-    assert_eq!(repository.places(". --ruleset 0.6", "memory-limit-missing").len(), 1);
+    assert!(repository.check(".").out.contains("too large to analyse"));
+    assert_eq!(repository.places(".", "memory-limit-missing").len(), 1);
 }
 
 #[test]
@@ -328,7 +326,7 @@ spec:
     // The chart that `wiki` depends on is not at hand, and the new element does not reach it.
     repository.write("apps/web/Chart.yaml", super::CHART);
     edit(&repository, "set.yaml", "{path: apps/wiki}", "{path: apps/wiki}, {path: apps/web}");
-    let compare = || Compared::of(&repository.check(". --before ../old --ruleset 0.6 -o json"));
+    let compare = || Compared::of(&repository.check(". --before ../old -o json"));
     compare().passes_as(&[]);
     edit(&repository, "apps/redis/templates/redis.yaml", "4Gi", "8Gi");
     compare().fails_for("high immutable-field-changed", "");

@@ -27,7 +27,7 @@ fn with_own_chart(test: &str) -> Option<Repository> {
 }
 
 fn compare(repository: &Repository) -> Compared {
-    Compared::of(&repository.check(". --before ../old --ruleset 0.7 -o json"))
+    Compared::of(&repository.check(". --before ../old -o json"))
 }
 
 #[test]
@@ -68,11 +68,9 @@ fn release_with_templated_or_external_values_is_not_evaluated() {
         let Some(repository) = with_own_chart("helmfile::a_release_that_gets_more") else { return };
         repository.write("jobs.yaml.gotmpl", "memory: {{ .Values.memory }}");
         edit(&repository, "helmfile.yaml", old, new);
-        let said = repository.check(". --ruleset 0.7").err;
+        let said = repository.check(".").err;
         assert!(said.contains("Plimsoll does not run helmfile"), "{new}: {said}");
     }
-    let Some(repository) = with_own_chart("helmfile::a_release_that_gets_more") else { return };
-    assert!(repository.check(". --ruleset 0.6").err.contains("Plimsoll does not run helmfile"));
 }
 
 #[test]
@@ -109,10 +107,12 @@ fn suggested_helmfile_exclusion_includes_its_values_files() {
 
 #[test]
 fn render_command_for_an_old_revision_uses_repository_paths() {
-    let Some(repository) = open("helmfile").map(Repository::committed) else { return };
+    let Some(repository) = open("helmfile") else { return };
+    edit(&repository, "helmfile.yaml", "4.34.13", "'{{ .Values.version }}'");
+    let repository = repository.committed();
     repository.write("helmfile.yaml", "releases: []");
     repository.write("config/redis.yaml", "{}");
-    let said = repository.check(". --before HEAD --ruleset 0.6").out;
+    let said = repository.check(". --before HEAD").out;
     assert!(said.contains("check that revision out, and run `helmfile -f helmfile.yaml -l name=redis"), "{said}");
 }
 
@@ -120,7 +120,7 @@ fn render_command_for_an_old_revision_uses_repository_paths() {
 fn change_of_the_lock_does_not_pass_as_no_change() {
     let Some(repository) = open("helmfile") else { return };
     repository.write("helmfile.lock", "dependencies: [{name: redis, version: 1.0.0}]");
-    assert!(repository.check(". --ruleset 0.7").err.contains("Plimsoll does not run helmfile"));
+    assert!(repository.check(".").err.contains("Plimsoll does not run helmfile"));
     keep_state(&repository);
     edit(&repository, "helmfile.lock", "1.0.0", "2.0.0");
     assert_eq!(compare(&repository).code, 1);

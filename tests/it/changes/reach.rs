@@ -127,7 +127,7 @@ fn compare_both_ways(edits: &[(&str, &str, &str)]) -> Option<i32> {
     write(&repository, ".", &files, "");
     let [reached, whole] = ["old", "commented"].map(|folder| {
         let Compared { code, changes, mut findings, .. } =
-            Compared::of(&repository.check(&format!(". --before ../{folder} --ruleset 0.4 -o json")));
+            Compared::of(&repository.check(&format!(". --before ../{folder} -o json")));
         findings.extend(changes.iter().map(ToString::to_string));
         findings.sort();
         (code, findings)
@@ -181,7 +181,7 @@ fn helm_renders_a_neighbour_once_and_other_releases_not_at_all() {
 fn changed_flag_reports_only_workloads_that_read_the_files() {
     let Some(repository) = Repository::with_tools("changes::reach::changed", &[]) else { return };
     write(&repository, ".", &make_files(), "");
-    let check = |files: &str| repository.check(&format!("--ruleset 0.4 -o json --changed {files}")).json();
+    let check = |files: &str| repository.check(&format!("-o json --changed {files}")).json();
     for (files, expected) in [
         ("kv/rome.yaml", "rome"),
         ("shared.yaml", "oslo rome"),
@@ -234,7 +234,7 @@ fn unevaluable_input_fails_only_if_the_change_affects_it() {
     };
     repository.write("infra/notes.txt", "A note.\n");
     repository.write("web.yaml", &WEB.replace("nginx:1", "nginx:2"));
-    let arguments = ". --before HEAD --ruleset 0.4";
+    let arguments = ". --before HEAD";
     let answer = repository.check(arguments);
     let line =
         "unchanged, not judged: argo/kustomization.yaml, broken.yaml, flux/release.yaml, infra/redis.tf, and 1 more\n";
@@ -260,7 +260,7 @@ fn helmfile_release_is_unaffected_by_files_of_other_releases() {
     };
     for (name, code) in codes {
         repository.write(name, r#"{"a": 2}"#);
-        assert_eq!(repository.check(". --before HEAD --ruleset 0.4").code, code, "{name}");
+        assert_eq!(repository.check(". --before HEAD").code, code, "{name}");
         repository.write(name, r#"{"a": 1}"#);
     }
 }
@@ -278,6 +278,6 @@ fn changed_flag_follows_flux_substitution_variables() {
     else {
         return;
     };
-    let report = repository.check("--ruleset 0.4 -o json --changed tags.yaml").json();
+    let report = repository.check("-o json --changed tags.yaml").json();
     assert_eq!(report["workloads"][0]["object"]["name"], "queue");
 }

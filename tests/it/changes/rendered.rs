@@ -38,7 +38,7 @@ fn random_checksum_is_ignored_and_a_config_checksum_change_is_reported() {
     let compared = Compared::of(&repository.check("new --before old -o json"));
     assert_eq!(compared.changes[0]["causes"], serde_json::json!(["Pod annotation config"]));
 
-    repository.write("old/templates/broken.yaml", "{{ fail \"broken\" }}");
+    repository.write("old/templates/redis.yaml", &format!("{template}{{{{ fail \"broken\" }}}}"));
     let broken = repository.check("new --before old");
     assert!(broken.code == 1 && broken.out.contains("not compared: in old, "), "{}", broken.out);
 }

@@ -18,29 +18,23 @@ fn with_maxmemory(size: &str) -> String {
 #[test]
 fn first_maxmemory_passes_unless_it_equals_the_limit_or_is_denied() {
     for (options, size, passes) in [
-        ("--ruleset 0.7 --profile resilient", "180mb", true),
-        ("--ruleset 0.6 --profile resilient", "180mb", true),
-        ("--ruleset 0.7 --profile baseline", "200mb", true),
-        ("--ruleset 0.7 --profile baseline", "256mb", false),
-        ("--ruleset 0.7 --profile production", "200mb", false),
+        ("--profile resilient", "180mb", true),
+        ("--profile baseline", "200mb", true),
+        ("--profile baseline", "256mb", false),
+        ("--profile production", "200mb", false),
     ] {
         let compared = compare_with(options, PAGES, &with_maxmemory(size));
         assert_eq!(compared.code == 0, passes, "{options} {size}: {compared:#?}");
     }
-    compare_with("--ruleset 0.7", &with_maxmemory("180mb"), &with_maxmemory("200mb"))
+    compare_with("", &with_maxmemory("180mb"), &with_maxmemory("200mb"))
         .fails_for("medium maxmemory-above-ratio", "200mb");
 }
 
 #[test]
-fn maxmemory_allowed_by_the_profile_has_low_severity_from_ruleset_0_7() {
-    let raise = |ruleset: &str| {
-        let options = format!("--ruleset {ruleset} --profile resilient");
-        compare_with(&options, &with_maxmemory("150mb"), &with_maxmemory("180mb"))
-    };
-    let compared = raise("0.7");
+fn maxmemory_allowed_by_the_profile_has_low_severity() {
+    let compared = compare_with("--profile resilient", &with_maxmemory("150mb"), &with_maxmemory("180mb"));
     compared.passes_as(&["restarted"]);
     assert!(compared.findings.iter().any(|found| found.starts_with("low maxmemory-above-ratio")), "{compared:#?}");
-    raise("0.6").fails_for("medium maxmemory-above-ratio", "more than advised");
 }
 
 #[test]
@@ -54,11 +48,9 @@ fn the_move_to_the_same_build_in_bitnamis_archive_passes() {
         ("bitnami", "redis:7.4"),
         ("public.ecr.aws/bitnami", "valkey:8.1.3"),
     ] {
-        for ruleset in ["--ruleset 0.4", "--ruleset 0.7"] {
-            let [before, after] = [folder, "bitnamilegacy"].map(|folder| with_image(&format!("{folder}/{image}")));
-            compare_with(ruleset, &before, &after).passes_as(&["restarted"]);
-        }
+        let [before, after] = [folder, "bitnamilegacy"].map(|folder| with_image(&format!("{folder}/{image}")));
+        compare_with("", &before, &after).passes_as(&["restarted"]);
     }
-    compare_with("--ruleset 0.7", &with_image("bitnami/redis:latest"), &with_image("bitnamilegacy/redis:latest"))
+    compare_with("", &with_image("bitnami/redis:latest"), &with_image("bitnamilegacy/redis:latest"))
         .fails_for("medium image-known-rce", "bitnamilegacy");
 }

@@ -118,14 +118,14 @@ fn the_action_compares_a_shallow_merge_with_its_base() {
 
 #[test]
 fn purpose_removed_from_the_settings_is_reported() {
-    let settings = "ruleset = '0.4'\n[[purpose]]\nvalue = 'queue'\npaths = ['apps']";
+    let settings = "[[purpose]]\nvalue = 'queue'\npaths = ['apps']";
     let repository = Repository::new(&[("apps/redis.yaml", QUEUE), ("plimsoll.toml", settings)]).committed();
     repository.shell("git worktree add -q ../base main");
     for options in ["", "--settings-from ../base"] {
         let compare = || Compared::of(&repository.check(&format!(". --before main -o json {options}")));
         repository.write("plimsoll.toml", settings);
         compare().passes_as(&[]);
-        repository.write("plimsoll.toml", "ruleset = '0.4'");
+        repository.write("plimsoll.toml", "");
         compare().passes_as(&["changed"]);
         assert!(compare().notes("purpose queue is taken away"));
     }

@@ -68,7 +68,7 @@ fn restart_note_is_omitted_for_zero_replicas() {
 fn missing_maxmemory_fixed_on_create_is_not_forecast_as_a_denial() {
     let mut set = statefulset("cart").namespace("shop").limit("1Gi").build();
     set["metadata"]["uid"] = json!("1");
-    set["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--save", ""]);
+    set["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--save", "", "--requirepass", "$(PASSWORD)"]);
     let answer = piped(&["audit", "-A", "--profile=production", "--from-dump", "-"], set.to_string());
     assert!(answer.out.contains("maxmemory-missing"), "{}", answer.out);
     assert!(answer.out.contains("could be enforced without a denial: shop"), "{}", answer.out);

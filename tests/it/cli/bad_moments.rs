@@ -46,7 +46,7 @@ fn assert_has(text: &impl ToString, words: &str) {
 #[test]
 fn snapshot_oom_write_rate_is_shown_by_check_inspect_and_size() {
     const FACT: &str = "OOM kill above about 4000 writes/s";
-    let report = check(&read("saves-by-default"), &["--profile", "production", "--ruleset", "0.3"]);
+    let report = check(&read("saves-by-default"), &["--profile", "production"]);
     let [missing] = found(&report, "store", &MEMORY_RULES)[..] else { panic!("{report}") };
     assert_has(&missing["fix"], FACT);
     assert_has(&plimsoll(&["inspect", &path("saves-by-default")]).out, FACT);
@@ -94,19 +94,16 @@ fn burst_warning_uses_the_patched_workload_and_skips_baseline() {
 }
 
 #[test]
-fn burst_finding_fails_a_run_only_from_ruleset_0_3() {
+fn burst_finding_fails_a_run() {
     let fixed = read("subscriber-buffer").replace("--save", "--maxmemory, 96mb, --save");
-    for (name, ruleset, code) in [("none", "", 0), ("2", "ruleset: \"0.2\"", 0), ("3", "ruleset: \"0.3\"", 12)] {
-        let policy = policy_file(&format!("burst-ruleset-{name}"), &only("production", &[RULE], ruleset));
-        for gate in [["--threshold", "low"], ["--fail-on", "warn"]] {
-            let answer = piped(&[&["check", "-", "--all", "--policy", &policy], &gate[..]].concat(), fixed.clone());
-            assert_eq!(answer.code, code, "{name} {gate:?}: {}", answer.out);
-            assert_has(&answer.out, "a slow subscriber can kill it");
-        }
-        let junit = piped(&["check", "-", "--policy", &policy, "-o", "junit"], fixed.clone());
-        assert_eq!(junit.out.contains("<failure"), code != 0, "{}", junit.out);
-        assert_eq!(junit.err.contains("fail no run yet; name ruleset 0.11"), code == 0, "{}", junit.err);
+    let policy = file_with_only("production", &[RULE]);
+    for gate in [["--threshold", "low"], ["--fail-on", "warn"]] {
+        let answer = piped(&[&["check", "-", "--all", "--policy", &policy], &gate[..]].concat(), fixed.clone());
+        assert_eq!(answer.code, 12, "{gate:?}: {}", answer.out);
+        assert_has(&answer.out, "a slow subscriber can kill it");
     }
+    let junit = piped(&["check", "-", "--policy", &policy, "-o", "junit"], fixed);
+    assert_has(&junit.out, "<failure");
 }
 
 #[test]
@@ -148,7 +145,7 @@ fn derived_headroom_advises_a_smaller_replica_buffer_if_none_fits() {
 
 #[test]
 fn headroom_caps_the_replica_buffer_and_resilient_has_no_burst_finding() {
-    let spec = "ruleset: \"0.3\"\nmaxmemory: {derive: headroom}";
+    let spec = "maxmemory: {derive: headroom}";
     let rules = [&MEMORY_RULES[..], &["replica-buffer-not-sized", "subscriber-buffer-not-sized"]].concat();
     let mut namespace = Namespace::with_only("production", &rules);
     namespace.policies = policies_with_only("production", &rules, spec);
@@ -169,7 +166,7 @@ fn headroom_caps_the_replica_buffer_and_resilient_has_no_burst_finding() {
 
 #[test]
 fn liveness_load_time_accounts_for_the_cpu_limit() {
-    let report = check(&read("probe-slow-cpu"), &["--profile", "production", "--ruleset", "0.2"]);
+    let report = check(&read("probe-slow-cpu"), &["--profile", "production"]);
     let finding = found(&report, "store", &["liveness-fails-while-loading"])[0];
     assert_has(finding, "takes about 41 s at the CPU limit 100m");
     assert_eq!(finding["action"], "mutate");

@@ -1,4 +1,4 @@
-//! Under ruleset 0.4 a finding says what happens, where, and what to do. The rest is shown on request.
+//! A finding says what happens, where, and what to do. The rest is shown on request.
 
 use crate::support::command::Answer;
 use crate::support::repository::{REDIS, Repository, answer};
@@ -19,7 +19,7 @@ fn shell(repository: &Repository, command: &str) -> Answer {
 
 #[test]
 fn brief_finding_shows_rule_location_effect_and_fix() {
-    let out = unbounded().check("redis.yaml -n shop --ruleset 0.4").out;
+    let out = unbounded().check("redis.yaml -n shop").out;
     let expected = "\
 Deployment shop/cache
   high    maxmemory-missing  redis.yaml:10:11
@@ -36,21 +36,16 @@ Deployment shop/cache
 fn large_request_increase_is_labelled_unsafe() {
     let master = REDIS.replace("limits: {memory: 256Mi}", "limits: {memory: 4Gi}").replace("cache", "cart-master");
     let replica = master.replace("master", "replica").replace("4Gi", "2Gi");
-    let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(". --ruleset 0.4").out;
+    let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(".").out;
     assert_eq!(out.matches("fix (unsafe): raise the request").count(), 2, "{out}");
 }
 
 #[test]
-fn details_are_shown_on_request_and_under_older_rulesets() {
+fn details_are_shown_on_request() {
     let repository = unbounded();
-    for (options, expected) in [
-        ("--ruleset 0.4", [false; 3]),
-        ("--ruleset 0.4 --all", [false; 3]),
-        ("--ruleset 0.4 --fail-on deny", [true, false, false]),
-        ("--ruleset 0.4 --details", [true; 3]),
-        ("--ruleset 0.3", [true; 3]),
-        ("", [true; 3]),
-    ] {
+    for (options, expected) in
+        [("", [false; 3]), ("--all", [false; 3]), ("--fail-on deny", [true, false, false]), ("--details", [true; 3])]
+    {
         let out = repository.check(&format!(". {options}")).out;
         assert_eq!(DETAILS.map(|detail| out.contains(detail)), expected, "{options}: {out}");
     }
@@ -60,7 +55,7 @@ fn details_are_shown_on_request_and_under_older_rulesets() {
 fn non_text_formats_keep_the_detailed_messages() {
     let repository = unbounded();
     for format in ["json", "sarif", "csv", "junit", "github"] {
-        let out = repository.check(&format!(". --ruleset 0.4 -o {format}")).out;
+        let out = repository.check(&format!(". -o {format}")).out;
         assert!(out.contains("0.75 of the limit") && !out.contains("; it can be OOMKilled"), "{format}: {out}");
     }
 }
@@ -68,24 +63,24 @@ fn non_text_formats_keep_the_detailed_messages() {
 #[test]
 fn request_above_the_limit_is_reported_as_refused_by_kubernetes() {
     let manifest = REDIS.replace("requests: {memory: 256Mi}", "requests: {memory: 1Gi}");
-    let out = Repository::new(&[("redis.yaml", &manifest)]).check(". --ruleset 0.4").out;
+    let out = Repository::new(&[("redis.yaml", &manifest)]).check(".").out;
     assert!(out.contains("which Kubernetes refuses\n"), "{out}");
 }
 
 #[test]
 fn brief_audit_does_not_label_a_first_maxmemory_safe() {
     let repository = unbounded();
-    let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --ruleset 0.4").out;
+    let out = shell(&repository, "plimsoll audit --from-dump redis.yaml").out;
     assert!(out.contains("maxmemory-missing  /spec/template/spec/containers/0\n"), "{out}");
     assert!(out.contains(&format!("to fix it: add `--maxmemory 192mb` to args {COST} (restarts its Pods)\n")), "{out}");
-    let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --ruleset 0.4 --details").out;
+    let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --details").out;
     assert!(out.contains("webhook: fixes on create"), "{out}");
 }
 
 #[test]
 fn suggested_fix_command_resolves_the_findings() {
     let repository = unbounded();
-    let options = "--exclude 'old *' --no-render --profile resilient --ruleset 0.4";
+    let options = "--exclude 'old *' --no-render --profile resilient";
     let check = format!("plimsoll check --all {options} --threshold=high .");
     let fix = format!("plimsoll fix . {options}");
     let out = shell(&repository, &check).out;
@@ -100,16 +95,16 @@ fn brief_output_names_the_chart_and_redacts_set_values() {
     let template = REDIS.replace(", --maxmemory, 192mb", "");
     let files = [("Chart.yaml", "apiVersion: v2\nname: cache\nversion: 1.0.0\n"), ("templates/redis.yaml", &template)];
     let Some(repository) = Repository::with_tools("brief::chart", &files) else { return };
-    let out = repository.check(". --ruleset 0.4 --set password=hunter2").out;
+    let out = repository.check(". --set password=hunter2").out;
     assert!(out.lines().next().unwrap().contains("Chart.yaml"), "{out}");
-    assert!(out.contains("`plimsoll fix . --set password=VALUE --ruleset 0.4`") && !out.contains("hunter2"), "{out}");
+    assert!(out.contains("`plimsoll fix . --set password=VALUE`") && !out.contains("hunter2"), "{out}");
 }
 
 #[test]
 fn replica_with_the_same_finding_gets_a_one_line_fix() {
     let master = REDIS.replace(", --maxmemory, 192mb", "").replace("cache", "cart-master");
     let replica = master.replace("master", "replica").replace("256Mi", "512Mi");
-    let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(". --ruleset 0.4").out;
+    let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(".").out;
     assert!(
         out.contains(&format!("replica.yaml:10:11; fix (safe): add `--maxmemory 384mb` to args {COST}\n")),
         "{out}"

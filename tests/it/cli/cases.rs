@@ -11,6 +11,10 @@ fn run(command: &str, case: &str) -> Answer {
     plimsoll(&[command, &format!("tests/fixtures/cases/{case}")])
 }
 
+fn check_details(case: &str) -> Answer {
+    plimsoll(&["check", "--details", &format!("tests/fixtures/cases/{case}")])
+}
+
 /// Fails where not all of these are said, on either stream.
 #[track_caller]
 fn says(answer: &Answer, parts: &[&str]) {
@@ -81,7 +85,8 @@ fn check_and_the_webhooks_agree_on_every_kind_of_workload() {
         ] {
             let mut object = statefulset("cart").namespace("shop").args(&args).build_as(kind);
             object["apiVersion"] = json!(version);
-            let [checked, tried] = ["check", "try"].map(|command| piped(&[command, "-"], object.to_string()).out);
+            let checked = piped(&["check", "-", "--details"], object.to_string()).out;
+            let tried = piped(&["try", "-"], object.to_string()).out;
             let expected = is_patched || action == "webhook: denies";
             assert_eq!([checked.contains(action), tried.contains(result)], [expected; 2], "{checked}{tried}");
             assert!(!tried.contains("gave no answer"), "{tried}");
@@ -91,7 +96,7 @@ fn check_and_the_webhooks_agree_on_every_kind_of_workload() {
 
 #[test]
 fn no_patch_is_promised_for_a_version_that_is_not_served() {
-    let answer = run("check", "kinds/apps-v1beta1.yaml");
+    let answer = check_details("kinds/apps-v1beta1.yaml");
     says(&answer, &["once the apiVersion is apps/v1"]);
     is_silent_on(&answer, &["webhook: fixes"]);
 }
@@ -133,7 +138,7 @@ fn sentinels_of_one_master_are_counted_across_workloads() {
     // One of them alone may still be a part of a set: that is told, and never denied.
     let zones = std::fs::read_to_string("tests/fixtures/cases/topology/a-sentinel-in-each-zone.yaml").unwrap();
     let first: Vec<&str> = zones.split("---").take(2).collect();
-    let alone = piped(&["check", "-", "--profile", "production"], first.join("---"));
+    let alone = piped(&["check", "-", "--details", "--profile", "production"], first.join("---"));
     says(&alone, &["quorum 2 of 1 Sentinel: unless others watch the same master"]);
     is_silent_on(&alone, &["too-few-sentinels", "webhook: denies"]);
 }
@@ -237,7 +242,7 @@ fn start_commands_from_incidents_are_modelled_correctly() {
 
 #[test]
 fn sentinel_monitoring_a_hostname_without_resolve_hostnames_is_denied() {
-    let answer = run("check", "config/sentinel-hostname.yaml");
+    let answer = check_details("config/sentinel-hostname.yaml");
     says(
         &answer,
         &["config-not-accepted", "a host name needs the line `sentinel resolve-hostnames yes`", "webhook: denies"],

@@ -293,8 +293,8 @@ fn maxmemory_fix_is_unsafe_for_an_object_with_a_uid() {
 #[test]
 fn piped_output_has_no_escape_sequences() {
     let object = unbounded("a").container("name", json!("\u{1b}[31mred\u{7}")).build();
-    for command in ["check", "inspect"] {
-        let answer = piped(&[command], stream(from_ref(&object)));
+    for command in [&["check"][..], &["check", "--details"], &["inspect"]] {
+        let answer = piped(command, stream(from_ref(&object)));
         assert!(answer.out.contains("red") && !answer.out.contains(['\u{1b}', '\u{7}']), "{}", answer.out);
     }
 }
@@ -313,9 +313,10 @@ fn check_and_inspect_never_print_passwords() {
         "masterauth hunter2 hunter2\n",
         "user x on >hunter2 nonsense\n",
     ] {
-        for command in ["check", "inspect"] {
+        for command in [&["check"][..], &["check", "--details"], &["inspect"]] {
             for format in ["text", "json"] {
-                let answer = piped(&[command, "-o", format], stream(&[object.clone(), config_map("c", text)]));
+                let answer =
+                    piped(&[command, &["-o", format]].concat(), stream(&[object.clone(), config_map("c", text)]));
                 assert!(answer.out.contains("StatefulSet"), "{}", answer.out);
                 assert!(!format!("{}{}", answer.out, answer.err).contains("hunter2"), "{text}: {}", answer.out);
             }

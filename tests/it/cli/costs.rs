@@ -15,74 +15,78 @@ fn run(command: &[&str], manifest: &str, profile: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("redis.yaml");
     fs::write(&file, manifest).unwrap();
-    let answer = piped(&[command, &[file.to_str().unwrap(), "--ruleset", "0.3", "--profile", profile]].concat(), "");
+    let answer = piped(&[command, &[file.to_str().unwrap(), "--profile", profile]].concat(), "");
     format!("{} {}", answer.out, answer.err).split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// Expects a cost once from `fix`, and once from the webhook, which has fewer words for it.
 #[track_caller]
-fn assert_said(times: usize, manifest: &str, profile: &str, cost: &str) {
-    for command in [&["fix", "--unsafe"][..], &["try"]] {
+fn assert_said(manifest: &str, profile: &str, [in_fix, in_warning]: [&str; 2]) {
+    for (command, cost) in [(&["fix", "--unsafe"][..], in_fix), (&["try"], in_warning)] {
         let said = run(command, manifest, profile);
-        assert_eq!(said.matches(cost).count(), times, "{command:?}: {said}");
+        assert_eq!(said.matches(cost).count(), 1, "{command:?}: {said}");
     }
 }
 
 #[test]
 fn first_maxmemory_cost_depends_on_the_eviction_policy() {
-    let with_policy = |policy: &str| read("policy-wakes").replace("allkeys-lru", policy);
-    assert_said(1, &read("buffers"), "baseline", STOPS_WORKERS);
-    assert_said(1, &with_policy("noeviction"), "baseline", STOPS_WORKERS);
-    assert_said(0, &with_policy("allkeys-lfu"), "baseline", STOPS_WORKERS);
-    assert_said(1, &with_policy("allkeys-lfu"), "baseline", "then evicts any key: queues can lose jobs");
-    assert_said(1, &with_policy("volatile-ttl"), "baseline", "then evicts keys that have a TTL");
+    let queue = |policy: &str| read("policy-wakes").replace("allkeys-lru", policy);
+    assert_said(&read("buffers"), "baseline", [STOPS_WORKERS; 2]);
+    assert_said(&queue("noeviction"), "baseline", [STOPS_WORKERS, "refuses writes, which stops a queue's workers"]);
+    for (policy, cost) in [
+        ("allkeys-lfu", "then evicts any key: queues can lose jobs"),
+        ("volatile-ttl", "then evicts keys that have a TTL"),
+    ] {
+        assert_eq!(run(&["try"], &queue(policy), "baseline").matches(cost).count(), 1, "{policy}");
+        let said = run(&["fix"], &queue(policy).replace("celery-broker", "events"), "baseline");
+        assert!(said.matches(cost).count() == 1 && !said.contains(STOPS_WORKERS), "{said}");
+    }
 }
 
 #[test]
 fn a_written_eviction_policy_replaces_the_cost_of_refused_writes() {
-    assert_said(1, &read("buffers"), "cache", "evicts any key: queues can lose jobs");
+    assert_said(&read("buffers"), "cache", ["evicts any key: queues can lose jobs"; 2]);
     assert!(!run(&["fix"], &read("buffers"), "cache").contains(STOPS_WORKERS));
 }
 
 #[test]
 fn limit_derived_from_the_request_states_its_cost() {
-    assert_said(1, &read("request-only"), "baseline", "the request was no ceiling");
+    assert_said(&read("request-only"), "baseline", ["the request was no ceiling", "can't grow beyond its new limit"]);
 }
 
 #[test]
 fn output_buffer_limit_costs_mention_dropped_subscribers_and_replicas() {
-    assert_said(1, &read("buffers"), "resilient", "is disconnected and loses messages");
-    assert_said(1, &read("buffers"), "resilient", "a replica may never finish its sync");
-    let throttled = read("buffers").replace("limits: {", "limits: {cpu: 100m, ");
-    assert_said(1, &throttled, "resilient", "of writes a second at the CPU limit 100m, it starts over");
+    assert_said(&read("buffers"), "resilient", ["is disconnected and loses messages"; 2]);
+    assert!(!run(&["fix"], &read("buffers"), "resilient").contains("its sync"), "it has no replica");
+    let replica = read("buffers").replace("args: [", "args: [--replicaof, master, '6379', ");
+    assert_said(&replica, "resilient", ["a replica may never finish its sync"; 2]);
+    let said = run(&["fix"], &replica.replace("limits: {", "limits: {cpu: 100m, "), "resilient");
+    assert!(said.contains("of writes a second at the CPU limit 100m, it starts over"), "{said}");
 }
 
 #[test]
 fn disabling_snapshots_states_its_cost() {
     let manifest = "apiVersion: v1\nkind: Pod\nmetadata: {name: cache}\nspec:\n  containers:\n  \
                     - {name: redis, image: 'redis:7.4.11', resources: {limits: {memory: 1Gi}}}\n";
-    assert_said(1, manifest, "baseline", "no snapshots are made");
+    assert_said(manifest, "baseline", ["no snapshots are made"; 2]);
     assert!(run(&["fix"], manifest, "baseline").contains("remove this when you add a volume"));
 }
 
 #[test]
 fn queue_under_the_cache_profile_is_advised_another_profile() {
     let said = run(&["check"], &read("queue-under-cache"), "cache");
+    assert!(said.contains("annotate it with `plimsoll.dev/purpose: queue`"), "{said}");
+    assert!(said.contains("or use another profile") && !said.contains("allkeys-lru"), "{said}");
+    let said = run(&["check"], &read("queue-under-cache").replace("bullmq-redis", "events"), "cache");
     assert!(said.contains("queues can lose jobs); a queue needs another profile, or an exception"), "{said}");
 }
 
 #[test]
 fn a_long_warning_loses_its_reasons_and_keeps_its_advice_and_cost() {
-    let tracked = "metadata: {name: celery-broker, annotations: {argocd.argoproj.io/tracking-id: 'a:apps/StatefulSet:default/celery-broker'}}";
-    let manifest = read("policy-wakes").replace("metadata: {name: celery-broker}", tracked);
-    let said = run(&["try"], &manifest.replace("- name: redis", &format!("- name: {}", "r".repeat(63))), "resilient");
-    assert!(
-        said.contains("add `--maxmemory 55mb` to args (Argo CD: write it at /spec/template/spec/containers/0)"),
-        "{said}"
-    );
-    assert!(
-        said.contains("maxmemory-missing: cost: its maxmemory-policy then evicts any key: queues can lose jobs"),
-        "{said}"
-    );
+    let manifest = read("policy-wakes").replace("- name: redis", &format!("- name: {}", "r".repeat(63)));
+    let said = run(&["try"], &manifest, "resilient");
+    let advice = "add `--maxmemory 55mb` to args (its maxmemory-policy then evicts any key: queues can lose jobs)";
+    assert!(said.contains(advice), "{said}");
     assert!(!said.contains("leaves room for a fork"), "{said}");
 }
 
@@ -90,9 +94,9 @@ fn read_fixture(path: &str) -> String {
     fs::read_to_string(root().join("tests/fixtures").join(path)).unwrap()
 }
 
-/// Returns the advice that `check` gives for a rule under ruleset 0.7.
+/// Returns the advice that `check` gives for a rule.
 fn find_advice(manifest: &str, profile: &str, rule: &str) -> String {
-    let report = piped(&["check", "-", "--ruleset", "0.7", "--profile", profile, "-o", "json"], manifest).json();
+    let report = piped(&["check", "-", "--profile", profile, "-o", "json"], manifest).json();
     let finding = report["findings"].as_array().unwrap().iter().find(|finding| finding["rule"] == rule).unwrap();
     finding["fix"]["description"].as_str().unwrap().to_owned()
 }

@@ -1,4 +1,4 @@
-//! Under ruleset 0.4, `check` judges only what is deployed, and grades down what matters little.
+//! `check` judges only what is deployed, and grades down what matters little.
 
 use serde_json::Value;
 
@@ -10,8 +10,8 @@ fn count_judged(repository: &Repository, arguments: &str) -> usize {
     repository.check(&format!("{arguments} -o json")).json()["workloads"].as_array().map_or(0, Vec::len)
 }
 
-fn find_severity(manifest: &str, ruleset: &str, rule: &str) -> Value {
-    let report = Repository::new(&[("cache.yaml", manifest)]).check(&format!(". --ruleset {ruleset} -o json")).json();
+fn find_severity(manifest: &str, rule: &str) -> Value {
+    let report = Repository::new(&[("cache.yaml", manifest)]).check(". -o json").json();
     report["findings"].as_array().unwrap().iter().find(|finding| finding["rule"] == rule).unwrap()["severity"].clone()
 }
 
@@ -23,14 +23,12 @@ fn test_data_and_archive_folders_are_skipped_unless_given_as_paths() {
         repository.write(&format!("{folder}/cache.yaml"), &faulty);
     }
     repository.write("web/fixtures/user.json", "{}");
-    assert_eq!(count_judged(&repository, ". --ruleset 0.3"), 5);
-    assert_eq!(count_judged(&repository, ". --ruleset 0.4"), 2);
-    let err = repository.check(". --ruleset 0.4").err;
+    assert_eq!(count_judged(&repository, "."), 2);
+    let err = repository.check(".").err;
     assert!(err.lines().count() == 1 && err.contains("3 folders are left out"), "{err}");
-    assert_eq!(count_judged(&repository, "tests --ruleset 0.4"), 1);
-    assert_eq!(count_judged(&repository, ". _archive --ruleset 0.4"), 3);
-    let fixed =
-        answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", ".", "--diff", "--ruleset=0.4"]));
+    assert_eq!(count_judged(&repository, "tests"), 1);
+    assert_eq!(count_judged(&repository, ". _archive"), 3);
+    let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", ".", "--diff"]));
     assert!(fixed.err.contains("3 folders are left out") && !fixed.out.contains("_archive"), "{}", fixed.out);
 }
 
@@ -46,7 +44,7 @@ fn archive_folder_deployed_by_argo_cd_is_judged() {
     ] {
         let application = format!("{argo}    {source}\n");
         let repository = Repository::new(&[("apps/archive/cache.yaml", REDIS), ("app.yaml", &application)]);
-        assert_eq!(count_judged(&repository, ". --ruleset 0.4"), judged, "{source}");
+        assert_eq!(count_judged(&repository, "."), judged, "{source}");
     }
 }
 
@@ -58,7 +56,7 @@ fn flux_root_path_of_another_source_does_not_include_archives() {
              spec: {{path: ./, sourceRef: {{name: {source}}}}}\n"
         );
         let repository = Repository::new(&[("archive/cache.yaml", REDIS), ("sync.yaml", &sync)]);
-        assert_eq!(count_judged(&repository, ". --ruleset 0.4"), judged, "{source}");
+        assert_eq!(count_judged(&repository, "."), judged, "{source}");
     }
 }
 
@@ -66,39 +64,34 @@ fn flux_root_path_of_another_source_does_not_include_archives() {
 fn vendored_chart_defaults_are_skipped_if_releases_exist() {
     let files = [("charts/store/Chart.yaml", COPY), ("charts/store/templates/cache.yaml", REDIS)];
     let Some(repository) = Repository::with_tools("a_copied_chart", &files) else { return };
-    assert_eq!(count_judged(&repository, ". --ruleset 0.4"), 1);
+    assert_eq!(count_judged(&repository, "."), 1);
     repository.write("helmfile.yaml", "releases:\n- {name: web, chart: shop/web}\n");
-    assert!(repository.check(". --ruleset 0.4").err.contains("unused copy of a chart: ./charts/store"));
-    for (arguments, judged) in [(". --ruleset 0.4", 0), (". --ruleset 0.3", 1), (". charts/store --ruleset 0.4", 1)] {
+    assert!(repository.check(".").err.contains("unused copy of a chart: ./charts/store"));
+    for (arguments, judged) in [(".", 0), (". charts/store", 1)] {
         assert_eq!(count_judged(&repository, arguments), judged, "{arguments}");
     }
     repository.write("helmfile.yaml", "releases:\n- {name: jobs, chart: ./charts/store, values: [{size: 2}]}\n");
-    let used = repository.check(". --ruleset 0.4");
-    assert!(used.err.contains("release jobs may run Redis") && !used.err.contains("left out"), "{}", used.err);
-    assert!(used.out.contains("0 Redis workloads"), "{}", used.out);
+    let used = repository.check(".");
+    assert!(!used.err.contains("left out"), "{}", used.err);
+    assert!(used.out.contains("helmfile.yaml:2") && used.out.contains("1 Redis workload "), "{}", used.out);
 }
 
 #[test]
 fn cpu_limit_finding_on_a_small_server_has_low_severity() {
-    for (memory, ruleset, severity) in [("512Mi", "0.4", "low"), ("1Gi", "0.4", "medium"), ("512Mi", "0.3", "medium")] {
+    for (memory, severity) in [("512Mi", "low"), ("1Gi", "medium")] {
         let manifest = REDIS.replace("limits: {", "limits: {cpu: 100m, ").replace("256Mi", memory);
-        assert_eq!(find_severity(&manifest, ruleset, "cpu-limit-below-one-core"), severity, "{memory} {ruleset}");
+        assert_eq!(find_severity(&manifest, "cpu-limit-below-one-core"), severity, "{memory}");
     }
 }
 
 #[test]
 fn request_managed_by_a_vpa_has_low_severity() {
-    for (request, mode, ruleset, severity) in [
-        ("64Mi", "Auto", "0.4", "low"),
-        ("64Mi", "'Off'", "0.4", "high"),
-        ("1Gi", "Auto", "0.4", "high"),
-        ("64Mi", "Auto", "0.3", "high"),
-    ] {
+    for (request, mode, severity) in [("64Mi", "Auto", "low"), ("64Mi", "'Off'", "high"), ("1Gi", "Auto", "high")] {
         let manifest = format!(
             "{}---\napiVersion: autoscaling.k8s.io/v1\nkind: VerticalPodAutoscaler\nmetadata: {{name: cache}}\n\
              spec: {{targetRef: {{kind: Deployment, name: cache}}, updatePolicy: {{updateMode: {mode}}}}}\n",
             REDIS.replacen("256Mi", request, 1)
         );
-        assert_eq!(find_severity(&manifest, ruleset, "memory-request-below-limit"), severity, "{manifest}");
+        assert_eq!(find_severity(&manifest, "memory-request-below-limit"), severity, "{manifest}");
     }
 }

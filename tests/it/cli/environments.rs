@@ -29,17 +29,15 @@ fn repository(test: &str) -> Option<Repository> {
 }
 
 #[test]
-fn environment_values_are_judged_and_fail_from_ruleset_0_4() {
+fn environment_values_are_judged_and_fail_the_run() {
     let Some(repository) = repository("environments::files") else { return };
     repository.write("root/values-common.yaml", "team: a-\n");
     repository.write("root/values-dev.yaml", "name: dev\n");
     repository.write("root/envs/prod.yaml", "name: prod\n");
-    for (arguments, code) in [(". --ruleset 0.3", 0), (". --ruleset 0.4", 14)] {
-        let expected = ["a-dev/cache login/values-dev.yaml:1", "a-prod/cache login/values-prod.yaml:1"];
-        assert_eq!(repository.places(arguments, TOO_HIGH), expected);
-        let answer = repository.check(arguments);
-        assert!(answer.code == code && !answer.err.contains("not judged"), "{}", answer.err);
-    }
+    let expected = ["a-dev/cache login/values-dev.yaml:1", "a-prod/cache login/values-prod.yaml:1"];
+    assert_eq!(repository.places(".", TOO_HIGH), expected);
+    let answer = repository.check(".");
+    assert!(answer.code == 14 && !answer.err.contains("not judged"), "{}", answer.err);
 }
 
 #[test]
@@ -86,8 +84,7 @@ fn an_overlay_is_judged_and_fixed_without_its_plugin_for_secrets() {
 fn ignored_denial_does_not_fail_a_same_named_workload_in_another_overlay() {
     let Some(repository) = Repository::with_tools("environments::namesakes", &[]) else { return };
     for overlays in ["dev", "prod", "dev prod", "prod dev"] {
-        let arguments =
-            format!("check {overlays} --profile production --ruleset 0.4 --policy policy.yaml --fail-on deny -o junit");
+        let arguments = format!("check {overlays} --profile production --policy policy.yaml --fail-on deny -o junit");
         let mut command = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
         let checked =
             answer(command.current_dir(root().join("tests/fixtures/two-environments")).args(arguments.split(' ')));

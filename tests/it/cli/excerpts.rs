@@ -1,4 +1,4 @@
-//! Source lines in the text of `check`, the count of fixes, `-o short` and the progress bar.
+//! Source lines in `check --details`, the count of fixes, `-o short` and the progress bar.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -12,6 +12,7 @@ use crate::support::command::{piped, plimsoll, root};
 use crate::support::left_out::left_out;
 use crate::support::policy::file_with_only;
 use crate::support::releases::documents;
+use crate::support::settings::NEWEST_RULESET;
 
 const CONFIG_MAP: &str = "\
 apiVersion: v1
@@ -42,7 +43,7 @@ spec:
 
 fn check_only(rule: &str, paths: &[&str], input: &str) -> String {
     let policy = file_with_only("baseline", &[rule]);
-    piped(&[&["check", "--all", "--policy", &policy], paths].concat(), input).out
+    piped(&[&["check", "--all", "--details", "--policy", &policy], paths].concat(), input).out
 }
 
 fn source_lines(out: &str) -> Vec<&str> {
@@ -125,7 +126,7 @@ fn excerpts_redact_passwords_in_every_yaml_and_json_layout() {
     let block = serde_saphyr::to_string(&list).unwrap();
     let flow = list.to_string().replace("\":", "\": ").replace("\",\"", "\", \"");
     for layout in [list.to_string(), format!("{list:#}"), block, flow] {
-        let out = piped(&["check", "-", "--all", "--profile", "production"], layout).out;
+        let out = piped(&["check", "-", "--all", "--details", "--profile", "production"], layout).out;
         assert!(source_lines(&out).len() > 100 && out.contains("(redacted)"), "{out}");
         assert_eq!(out.lines().find(|line| line.contains("hunter2")), None);
     }
@@ -162,7 +163,12 @@ fn summary_suggests_a_fix_command_for_stdin() {
     let input = SET.replace("limits:", "requests: {memory: 256Mi}\n            limits:");
     let policy = file_with_only("baseline", &["memory-request-below-limit", "maxmemory-above-ratio"]);
     let out = piped(&["check", "-", "--policy", &policy], format!("{CONFIG_MAP}---\n{input}")).out;
-    assert!(out.contains(&format!("\n`plimsoll fix - --policy {policy} --diff` shows what it can repair.\n")), "{out}");
+    assert!(
+        out.contains(&format!(
+            "\n`plimsoll fix - --policy {policy} --ruleset {NEWEST_RULESET} --diff` shows what it can repair.\n"
+        )),
+        "{out}"
+    );
     let out = check_only("maxmemory-above-ratio", &["-"], &format!("{CONFIG_MAP}---\n{SET}"));
     assert!(out.contains(" --unsafe --diff` shows what it can repair.\n"), "{out}");
     let audit = plimsoll(&["audit", "--from-dump", "tests/fixtures/stored"]).out;

@@ -103,7 +103,8 @@ fn html_for_manifests_forecasts_fixes_on_create_and_added_memory() {
     assert_eq!(report["namespaces"], json!([added]));
     let page = check("html").out;
     assert!(page.contains("<strong>2.3 GiB</strong> more memory is requested"), "{page}");
-    assert!(page.contains("<strong>2 findings</strong>: fixed when the workload is created") && !page.contains(FIXED));
+    assert!(page.contains("<strong>3 findings</strong>: fixed when the workload is created"), "{page}");
+    assert!(!page.contains(FIXED));
 }
 
 #[test]
@@ -228,12 +229,12 @@ fn given_maxmemory(report: &Value) -> BTreeSet<String> {
 }
 
 #[test]
-fn server_without_a_limit_is_advised_a_manual_maxmemory_not_adopt() {
+fn server_without_a_limit_is_advised_adopt_like_any_other() {
     let mut unlimited = running("shop");
     unlimited["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({});
     let text = audit(&json!([unlimited]), "text").out;
-    assert!(text.contains("without maxmemory until you set it: StatefulSet shop/cart"), "{text}");
-    assert!(!text.contains("plimsoll.dev/adopt") && !text.contains("`plimsoll adopt`"), "{text}");
+    assert!(text.contains("1 running workload gets no maxmemory, because its data may not fit"), "{text}");
+    assert!(text.contains("plimsoll adopt sts/cart -n shop"), "{text}");
     let text = audit(&json!([running("shop"), running("web")]), "text").out;
     let advice = "2 running workloads get no maxmemory, because their data may not fit; `plimsoll adopt` measures it";
     assert!(text.contains(advice), "{text}");

@@ -32,7 +32,7 @@ fn hostile(format: &str) -> Answer {
     unbounded["spec"]["template"]["spec"]["containers"][0]["name"] = json!(HOSTILE);
     // YAML takes such characters only escaped.
     let text = format!("---\n{object}\n---\n{unbounded}\n").replace('\u{9b}', "\\u009b").replace('\u{202e}', "\\u202e");
-    piped(&["check", "-", "-o", format, "--sarif-all"], text)
+    piped(&["check", "-", "-o", format, "--sarif-all", "--details"], text)
 }
 
 #[test]

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::support::command::plimsoll;
 use crate::support::releases::documents;
+use crate::support::settings::NEWEST_RULESET;
 
 #[track_caller]
 fn manifests(options: &[&str]) -> Vec<Value> {
@@ -25,13 +26,13 @@ fn webhooks_fail_closed_only_in_enforce_mode() {
 
 #[test]
 fn serve_takes_the_generated_arguments() {
-    let objects = manifests(&["--mode=warn", "--profile=production", "--ruleset=0.2"]);
+    let objects = manifests(&["--mode=warn", "--profile=production", "--ruleset", NEWEST_RULESET]);
     let deployment = objects.iter().find(|object| object["kind"] == "Deployment").unwrap();
     let args = deployment["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
     let mut words: Vec<&str> = args.iter().map(|word| word.as_str().unwrap()).collect();
     words.push("--print-config");
     let config = plimsoll(&words).json();
-    assert_eq!([&config["mode"], &config["profile"], &config["ruleset"]], ["warn", "production", "0.2"]);
+    assert_eq!([&config["mode"], &config["profile"], &config["ruleset"]], ["warn", "production", NEWEST_RULESET]);
     assert_eq!(config["tlsSecret"], "plimsoll-tls");
 }
 
@@ -53,7 +54,7 @@ fn wrong_options_are_refused() {
     let key = key.path().to_str().unwrap();
     for (options, part) in [
         (&["--profile=strict"][..], "baseline, production, cache"),
-        (&["--ruleset=new"], "the rulesets are"),
+        (&["--ruleset=new"], "write a number, such as"),
         (&["--namespace=Shop"], "lower-case"),
         (&["--ca-bundle", key], "expected certificates"),
         (&["--ca-bundle", key, "--cert-manager"], "cannot be used with"),

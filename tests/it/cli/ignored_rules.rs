@@ -105,7 +105,7 @@ fn ignore_annotation_on_an_application_applies_to_its_folder() {
 }
 
 #[test]
-fn ignore_path_matches_the_file_of_the_finding_from_ruleset_0_4() {
+fn ignore_path_matches_the_file_of_the_finding() {
     let base = faulty("base").replace(", --maxmemory, 192mb", "");
     let patch = base.replace("64Mi", "128Mi");
     let template = faulty("chart").replace("64Mi", "'{{ .Values.request }}'");
@@ -122,17 +122,7 @@ fn ignore_path_matches_the_file_of_the_finding_from_ruleset_0_4() {
     for (file, namespace) in [("base/redis.yaml", "dev"), ("prod/memory.yaml", "prod"), ("chart/values.yaml", "chart")]
     {
         let Some(repository) = Repository::with_tools("ignored_rules::file_of_finding", &files) else { return };
-        let entry = format!("{ENTRY}paths = ['{file}']\n");
-        repository.write("plimsoll.toml", &format!("ruleset = '0.3'\n{entry}"));
-        let older = repository.check(". -o json");
-        assert_eq!(older.json()["summary"]["byRule"][RULE], 3);
-        assert!(
-            older.err.contains(&format!("does not silence {RULE} in ./{file}; add ./{namespace}/")),
-            "{}",
-            older.err
-        );
-
-        repository.write("plimsoll.toml", &format!("ruleset = '0.4'\n{entry}"));
+        repository.write("plimsoll.toml", &format!("{ENTRY}paths = ['{file}']\n"));
         let left = counted(&repository);
         assert!(left.len() == 2 && !left.contains(&namespace.to_owned()), "{file}: {left:?}");
         let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]));

@@ -319,13 +319,14 @@ fn impact_prints_no_password_and_rejects_invalid_input() {
 #[test]
 fn a_policy_that_repeats_the_settings_file_changes_nothing() {
     let manifest = std::fs::read_to_string(root().join("tests/fixtures/advice/limit-advice.yaml")).unwrap();
-    let policy = "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: all}, spec: {extends: resilient, ruleset: '0.4'}}";
-    let settings = "profile = 'resilient'\nruleset = '0.4'\n";
+    let policy =
+        "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: all}, spec: {extends: resilient}}";
+    let settings = "profile = 'resilient'\n";
     let repository =
         Repository::new(&[("plimsoll.toml", settings), ("policy.yaml", policy), ("redis.yaml", &manifest)]);
     let compare = |options: &str| repository.plimsoll(&format!("policy impact policy.yaml redis.yaml {options}"));
     let answer = compare("");
-    assert!(answer.err.contains("--profile resilient --ruleset 0.4 (plimsoll.toml)"), "{}", answer.err);
-    assert_eq!(answer.out, compare("--no-config --profile resilient --ruleset 0.4").out);
+    assert!(answer.err.contains("--profile resilient (plimsoll.toml)"), "{}", answer.err);
+    assert_eq!(answer.out, compare("--no-config --profile resilient").out);
     assert_ne!(answer.out, compare("--no-config").out);
 }

@@ -8,10 +8,12 @@ use crate::support::command::{Answer, conforms, piped, plimsoll};
 use crate::support::namespace::Namespace;
 use crate::support::plans::policies_of;
 use crate::support::releases::documents;
+use crate::support::repository::Repository;
 use crate::support::settings::TestSettings;
 use crate::support::statefulset::statefulset;
 
 const UNRELATED: &str = "{rules: {exporter-missing: 'off'}}";
+const LAXER: &str = "{extends: baseline, writeTo: workload}";
 
 fn policy(spec: &str) -> Value {
     let spec: Value = serde_saphyr::from_str(spec).unwrap();
@@ -44,23 +46,20 @@ fn audit(objects: &[Value], options: &str) -> Answer {
     run(&format!("audit --from-dump - {options}"), &json!(objects))
 }
 
-/// Shows the impact of a policy that only switches one rule off.
-fn impact(options: &str) -> Answer {
-    let mut words = vec!["policy", "impact", "tests/fixtures/installation/quieter.yaml", "-"];
-    words.extend(options.split_whitespace());
-    piped(&words, redis("shop").to_string())
+/// Shows the impact of a policy with this spec.
+fn impact(spec: &str, options: &str) -> Answer {
+    let repository =
+        Repository::new(&[("policy.json", &policy(spec).to_string()), ("redis.json", &redis("shop").to_string())]);
+    repository.plimsoll(&format!("policy impact policy.json redis.json {options}"))
 }
 
 #[test]
-fn policy_inherits_the_installed_profile_from_ruleset_0_4() {
+fn policy_inherits_the_installed_profile() {
     let objects = [redis("shop"), policy(UNRELATED)];
-    let inherited = audit(&objects, "--profile production --ruleset 0.4 --fail-on deny");
+    let inherited = audit(&objects, "--profile production --fail-on deny");
     assert_eq!((inherited.code, inherited.err.as_str()), (14, ""));
-    let lowered = audit(&objects, "--profile production --ruleset 0.3 --fail-on deny");
-    assert_eq!(lowered.code, 0);
-    assert!(lowered.err.contains("write `extends: production`"), "{}", lowered.err);
     let named = [redis("shop"), policy("{extends: baseline}")];
-    assert_eq!(audit(&named, "--profile production --ruleset 0.4 --fail-on deny").code, 0);
+    assert_eq!(audit(&named, "--profile production --fail-on deny").code, 0);
 }
 
 #[test]
@@ -68,8 +67,8 @@ fn policy_files_inherit_from_flags_and_from_the_settings() {
     let folder = tempfile::tempdir().unwrap();
     let [file, settings] = ["policy.yaml", "plimsoll.toml"].map(|name| folder.path().join(name).display().to_string());
     fs::write(&file, policy(UNRELATED).to_string()).unwrap();
-    fs::write(&settings, "profile = 'production'\nruleset = '0.4'\npolicy = ['policy.yaml']\n").unwrap();
-    for options in [&["--policy", &file, "--profile=production", "--ruleset=0.4"][..], &["--config", &settings]] {
+    fs::write(&settings, "profile = 'production'\npolicy = ['policy.yaml']\n").unwrap();
+    for options in [&["--policy", &file, "--profile=production"][..], &["--config", &settings]] {
         let checked =
             piped(&[&["check", "-", "--fail-on=deny", "-o", "json"], options].concat(), redis("shop").to_string());
         assert_eq!(checked.code, 14, "{}", checked.err);
@@ -79,17 +78,17 @@ fn policy_files_inherit_from_flags_and_from_the_settings() {
 
 #[test]
 fn policy_check_warns_of_fields_weaker_than_the_installed_settings() {
-    let strict = "--profile production --write-to pods --ruleset";
+    let strict = "--profile production --write-to pods";
     for (spec, options, fields) in [
-        (UNRELATED, format!("{strict} 0.3"), "spec.extends spec.ruleset spec.writeTo"),
-        (UNRELATED, format!("{strict} 0.4"), ""),
-        (UNRELATED, "--profile cache --ruleset 0.4".to_owned(), "spec.extends"),
-        (UNRELATED, "--profile baseline".to_owned(), ""),
-        (UNRELATED, String::new(), "spec"),
-        ("{delivery: configmap}", format!("{strict} 0.4"), "spec.delivery"),
-        ("{extends: baseline, match: {namespaces: []}}", format!("{strict} 0.4"), "spec.extends"),
-        ("{extends: baseline, match: {namespaces: [dev]}}", format!("{strict} 0.4"), ""),
-        ("{extends: resilient, ruleset: '0.4', writeTo: pods}", format!("{strict} 0.3"), ""),
+        (UNRELATED, strict, ""),
+        (UNRELATED, "--profile cache", "spec.extends"),
+        (UNRELATED, "--profile baseline", ""),
+        (UNRELATED, "", ""),
+        (LAXER, strict, "spec.extends spec.writeTo"),
+        ("{delivery: configmap}", strict, "spec.delivery"),
+        ("{extends: baseline, match: {namespaces: []}}", strict, "spec.extends"),
+        ("{extends: baseline, match: {namespaces: [dev]}}", strict, ""),
+        ("{extends: resilient, writeTo: pods}", strict, ""),
     ] {
         let checked = run(&format!("policy check - {options}"), &policy(spec));
         let warned: Vec<&str> = checked.out.lines().filter_map(|line| line.split(": ").nth(2)).collect();
@@ -99,52 +98,53 @@ fn policy_check_warns_of_fields_weaker_than_the_installed_settings() {
 
 #[test]
 fn the_impact_shows_drift_and_lost_values() {
-    let lowered = impact("--ruleset 0.3 --write-to pods -o json").json();
+    let installed = "--profile resilient --write-to pods";
+    let lowered = impact(LAXER, &format!("{installed} -o json")).json();
     conforms(&lowered, "impact.schema.json");
     let effects = &lowered["workloads"][0]["sideEffects"];
     assert!(effects["drifts"] == true && effects["lost"].to_string().contains("pubsub"), "{effects}");
-    assert!(impact("--ruleset 0.3 --write-to pods").out.contains("1 will drift, and 1 will lose"));
-    assert!(impact("--ruleset 0.4 --write-to pods").out.contains("1 workload: as before"));
-    let uncached = impact("--ruleset 0.4 --profile cache").out;
+    assert!(impact(LAXER, installed).out.contains("1 will drift, and 1 will lose"));
+    assert!(impact(UNRELATED, installed).out.contains("1 workload: as before"));
+    let uncached = impact(UNRELATED, "--profile cache").out;
     assert!(uncached.contains("no longer patched: maxmemory-policy-missing"), "{uncached}");
 }
 
 #[test]
 fn the_forecast_starts_from_the_installed_settings() {
     let mut shop = Namespace::new(TestSettings::profile("baseline"));
-    shop.policies = policies_of(&json!({"ruleset": "0.3", "writeTo": "pods"}));
+    shop.policies = policies_of(&json!({"extends": "resilient", "writeTo": "pods"}));
     let (planned, _) = shop.apply(&redis("shop"), None);
-    let mut objects = installation(&["--ruleset=0.3", "--write-to=pods"]);
+    let mut objects = installation(&["--profile=resilient", "--write-to=pods"]);
     objects.push(Value::clone(&planned));
     assert!(!audit(&[Value::clone(&planned)], "").out.contains("drifts"), "the installation is unknown");
     assert_eq!(audit(&objects, "-o json").json()["sideEffects"], Value::Null);
     assert!(audit(&objects, "--write-to workload").out.contains("drifts from its manifest"));
-    objects.push(policy(UNRELATED));
-    let report = audit(&objects, "-o json").json();
+    let with_policy = |spec: &str| audit(&[&objects[..], &[policy(spec)]].concat(), "-o json");
+    let report = with_policy(LAXER).json();
     conforms(&report, "check.schema.json");
     assert_eq!(report["sideEffects"][0]["drifts"], true);
-    assert_eq!(report["sideEffects"][0]["lost"], json!(["client-output-buffer-limit pubsub", "save"]));
-    // The policy then inherits everything. Ruleset 0.4 itself no longer limits subscribers under baseline.
-    let inherited = audit(&objects, "--ruleset 0.4 -o json").json();
-    assert_eq!(inherited["sideEffects"][0]["drifts"], false);
-    assert_eq!(inherited["sideEffects"][0]["lost"], json!(["client-output-buffer-limit pubsub"]));
+    assert_eq!(
+        report["sideEffects"][0]["lost"],
+        json!(["client-output-buffer-limit pubsub", "client-output-buffer-limit replica"])
+    );
+    assert_eq!(with_policy(UNRELATED).json()["sideEffects"], Value::Null, "this policy inherits everything");
 }
 
 #[test]
 fn settings_mismatch_prints_matching_options_and_keeps_the_exit_code() {
-    let mut objects = installation(&["--profile=production", "--ruleset=0.4"]);
+    let mut objects = installation(&["--profile=production"]);
     objects.push(redis("shop"));
-    let differing = audit(&objects, "--fail-on deny");
+    let differing = audit(&objects, "--profile baseline --fail-on deny");
     assert_eq!((differing.code, differing.err.lines().count()), (0, 1), "{}", differing.err);
     assert_eq!(audit(&objects, differing.err.split('`').nth(1).unwrap()).err, "");
 
     let deployment = objects.iter().position(|object| object["kind"] == "Deployment").unwrap();
     let container = &mut objects[deployment]["spec"]["template"]["spec"]["containers"][0];
-    container["args"] = json!(["serve", "--profile", "cache"]);
-    container["env"] = json!([{"name": "PLIMSOLL_RULESET", "value": "0.2"}]);
-    assert!(audit(&objects, "").err.contains("use `--profile cache --ruleset 0.2`"));
+    container["args"] = json!(["serve"]);
+    container["env"] = json!([{"name": "PLIMSOLL_PROFILE", "value": "cache"}]);
+    assert!(audit(&objects, "--profile baseline").err.contains("use `--profile cache`"));
     objects[deployment]["metadata"]["namespace"] = json!("shop");
-    assert_eq!(audit(&objects, "").err, "", "only the registered Deployment counts");
+    assert_eq!(audit(&objects, "--profile baseline").err, "", "only the registered Deployment counts");
 }
 
 #[test]

@@ -31,7 +31,7 @@ fn fix_edits_the_folder_only_where_settings_apply() {
     assert!(at_terminal(&repository, "fix --diff", b"").text.contains("192mb"));
     assert_eq!(repository.places(".", RULE).len(), 1);
 
-    repository.write("plimsoll.toml", "ruleset = '0.4'\n");
+    repository.write("plimsoll.toml", "profile = 'baseline'\n");
     assert_eq!(at_terminal(&repository, "fix", b"").code, 0);
     assert!(repository.places(".", RULE).is_empty());
 }

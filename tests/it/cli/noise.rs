@@ -13,7 +13,7 @@ fn a_dashboard_named_redis_fails_no_run() {
     let files =
         [("kustomization.yaml", overlay), ("redis.json", r#"{"panels": [{"expr": "redis_config_maxmemory"}]}"#)];
     let Some(repository) = Repository::with_tools("dashboard_named_redis", &files) else { return };
-    let answer = repository.check(". --ruleset 0.4");
+    let answer = repository.check(".");
     assert_eq!(answer.code, 0, "{}{}", answer.out, answer.err);
 }
 
@@ -22,10 +22,10 @@ fn zero_replica_workload_is_collapsed_without_hiding_other_findings() {
     let running = REDIS.replace("192mb", "1gb");
     let parked = running.replace("cache", "parked").replacen("spec:", "spec:\n  replicas: 0", 1);
     let repository = Repository::new(&[("a.yaml", &parked), ("b.yaml", &running)]);
-    let alone = repository.check("a.yaml --ruleset 0.4");
+    let alone = repository.check("a.yaml");
     assert!(alone.out.contains("is scaled to 0") && !alone.out.contains("maxmemory-above"), "{}", alone.out);
     for arguments in ["a.yaml --all", "."] {
-        let answer = repository.check(&format!("{arguments} --ruleset 0.4"));
+        let answer = repository.check(arguments);
         assert!(answer.code == alone.code && answer.out.contains("maxmemory-above"), "{}", answer.out);
     }
 }
@@ -43,7 +43,7 @@ fn helm_test_pod_is_not_counted_as_a_client() {
 #[test]
 fn a_queues_durability_comes_before_a_missing_exporter() {
     let repository = Repository::new(&[("all.yaml", &format!("{REDIS}{SERVICE}{WORKER}"))]);
-    let text = repository.check(". --ruleset 0.4 --profile resilient").out;
+    let text = repository.check(". --profile resilient").out;
     let [durability, exporter] = ["loses its jobs", "exporter-missing"].map(|words| text.find(words));
     assert!(durability.is_some() && durability < exporter, "{text}");
 }

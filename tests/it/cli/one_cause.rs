@@ -29,7 +29,7 @@ fn check(input: &str, options: &[&str]) -> Answer {
 
 /// Counts the findings of a rule that have a heading in the text.
 fn count_shown(answer: &Answer, rule: &str) -> usize {
-    answer.out.lines().filter(|line| line.contains("webhook: ") && line.contains(&format!("  {rule}  "))).count()
+    answer.out.matches(&format!("  {rule}  ")).count()
 }
 
 /// Returns one field of each finding of a rule in JSON.

@@ -10,13 +10,14 @@ fn last_answers(file: &str) -> [String; 2] {
     let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
     let (before, operated) = out.rsplit_once("redisfailover.databases.spotahome.com/operated ").unwrap();
     let (_, plain) = before.rsplit_once("deployment.apps/plain ").unwrap();
+    let plain = plain.split("redisfailover.databases.spotahome.com/operated ").next().unwrap();
     [plain.to_owned(), operated.to_owned()]
 }
 
 #[test]
 fn an_overridden_request_is_reported() {
     for answer in last_answers("request-overridden.yaml") {
-        assert!(answer.contains("memory request 512Mi is below the limit 1Gi; fixed: raise the request"), "{answer}");
+        assert!(answer.contains(": memory request 1Gi (memory-request-below-limit)"), "{answer}");
     }
 }
 
@@ -30,10 +31,9 @@ fn a_full_quota_is_reported() {
 }
 
 #[test]
-fn each_fix_carries_the_hint_for_argo_cd() {
+fn changes_carry_one_hint_for_argo_cd() {
     for answer in last_answers("argo-hint.yaml") {
-        assert!(answer.contains("; fixed: "), "{answer}");
-        assert_eq!(answer.matches("(Argo CD: write it ").count(), answer.matches("; fixed: ").count(), "{answer}");
+        assert_eq!(answer.matches("Argo CD may see drift until Git has").count(), 1, "{answer}");
     }
 }
 

@@ -266,7 +266,7 @@ fn an_ignored_rule_is_used_if_any_component_has_its_finding() {
 }
 
 fn check_newest(resource: &Value) -> Value {
-    piped(&["check", "-", "--profile", "production", "--ruleset", "0.2", "-o", "json"], resource.to_string()).json()
+    piped(&["check", "-", "--profile", "production", "-o", "json"], resource.to_string()).json()
 }
 
 #[test]

@@ -24,7 +24,7 @@ fn redis_conf_with_the_stock_comments_is_read_through_sed() {
         .build();
     let stock =
         config_map("stock", &format!("port 1\nbind ::1\ndir ./\nappendonly no\n{comments}# maxmemory <bytes>\n"));
-    let said = Repository::new(&[("redis.yaml", &format!("{stock}\n---\n{set}"))]).check(". --ruleset latest").out;
+    let said = Repository::new(&[("redis.yaml", &format!("{stock}\n---\n{set}"))]).check(".").out;
     assert!(said.contains("maxmemory 2gb") && !said.contains("too large"), "{said}");
 }
 
@@ -57,7 +57,7 @@ fn values_file_that_is_named_after_its_release_is_reported_and_paired_by_init() 
     let Some(repository) = Repository::with_tools("values_file_that_is_named_after_its_release", &files) else {
         return;
     };
-    let said = repository.check(". --ruleset latest").err;
+    let said = repository.check(".").err;
     assert!(said.contains("features-values.yaml") && !said.contains("web-values.yaml"), "{said}");
     repository.plimsoll("init --yes");
     assert!(repository.check(".").out.contains("116mb"), "{}", repository.shell("cat plimsoll.toml"));
@@ -72,7 +72,7 @@ fn spread_for_a_release_counts_while_its_name_is_a_guess() {
             "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": {"app": app, "release": "redis-ha"}}}]);
         let files = [("redis/Chart.yaml", CHART), ("redis/templates/server.yaml", &set.to_string())];
         let Some(repository) = Repository::with_tools("spread_for_a_release_counts", &files) else { return };
-        assert_eq!(repository.places(". --ruleset latest", "spread-missing").len(), findings);
+        assert_eq!(repository.places(".", "spread-missing").len(), findings);
     }
 }
 
@@ -86,7 +86,7 @@ fn values_are_reported_under_any_name_and_with_a_key_that_the_chart_lacks() {
         ("data/features.yaml", "resources: {}\npersistence: {}\nfullnameOverride: features"),
     ];
     let Some(repository) = Repository::with_tools("values_are_reported_under_any_name", &files) else { return };
-    let said = repository.check(". --ruleset latest").err;
+    let said = repository.check(".").err;
     assert!(said.contains("features.yaml") && said.contains("are not judged"), "{said}");
 }
 
@@ -100,7 +100,7 @@ fn advice_has_a_placeholder_for_a_guessed_release_name() {
     let files = [("redis/Chart.yaml", CHART), ("redis/templates/server.yaml", &template)];
     let Some(repository) = Repository::with_tools("advice_has_a_placeholder", &files) else { return };
     for (options, is_guessed) in [("", true), ("--release-name cache", false)] {
-        let said = repository.check(&format!("redis --all --profile bounded --ruleset latest {options}")).out;
+        let said = repository.check(&format!("redis --all --profile bounded {options}")).out;
         assert_eq!(said.contains("`RELEASE-client: "), is_guessed, "{said}");
     }
 }

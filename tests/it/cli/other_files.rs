@@ -1,4 +1,4 @@
-//! A server in a file that Plimsoll does not render is named, and fails a run only under ruleset 0.4.
+//! A server in a file that Plimsoll does not render is named, and fails a run.
 
 use crate::support::repository::{REDIS, Repository, answer};
 
@@ -6,7 +6,7 @@ const NAMESPACE: (&str, &str) = ("namespace.yaml", "apiVersion: v1\nkind: Namesp
 const RESOURCE: &str = "{\n  apiVersion: 'redis.redis.opstreelabs.in/v1beta2',\n  kind: 'Redis',\n}\n";
 
 #[test]
-fn unrendered_file_types_get_a_render_command_and_fail_from_ruleset_0_4() {
+fn unrendered_file_types_get_a_render_command_and_fail_the_run() {
     let template = REDIS.replace("redis:7.4.6", "{{ redis_image }}");
     let script = format!("#!/bin/sh\nkubectl apply -f - <<END\n{REDIS}END\n");
     let task = format!("- kubernetes.core.k8s:\n    definition:\n      {}", REDIS.replace('\n', "\n      "));
@@ -22,12 +22,9 @@ fn unrendered_file_types_get_a_render_command_and_fail_from_ruleset_0_4() {
         ("index.ts", "new k8s.helm.v3.Release('cache', {\n  chart: 'redis',\n});", 2, "-o yaml"),
     ] {
         let repository = Repository::new(&[NAMESPACE, (file, text)]);
-        let older = repository.check(". --ruleset 0.3 --strict");
-        assert!(older.code == 0 && older.out.contains("fails with --ruleset latest"), "{file}: {}", older.out);
-        assert!(older.err.contains(&format!("{command} | plimsoll check -`")), "{}", older.err);
-        let newer = repository.check(". --ruleset 0.4 -o json");
-        assert_eq!(newer.code, 1, "{file}");
-        assert_eq!(newer.json()["notJudged"][0]["line"], line, "{file}");
+        let text = repository.check(".");
+        assert!(text.code == 1 && text.err.contains(&format!("{command} | plimsoll check -`")), "{file}: {}", text.err);
+        assert_eq!(repository.check(". -o json").json()["notJudged"][0]["line"], line, "{file}");
     }
 }
 
@@ -47,7 +44,7 @@ fn clients_docs_and_non_kubernetes_files_are_not_reported() {
         ("metrics.jsonnet", "{ image: 'oliver006/redis_exporter:v1.62.0' }"),
         ("operator.sh", "helm install operator ot-helm/redis-operator"),
     ]);
-    let answer = repository.check(". --ruleset 0.4");
+    let answer = repository.check(".");
     assert_eq!((answer.code, answer.err.as_str()), (0, ""));
 }
 

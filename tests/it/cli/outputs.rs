@@ -1,12 +1,9 @@
-//! Snapshots of `check` and `audit` in every format. Each has the whole output under one ruleset, and then the lines in which
-//! each older ruleset differs from the one above.
+//! Snapshots of `check` and `audit` in every format.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::fs;
 
 use regex::Regex;
-use similar::TextDiff;
 
 use crate::support::command::Answer;
 use crate::support::policy::only;
@@ -19,7 +16,6 @@ const FILES: [(&str, &str); 5] = [
     ("dev/kustomization.yaml", "resources: [../base]"),
     ("prod/kustomization.yaml", "resources: [../base]"),
 ];
-const RULESETS: [&str; 5] = ["0.4", "0.3", "0.2", "0.1", "none"];
 const FORMATS: [&str; 9] = ["short", "json", "sarif", "junit", "markdown", "csv", "html", "github", "gitlab"];
 const RULES: [&str; 5] = [
     "maxmemory-missing",
@@ -39,11 +35,10 @@ const MASKS: [(&str, &str); 7] = [
     ("><(div|p|li|tr|h2|details)", ">\n<$1"),
 ];
 
-/// Runs a command under a ruleset, and returns its outputs by their names.
-fn run(repository: &Repository, arguments: &str, ruleset: &str) -> BTreeMap<&'static str, String> {
-    let spec = if ruleset == "none" { String::new() } else { format!("ruleset: '{ruleset}'") };
+/// Runs a command, and returns its outputs by their names.
+fn run(repository: &Repository, arguments: &str) -> BTreeMap<&'static str, String> {
     // The webhook never runs this rule, so only `--fail-on` counts the denial.
-    repository.write("policy.yaml", &format!("{}    exporter-missing: deny\n", only("production", &RULES, &spec)));
+    repository.write("policy.yaml", &format!("{}    exporter-missing: deny\n", only("production", &RULES, "")));
     let files = FORMATS.map(|format| format!("-o {format}={format}.out")).join(" ");
     let gated = format!("--fail-on deny -o text {files}");
     let mut outputs = BTreeMap::new();
@@ -63,13 +58,7 @@ fn run(repository: &Repository, arguments: &str, ruleset: &str) -> BTreeMap<&'st
 }
 
 fn assert_all_formats(repository: &Repository, command: &str, input: &str) {
-    let runs = RULESETS.map(|ruleset| run(repository, &format!("{command} {input}"), ruleset));
-    for (name, whole) in &runs[0] {
-        let mut output = format!("==== ruleset {}\n{whole}", RULESETS[0]);
-        for (pair, ruleset) in runs.windows(2).zip(&RULESETS[1..]) {
-            let lines = TextDiff::from_lines(&pair[0][name], &pair[1][name]);
-            write!(output, "==== ruleset {ruleset}\n{}", lines.unified_diff().context_radius(0)).unwrap();
-        }
+    for (name, output) in run(repository, &format!("{command} {input}")) {
         insta::assert_snapshot!(format!("{command}_{name}"), output);
     }
 }

@@ -47,7 +47,7 @@ fn overlay_is_judged_without_its_unavailable_parts() {
         [("kustomization.yaml", PARTIAL), ("patch.yaml", PATCH), ("cache.yaml", &cache), (".gitignore", "local.*\n")];
     let Some(repository) = Repository::with_tools("overlay_parts::missing", &files) else { return };
     assert_eq!(repository.places(".", TOO_HIGH), ["/cache patch.yaml:4"]);
-    let answer = repository.check(". --ruleset 0.4 --profile production -o json");
+    let answer = repository.check(". --profile production -o json");
     assert_eq!(answer.code, 14, "{}", answer.err);
     assert!(
         answer.err.contains("without .env, chart web, https://example.invalid/backup.yaml, local.yaml"),
@@ -65,7 +65,7 @@ fn overlay_is_judged_without_its_unavailable_parts() {
     ] {
         repository.write("kustomization.yaml", PARTIAL);
         repository.write(file, &text);
-        let answer = repository.check(". --ruleset 0.4 -o json");
+        let answer = repository.check(". -o json");
         assert_eq!((answer.code, answer.json()["workloads"].as_array().unwrap().len()), (1, workloads), "{text}");
     }
 }
@@ -89,7 +89,7 @@ fn each_of_the_helm_charts_is_traced_and_fixed_in_its_own_values() {
     repository.write("app/a.yaml", SIZE);
     repository.write("base/kustomization.yaml", "resources: [cache.yaml]\n");
     repository.write("base/cache.yaml", &REDIS.replacen("256Mi", "200Mi", 1));
-    let arguments = "app --charts store --ruleset 0.4";
+    let arguments = "app --charts store";
     let expected = [
         "/a app/a.yaml:1",
         "/b app/kustomization.yaml:12",

@@ -31,7 +31,7 @@ fn init_suggests_helm_pull_and_the_chart_renders_with_user_values() {
     let said = repository.plimsoll("init").out;
     assert!(said.contains("bitnamicharts/redis --untar --untardir vendor/bitnami\n  plimsoll check ."), "{said}");
     add_chart(&repository, "vendor/bitnami/redis");
-    for arguments in [".", ". --ruleset 0.2", "vendor/bitnami/redis -f values.yaml"] {
+    for arguments in [".", "vendor/bitnami/redis -f values.yaml"] {
         assert_eq!(repository.places(arguments, TOO_HIGH), ["default/cache values.yaml:2"], "{arguments}");
     }
 }
@@ -76,7 +76,7 @@ fn environments_are_judged_alike_before_and_after_init() {
     add_chart(&repository, "shop");
     let expected = ["envs/staging/shop.yaml:1", "shop/values-prod.yaml:2", "shop/values-common.yaml:1"];
     let expected = expected.map(|place| format!("default/cache {place}"));
-    assert_eq!(repository.places(". --ruleset 0.4", TOO_HIGH), expected);
+    assert_eq!(repository.places(".", TOO_HIGH), expected);
     let said = repository.plimsoll("init --purpose cache").err;
     assert_eq!(said.matches("on top of ./shop/values-common.yaml").count(), 1, "{said}");
     let settings = fs::read_to_string(repository.root().join("plimsoll.toml")).unwrap();
@@ -91,8 +91,8 @@ fn the_defaults_are_judged_if_no_environment_renders() {
     let files = [("shop/values-prod.yaml", "master: null\n")];
     let Some(repository) = Repository::with_tools("paired_values::failing", &files) else { return };
     add_chart(&repository, "shop");
-    assert_eq!(repository.places(". --ruleset 0.4", TOO_HIGH), ["default/cache shop/values.yaml:2"]);
-    assert!(repository.check(". --ruleset 0.4").err.contains("values-prod.yaml:1:1: the chart may run Redis"));
+    assert_eq!(repository.places(".", TOO_HIGH), ["default/cache shop/values.yaml:2"]);
+    assert!(repository.check(".").err.contains("values-prod.yaml:1:1: the chart may run Redis"));
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn release_of_a_published_local_chart_is_rendered_from_source() {
         return;
     };
     add_chart(&repository, "charts/shop");
-    for arguments in [". --ruleset 0.4", "prod.yaml --charts charts"] {
+    for arguments in [".", "prod.yaml --charts charts"] {
         assert_eq!(repository.places(arguments, TOO_HIGH), ["shop/cache prod.yaml:6"]);
         assert!(repository.check(arguments).err.contains("assuming that chart shop 2.0.0 renders like"));
     }

@@ -103,7 +103,7 @@ fn helm_values_in_findings_match_the_snapshot() {
     let mut record = Vec::new();
     for section in SECTIONS {
         record.push(format!("\n== {}, {}", section.0, section.1));
-        let arguments = ["check", "-", "--profile", "resilient", "--ruleset", "0.4", "-o", "json"];
+        let arguments = ["check", "-", "--profile", "resilient", "-o", "json"];
         for finding in piped(&arguments, make_set(section).to_string()).json()["findings"].as_array().unwrap() {
             let advice = finding["fix"]["description"].as_str().unwrap_or_default();
             if advice.contains("Helm values of") || advice.contains("has no value for it") {
@@ -154,7 +154,7 @@ fn expand(dotted: &Value) -> Value {
 
 /// Returns the values of a release after `fix`, and after `fix --suggested` too.
 fn fix_release(test: &str, chart: &Path, release: &Value) -> Option<Vec<String>> {
-    const SETTINGS: &str = "ruleset = '0.4'\nprofile = 'resilient'\n\n\
+    const SETTINGS: &str = "profile = 'resilient'\n\n\
         [[chart]]\npath = 'vendor/chart'\nvalues = ['values.yaml']\nnamespace = 'shop'\n";
     let values = serde_saphyr::to_string(&expand(release)).unwrap();
     let repository = Repository::with_tools(test, &[("plimsoll.toml", SETTINGS), ("values.yaml", &values)])?;

@@ -135,7 +135,7 @@ fn kube_version_and_api_versions_reach_helm_and_errors_name_the_option() {
     let Some(repository) = Repository::with_tools("release_values::cluster", &CHART[..3]) else { return };
     repository.write("chart/Chart.yaml", &format!("{}kubeVersion: 1.19.x\n", CHART[0].1));
     let needs = "{{ if not (.Capabilities.APIVersions.Has \"a.example/v1\") }}{{ fail \"no operator\" }}{{ end }}";
-    repository.write("chart/templates/needs.yaml", needs);
+    repository.write("chart/templates/pod.yaml", &format!("{needs}\n{POD}"));
     for (arguments, option) in [(".", "--kube-version"), (". --kube-version 1.19.0", "--set KEY=VALUE")] {
         let answer = repository.check(arguments);
         assert!(answer.code == 1 && answer.err.contains(option), "{}", answer.err);
@@ -299,18 +299,17 @@ fn application_set_generators_expand_as_in_argo_cd() {
 }
 
 #[test]
-fn a_hydrators_release_fails_a_run_only_from_ruleset_0_4() {
+fn a_hydrators_release_fails_a_run() {
     let Some(repository) = Repository::with_tools("release_values::hydrator", &CHART) else { return };
     for (helm, code) in [("valueFiles: [absent.yaml]}", 1), ("valueFiles: [envs/a.yaml]}", 14)] {
         repository.write("release.yaml", &argo(helm).replace("source:", "sourceHydrator: {drySource:"));
-        assert_eq!(repository.check("release.yaml --ruleset 0.3 --strict").code, 0);
-        assert_eq!(repository.check("release.yaml --ruleset 0.4").code, code);
+        assert_eq!(repository.check("release.yaml").code, code);
     }
-    assert_eq!(judge(&repository, ". --ruleset 0.4"), ["shop/a 2gb"]);
+    assert_eq!(judge(&repository, "."), ["shop/a 2gb"]);
 }
 
 #[test]
-fn unsupported_deployer_field_is_reported_and_fails_from_ruleset_0_4() {
+fn unsupported_deployer_field_is_reported_and_fails_the_run() {
     let Some(repository) = Repository::with_tools("release_values::fields", &CHART) else { return };
     repository.write("plain/cache.yaml", REDIS);
     let sync = "{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: a}, \
@@ -327,8 +326,7 @@ fn unsupported_deployer_field_is_reported_and_fails_from_ruleset_0_4() {
         (sync.replace("path: plain", "sourceRef: {name: flux-system}"), "spec.postBuild.new"),
     ] {
         repository.write("release.yaml", &object);
-        let answer = repository.check(". --ruleset 0.4");
+        let answer = repository.check(".");
         assert!(answer.code == 1 && answer.err.contains(&format!("not applied: {field};")), "{field}: {}", answer.err);
-        assert_eq!(repository.check(". --ruleset 0.3").code, 14, "{field}");
     }
 }

@@ -100,9 +100,8 @@ fn releases_are_named_offline_and_judged_with_downloads() {
     let offline = repository.check(".");
     let named = "./flux.yaml:1:1: HelmRelease queue/jobs may run Redis and is not judged: chart redis 1.x must be \
                  downloaded; pass --allow-download";
-    assert!(offline.code == 0 && offline.err.contains(named), "{}", offline.err);
+    assert!(offline.code == 1 && offline.err.contains(named), "{}", offline.err);
     assert!(offline.out.contains("4 not judged"), "{}", offline.out);
-    assert_eq!(repository.check(". --strict").code, 1);
     assert_eq!(requests.load(Ordering::SeqCst), 0);
     assert_eq!(
         repository.places(". --allow-download", TOO_HIGH),

@@ -171,7 +171,7 @@ fn a_failed_rendering_of_redis_fails_the_run_and_quotes_no_secret() {
     let Some(repository) = Repository::with_tools("render::failure", &[BASE.as_slice(), &CHART].concat()) else {
         return;
     };
-    repository.write("chart/templates/z.yaml", "{{ required \"set a host\" .Values.host }}");
+    repository.write("chart/templates/redis.yaml", &format!("{{{{ fail \"set a host\" }}}}\n{TEMPLATE}"));
     let generator = "secretGenerator: [{name: a, literals: [password=hunter2, broken]}]";
     repository.write("base/kustomization.yaml", &format!("resources: [cache.yaml]\n{generator}\n"));
     let answer = repository.check(".");

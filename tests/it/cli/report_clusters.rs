@@ -22,9 +22,8 @@ pub(super) fn save_audits(first_context: &Value) -> Repository {
             objects.push(set.to_string());
         }
         repository.write("dump.yaml", &objects.join("\n---\n"));
-        let mut report = repository
-            .plimsoll(&format!("audit -A --from-dump dump.yaml --profile {profile} --ruleset latest -o json"))
-            .json();
+        let mut report =
+            repository.plimsoll(&format!("audit -A --from-dump dump.yaml --profile {profile} -o json")).json();
         report["audit"]["cluster"] = context.clone();
         repository.write(file, &report.to_string());
     }

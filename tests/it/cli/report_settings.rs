@@ -6,9 +6,10 @@ use serde_json::json;
 
 use crate::support::command::{conforms, plimsoll, root};
 use crate::support::repository::{REDIS, Repository, answer};
+use crate::support::settings::NEWEST_RULESET;
 use crate::support::statefulset::statefulset;
 
-const SETTINGS: &str = "ruleset = '0.6'\nprofile = 'resilient'\n";
+const SETTINGS: &str = "profile = 'resilient'\n";
 
 fn fixture(name: &str) -> String {
     fs::read_to_string(root().join("tests/fixtures/fleet").join(name)).unwrap()
@@ -21,42 +22,32 @@ fn assert_has(text: &str, part: &str) {
 
 #[test]
 fn each_judging_command_names_its_settings_and_their_origins() {
-    let repository = Repository::new(&[("redis.yaml", REDIS), ("plimsoll.toml", SETTINGS)]);
+    let ruleset = format!("ruleset {NEWEST_RULESET}");
+    let settings = format!("{SETTINGS}ruleset = '{NEWEST_RULESET}'\n");
+    let repository = Repository::new(&[("redis.yaml", REDIS), ("plimsoll.toml", &settings)]);
     for command in ["check redis.yaml", "audit --from-dump redis.yaml", "fix redis.yaml --diff", "try redis.yaml"] {
         for (options, words) in [
-            ("", "profile resilient and ruleset 0.6 from plimsoll.toml"),
-            ("--no-config", "profile baseline and no ruleset by default"),
-            ("--profile cache", "profile cache from the command line, and ruleset 0.6 from plimsoll.toml"),
+            ("", format!("profile resilient and {ruleset} from plimsoll.toml")),
+            ("--no-config", format!("profile baseline and {ruleset} by default")),
+            ("--profile cache", format!("profile cache from the command line, and {ruleset} from plimsoll.toml")),
         ] {
             let said = repository.plimsoll(&format!("{command} {options}"));
-            assert_has(&(said.out + &said.err), words);
+            assert_has(&(said.out + &said.err), &words);
         }
     }
     let mut check = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
-    assert_has(&answer(check.arg("check").env("PLIMSOLL_RULESET", "0.2")).out, "ruleset 0.2 from PLIMSOLL_RULESET.");
+    let out = answer(check.arg("check").env("PLIMSOLL_RULESET", NEWEST_RULESET)).out;
+    assert_has(&out, &format!("{ruleset} from PLIMSOLL_RULESET."));
 }
 
 #[test]
-fn the_audit_takes_the_settings_of_a_webhook_with_ruleset_0_6() {
-    for (installed, options, same_as, words) in [
-        (
-            "0.6",
-            "",
-            "--profile production --ruleset 0.6",
-            "profile production and ruleset 0.6 from the cluster's webhook",
-        ),
-        (
-            "0.6",
-            "--profile baseline",
-            "--ruleset 0.6",
-            "profile baseline from the command line, and ruleset 0.6 from the",
-        ),
-        ("0.4", "", "", "The forecast follows the cluster's webhook: --profile production --ruleset 0.4"),
+fn the_audit_takes_the_settings_of_the_webhook() {
+    let webhook = plimsoll(&["generate", "manifests", "--mode=observe", "--profile=production"]);
+    let repository = Repository::new(&[("redis.yaml", &fixture("losing-queue.yaml")), ("webhook.yaml", &webhook.out)]);
+    for (options, same_as, words) in [
+        ("", "--profile production", "from the cluster's webhook"),
+        ("--profile baseline", "", "profile baseline from the command line"),
     ] {
-        let webhook =
-            plimsoll(&["generate", "manifests", "--mode=observe", "--profile=production", "--ruleset", installed]);
-        let repository =
-            Repository::new(&[("redis.yaml", &fixture("losing-queue.yaml")), ("webhook.yaml", &webhook.out)]);
         let beside = format!("audit {options} --from-dump redis.yaml webhook.yaml");
         assert_has(&repository.plimsoll(&beside).out, words);
         let findings = |command: &str| repository.plimsoll(&format!("{command} -o json")).json()["findings"].take();
@@ -67,11 +58,11 @@ fn the_audit_takes_the_settings_of_a_webhook_with_ruleset_0_6() {
 #[test]
 fn diff_warns_if_the_reports_used_different_settings() {
     let repository = Repository::new(&[("redis.yaml", REDIS), ("plimsoll.toml", SETTINGS)]);
-    for (name, options) in [("a", ""), ("b", "--no-config"), ("c", "--no-config --profile resilient --ruleset 0.6")] {
+    for (name, options) in [("a", ""), ("b", "--no-config"), ("c", "--no-config --profile resilient")] {
         repository.plimsoll(&format!("audit {options} -o json={name}.json --from-dump redis.yaml"));
     }
     conforms(&repository.plimsoll("report a.json -o json").json(), "check.schema.json");
-    assert_has(&repository.plimsoll("report a.json -o html").out, "Judged by profile resilient and ruleset 0.6 from");
+    assert_has(&repository.plimsoll("report a.json -o html").out, "Judged by profile resilient from plimsoll.toml");
     assert!(repository.plimsoll("report diff a.json b.json").out.starts_with("Warning: the reports were judged by"));
     for format in ["html", "markdown"] {
         assert_has(&repository.plimsoll(&format!("report diff a.json b.json -o {format}")).out, "different settings");
@@ -85,30 +76,24 @@ fn saved_report_reproduces_the_exit_code_and_failures_of_its_run() {
     let repository = Repository::new(&[("redis.yaml", &fixture("saved-gate.yaml"))]);
     repository.write("web.yaml", &statefulset("web").image("nginx").build().to_string());
     repository.plimsoll("check web.yaml -o json=old.json");
-    for ruleset in ["0.2", "0.4", "0.6"] {
-        for gate in ["--fail-on deny", "--fail-on warn", "--threshold medium", "--threshold high"] {
-            let options = format!("--profile production --ruleset {ruleset} {gate}");
-            let run = repository.check(&format!("redis.yaml {options} -o json=new.json -o junit"));
-            let diff = repository.plimsoll(&format!("report diff old.json new.json {gate} -n auth -o junit"));
-            assert_eq!(diff.code, run.code, "{options}: {}", diff.err);
-            assert_eq!(diff.out.matches("<failure").count(), run.out.matches("<failure").count(), "{options}");
-            assert_eq!(repository.plimsoll("report new.json -o junit").out, run.out, "{options}");
-            let unasked = repository.plimsoll("report diff old.json new.json").code;
-            let by_default = repository.plimsoll("report diff old.json new.json --threshold low").code;
-            assert_eq!(unasked, if ruleset == "0.6" { run.code } else { by_default }, "{options}");
-        }
+    for gate in ["--fail-on deny", "--fail-on warn", "--threshold medium", "--threshold high"] {
+        let options = format!("--profile production {gate}");
+        let run = repository.check(&format!("redis.yaml {options} -o json=new.json -o junit"));
+        let diff = repository.plimsoll(&format!("report diff old.json new.json {gate} -n auth -o junit"));
+        assert_eq!(diff.code, run.code, "{options}: {}", diff.err);
+        assert_eq!(diff.out.matches("<failure").count(), run.out.matches("<failure").count(), "{options}");
+        assert_eq!(repository.plimsoll("report new.json -o junit").out, run.out, "{options}");
+        assert_eq!(repository.plimsoll("report diff old.json new.json").code, run.code, "{options}");
     }
-    assert_eq!(repository.check("redis.yaml --profile production --ruleset 0.4 --fail-on deny").code, 12);
+    assert_eq!(repository.check("redis.yaml --profile production --fail-on deny").code, 12);
 }
 
 #[test]
-fn diff_fails_for_unjudged_objects_from_ruleset_0_6() {
+fn diff_fails_for_unjudged_objects() {
     let other = fs::read_to_string(root().join("tests/fixtures/cases/operators/other-operator.yaml")).unwrap();
     let repository = Repository::new(&[("other.yaml", &other)]);
-    for (ruleset, code) in [("0.4", 0), ("0.6", 1)] {
-        assert_eq!(repository.check(&format!("other.yaml --strict --ruleset {ruleset} -o json=new.json")).code, 1);
-        assert_eq!(repository.plimsoll("report diff new.json new.json").code, code);
-    }
+    assert_eq!(repository.check("other.yaml --strict -o json=new.json").code, 1);
+    assert_eq!(repository.plimsoll("report diff new.json new.json").code, 1);
 }
 
 #[test]

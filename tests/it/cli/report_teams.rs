@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::support::command::{conforms, piped, plimsoll};
-use crate::support::policy::file_with_only;
+use crate::support::policy::{file_with_only, only, policy_file};
 use crate::support::statefulset::statefulset;
 
 /// Returns two workloads of `payments` by their Namespaces, one of `search` by its own label, and one of nobody.
@@ -107,9 +107,11 @@ fn html_does_not_show_a_policy_violation_as_healthy() {
     let arguments = ["--maxmemory", "768mb", "--save", "", "--requirepass", "$(PASSWORD)"];
     let mut set = statefulset("cart").args(&arguments).build();
     set["metadata"]["annotations"] = json!({"plimsoll.dev/purpose": "cache"});
+    let strict =
+        policy_file("half-the-limit", &only("production", &["maxmemory-above-ratio"], "maxmemory: {ratio: 0.5}"));
     for command in [&["check", "-"][..], &["audit", "--from-dump", "-"]] {
         let page = |more: &[&str]| piped(&[command, more, &["-o", "html"]].concat(), set.to_string()).out;
-        let denied = page(&["--profile", "resilient", "--ruleset", "0.4"]);
+        let denied = page(&["--policy", &strict]);
         assert!(
             denied.contains("maxmemory-above-ratio") && denied.contains("1 of 1 workload breaks the policy"),
             "{denied}"

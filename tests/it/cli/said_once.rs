@@ -94,15 +94,14 @@ fn unrendered_client_charts_are_summarized_as_a_count() {
     let err = repository.check(".").err;
     assert!(err.contains("wiki/") && err.contains("2 overlays, charts or") && !err.contains("web/"), "{err}");
     assert!(repository.check(". --all").err.contains("web/"));
-    assert_eq!(repository.check(". -o json").json()["summary"]["notJudged"], 3);
-    assert_eq!(repository.check(". --ruleset 0.4 -o json").json()["summary"]["notJudged"], 1);
+    assert_eq!(repository.check(". -o json").json()["summary"]["notJudged"], 1);
 }
 
 #[test]
 fn the_summary_agrees_with_fix() {
     let manifest = REDIS.replacen("256Mi", "200Mi", 1);
     let Some(repository) = with_overlays("the_summary_agrees", &manifest) else { return };
-    repository.write("plimsoll.toml", "ruleset = \"0.4\"\nprofile = \"resilient\"\n[[purpose]]\nvalue = \"cache\"\n");
+    repository.write("plimsoll.toml", "profile = \"resilient\"\n[[purpose]]\nvalue = \"cache\"\n");
     repository.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n");
     repository.write("shop/templates/cache.yaml", &manifest);
     for command in ["fix .", "fix . --suggested"] {
@@ -116,15 +115,15 @@ fn the_summary_agrees_with_fix() {
 }
 
 #[test]
-fn the_summary_gives_no_count_beside_test_data() {
+fn the_summary_counts_what_fix_repairs_beside_test_data() {
     let small_step = REDIS.replacen("256Mi", "200Mi", 1);
-    let Some(repository) = with_overlays("the_summary_gives_no_count", &small_step) else { return };
+    let Some(repository) = with_overlays("the_summary_counts_what_fix_repairs", &small_step) else { return };
     repository.write("large.yaml", &REDIS.replace("limits: {memory: 256Mi}", "limits: {memory: 2Gi}"));
     repository.write("tests/cache.yaml", &small_step);
     repository.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n");
     repository.write("shop/templates/cache.yaml", &small_step);
     let out = repository.check(".").out;
-    assert!(out.contains("`plimsoll fix . --diff` shows"), "{out}");
+    assert!(out.contains("`plimsoll fix .` repairs 2 findings."), "{out}");
     let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."])).out;
     assert!(fixed.contains("Fixed 2 findings"), "{fixed}");
     assert!(repository.check(".").out.contains("`plimsoll fix . --unsafe --diff` shows"));
@@ -164,12 +163,10 @@ fn floating_tag_is_not_flagged_for_a_bug_of_an_old_patch_release() {
 }
 
 #[test]
-fn symlinked_config_is_read_and_fails_from_ruleset_0_4() {
+fn symlinked_config_is_read_and_fails_the_run() {
     let repository = Repository::new(&[("cache.yaml", LINKED)]);
     assert_eq!(repository.places(".", "maxmemory-above-ratio").len(), 1);
-    let older = repository.check(". --ruleset 0.3 --threshold high");
-    assert!(older.code == 0 && older.out.contains("a link reads like a copy"), "{}", older.out);
-    assert_eq!(repository.check(". --ruleset 0.4 --threshold high").code, 14);
+    assert_eq!(repository.check(". --threshold high").code, 14);
     repository.write("cache.yaml", &LINKED.replacen("2gb", "100mb", 1));
     assert!(repository.check(".").out.contains("cannot determine maxmemory"));
 }

@@ -14,14 +14,14 @@ fn too_high() -> String {
 #[test]
 fn settings_file_sets_defaults_and_flags_override_them() {
     let bad = too_high();
-    let repository = Repository::new(&[("apps/a.yaml", &bad), ("apps/old/a.yaml", &bad), ("other/a.yaml", &bad)]);
-    repository.write("plimsoll.toml", "paths = ['apps']\nexclude = ['apps/old']\nnamespace = 'shop'\n");
+    let repository = Repository::new(&[("apps/a.yaml", &bad), ("apps/spare/a.yaml", &bad), ("other/a.yaml", &bad)]);
+    repository.write("plimsoll.toml", "paths = ['apps']\nexclude = ['apps/spare']\nnamespace = 'shop'\n");
     assert_eq!(repository.places("", TOO_HIGH), ["shop/cache apps/a.yaml:12"]);
     assert_eq!(repository.places("other -n b", TOO_HIGH), ["b/cache other/a.yaml:12"]);
     assert_eq!(repository.places(". --no-config", TOO_HIGH).len(), 3);
     let mut below = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
     let below = answer(below.current_dir(repository.root().join("other")).arg("check")).out;
-    assert!(below.contains("../apps/a.yaml") && !below.contains("old/"), "{below}");
+    assert!(below.contains("../apps/a.yaml") && !below.contains("spare/"), "{below}");
 
     let repository = Repository::new(&[("a.yaml", REDIS), ("plimsoll.toml", "threshold = 'high'\n")]);
     assert_eq!(repository.check(".").code, 0);
@@ -68,9 +68,9 @@ fn a_chart_is_rendered_once_for_each_of_its_entries() {
 fn a_baseline_does_not_accept_a_new_fatal_finding_in_place_of_an_old_one() {
     let queue = REDIS.replace("cache", "queue");
     let repository = Repository::new(&[("apps/cache.yaml", &too_high()), ("apps/queue.yaml", &queue)]);
-    repository.check("apps --ruleset 0.4 -o json=accepted.json");
+    repository.check("apps -o json=accepted.json");
     repository.write("apps/queue.yaml", &format!("{queue}      securityContext: {{runAsNonRoot: true}}\n"));
-    let checked = repository.check("apps --ruleset 0.4 --baseline accepted.json -o short");
+    let checked = repository.check("apps --baseline accepted.json -o short");
     assert!(checked.out.contains("root-cannot-start") && checked.out.lines().count() == 1, "{}", checked.out);
     assert_eq!(checked.code, 14);
 }
@@ -98,7 +98,7 @@ fn baseline_accepts_recorded_findings_but_not_new_or_worse_ones() {
 fn the_hook_reports_only_the_workloads_of_changed_files() {
     let hooks = fs::read_to_string(root().join(".pre-commit-hooks.yaml")).unwrap();
     let entry = hooks.lines().find_map(|line| line.strip_prefix("  entry: plimsoll check ")).unwrap();
-    let repository = Repository::new(&[("mkdocs.yml", "site_name: a\n"), ("old/broken.yaml", "image: redis\n a: [")]);
+    let repository = Repository::new(&[("mkdocs.yml", "site_name: a\n"), ("spare/broken.yaml", "image: redis\n a: [")]);
     let run = |files: &str| repository.check(&format!("{entry} {files}"));
     assert_eq!((run("mkdocs.yml").code, run("mkdocs.yml").err.as_str()), (0, ""));
     let start = REDIS.find("          args").unwrap();
@@ -109,7 +109,7 @@ fn the_hook_reports_only_the_workloads_of_changed_files() {
         "apps/conf.yaml",
         "{apiVersion: v1, kind: ConfigMap, metadata: {name: conf}, data: {redis.conf: maxmemory 4gb}}",
     );
-    repository.write("old/cache.yaml", &too_high().replace("{name: cache}", "{name: old}"));
+    repository.write("spare/cache.yaml", &too_high().replace("{name: cache}", "{name: old}"));
     assert_eq!(run("mkdocs.yml").code, 0);
     assert_eq!(repository.places(&format!("{entry} apps/conf.yaml"), TOO_HIGH), ["/cache apps/conf.yaml:1"]);
     repository.write("plimsoll.toml", "");

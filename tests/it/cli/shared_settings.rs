@@ -1,22 +1,19 @@
-//! The ruleset and the profile of plimsoll.toml in `try`, `audit` and `adopt`.
+//! The profile of plimsoll.toml in `try`, `audit` and `adopt`.
 
 use crate::support::repository::{REDIS, Repository};
 
-const SETTINGS: &str = "ruleset = '0.4'\nprofile = 'resilient'\n";
-const FLAGS: &str = "--ruleset 0.4 --profile resilient";
+const SETTINGS: &str = "profile = 'resilient'\n";
+const FLAGS: &str = "--profile resilient";
 
 fn with_settings(settings: &str) -> Repository {
     Repository::new(&[("redis.yaml", &REDIS.replace(", --maxmemory, 192mb", "")), ("plimsoll.toml", settings)])
 }
 
 #[test]
-fn try_follows_only_a_file_that_names_ruleset_0_4() {
-    for (settings, options, maxmemory) in [
-        (SETTINGS, "", "152mb"),
-        (SETTINGS, "--no-config", "192mb"),
-        (SETTINGS, "--profile baseline", "192mb"),
-        (&SETTINGS.replace("0.4", "0.3"), "", "192mb"),
-    ] {
+fn try_follows_the_profile_of_the_file() {
+    for (settings, options, maxmemory) in
+        [(SETTINGS, "", "152mb"), (SETTINGS, "--no-config", "192mb"), (SETTINGS, "--profile baseline", "192mb")]
+    {
         let out = with_settings(settings).plimsoll(&format!("try redis.yaml {options}")).out;
         assert!(out.contains(maxmemory), "{settings}{options}: {out}");
         assert!(out.lines().any(|line| line.starts_with("  plimsoll check") && line.contains(options)), "{out}");
@@ -25,7 +22,7 @@ fn try_follows_only_a_file_that_names_ruleset_0_4() {
 }
 
 #[test]
-fn audit_follows_only_a_file_that_names_ruleset_0_4() {
+fn audit_follows_the_profile_of_the_file() {
     let findings = |settings: &str, options: &str| {
         let audit = with_settings(settings).plimsoll(&format!("audit --from-dump redis.yaml -o json {options}"));
         audit.json()["findings"].take()
@@ -34,10 +31,8 @@ fn audit_follows_only_a_file_that_names_ruleset_0_4() {
     for (settings, options, same_as) in [
         (SETTINGS, "", FLAGS),
         (&format!("{SETTINGS}policy = ['gone.yaml']\n[[ignore]]\nrule = '*'\nreason = 'a'"), "", FLAGS),
-        (SETTINGS, "--profile baseline", "--ruleset 0.4"),
+        (SETTINGS, "--profile baseline", ""),
         (SETTINGS, "--no-config", ""),
-        (&SETTINGS.replace("0.4", "0.3"), "", ""),
-        ("profile = 'resilient'", "", ""),
         ("no TOML", "", ""),
     ] {
         assert_eq!(findings(settings, options), findings("", same_as), "{settings} {options}");
@@ -55,24 +50,21 @@ fn suggested_commands_keep_the_options_that_override_the_file() {
 #[test]
 fn audit_and_adopt_say_that_they_ignore_a_broken_file() {
     for command in ["audit --from-dump redis.yaml", "adopt --kubeconfig absent"] {
-        let err = with_settings("ruleset = 'v4'").plimsoll(command).err;
+        let err = with_settings("profile = 4").plimsoll(command).err;
         assert!(err.contains("plimsoll.toml:1:11: ") && err.contains("this run ignores the file"), "{err}");
     }
 }
 
 #[test]
 fn size_follows_the_profile_of_the_file() {
-    for (settings, options, limit) in [
-        (SETTINGS, "", "10Gi"),
-        (SETTINGS, " --no-config", "8Gi"),
-        (SETTINGS, " --profile baseline", "8Gi"),
-        ("ruleset = '0.3'\nprofile = 'resilient'", "", "8Gi"),
-    ] {
+    for (settings, options, limit) in
+        [(SETTINGS, "", "10Gi"), (SETTINGS, " --no-config", "8Gi"), (SETTINGS, " --profile baseline", "8Gi")]
+    {
         let answer =
             with_settings(settings).plimsoll(&format!("size --data 6Gi --purpose cache --growth 0 -o json{options}"));
         assert_eq!(answer.json()["resources"]["limits"]["memory"], limit, "{settings}{options}");
         assert_eq!(answer.err.contains("using profile resilient (plimsoll.toml)"), limit == "10Gi", "{}", answer.err);
     }
-    let wrong = with_settings("ruleset = '0.4'\nprofile = 'resilent'").plimsoll("size --data 6Gi");
+    let wrong = with_settings("profile = 'resilent'").plimsoll("size --data 6Gi");
     assert!(wrong.code == 2 && wrong.err.contains("plimsoll.toml: unknown profile"), "{}", wrong.err);
 }

@@ -1,4 +1,4 @@
-//! A Redis that no rendering holds is named, with the command that judges it, and fails a run under ruleset 0.3.
+//! A Redis that no rendering holds is named, with the command that judges it, and fails a run.
 
 use crate::support::command::{Answer, conforms};
 use crate::support::repository::{REDIS, Repository, answer};
@@ -45,25 +45,22 @@ fn release(chart: &str, values: &str) -> String {
 }
 
 #[test]
-fn helmfile_release_fails_a_run_only_from_ruleset_0_3() {
+fn helmfile_release_fails_a_run() {
     let helmfile = "releases:\n  - name: queue\n    chart: example/redis\n    values: [queue-values.yaml]\n";
     let repository = Repository::new(&[NAMESPACE, ("helmfile.yaml", helmfile), ("queue-values.yaml", VALUES)]);
-    names(&repository, &[("helmfile.yaml:2", "`helmfile -f helmfile.yaml -l name=queue template | plimsoll check -`")]);
+    names(&repository, &[("helmfile.yaml:2", "the repository example is not among the files")]);
     let out = repository.check(".").out;
-    assert!(out.contains("in 1 object: 1 not judged\n") && out.contains("fails with --ruleset latest"), "{out}");
+    assert!(out.contains("in 1 object: 1 not judged\n"), "{out}");
+    assert!(out.contains("Failed: 1 input that may run Redis was not judged."), "{out}");
     for (flags, code) in [
-        ("", 0),
-        ("--strict", 0),
-        ("--ruleset 0.2 --strict", 0),
-        ("--ruleset 0.3", 1),
-        ("--ruleset 0.3 --no-exit-codes", 0),
-        ("--ruleset 0.3 --exclude helmfile.yaml --exclude queue-values.yaml", 0),
-        ("--ruleset 0.3 --changed namespace.yaml", 0),
+        ("", 1),
+        ("--no-exit-codes", 0),
+        ("--exclude helmfile.yaml --exclude queue-values.yaml", 0),
+        ("--changed namespace.yaml", 0),
     ] {
         let path = if flags.contains("--changed") { "" } else { "." };
         assert_eq!(repository.check(&format!("{path} {flags}")).code, code, "{flags}");
     }
-    assert!(repository.check(". --ruleset 0.3").out.contains("Failed: 1 input that may run Redis was not judged."));
 }
 
 #[test]
@@ -222,9 +219,9 @@ fn chart_with_redis_disabled_reports_the_value_that_enables_it() {
     repository.write("shop/values-dev.yaml", "replicas: 1\n");
     names(&repository, &[("shop/Chart.yaml:1", ": values-full.yaml turns it on; run")]);
     assert!(follow_advice(&repository).out.contains("1 Redis workload in"));
-    assert_eq!([". --strict", ". --ruleset 0.3"].map(|flags| repository.check(flags).code), [0, 1]);
+    assert_eq!(repository.check(".").code, 1);
     repository.write("plimsoll.toml", "[[chart]]\npath = \"shop\"\nvalues = [\"shop/values-dev.yaml\"]\n");
-    assert_eq!(repository.check(". --ruleset 0.3").code, 0);
+    assert_eq!(repository.check(".").code, 0);
 }
 
 #[test]
@@ -244,24 +241,19 @@ fn a_chart_that_only_switches_on_a_client_is_not_named() {
 
 #[test]
 fn a_release_is_named_if_its_chart_bundles_redis() {
-    // The exit codes under `--strict` and under ruleset 0.3.
-    for (chart, values, codes) in [
-        ("redis", "{}", [1, 1]),
-        ("argo-cd", "{}", [0, 1]),
-        ("shop", "{redis: {deploy: true}}", [0, 1]),
-        ("shop", "{redis: {auth: {enabled: false}}}", [0, 1]),
-        ("argo-cd", "{externalRedis: {host: a}}", [0, 0]),
-        ("gitlab", "{redis: {install: false}}", [0, 0]),
-        ("shop", "{session: {redis: {enabled: true, host: a}}}", [0, 0]),
-        ("shop", "{redis: {host: a, auth: {existingSecret: b}}}", [0, 0]),
+    for (chart, values, is_named) in [
+        ("redis", "{}", true),
+        ("argo-cd", "{}", true),
+        ("shop", "{redis: {deploy: true}}", true),
+        ("shop", "{redis: {auth: {enabled: false}}}", true),
+        ("argo-cd", "{externalRedis: {host: a}}", false),
+        ("gitlab", "{redis: {install: false}}", false),
+        ("shop", "{session: {redis: {enabled: true, host: a}}}", false),
+        ("shop", "{redis: {host: a, auth: {existingSecret: b}}}", false),
     ] {
         let repository = Repository::new(&[("release.yaml", &release(chart, values))]);
-        assert_eq!(
-            [". --strict", ". --ruleset 0.3"].map(|flags| repository.check(flags).code),
-            codes,
-            "{chart} {values}"
-        );
-        assert_eq!(list_named(&repository).len(), usize::from(codes[1] == 1), "{chart} {values}");
+        assert_eq!(repository.check(".").code, i32::from(is_named), "{chart} {values}");
+        assert_eq!(list_named(&repository).len(), usize::from(is_named), "{chart} {values}");
     }
 }
 
@@ -302,9 +294,10 @@ fn library_chart_does_not_count_as_a_mention_of_redis() {
         ("common/Chart.yaml", "apiVersion: v2\nname: common\nversion: 1.0.0\ntype: library\n"),
         ("common/templates/_validations.tpl", "{{- define \"common.redis.passwords\" }}{{ end }}\n"),
     ]);
-    names(&repository, &[]);
+    assert_eq!(repository.check(".").err, "");
     repository.write("shop/values.yaml", "url: redis://cache\n");
-    names(&repository, &[("shop/Chart.yaml:1", "mentions Redis")]);
+    let err = repository.check(".").err;
+    assert!(err.contains("shop/Chart.yaml:1:1: the chart mentions Redis"), "{err}");
 }
 
 #[test]

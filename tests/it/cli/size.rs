@@ -68,7 +68,7 @@ fn recommended_sizes_pass_check_without_sizing_findings() {
         for load in ["--data 1Mi --writes 0", "--data 300Mi --writes 90000", "--data 4Gi", "--data 90Gi --writes 3000"]
         {
             let fragment = documents(&size(&format!("{load} {shape} -o manifest")).out).remove(0);
-            let options = ["check", "-", "--profile", profile, "--ruleset", "0.3", "-o", "json"];
+            let options = ["check", "-", "--profile", profile, "-o", "json"];
             let answer = piped(&options, resized(release, &fragment));
             let report = answer.json();
             assert_eq!(
@@ -195,10 +195,8 @@ fn advised_claim_holds_the_snapshots_that_a_chart_turns_on() {
         .build();
     set["metadata"]["labels"]["helm.sh/chart"] = "redis-0.34.18".into();
     let objects = format!("{set}\n---\n{}", config_map("cart-config", "save \"\"\nmaxmemory 2gb\n"));
-    for (ruleset, claim) in [("0.7", "6Gi"), ("0.8", "8Gi")] {
-        let out = piped(&["check", "-", "--all", "--profile", "resilient", "--ruleset", ruleset], objects.clone()).out;
-        assert!(out.contains(&format!("persistence.size to {claim} or more")), "{out}");
-    }
+    let out = piped(&["check", "-", "--all", "--profile", "resilient"], objects).out;
+    assert!(out.contains("persistence.size to 8Gi or more"), "{out}");
 }
 
 /// Returns the folder of each chart's newest version, by the chart's name. `size` writes the keys of that version.
@@ -249,7 +247,7 @@ fn the_values_for_a_public_chart_pass_unless_they_warn() {
             }
             let rendered = answer(&mut helm);
             repository.write("all.yaml", &rendered.out);
-            let checked = repository.check("all.yaml --profile resilient --ruleset 0.4 --require-workloads");
+            let checked = repository.check("all.yaml --profile resilient --require-workloads");
             assert!(checked.code == 0 || checked.code >= 10, "{name} is not judged: {}{}", rendered.err, checked.err);
             assert_eq!(
                 checked.code != 0,

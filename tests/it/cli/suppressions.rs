@@ -84,8 +84,7 @@ fn exceptions_suppress_findings_and_are_reported_if_expired_or_unused() {
     assert_eq!((&json["summary"]["suppressed"], &json["summary"]["bySeverity"]["low"]), (&json!(1), &json!(2)));
     let text = check_by_any_policy(&[object], &["--policy", policy]);
     exits(&text, 12);
-    let expected =
-        format!("RedisPolicyException platform/past\n  low     exception-expired  {policy}:17:12  webhook: allows\n");
+    let expected = format!("RedisPolicyException platform/past\n  low     exception-expired  {policy}:17:12\n");
     assert!(text.out.contains(&expected), "{}", text.out);
     assert!(text.out.contains("2 low, 1 suppressed"), "{}", text.out);
 }

@@ -9,7 +9,7 @@ use crate::support::command::{conforms, piped, plimsoll};
 use crate::support::control_plane::run_folder;
 use crate::support::statefulset::statefulset;
 
-const SETTINGS: [&str; 4] = ["--profile", "resilient", "--ruleset", "0.6"];
+const SETTINGS: [&str; 2] = ["--profile", "resilient"];
 const CHECK: &[&str] = &["check", "-"];
 const AUDIT: &[&str] = &["audit", "-A", "--from-dump", "-"];
 

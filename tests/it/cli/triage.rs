@@ -177,8 +177,12 @@ fn audit_text_starts_with_the_table_and_the_incidents() {
             out.rsplit_once("\nNext steps\n").unwrap().1.lines().take_while(|line| !line.is_empty()).collect();
         let commands: Vec<&str> = steps.iter().skip(1).step_by(2).map(|line| line.trim()).collect();
         assert!(commands.len() <= 5 && commands[0].starts_with("kubectl set resources sts/wiki -n shop"), "{out}");
-        assert_eq!(commands[1..3], ["kubectl edit service/tokens -n shop", "plimsoll adopt -n shop"], "{out}");
-        assert_eq!(out.contains("webhook: "), !more.is_empty(), "{out}");
+        assert_eq!(
+            commands[1..3],
+            ["kubectl edit service/tokens -n shop", "plimsoll adopt -n shop --apply --now"],
+            "{out}"
+        );
+        assert_eq!(out.contains("  high    auth-missing  "), !more.is_empty(), "{out}");
     }
 }
 
@@ -255,7 +259,7 @@ fn next_steps_cover_other_risks_despite_many_incidents() {
         objects.extend(with_pod(&set(&format!("dead-{number}")), looping("OOMKilled", 137)));
     }
     let triage = triage(&objects);
-    assert_eq!(commands(&triage)[3..], ["kubectl edit service/tokens -n shop", "plimsoll adopt -A"]);
+    assert_eq!(commands(&triage)[3..], ["kubectl edit service/tokens -n shop", "plimsoll adopt -A --apply --now"]);
     assert!(triage["nextSteps"][2]["message"].as_str().unwrap().contains("5 more"), "{triage:#}");
 }
 
@@ -289,7 +293,8 @@ fn maxmemory_set_live_by_adopt_counts_until_the_pod_restarts() {
         objects[0]["metadata"]["annotations"] =
             json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": measured});
         let out = audit(&objects, &[]).out;
-        let seen = (out.contains("a Pod that restarts loses it"), out.contains("Will be OOMKilled"));
+        let seen =
+            (out.contains("a container that restarts in an older Pod loses it"), out.contains("Will be OOMKilled"));
         assert_eq!(seen, (is_bounded, !is_bounded), "{out}");
     }
 }
@@ -305,7 +310,7 @@ fn an_adopted_server_is_bounded_in_the_text_the_totals_and_the_page() {
     objects.push(replacement);
     objects[0]["metadata"]["annotations"] =
         json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": measured.to_string()});
-    let show = |format: &str| audit(&objects, &["--profile", "bounded", "--ruleset", "latest", "-o", format]);
+    let show = |format: &str| audit(&objects, &["--profile", "bounded", "-o", format]);
 
     for (format, state) in [("text", "Bounded; the next rollout makes that permanent"), ("html", "bounded now")] {
         let out = show(format).out;
@@ -325,7 +330,7 @@ fn an_adopted_server_is_bounded_in_the_text_the_totals_and_the_page() {
 #[test]
 fn names_are_shell_quoted_in_suggested_commands() {
     let triage = triage(&[statefulset("a; rm b\n").namespace("$(c)").build()]);
-    assert_eq!(commands(&triage)[0], "plimsoll adopt 'sts/a; rm b ' -n '$(c)'");
+    assert_eq!(commands(&triage)[0], "plimsoll adopt 'sts/a; rm b ' -n '$(c)' --apply --now");
 }
 
 #[test]
@@ -384,7 +389,7 @@ fn adopted_server_is_judged_by_its_pods_limit_and_its_deployer() {
     adopted["metadata"]["labels"] = json!({"argocd.argoproj.io/instance": "shop"});
     let mut pod = pod_of(&set("cart"), 0, running());
     let text = |pod: &Value, more: &[&str]| {
-        audit(&[adopted.clone(), pod.clone()], &[&["--profile=bounded", "--ruleset=latest"], more].concat()).out
+        audit(&[adopted.clone(), pod.clone()], &[&["--profile=bounded"], more].concat()).out
     };
     let waiting = text(&pod, &[]);
     assert!(waiting.contains("commit maxmemory 481mb") && !waiting.contains("kubectl rollout"), "{waiting}");
@@ -399,7 +404,7 @@ fn adopted_server_is_judged_by_its_pods_limit_and_its_deployer() {
     );
 }
 
-const README_SETTINGS: [&str; 3] = ["--profile=bounded", "--ruleset=latest", "--default-memory=512Mi"];
+const README_SETTINGS: [&str; 2] = ["--profile=bounded", "--default-memory=512Mi"];
 
 #[test]
 fn a_maxmemory_above_the_ratio_counts_as_running_out_of_memory() {

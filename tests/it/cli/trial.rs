@@ -68,13 +68,13 @@ fn demo_patches_refuses_and_then_changes_nothing() {
 
 #[test]
 fn demo_follows_the_flags() {
-    assert!(tries(&["--profile", "baseline", "--ruleset", "0.1"], "").text.contains("+ - 768mb"));
+    assert!(tries(&["--profile", "baseline"], "").text.contains("+ - 768mb"));
     assert!(!tries(&["--mode", "warn"], "").text.contains(" refused\n"));
 }
 
 #[test]
 fn warnings_are_spent_by_severity() {
-    let text = tries(&["tests/fixtures/deployed/plain.yaml", "--profile", "bounded", "--ruleset", "latest"], "").text;
+    let text = tries(&["tests/fixtures/deployed/plain.yaml", "--profile", "bounded"], "").text;
     assert!(text.contains("Warning: maxmemory-policy-missing") && !text.contains("Warning: cpu-request-low"), "{text}");
 }
 
@@ -94,12 +94,12 @@ fn objects_are_applied_in_helm_install_order() {
     let mut documents: Vec<&str> = file.split("\n---\n").collect();
     documents.reverse();
     let turned = documents.join("\n---\n");
-    let (told, straight) = (tries(&["-"], &turned), tries(&["-"], &file));
+    let (told, straight) = (tries(&["-", "--mode=warn"], &turned), tries(&["-", "--mode=warn"], &file));
     assert_eq!(scrubbed(&told.text), scrubbed(&straight.text));
     let place = |name: &str| told.text.find(name).unwrap_or_else(|| panic!("no {name} in {}", told.text));
     assert!(place("configmap/votes") < place("service/votes"));
     assert!(place("service/votes") < place("statefulset.apps/votes"));
-    assert!(told.text.contains("governing Service votes is not headless"), "{}", told.text);
+    assert!(told.text.contains("governing-service-not-headless"), "{}", told.text);
 }
 
 #[test]

@@ -102,12 +102,11 @@ fn typo_that_hides_a_redis_workload_is_reported_and_fails() {
 }
 
 #[test]
-fn templates_and_unrelated_files_never_fail() {
+fn helm_templates_and_unrelated_files_never_fail() {
     let template = cart().replace("replicas: 1", "replicas: {{ .Values.replicas }}");
     let set = template.split_once("---\n").unwrap().1;
     let patch = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: redis}\nspec: {replicas: 2}\n";
     for (name, bytes) in [
-        ("templates/set.yaml", set.replace(".Values.replicas", "$count").as_bytes()),
         ("set.yaml", set.as_bytes()),
         ("patch.yaml", patch.as_bytes()),
         ("compose.yaml", b"services:\n  redis:\n    image: redis\n\tports: [6379\n"),
@@ -118,6 +117,7 @@ fn templates_and_unrelated_files_never_fail() {
     ] {
         exits(&check_beside_sound(name, bytes, &["--strict"]), 0);
     }
+    exits(&check_beside_sound("templates/set.yaml", set.replace(".Values.replicas", "$count"), &[]), 1);
     let web = "apiVersion: apps/v1\nkind: Deployment\nspec: {image: nginx\n";
     exits(&check_beside_sound("web.yaml", web, &[]), 0);
     exits(&check_beside_sound("web.yaml", web, &["--strict"]), 1);

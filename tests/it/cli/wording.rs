@@ -86,7 +86,7 @@ fn stateful_set(fields: &Value) -> Value {
 
 #[track_caller]
 fn assert_says(command: &str, input: &str, expected: &str) -> String {
-    let out = piped(&[command, "-"], input).out;
+    let out = piped(&command.split(' ').chain(["-"]).collect::<Vec<_>>(), input).out;
     let words: Vec<&str> = out.split_whitespace().collect();
     assert!(words.join(" ").contains(expected), "{out}");
     out
@@ -120,7 +120,7 @@ fn a_no_break_space_is_named_and_reveals_no_password() {
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c", "namespace": "shop"},
             "data": {"redis.conf": line},
         });
-        let out = assert_says("check", &format!("{config_map}\n---\n{set}"), "a no-break space (U+00A0)");
+        let out = assert_says("check --details", &format!("{config_map}\n---\n{set}"), "a no-break space (U+00A0)");
         assert!(!out.contains("hunter2"), "{out}");
     }
 }
@@ -135,6 +135,10 @@ fn a_suggested_command_quotes_its_arguments() {
             "apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "shop"},
             "spec": {"selector": {"app": "cart"}, "ports": [{"port": 6379}]},
         });
-        assert_says("try", &format!("{service}\n---\n{set}"), &format!("kubectl -n shop delete service {argument}"));
+        assert_says(
+            "check --all",
+            &format!("{service}\n---\n{set}"),
+            &format!("kubectl -n shop delete service {argument}"),
+        );
     }
 }

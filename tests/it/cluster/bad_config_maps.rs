@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::manifests::without_namespace;
 use super::release_walk::{BOUNDED, resilient};
-use super::takeover_walk::{self, Tool, send};
+use super::takeover_walk::{Tool, send};
 use super::webhook::Webhook;
 use crate::support::control_plane::{PATIENCE, Ran, wait_until};
 use crate::support::settings::TestSettings;
@@ -77,29 +77,6 @@ fn patch_that_leaves_the_server_unbounded_or_unstartable_is_denied() {
     let mut applied = release("").remove(0);
     applied["data"] = json!({"cart.conf": "maxmemory 900mb"});
     assert_answer(&send(webhook.cluster, Tool::ClientSide, &namespace, &[applied]), true, &["file-missing"]);
-}
-
-#[test]
-fn ruleset_0_6_refuses_only_an_edit_to_a_maxmemory_of_zero_or_the_limit() {
-    let Some(cluster) = super::webhook::with_controllers("edits under ruleset 0.6") else { return };
-    let webhook = Webhook::start(cluster, "edits-0-6", TestSettings::pinned("resilient", "0.6"));
-    let namespace = install(&webhook, "bad-edits-before", Tool::ClientSide, &release("maxmemory 900mb"));
-    for (lines, is_admitted) in
-        [("maxmemory 4gb", false), ("maxmemory 0", false), ("maxmemory 2000mb", true), ("", true)]
-    {
-        assert_answer(&patch(&webhook, &namespace, &release(lines)[0]["data"]), is_admitted, &["maxmemory"]);
-    }
-    assert_answer(&send(cluster, Tool::ClientSide, &namespace, &release("maxmemory 4gb")[..1]), true, &["4gb"]);
-}
-
-#[test]
-fn an_older_ruleset_only_warns() {
-    let Some(webhook) = takeover_walk::resilient("workload") else { return };
-    let namespace = install(webhook, "bad-lines-before", Tool::ClientSide, &release("maxmemory 900mb"));
-    let edit = |lines| send(webhook.cluster, Tool::ClientSide, &namespace, &release(lines)[..1]);
-    assert_answer(&edit("maxmemory 900mb\ndaemonize yes"), true, &["server-leaves-container"]);
-    assert_answer(&edit("maxmemory 900mb\nmaxmemory-polcy noeviction"), true, &["`maxmemory-policy`"]);
-    assert_answer(&edit("maxmemory 4gb"), true, &["4gb", "2Gi"]);
 }
 
 #[test]

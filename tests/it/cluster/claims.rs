@@ -56,16 +56,16 @@ fn undersized_pvc_mounted_by_redis_is_created_with_a_warning() {
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("small-claim");
     let told = cluster.apply(&namespace, &deployment("redis-ledger").to_string()).stderr;
-    assert!(told.contains("Warning: unknown-fact: cannot determine storage"), "{told}");
+    assert!(told.contains("Warning: Plimsoll: unknown-fact: cannot determine storage"), "{told}");
     let told = cluster.apply(&namespace, &claim("redis-ledger", "1Gi").to_string()).stderr;
-    let expected = "Warning: volume-too-small: Deployment ledger: container redis: its volume of 1Gi is below 4 x maxmemory 768mb; \
+    let expected = "Warning: Plimsoll: volume-too-small: Deployment ledger: container redis: its volume of 1Gi is below 4 x maxmemory 768mb; \
                     first set allowVolumeExpansion in the claim's StorageClass; then request 3Gi or more\n";
     assert_eq!(told, expected);
     let stored = cluster.get("pvc", &namespace, "redis-ledger");
     assert_eq!(stored["spec"]["resources"]["requests"]["storage"], "1Gi");
     // The workload's own review says the same from now on.
     let told = cluster.kubectl(&["rollout", "restart", "deployment/ledger", "-n", &namespace], "").stderr;
-    assert!(told.contains("Warning: volume-too-small: container redis: its volume of 1Gi is below"), "{told}");
+    assert!(told.contains("Warning: Plimsoll: as before: ledger: volume-too-small"), "{told}");
     let told = cluster.apply(&namespace, &claim("redis-other", "1Gi").to_string()).stderr;
     assert_eq!(told, "", "nobody mounts it");
 }

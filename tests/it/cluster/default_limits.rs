@@ -37,7 +37,7 @@ fn pod_is_recreated_after_the_limit_range_default_is_lowered() {
     let Some(cluster) = with_controllers("pod_is_recreated_after_the_limit_range_default_is_lowered") else { return };
     for place in ["workload", "pods"] {
         let name = format!("fallen-{place}");
-        let spec = format!("ruleset: '0.2'\nwriteTo: {place}");
+        let spec = format!("writeTo: {place}");
         let policy = policy_file(&name, &only("baseline", &RULES_IN_CLUSTER_TESTS, &spec));
         let webhook = Webhook::start(cluster, &name, Serve::policy(&policy));
         let namespace = webhook.namespace(&name);

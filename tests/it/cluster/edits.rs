@@ -182,7 +182,7 @@ fn config_map_created_after_its_workload_causes_no_rollout() {
     objects.reverse();
     let told = apply(webhook, CLIENT_SIDE, &namespace, &objects);
     assert!(told.contains("Warning: unknown-fact: cannot determine maxmemory"), "{told}");
-    assert!(told.contains("Warning: maxmemory-missing: Deployment sessions: "), "{told}");
+    assert!(told.contains("Warning: Plimsoll: maxmemory-missing: Deployment sessions: "), "{told}");
     assert!(container(webhook, "deployment", &namespace, "sessions")["args"].is_null());
     apply(webhook, CLIENT_SIDE, &namespace, &objects);
     assert!(container(webhook, "deployment", &namespace, "sessions")["args"].is_null());

@@ -124,7 +124,7 @@ fn orphaning_and_labelling_pass_with_and_without_plimsoll() {
     let kinds = "replicasets,statefulsets,rollouts,redisfailovers";
     kubectl(&["delete", "deployment/up", "--cascade=orphan", "--timeout=80s"]).done();
     let told = kubectl(&["label", "statefulset/up", "team=shop"]).stderr;
-    assert!(told.contains("Warning: maxmemory-missing"), "it is still judged: {told}");
+    assert!(told.contains("Warning: as before: up: maxmemory-missing"), "it is still judged: {told}");
     webhook.kill();
     kubectl(&["delete", "deployment/down", "--cascade=orphan", "--timeout=80s"]).done();
     assert_eq!(kubectl(&["get", kinds, "-o", "jsonpath={.items[*].metadata.ownerReferences}"]).done(), "");

@@ -54,7 +54,11 @@ fn new_custom_workloads_are_patched_or_denied_and_existing_ones_only_warned() {
         assert_eq!(generation(cluster, kind[2], &namespace, "old"), 1, "{kind:?}");
 
         let denied = try_apply(cluster, &namespace, &workload(kind, "above", &["--maxmemory", "4gb"]));
-        assert!(denied.stderr.contains(&format!("denied the request: {ABOVE}")), "{kind:?}: {}", denied.stderr);
+        assert!(
+            denied.stderr.contains(&format!("Plimsoll refused {} above.\n{ABOVE}", kind[1])),
+            "{kind:?}: {}",
+            denied.stderr
+        );
 
         // kubectl replaces the whole list of containers of a custom resource.
         let new = workload(kind, "new", &["--save", ""]).to_string();
@@ -94,7 +98,7 @@ fn null_fields_and_a_missing_template_fail_no_match_condition() {
     }
     let mut redis = workload(KINDS[2], "above", &["--maxmemory", "4gb"]);
     redis.pointer_mut(CONTAINER).unwrap()["ports"] = Value::Null;
-    assert!(create(&redis).stderr.contains(&format!("denied the request: {ABOVE}")));
+    assert!(create(&redis).stderr.contains(&format!("Plimsoll refused CloneSet above.\n{ABOVE}")));
 }
 
 #[test]

@@ -45,7 +45,8 @@ fn baseline_gives_the_same_warnings_and_patches_on_dry_run_and_apply() {
     let shown: Value = serde_json::from_str(&dry.clone().done()).unwrap();
     assert!(cluster.try_get("statefulset", &namespace, "votes").is_err(), "a dry run stores nothing");
     let real = cluster.apply(&namespace, &manifest);
-    assert_eq!(dry.stderr, real.stderr);
+    // The audit reads only what is stored.
+    assert_eq!(dry.stderr.replace("plimsoll check PATH", "plimsoll audit -n warned"), real.stderr);
     assert_eq!(shown["spec"], cluster.get("statefulset", &namespace, "votes")["spec"]);
     insta::assert_snapshot!("warned-in-baseline", said(&real));
 }
@@ -76,7 +77,7 @@ fn scale_below_three_sentinels_is_denied_except_for_the_autoscaler() {
     ];
     cluster.kubectl(&binding, "").done();
     let warned = scale("2", &["--as", AUTOSCALER]);
-    assert!(warned.stderr.contains("Warning: too-few-sentinels: 2 Sentinels"), "{}", said(&warned));
+    assert!(warned.stderr.contains("Warning: Plimsoll: too-few-sentinels: 2 Sentinels"), "{}", said(&warned));
     warned.done();
     assert!(!scale("1", &[]).ok, "worse than before");
     scale("0", &[]).done();

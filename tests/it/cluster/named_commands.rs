@@ -9,6 +9,7 @@ use super::manifests::Release;
 use crate::support::command::root;
 use crate::support::control_plane::{shared, shared_with_helm};
 use crate::support::repository::{REDIS, Repository, answer};
+use crate::support::settings::NEWEST_RULESET;
 
 /// Lists the arguments of the quoted commands. One that has none only names the command, as `plimsoll serve` does.
 fn list_commands() -> BTreeSet<String> {
@@ -46,7 +47,7 @@ fn commands_quoted_in_messages_run_without_error() {
             ("{0}", "maxmemory-missing"),
             ("PATH", "."),
             ("FILE", "out.json"),
-            ("{newest}", "0.11"),
+            ("{newest}", NEWEST_RULESET),
             ("--apply", "--apply --yes"), // There is no terminal to ask at.
             ("generate values", "generate values -"),
         ] {
@@ -54,6 +55,9 @@ fn commands_quoted_in_messages_run_without_error() {
         }
         if line == "exception create" {
             line += " sts/cart -n shop --rule maxmemory-missing --for 7d --reason test";
+        }
+        if line == "fix -" {
+            line = format!("{line} --ruleset {NEWEST_RULESET}");
         }
         let repository = Repository::new(&[("cart.yaml", &manifest)]).committed();
         let mut plimsoll = repository.command(env!("CARGO_BIN_EXE_plimsoll"));

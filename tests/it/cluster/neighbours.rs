@@ -42,7 +42,7 @@ fn service_named_headless_with_a_cluster_ip_warns_before_its_statefulset_exists(
         service.to_string()
     };
     let told = webhook.cluster.apply(&namespace, &with_ip("cart-headless")).stderr;
-    let expected = "Warning: governing-service-not-headless: Service cart-headless has a cluster IP, but is named like a headless Service; \
+    let expected = "Warning: Plimsoll: governing-service-not-headless: Service cart-headless has a cluster IP, but is named like a headless Service; \
                     if a StatefulSet is to name it, write clusterIP: None: it can't be changed later";
     assert!(told.contains(expected), "{told}");
     let told = webhook.cluster.apply(&namespace, &with_ip("redis")).stderr;
@@ -139,7 +139,7 @@ fn user_maxmemory_replaces_the_owned_value_only_at_the_next_rollout() {
     for (objects, name) in [(&votes, "votes"), (&ledger, "ledger-master")] {
         let before = cluster.get("statefulset", &namespace, name);
         let told = cluster.apply(&namespace, &list(objects)).stderr;
-        let expected = format!("Warning: maxmemory takes effect at the next rollout of StatefulSet/{name}");
+        let expected = format!("Warning: Plimsoll: maxmemory takes effect at the next rollout of StatefulSet/{name}");
         assert!(told.contains(&expected), "{told}");
         let after = cluster.get("statefulset", &namespace, name);
         assert_eq!(after["metadata"]["generation"], before["metadata"]["generation"], "{name}");

@@ -55,12 +55,12 @@ fn custom_resources_are_patched_once_and_unchanged_by_reapply_or_replace() {
         let namespace = webhook.namespace(name);
         let send = |how: &[&str]| cluster.kubectl(&[how, &["-n", &namespace, "-f", "-"]].concat(), &manifests());
         let created = send(how);
-        assert!(created.stderr.contains("fixed: add `--maxmemory 768mb` to spec.redis.command"), "{}", created.stderr);
+        assert!(created.stderr.contains("Plimsoll changed failover: "), "{}", created.stderr);
         let first = stored(cluster, &namespace);
         assert_all_fixed_once(&first);
         for again in [how, &["replace"]] {
             let ran = send(again);
-            assert!(ran.ok && !ran.stderr.contains("fixed:"), "{again:?}: {}", ran.stderr);
+            assert!(ran.ok && !ran.stderr.contains("Plimsoll changed"), "{again:?}: {}", ran.stderr);
             assert_eq!(stored(cluster, &namespace), first, "{how:?}, then {again:?}");
         }
     }
@@ -151,7 +151,7 @@ fn the_printed_patch_raises_maxmemory_after_the_rollout() {
 fn opstree_low_limit_is_denied_after_finalizer_and_annotations_restart_no_pods() {
     let Some(cluster) = with_controllers("opstrees_finalizer_excuses_no_low_limit") else { return };
     install_definitions(cluster);
-    let webhook = Webhook::start(cluster, "opstree", TestSettings::pinned("resilient", "0.7"));
+    let webhook = Webhook::start(cluster, "opstree", TestSettings::profile("resilient"));
     let namespace = webhook.namespace("operators-finalized");
     let kubectl = |args: &[&str], stdin: &str| cluster.kubectl(&[args, &["-n", &namespace]].concat(), stdin);
     let get = |name: &str| cluster.get("redis", &namespace, name);

@@ -66,12 +66,12 @@ fn rollout_raises_requests_only_if_they_fit_the_quota() {
     cluster.apply(&namespace, &release("64Mi", "redis:7.4.1"));
     await_images(cluster, &namespace, &["redis:7.4.1", "redis:7.4.1"]);
     webhook.cover(&namespace);
+    cluster.kubectl(&["annotate", "statefulset", "cache", "-n", &namespace, "plimsoll.dev/adopt=true"], "").done();
     let applied = cluster.apply(&namespace, &release("64Mi", "redis:7.4.2"));
     let told = "not fixed: ResourceQuota team allows 300Mi of requests.memory, and 2 Pods of 256Mi do not fit";
     assert!(applied.stderr.contains(told), "{}", applied.stderr);
     await_images(cluster, &namespace, &["redis:7.4.1", "redis:7.4.2"]);
-    // With room for both, the next rollout raises them if their owner asks for it.
-    cluster.kubectl(&["annotate", "statefulset", "cache", "-n", &namespace, "plimsoll.dev/adopt=true"], "").done();
+    // With room for both, the next rollout raises them.
     let more = r#"{"spec": {"hard": {"requests.memory": "600Mi"}}}"#;
     cluster.kubectl(&["patch", "quota", "team", "-n", &namespace, "-p", more], "").done();
     let request = |ran: String| {
@@ -95,7 +95,7 @@ fn scaling_above_the_quota_warns_with_remaining_and_requested_memory() {
     bound(cluster, &namespace, "600Mi");
     cluster.apply(&namespace, &release("256Mi", "redis:7.4.1"));
     await_images(cluster, &namespace, &["redis:7.4.1", "redis:7.4.1"]);
-    let expected = "Warning: not all 4 Pods can run now: ResourceQuota team has 88Mi of requests.memory left, and this asks for \
+    let expected = "Warning: Plimsoll: not all 4 Pods can run now: ResourceQuota team has 88Mi of requests.memory left, and this asks for \
                     512Mi more";
     wait_until("the webhook to see the quota", PATIENCE, || {
         let ran =

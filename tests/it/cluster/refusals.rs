@@ -12,7 +12,7 @@ use crate::support::settings::TestSettings;
 use crate::support::statefulset::{StatefulSet, headless_service, statefulset};
 use crate::support::webhook::{Serve, Webhook, root};
 
-const SETTINGS: TestSettings = TestSettings::pinned("resilient", "0.6");
+const SETTINGS: TestSettings = TestSettings::profile("resilient");
 
 /// Returns 30 servers, each with another mix of password, storage and memory.
 fn fleet() -> Vec<Value> {
@@ -56,7 +56,7 @@ fn audit_forecast_matches_the_workloads_that_the_webhook_denies() {
     let range = json!({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "any", "namespace": "other"}});
     let dump = format!("{dump}\n---\n{range}");
     let flags = SETTINGS.flags();
-    let report = piped(&["audit", &flags[0], &flags[1], "-o", "json", "--from-dump", "-"], dump).json();
+    let report = piped(&["audit", &flags[0], "-o", "json", "--from-dump", "-"], dump).json();
     let refusals = report["refusedIfCreated"].as_array().unwrap();
     let forecast: BTreeSet<&str> = refusals.iter().map(|one| one["workload"]["name"].as_str().unwrap()).collect();
 

@@ -73,7 +73,7 @@ const SEQUENCES: [&[Change]; 6] = {
     ]
 };
 
-/// Starts a webhook with the whole profile `resilient` and the newest ruleset, once for each `writeTo`.
+/// Starts a webhook with the whole profile `resilient`, once for each `writeTo`.
 pub(super) fn resilient(write_to: &str) -> Option<&'static Webhook> {
     static WEBHOOKS: [OnceLock<Webhook>; 2] = [OnceLock::new(), OnceLock::new()];
     let cluster = with_controllers("the walk of releases")?;

@@ -35,7 +35,7 @@ pub(super) fn resilient(write_to: &str) -> Option<&'static Webhook> {
     let cluster = with_controllers("the walk of take-overs")?;
     Some(WEBHOOKS[usize::from(write_to == "pods")].get_or_init(|| {
         install_definitions(cluster);
-        let options = Serve::from(TestSettings::pinned("resilient", "0.4")).flags(&["--write-to", write_to]);
+        let options = Serve::from(TestSettings::profile("resilient")).flags(&["--write-to", write_to]);
         Webhook::start(cluster, &format!("walk-{write_to}"), options)
     }))
 }

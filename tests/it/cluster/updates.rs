@@ -185,7 +185,7 @@ fn ratio_change_applies_at_the_next_rollout_and_never_lowers_maxmemory() {
     let told = apply("redis:7.4.2", "1Gi");
     seen("768mb", "1Gi", 2, "a lower ratio and an image");
     assert!(told.contains("maxmemory-above-ratio"), "{told}");
-    assert!(!told.contains("fixed"), "{told}");
+    assert!(!told.contains("Plimsoll changed"), "{told}");
     webhook.restart(Serve::policy(&policy("0.8")), &namespace);
     apply("redis:7.4.2", "1Gi");
     seen("768mb", "1Gi", 2, "a higher ratio alone");

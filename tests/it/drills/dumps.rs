@@ -9,7 +9,7 @@ fn read(name: &str) -> String {
 }
 
 fn audit(dump: String) -> Value {
-    let mut report = piped(&["audit", "-A", "--ruleset", "0.4", "-o", "json", "--from-dump", "-"], dump).json();
+    let mut report = piped(&["audit", "-A", "-o", "json", "--from-dump", "-"], dump).json();
     conforms(&report, "check.schema.json");
     report["audit"].take()
 }

@@ -56,12 +56,11 @@ fn past_burst(program: &Path) {
         let writes: String = (0..150).map(|key| format!("setrange {key} 60000 x\n")).collect();
         pipe(server.port, &[], &format!("{writes}flushall sync\n")).matches("OOM").count()
     };
-    let exit_code = || stage.run(&["--ruleset=0.8", "--rule=live-writes-refused", "--threshold=low"]).code;
     let refused = burst();
     stage.serves();
     let report = stage.report();
     assert!(report["findings"].to_string().contains(&format!("has refused {refused} writes")), "{report:#}");
-    assert_eq!(exit_code(), 0);
+    assert_eq!(stage.run(&["--rule=live-writes-refused", "--threshold=low"]).code, 13);
 
     let step = report["audit"]["nextSteps"][0]["message"].as_str().unwrap();
     assert!(step.contains("deploy maxmemory 16mb"), "{step}");

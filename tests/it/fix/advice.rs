@@ -20,7 +20,7 @@ fn repository(test: &str, values: &str) -> Option<Repository> {
 
 /// Returns the message and the advice of a rule's finding.
 fn read_finding(repository: &Repository, rule: &str) -> [String; 2] {
-    let report = repository.check(&format!("{ARGUMENTS} --ruleset 0.2 -o json")).json();
+    let report = repository.check(&format!("{ARGUMENTS} -o json")).json();
     let finding = report["findings"].as_array().unwrap().iter().find(|finding| finding["rule"] == rule).unwrap();
     [&finding["message"], &finding["fix"]["description"]].map(|text| text.as_str().unwrap().to_owned())
 }
@@ -86,7 +86,7 @@ fn sizes_for_keydb_leave_its_data_directory_and_persistence_alone() {
 fn fix_of_a_rendered_chart_names_the_equivalent_helm_values() {
     let rendering = include_str!("../../fixtures/releases/wrapped-sentinel.yaml");
     let repository = Repository::new(&[("redis.yaml", rendering)]);
-    let answer = repository.plimsoll("fix redis.yaml --diff --unsafe --profile resilient --ruleset 0.6");
+    let answer = repository.plimsoll("fix redis.yaml --diff --unsafe --profile resilient");
     let said = format!("{}{}", answer.out, answer.err);
     for values in ["or set `maxmemory 481mb` in replica.configuration", "or set replica.readinessProbe.timeoutSeconds"]
     {

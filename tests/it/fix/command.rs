@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 
 use super::{CACHE, fixed};
-use crate::support::command::{piped, plimsoll, root};
+use crate::support::command::{fix_stream, plimsoll, root};
 use crate::support::policy::policy_file;
 use crate::support::releases::documents;
 
@@ -13,11 +13,11 @@ use crate::support::releases::documents;
 fn a_stream_passes_unrelated_documents_byte_for_byte() {
     let others = "# Source: a\n---\r\nkind:   Other\t# x\n...\n---\n- [broken\n---\n\n";
     let stream = format!("{others}{CACHE}---\n{others}no final newline");
-    let answer = piped(&["fix", "-"], stream.as_str());
+    let answer = fix_stream(&[], stream.as_str());
     assert_eq!((answer.code, answer.out), (0, fixed(&stream)), "{}", answer.err);
     assert!(answer.err.contains("Fixed 2 findings in 1 file."), "{}", answer.err);
     for unchanged in ["", others] {
-        let answer = piped(&["fix", "-"], unchanged);
+        let answer = fix_stream(&[], unchanged);
         assert_eq!((answer.code, answer.out.as_str()), (0, unchanged));
     }
 }
@@ -25,17 +25,17 @@ fn a_stream_passes_unrelated_documents_byte_for_byte() {
 #[test]
 fn unparsable_redis_manifest_exits_1_and_passes_through_unchanged() {
     let broken = CACHE.replace("1Gi}", "1Gi");
-    let answer = piped(&["fix", "-"], broken.as_str());
+    let answer = fix_stream(&[], broken.as_str());
     assert!(answer.err.contains("Nothing was fixed."), "{}", answer.err);
     assert_eq!((answer.code, answer.out), (1, broken));
 }
 
 #[test]
 fn rule_flag_selects_fixes_and_rejects_unknown_or_unfixable_rules() {
-    let answer = piped(&["fix", "-", "--rule", "memory-request-below-limit"], CACHE);
+    let answer = fix_stream(&["--rule", "memory-request-below-limit"], CACHE);
     assert_eq!(answer.out, CACHE.replace("512Mi", "1Gi"));
     for (rule, problem) in [("maxmemory-mising", "is not a rule"), ("pdb-missing", "has no automatic fix")] {
-        let answer = piped(&["fix", "-", "--rule", rule], CACHE);
+        let answer = fix_stream(&["--rule", rule], CACHE);
         assert_eq!((answer.code, answer.out.as_str()), (2, ""));
         assert!(answer.err.contains(problem) && answer.err.contains("maxmemory-missing"), "{}", answer.err);
     }
@@ -44,16 +44,16 @@ fn rule_flag_selects_fixes_and_rejects_unknown_or_unfixable_rules() {
 #[test]
 fn an_unsafe_fix_needs_its_flag() {
     let text = fixed(CACHE).replace("768mb", "2gb");
-    let answer = piped(&["fix", "-", "--rule", "maxmemory-above-ratio"], text.as_str());
+    let answer = fix_stream(&["--rule", "maxmemory-above-ratio"], text.as_str());
     assert_eq!(answer.out, text);
     assert!(answer.err.contains("--unsafe would fix 1 more"), "{}", answer.err);
-    assert_eq!(piped(&["fix", "-", "--rule", "maxmemory-above-ratio", "--unsafe"], text).out, fixed(CACHE));
+    assert_eq!(fix_stream(&["--rule", "maxmemory-above-ratio", "--unsafe"], text).out, fixed(CACHE));
 }
 
 #[test]
 fn ignores_and_exceptions_are_heeded() {
     let ignoring = CACHE.replace("shop}", "shop, annotations: {plimsoll.dev/ignore: maxmemory-missing}}");
-    assert_eq!(piped(&["fix", "-"], ignoring.as_str()).out, ignoring.replace("512Mi", "1Gi"));
+    assert_eq!(fix_stream(&[], ignoring.as_str()).out, ignoring.replace("512Mi", "1Gi"));
     let policy = policy_file(
         "fix-exception",
         "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: all}\n\
@@ -62,9 +62,9 @@ fn ignores_and_exceptions_are_heeded() {
          spec:\n  workload: {apiVersion: apps/v1, kind: Deployment, namespace: shop, name: cache}\n  \
          rules: [maxmemory-missing]\n  reason: it is sized by hand\n  expires: 2199-01-01\n",
     );
-    assert_eq!(piped(&["fix", "-", "--policy", &policy], CACHE).out, CACHE.replace("512Mi", "1Gi"));
+    assert_eq!(fix_stream(&["--policy", &policy], CACHE).out, CACHE.replace("512Mi", "1Gi"));
     let without_namespace = CACHE.replace(", namespace: shop", "");
-    let answer = piped(&["fix", "-", "--policy", &policy, "-n", "shop"], without_namespace.as_str());
+    let answer = fix_stream(&["--policy", &policy, "-n", "shop"], without_namespace.as_str());
     assert_eq!(answer.out, without_namespace.replace("512Mi", "1Gi"));
 }
 
@@ -79,7 +79,7 @@ fn policy_with_configmap_delivery_writes_maxmemory_to_the_config_map() {
                 apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec:\n  volumes: [{name: c, configMap: {name: c}}]\n  \
                 containers:\n  - {name: redis, image: 'redis:7.4.6', args: [/c/redis.conf], \
                 volumeMounts: [{name: c, mountPath: /c}], resources: {limits: {memory: 1Gi}}}\n";
-    let answer = piped(&["fix", "-", "--policy", &policy, "--rule", "maxmemory-missing"], text);
+    let answer = fix_stream(&["--policy", &policy, "--rule", "maxmemory-missing"], text);
     assert_eq!(answer.out, text.replace("hz 10\n", "hz 10\n    maxmemory 768mb\n"), "{}", answer.err);
 }
 
@@ -117,10 +117,10 @@ fn no_password_is_printed() {
         "    args: [--hz, '5']\n---\nvalue: [hunter2\n",
     ] {
         let text = format!("{pod}{rest}");
-        let answer = piped(&["fix", "--diff", "-"], text.as_str());
+        let answer = fix_stream(&["--diff"], text.as_str());
         assert!(answer.out.contains("(redacted)"), "{rest}{}{}", answer.out, answer.err);
         assert!(!answer.out.contains("hunter2") && !answer.err.contains("hunter2"), "{}{}", answer.out, answer.err);
-        assert_eq!(piped(&["fix", "-"], text.as_str()).out.matches("hunter2").count(), text.matches("hunter2").count());
+        assert_eq!(fix_stream(&[], text.as_str()).out.matches("hunter2").count(), text.matches("hunter2").count());
     }
 }
 
@@ -128,7 +128,7 @@ fn no_password_is_printed() {
 fn a_change_of_cluster_ip_is_named_as_immutable() {
     let marked = fs::read_to_string(root().join("tests/fixtures/fix/headless.txt")).unwrap();
     let [before, _] = super::split_marks(marked.split_once('\n').unwrap().1);
-    let answer = piped(&["fix", "-"], before);
+    let answer = fix_stream(&[], before);
     assert!(answer.err.contains("clusterIP is immutable: if Service nodes exists"), "{}", answer.err);
 }
 
@@ -140,7 +140,7 @@ fn output_names_the_helm_values_of_a_known_chart() {
         object["metadata"]["labels"] =
             json!({"helm.sh/chart": "redis-23.1.1", "app.kubernetes.io/component": "master"});
     }
-    let answer = piped(&["fix", "-"], json!(objects).to_string());
+    let answer = fix_stream(&[], json!(objects).to_string());
     for key in ["master.resources.requests.memory", "`maxmemory 768mb` in master.configuration"] {
         assert!(answer.err.contains(key), "{}", answer.err);
     }
@@ -152,7 +152,7 @@ fn a_request_that_exceeds_a_quota_is_not_written() {
         "{CACHE}---\napiVersion: v1\nkind: ResourceQuota\nmetadata: {{name: all, namespace: shop}}\n\
          spec: {{hard: {{requests.memory: 600Mi}}}}\n"
     );
-    let answer = piped(&["fix", "-"], text);
+    let answer = fix_stream(&[], text);
     assert!(answer.out.contains("512Mi"), "{}", answer.out);
     assert!(answer.err.contains("memory-request-below-limit is not fixed: "), "{}", answer.err);
 }

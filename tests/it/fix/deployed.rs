@@ -6,7 +6,7 @@ use super::suggested::release;
 use crate::support::command::root;
 use crate::support::repository::Repository;
 
-const SETTINGS: &str = "ruleset = \"0.6\"\nprofile = \"resilient\"\n";
+const SETTINGS: &str = "profile = \"resilient\"\n";
 const LOST: &str = "applying this restarts it; it keeps no files, so its data is lost";
 
 pub(super) fn input(name: &str) -> String {
@@ -53,11 +53,14 @@ fn output_begins_with_the_data_loss_warning() {
 }
 
 #[test]
-fn an_immutable_field_is_written_only_for_a_new_server() {
+fn a_service_is_made_headless_only_for_a_new_server_with_several_pods() {
     for name in ["service-made-headless", "cluster-ip", "one-pod-service"] {
-        let (said, fixed) = fix(&input(name), "--suggested");
+        let single = input(name);
+        assert!(!fix(&single, "--suggested --new").1.contains("  clusterIP: None"), "{name}");
+        let pair = single.replace("  replicas: 1\n", "").replace("  serviceName", "  replicas: 2\n  serviceName");
+        let (said, fixed) = fix(&pair, "--suggested");
         assert!(!fixed.contains("  clusterIP: None") && said.contains("refuses to change spec.clusterIP"), "{said}");
-        assert!(fix(&input(name), "--suggested --new").1.contains("  clusterIP: None"), "{name}");
+        assert!(fix(&pair, "--suggested --new").1.contains("  clusterIP: None"), "{name}");
     }
 }
 

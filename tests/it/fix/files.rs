@@ -81,7 +81,8 @@ fn file_mode_and_symlinks_are_preserved() {
 fn a_config_map_is_fixed_in_its_own_file() {
     let folder = folder_with(&[("pod.yaml", READER), ("conf.yaml", CONFIG_MAP)]);
     assert_eq!(fix(folder.path()).code, 0);
-    assert_eq!(read(&folder, "pod.yaml"), format!("{READER}        limits:\n          memory: 1Gi\n"));
+    let reader = READER.replace("redis.conf]", "redis.conf, --save, \"\"]");
+    assert_eq!(read(&folder, "pod.yaml"), format!("{reader}        limits:\n          memory: 1Gi\n"));
     assert_eq!(read(&folder, "conf.yaml"), CONFIG_MAP.replace(" 0", " 768mb"));
 }
 

@@ -9,6 +9,7 @@ use crate::support::command::root;
 use crate::support::control_plane::programs::{pinned, run};
 use crate::support::control_plane::{CHART, ControlPlane, shared};
 use crate::support::left_out::left_out;
+use crate::support::settings::NEWEST_RULESET;
 
 /// Returns a command for the Helm of a pinned package, with `plimsoll` on its PATH and a home of its own.
 fn helm(cluster: &ControlPlane, programs: &Path, home: &Path) -> Command {
@@ -31,6 +32,7 @@ fn installs_fixed(test: &str, package: &str, plugin: Option<&str>, options: &[&s
     for verb in ["install", "upgrade"] {
         let mut command = helm(cluster, &programs, home.path());
         command.args([verb, "cache", CHART, "-n", &namespace, "--post-renderer", "plimsoll"]).args(options);
+        command.arg(format!("--post-renderer-args=--ruleset={NEWEST_RULESET}"));
         run(&mut command, "").done();
     }
     let stored = cluster.get("statefulset", &namespace, "cache");

@@ -7,8 +7,7 @@ use serde_json::{Value, json};
 use super::values;
 use crate::support::repository::Repository;
 
-const SETTINGS: &str =
-    "ruleset = '0.4'\nprofile = 'production'\n[[chart]]\npath = 'vendor/redis'\nvalues = ['values.yaml']\n";
+const SETTINGS: &str = "profile = 'production'\n[[chart]]\npath = 'vendor/redis'\nvalues = ['values.yaml']\n";
 
 /// A chart with the signs and the keys of groundhog2k's.
 const TEMPLATE: &str = "\
@@ -34,8 +33,7 @@ spec:
 {{- end }}
 ";
 
-/// Returns the values after `fix`.
-fn fix_values(settings: &str, values: &str, options: &str) -> Option<Value> {
+fn open(settings: &str, values: &str) -> Option<Repository> {
     let files = [
         ("plimsoll.toml", settings),
         ("values.yaml", values),
@@ -43,23 +41,30 @@ fn fix_values(settings: &str, values: &str, options: &str) -> Option<Value> {
         ("vendor/redis/values.yaml", "affinity: {}\nmetrics: {enabled: false, serviceMonitor: {enabled: true}}\n"),
         ("vendor/redis/templates/all.yaml", TEMPLATE),
     ];
-    let repository = Repository::with_tools("fix::installs", &files)?;
+    Repository::with_tools("fix::installs", &files)
+}
+
+/// Returns the values after `fix`.
+fn fix_values(settings: &str, values: &str, options: &str) -> Option<Value> {
+    let repository = open(settings, values)?;
     repository.plimsoll(&format!("fix . {options}"));
     Some(serde_saphyr::from_str(&fs::read_to_string(repository.root().join("values.yaml")).unwrap()).unwrap())
 }
 
 #[test]
-fn exporter_fix_disables_the_service_monitor_unless_the_release_has_one() {
-    for (values, expected) in [
-        ("other: 1\n", json!({"enabled": true, "serviceMonitor": {"enabled": false}})),
-        ("otherMonitor: true\n", json!({"enabled": true})),
-        (
-            "metrics:\n  serviceMonitor:\n    enabled: true\n",
-            json!({"enabled": true, "serviceMonitor": {"enabled": true}}),
-        ),
+fn printed_exporter_disables_the_service_monitor_unless_the_release_has_one() {
+    for (values, monitor) in [
+        ("other: 1\n", json!({"enabled": false})),
+        ("otherMonitor: true\n", Value::Null),
+        ("metrics:\n  serviceMonitor:\n    enabled: true\n", Value::Null),
     ] {
-        let Some(fixed) = fix_values(SETTINGS, values, "--suggested --new --rule exporter-missing") else { return };
-        assert_eq!(fixed["metrics"], expected, "{values}");
+        let Some(repository) = open(SETTINGS, values) else { return };
+        let said = repository.plimsoll("fix . --suggested --new --details --rule exporter-missing").out;
+        let (_, rest) = said.split_once("Merge into the release's values:\n").expect(&said);
+        let lines: Vec<&str> = rest.lines().map_while(|line| line.strip_prefix("      ")).collect();
+        let printed: Value = serde_saphyr::from_str(&lines.join("\n")).unwrap();
+        assert_eq!(printed["metrics"]["enabled"], true, "{said}");
+        assert_eq!(printed["metrics"]["serviceMonitor"], monitor, "{said}");
     }
 }
 
@@ -97,7 +102,7 @@ fn the_defaults_of_a_published_chart_get_no_fixed_maxmemory() {
             ("charts/redis/templates/all.yaml", values::TEMPLATE),
         ];
         let Some(repository) = Repository::with_tools("fix::installs", &files) else { return };
-        for options in ["", "--unsafe", "--suggested --new --ruleset 0.4 --profile resilient"] {
+        for options in ["", "--unsafe", "--suggested --new --profile resilient"] {
             let answer = repository.plimsoll(&format!("fix . {options}"));
             let defaults = fs::read_to_string(repository.root().join("values.yaml")).unwrap();
             assert_eq!(defaults.contains("maxmemory "), !is_published, "{options}: {defaults}{}", answer.out);

@@ -1,7 +1,7 @@
 //! The steps that `fix` leaves to the user when it edits files, and the memory that a run adds.
 
 use super::{fixes_marked, split_marks};
-use crate::support::command::piped;
+use crate::support::command::fix_stream;
 
 fn deployment(fields: &str) -> String {
     format!(
@@ -40,7 +40,7 @@ fn large_memory_change_needs_a_flag_for_files_but_not_for_stdin() {
         for consent in ["--unsafe", &format!("--memory {size}")] {
             fixes_marked("fix::a_large_step", &format!(". {rules} {consent}"), &[("a.yaml", &marked)]);
         }
-        assert_eq!(piped(&["fix", rules, "-"], before.as_str()).out, after);
+        assert_eq!(fix_stream(&[rules], before.as_str()).out, after);
     }
 }
 
@@ -51,7 +51,7 @@ fn small_memory_change_is_applied_and_summed_over_replicas_and_overlays() {
         ("requests: {memory: «1Gi¦2Gi»}, limits: {memory: 2Gi}", "8192Mi of"),
         ("requests: {memory: 128Mi}«¦, limits: {memory: 128Mi}»", "no"),
     ] {
-        let marked = deployment(&format!("args: [--maxmemory, 64mb], resources: {{ {resources} }}"));
+        let marked = deployment(&format!("args: [--maxmemory, 64mb, --save, ''], resources: {{ {resources} }}"));
         let files = [
             ("plain.yaml", marked.as_str()),
             ("base/cache.yaml", &marked),

@@ -1,5 +1,5 @@
 //! The law over all manifests: after `fix`, `check` has no Safe fix and admission no patch, no comment is lost, and a second
-//! run changes nothing. Only a large step that `fix` names may be left, or the fix of a newer ruleset.
+//! run changes nothing. Only a large step that `fix` names may be left. What it holds back for a deployed server needs `--new`.
 
 use std::fs;
 use std::path::Path;
@@ -33,15 +33,6 @@ fn waits_for_large_step(finding: &Value, output: &str) -> bool {
         || (advice.contains("first raise the memory request") && is_named("memory-request-below-limit"))
 }
 
-/// Returns true if the finding is of a case that only a newer ruleset judges, and `fix` repairs it under that one.
-fn waits_for_ruleset(finding: &Value, file: &str, options: &[&str]) -> bool {
-    if finding["advisory"] != true || !options.is_empty() {
-        return false;
-    }
-    let newer = plimsoll(&["fix", file, "--diff", "--ruleset=latest", "--rule", finding["rule"].as_str().unwrap()]);
-    !newer.out.is_empty()
-}
-
 /// Fixes a copy of a file. Returns whether that changed it, or the part of the law that is broken.
 fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     let folder = tempfile::tempdir().unwrap();
@@ -66,7 +57,10 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     if old.matches("plimsoll.dev/applied").count() != new.matches("plimsoll.dev/applied").count() {
         return Err("a mark is written".to_owned());
     }
-    let policy: Vec<&str> = options.iter().copied().filter(|option| *option != "--unsafe").collect();
+    if answer.out.contains("Held back for the sake of a deployed server") && !options.contains(&"--new") {
+        return fix_copy(original, &[options, &["--new"]].concat());
+    }
+    let policy: Vec<&str> = options.iter().copied().filter(|option| !["--unsafe", "--new"].contains(option)).collect();
     let report = plimsoll(&[&["check", name, "-o", "json"], policy.as_slice()].concat()).json();
     for finding in report["findings"].as_array().unwrap().iter().filter(|finding| finding["suppressedBy"].is_null()) {
         let is_over_quota = answer.out.contains(&format!("{} is not fixed: ", finding["rule"].as_str().unwrap()));
@@ -74,7 +68,7 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
             continue;
         }
         let is_safe = finding["fix"]["applicability"] == "safe";
-        if (is_safe && !is_over_quota && !waits_for_ruleset(finding, name, options)) || finding["action"] == "mutate" {
+        if (is_safe && !is_over_quota) || finding["action"] == "mutate" {
             return Err(format!("left: {finding}"));
         }
     }
@@ -108,6 +102,14 @@ fn maxmemory_that_depends_on_a_request_fix_is_written_in_the_same_run() {
     let file = root().join("tests/fixtures/operators/to-fix.yaml");
     assert_eq!(fix_copy(&file, &[]), Ok(true));
     assert_eq!(fix_copy(&file, &["--unsafe"]), Ok(true));
+}
+
+#[test]
+fn sentinels_are_held_back_for_their_own_servers() {
+    let said = plimsoll(&["fix", "tests/fixtures/operators/to-fix.yaml", "--diff"]).err;
+    for servers in ["rfr-failover", "replicated"] {
+        assert_eq!(said.matches(&format!("restart together with StatefulSet shop/{servers},")).count(), 1, "{said}");
+    }
 }
 
 #[test]

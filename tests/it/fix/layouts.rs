@@ -6,7 +6,7 @@ use std::fs;
 use serde_json::{Map, Value};
 
 use super::laws::list_comments;
-use crate::support::command::{piped, root};
+use crate::support::command::{fix_stream, root};
 use crate::support::left_out::is_test_all;
 use crate::support::releases::{Release, documents, own_releases};
 
@@ -148,20 +148,20 @@ fn lay_out(objects: &[Value], seed: u64) -> String {
 
 #[test]
 fn fix_gives_the_same_objects_and_keeps_comments_for_any_yaml_layout() {
-    const FIX: [&str; 5] = ["fix", "-", "--unsafe", "--profile", "cache"];
+    const OPTIONS: [&str; 3] = ["--unsafe", "--profile", "cache"];
     let first: u64 = std::env::var("PLIMSOLL_SEED").map_or(1, |seed| seed.parse().unwrap());
     let mut releases: Vec<Vec<Value>> = own_releases().iter().map(Release::objects).collect();
     releases.push(documents(&fs::read_to_string(root().join("tests/fixtures/operators/to-fix.yaml")).unwrap()));
     let (mut seed, mut changed) = (first << 32, 0);
     for objects in releases {
         let json: String = objects.iter().map(|object| format!("---\n{object}\n")).collect();
-        let expected = documents(&piped(&FIX, json).out);
+        let expected = documents(&fix_stream(&OPTIONS, json).out);
         changed += usize::from(expected != objects);
         for _ in 0..if is_test_all() { 40 } else { 4 } {
             seed += 1;
             let text = lay_out(&objects, seed);
             assert_eq!(documents(&text), objects, "the layout changes the meaning:\n{text}");
-            let answer = piped(&FIX, text.as_str());
+            let answer = fix_stream(&OPTIONS, text.as_str());
             assert!(answer.code == 0 && documents(&answer.out) == expected, "{}\n{text}", answer.err);
             assert_eq!(list_comments(&answer.out), list_comments(&text), "{text}");
             let crlf = if text.contains('\r') { answer.out.matches('\n').count() } else { 0 };

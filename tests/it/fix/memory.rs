@@ -1,6 +1,6 @@
 //! `fix --memory`, and the servers that wait for it.
 
-use crate::support::command::piped;
+use crate::support::command::fix_stream;
 use crate::support::repository::Repository;
 
 fn deployment(fields: &str) -> String {
@@ -15,24 +15,27 @@ fn memory_flag_sets_a_missing_limit_raised_to_fit_request_or_maxmemory() {
     for (before, after) in [
         (
             "resources: {}",
-            "resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}, args: [--maxmemory, 384mb]",
+            "resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}, args: [--save, \"\", --maxmemory, 384mb]",
         ),
         (
             "resources: {requests: {memory: 64Mi}}",
-            "resources: {requests: {memory: 512Mi}, limits: {memory: 512Mi}}, args: [--maxmemory, 384mb]",
+            "resources: {requests: {memory: 512Mi}, limits: {memory: 512Mi}}, args: [--save, \"\", --maxmemory, 384mb]",
         ),
         (
             "resources: {requests: {memory: 2Gi}}",
-            "resources: {requests: {memory: 2Gi}, limits: {memory: 2Gi}}, args: [--maxmemory, 1536mb]",
+            "resources: {requests: {memory: 2Gi}, limits: {memory: 2Gi}}, args: [--save, \"\", --maxmemory, 1536mb]",
         ),
         (
             "args: [--maxmemory, 3gb]",
-            "args: [--maxmemory, 3gb], resources: {limits: {memory: 4096Mi}, requests: {memory: 4096Mi}}",
+            "args: [--maxmemory, 3gb, --save, \"\"], resources: {limits: {memory: 4096Mi}, requests: {memory: 4096Mi}}",
         ),
-        ("resources: {limits: {memory: 128Mi}}", "resources: {limits: {memory: 128Mi}}, args: [--maxmemory, 96mb]"),
+        (
+            "resources: {limits: {memory: 128Mi}}",
+            "resources: {limits: {memory: 128Mi}}, args: [--save, \"\", --maxmemory, 96mb]",
+        ),
     ] {
         for input in [before, after] {
-            let answer = piped(&["fix", "--memory", "512Mi", "-"], deployment(input).as_str());
+            let answer = fix_stream(&["--memory", "512Mi"], deployment(input).as_str());
             assert_eq!((answer.code, answer.out), (0, deployment(after)), "{}", answer.err);
         }
     }
@@ -42,21 +45,23 @@ fn memory_flag_sets_a_missing_limit_raised_to_fit_request_or_maxmemory() {
 fn memory_flag_sets_limit_and_request_of_a_custom_resource() {
     let resource = "apiVersion: redis.redis.opstreelabs.in/v1beta2\nkind: Redis\nmetadata: {name: cache}\n\
                     spec:\n  kubernetesConfig: {image: 'quay.io/opstree/redis:v8.2.1'}\n";
-    let answer = piped(&["fix", "--memory", "1Gi", "-"], resource);
+    let answer = fix_stream(&["--memory", "1Gi"], resource);
     assert!(answer.out.contains("resources: {limits: {memory: 1Gi}, requests: {memory: 1Gi}}"), "{}", answer.out);
 }
 
 #[test]
 fn findings_that_need_a_limit_suggest_the_memory_flag() {
-    let answer = piped(&["fix", "-"], deployment("resources: {}").as_str());
+    let answer = fix_stream(&[], deployment("resources: {}").as_str());
     assert!(answer.err.contains("3 findings wait for a memory limit: give one with --memory"), "{}", answer.err);
     assert!(answer.code == 0 && !answer.err.contains("Nothing to fix"), "{}", answer.err);
+    // `save ""` is written in the stage of limits, but is none.
+    assert!(answer.out.contains("--save") && !answer.err.contains("the new maxmemory and limit"), "{}", answer.err);
 }
 
 #[test]
 fn an_unknown_maxmemory_gets_no_limit() {
     let input = deployment("args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]");
-    let answer = piped(&["fix", "--memory", "512Mi", "-"], input.as_str());
+    let answer = fix_stream(&["--memory", "512Mi"], input.as_str());
     assert_eq!(answer.out, input);
     assert!(
         answer.err.contains("no limit while its maxmemory is unknown") && !answer.err.contains("--memory"),
@@ -68,35 +73,28 @@ fn an_unknown_maxmemory_gets_no_limit() {
 #[test]
 fn short_summary_explains_why_no_limit_is_written() {
     let input = deployment("args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]");
-    let answer = piped(&["fix", "--suggested", "--memory", "512Mi", "-"], input.as_str());
+    let answer = fix_stream(&["--suggested", "--memory", "512Mi"], input.as_str());
     assert!(answer.err.contains("no limit while its maxmemory is unknown"), "{}", answer.err);
 }
 
 #[test]
 fn memory_flag_rejects_invalid_sizes() {
     for size in ["512", "512m", "1GB", "0", "9Ei"] {
-        let answer = piped(&["fix", "--memory", size, "-"], "");
+        let answer = fix_stream(&["--memory", size], "");
         assert!(answer.code == 2 && answer.err.contains("such as 512Mi"), "{size}: {}", answer.err);
     }
 }
 
 #[test]
 fn memory_flag_raises_the_limit_of_a_named_workload() {
-    let fix = |ruleset: &str, fields: &str| {
-        let arguments = ["fix", "-", "--workload", "shop/cache", "--memory", "512Mi", "--ruleset", ruleset];
-        piped(&arguments, deployment(fields).as_str()).out
-    };
+    let fix = |fields: &str| fix_stream(&["--workload", "shop/cache", "--memory", "512Mi"], deployment(fields)).out;
     let raised = "resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}, args: [--maxmemory, 384mb]";
     let small = "resources: {limits: {memory: 128Mi}}, args: [--maxmemory, 96mb]";
     for before in ["resources: {limits: {memory: 128Mi}, requests: {memory: 64Mi}}", small, raised] {
-        assert_eq!(fix("0.8", before), deployment(raised));
+        assert_eq!(fix(before), deployment(raised));
     }
     let larger = "resources: {limits: {memory: 1Gi}}, args: [--maxmemory, 96mb]";
-    assert_eq!(fix("0.8", larger), deployment(larger));
-    let older = ["fix", "-", "--workload", "cache", "--memory", "512Mi", "--ruleset", "0.7"];
-    assert!(
-        piped(&older, deployment(small).as_str()).out.contains("{limits: {memory: 128Mi}}, args: [--maxmemory, 96mb")
-    );
+    assert_eq!(fix(larger), deployment(larger));
 }
 
 #[test]
@@ -119,7 +117,7 @@ spec:
         ("cache/templates/redis.yaml", template),
     ];
     let Some(repository) = Repository::with_tools("fix::memory", &files) else { return };
-    let fix = |name: &str| repository.plimsoll(&format!("fix . --workload shop/{name} --memory 256Mi --ruleset 0.8"));
+    let fix = |name: &str| repository.plimsoll(&format!("fix . --workload shop/{name} --memory 256Mi"));
     let other = fix("pages");
     assert!(other.code == 2 && other.err.contains("default/cache. A chart's release"), "{}", other.err);
     let resized = fix("cache");

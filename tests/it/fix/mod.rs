@@ -29,7 +29,7 @@ mod values;
 
 use std::fs;
 
-use crate::support::command::{Answer, piped, root};
+use crate::support::command::{Answer, fix_stream, root};
 use crate::support::repository::{Repository, answer};
 
 /// A Deployment whose request is below its limit, and that has no maxmemory.
@@ -97,11 +97,11 @@ fn fix_changes_exactly_the_bytes_marked_in_each_fixture() {
         let path = entry.unwrap().path();
         let text = fs::read_to_string(&path).unwrap();
         let (command, marked) = text.split_once('\n').unwrap();
-        let arguments: Vec<&str> = command.split(' ').chain(["-"]).collect();
+        let options: Vec<&str> = command.split(' ').skip(1).collect();
         for newline in ["\n", "\r\n"] {
             let [before, after] = split_marks(&marked.replace('\n', newline));
             for input in [&before, &after] {
-                let answer = piped(&arguments, input.as_str());
+                let answer = fix_stream(&options, input.as_str());
                 assert_eq!((answer.code, &answer.out), (0, &after), "{}: {}", path.display(), answer.err);
             }
         }

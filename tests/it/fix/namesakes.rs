@@ -131,7 +131,7 @@ fn every_other_server_stays_as_it_is() {
         let layouts = [meant, second, random.pick(&LAYOUTS)];
         let Some(repository) = write_tree("fix::namesakes", &layouts) else { return };
         let before = render_all(&repository, &layouts);
-        let answer = repository.plimsoll(&format!("{FIX} team0/redis --ruleset 0.11"));
+        let answer = repository.plimsoll(&format!("{FIX} team0/redis"));
         let after = render_all(&repository, &layouts);
         let context = format!("{layouts:?}\n{}{}", answer.out, answer.err);
         assert_eq!(after[1..], before[1..], "{context}");
@@ -159,15 +159,8 @@ fn every_other_server_stays_as_it_is() {
 fn a_name_that_fits_two_servers_prints_a_command_for_each() {
     let layouts = [Layout::ArgoFolder, Layout::ArgoOverlay];
     let Some(repository) = write_tree("fix::two_servers", &layouts) else { return };
-    let older = repository.plimsoll(&format!("{FIX} redis --ruleset 0.9 --diff"));
-    assert!(
-        older.err.starts_with("plimsoll: --workload: `redis` fits 2 servers, and all are changed"),
-        "{}",
-        older.err
-    );
-
     let mut before = render_all(&repository, &layouts);
-    let refused = repository.plimsoll(&format!("{FIX} redis --ruleset 0.11"));
+    let refused = repository.plimsoll(&format!("{FIX} redis"));
     assert_eq!((refused.code, render_all(&repository, &layouts)), (2, before.clone()));
     let commands: Vec<&str> =
         refused.err.lines().filter_map(|line| line.trim().strip_prefix("plimsoll fix ")).collect();
@@ -187,7 +180,7 @@ fn a_second_definition_and_sentinels_are_no_other_server() {
     let sentinels = statefulset("redis").namespace("shop").command(&["redis-sentinel", "/data/sentinel.conf"]);
     for other in [server.clone(), sentinels.limit("64Mi").build_as("Deployment")] {
         let repository = Repository::new(&[("redis.yaml", &format!("{other}\n---\n{server}\n"))]);
-        let answer = repository.plimsoll(&format!("{FIX} shop/redis --ruleset 0.11"));
+        let answer = repository.plimsoll(&format!("{FIX} shop/redis"));
         let fixed = read(&repository, "redis.yaml");
         assert!(fixed.split("---").last().unwrap().contains("238mb"), "{}{fixed}", answer.err);
         assert_eq!(fixed.contains("64Mi"), other["kind"] == "Deployment", "{fixed}");
@@ -199,17 +192,17 @@ fn no_command_is_printed_for_servers_that_only_their_kind_tells_apart() {
     let [set, deployment] =
         ["StatefulSet", "Deployment"].map(|kind| statefulset("redis").namespace("shop").build_as(kind));
     let repository = Repository::new(&[("redis.yaml", &format!("{set}\n---\n{deployment}\n"))]);
-    let answer = repository.plimsoll("fix . --suggested --profile bounded --ruleset 0.11");
+    let answer = repository.plimsoll("fix . --suggested --profile bounded");
     let printed = answer.out + &answer.err;
     assert!(printed.contains("several servers named shop/redis") && !printed.contains("--workload"), "{printed}");
-    let refused = repository.plimsoll(&format!("{FIX} shop/redis --ruleset 0.11"));
+    let refused = repository.plimsoll(&format!("{FIX} shop/redis"));
     assert!(refused.code == 2 && refused.err.contains("its own file"), "{}", refused.err);
 }
 
 #[test]
 fn a_folder_that_two_applications_deploy_is_not_changed_for_one() {
     let Some(repository) = write_tree("fix::shared_folder", &[Layout::ArgoSharedFolder; 2]) else { return };
-    let answer = repository.plimsoll(&format!("{FIX} team0/redis --ruleset 0.11"));
+    let answer = repository.plimsoll(&format!("{FIX} team0/redis"));
     assert_eq!(answer.code, 2);
     assert!(answer.err.contains("Application argocd/team0 and Application argocd/team1 share it"), "{}", answer.err);
 }
@@ -231,6 +224,6 @@ spec:\n  source: {{repoURL: 'https://git.example.com/a.git', path: {path}}}\n  d
         ("stage/kustomization.yaml", "resources: [../base]\n"),
     ];
     let Some(repository) = Repository::with_tools("fix::namesakes::shared_base", &files) else { return };
-    let said = repository.plimsoll("fix . --workload prod/redis --memory 2Gi --profile bounded --ruleset 0.11").out;
+    let said = repository.plimsoll("fix . --workload prod/redis --memory 2Gi --profile bounded").out;
     assert!(said.contains("Nothing was fixed") && !said.contains("To paste"), "{said}");
 }

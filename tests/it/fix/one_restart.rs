@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::commands_law::{list_commands, run_printed};
 use super::deployed::{input, read};
-use crate::support::command::piped;
+use crate::support::command::fix_stream;
 use crate::support::releases::documents;
 use crate::support::repository::Repository;
 use crate::support::settings::TestSettings;
@@ -48,29 +48,22 @@ fn template_waits_for_a_first_or_lower_maxmemory_and_changes_once() {
 }
 
 #[test]
-fn post_renderer_waits_only_from_ruleset_0_8() {
-    for (ruleset, request) in [("0.7", "512Mi"), ("0.8", "256Mi")] {
-        let fixed = piped(
-            &["fix", "-", "--suggested", "--profile=bounded", "--ruleset", ruleset],
-            input("restart-without-maxmemory"),
-        );
-        assert_eq!(read_memory(&documents(&fixed.out)[0]["spec"]["template"])[1], request);
-    }
+fn post_renderer_waits_for_the_maxmemory() {
+    let fixed = fix_stream(&["--suggested", "--profile=bounded"], input("restart-without-maxmemory"));
+    assert_eq!(read_memory(&documents(&fixed.out)[0]["spec"]["template"])[1], "256Mi");
 }
 
 #[test]
-fn harmful_restart_is_written_only_with_new_or_under_an_older_ruleset() {
+fn harmful_restart_is_written_only_with_new() {
     for (fixture, words) in [("unknown-master", "planned stop"), ("snapshot-on-claim", "Recreate")] {
         for command in ["fix .", "fix . --suggested", "fix . --suggested --memory 1Gi"] {
             let said = assert_restarts_nothing(&open(&input(fixture)), command, words);
             assert!(!said.contains("data comes back"), "{said}");
         }
-        for command in ["fix . --new", "fix . --ruleset 0.7"] {
-            let repository = open(&input(fixture));
-            let before = list_templates(&repository);
-            repository.plimsoll(command);
-            assert_ne!(list_templates(&repository), before, "{fixture}: {command}");
-        }
+        let repository = open(&input(fixture));
+        let before = list_templates(&repository);
+        repository.plimsoll("fix . --new");
+        assert_ne!(list_templates(&repository), before, "{fixture}");
     }
 }
 
@@ -84,14 +77,15 @@ fn each_command_for_a_set_with_an_unknown_master_names_the_planned_stop() {
 #[test]
 fn check_fix_and_the_gate_name_the_same_loss() {
     let without_volume = statefulset("pages").build().to_string();
-    for (manifest, loss) in [
-        (input("snapshot-on-claim"), "the writes since the last snapshot are lost"),
-        (without_volume, "its data is lost"),
+    // `fix` holds back the restart on a shared claim, so `check` forecasts none.
+    for (manifest, commands, loss) in [
+        (input("snapshot-on-claim"), &["fix . --new"][..], "the writes since the last snapshot are lost"),
+        (without_volume, &["check .", "fix ."][..], "its data is lost"),
     ] {
         let repository = open(&manifest);
         repository.write("../old/redis.yaml", &manifest);
-        for command in ["check .", "fix .", "check . --before ../old"] {
-            let said = repository.plimsoll(&format!("{command} --ruleset 0.7")).out;
+        for command in commands.iter().chain(&["check . --before ../old"]) {
+            let said = repository.plimsoll(command).out;
             assert!(said.contains(loss) && !said.contains("data comes back"), "{command}: {said}");
         }
     }

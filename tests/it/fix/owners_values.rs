@@ -6,7 +6,7 @@ use crate::support::command::root;
 use crate::support::repository::Repository;
 use crate::support::statefulset::statefulset;
 
-const SETTINGS: &str = "--profile bounded --ruleset 0.11 --default-memory 512Mi";
+const SETTINGS: &str = "--profile bounded --default-memory 512Mi";
 
 fn with_charts(command: &str) -> String {
     format!("{command} {SETTINGS} --charts {}", root().join("tests/charts/shapes").display())
@@ -115,14 +115,11 @@ spec:
 }
 
 #[test]
-fn a_release_that_switches_a_server_on_is_named_and_fails_only_under_the_new_ruleset() {
+fn a_release_that_switches_a_server_on_is_named_and_fails() {
     let file = release("boards", "    global: {valkeyEnabled: true}\n");
     let Some(repository) = Repository::with_tools("fix::switched_on", &[("a.yaml", &file)]) else { return };
-    for (ruleset, code) in [("0.9", 0), ("0.11", 1)] {
-        let answer = repository.check(&format!(". --ruleset {ruleset}"));
-        assert!(answer.err.contains("may run Redis and is not judged"), "{}", answer.err);
-        assert_eq!(answer.code, code, "{ruleset}");
-    }
+    let answer = repository.check(".");
+    assert!(answer.code == 1 && answer.err.contains("may run Redis and is not judged"), "{}", answer.err);
 }
 
 #[test]

@@ -61,7 +61,7 @@ fn generate_values_fails_for_a_value_that_the_chart_has_no_key_for() {
 #[test]
 fn printed_helm_values_leave_nothing_to_fix() {
     let Some(repository) = release("fix::values_to_paste", "presets", "") else { return };
-    let said = repository.plimsoll("fix chart --no-config --profile resilient --ruleset 0.4").out;
+    let said = repository.plimsoll("fix chart --no-config --profile resilient").out;
     let (_, rest) = said.split_once("Paste these values:\n").unwrap();
     repository.write("values.yaml", &format!("{}\n", rest.split_once("\n\n").unwrap().0));
     assert_eq!(repository.plimsoll("fix . --diff").out, "", "{said}");
@@ -73,7 +73,7 @@ fn manifests_and_values_printed_by_size_pass_check() {
         for (purpose, data) in [("cache", "100mb"), ("queue", "500mb"), ("store", "20gb")] {
             let size = ["size", "--no-config", "--data", data, "--purpose", purpose, "--profile", profile];
             let manifest = plimsoll(&[&size[..], &["-o", "deploy"]].concat()).out;
-            let checked = piped(&["check", "-", "--profile", profile, "--ruleset", "0.4"], manifest);
+            let checked = piped(&["check", "-", "--profile", profile], manifest);
             assert_eq!(checked.code, 0, "{profile} {purpose}: {}{}", checked.out, checked.err);
 
             let values = plimsoll(&[&size[..], &["--chart", "valkey-helm"]].concat()).out;

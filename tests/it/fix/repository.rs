@@ -34,7 +34,7 @@ fn test_data_is_fixed_only_if_it_is_named() {
     let files: Vec<_> = data.iter().chain(&environments).map(|name| (*name, CACHE)).collect();
     let repository = Repository::new(&files);
     let answer = fix(&repository, ".");
-    assert!(answer.code == 0 && answer.err.contains("test data is left alone"), "{}", answer.err);
+    assert!(answer.code == 0 && answer.err.contains("left out as test data"), "{}", answer.err);
     assert_eq!(data.map(|name| read(&repository, name)), [CACHE; 4]);
     assert_eq!(environments.map(|name| read(&repository, name)), [fixed(CACHE), fixed(CACHE)]);
     fix(&repository, "tests");

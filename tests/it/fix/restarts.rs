@@ -5,10 +5,10 @@ use std::fs;
 use super::commands_law::{list_commands, run_printed};
 use super::deployed::{input, read};
 use super::suggested::release;
-use crate::support::command::{piped, root};
+use crate::support::command::{fix_stream, root};
 use crate::support::repository::{REDIS, Repository};
 
-const SETTINGS: &str = "ruleset = \"0.7\"\nprofile = \"bounded\"\n";
+const SETTINGS: &str = "profile = \"bounded\"\n";
 const AS_CACHE: &str = "namespace: shop, annotations: {plimsoll.dev/purpose: cache}}";
 
 /// A repository after the first run.
@@ -87,8 +87,8 @@ fn memory_option_writes_limit_and_maxmemory_in_one_run() {
     let manifest = input("no-limit");
     let fixed = Fixed::new(&manifest, "");
     assert_eq!(fixed.text(), manifest, "{}", fixed.said);
-    fixed.says("if it is larger, pass --memory with more than 2.2 times used_memory");
-    fixed.says("`plimsoll fix . --suggested --workload shop/jobs --memory 1Gi`");
+    fixed.says("if it is larger, pass --memory with more than 2.3 times used_memory");
+    fixed.says("`plimsoll fix . --suggested --workload shop/jobs --memory 256Mi`");
     for options in ["--memory 512Mi", "--memory 512Mi --new --rule memory-limit-missing"] {
         let fixed = Fixed::new(&manifest, options);
         assert!(fixed.text().contains("--maxmemory, 238mb") && fixed.text().contains("512Mi"), "{}", fixed.said);
@@ -135,7 +135,7 @@ fn a_release_gets_its_limit_and_maxmemory_in_the_second_run() {
     let fixed = Fixed { said: repository.plimsoll("fix . --suggested").out, repository };
     let said = fixed.run_next();
     let values = read(&fixed.repository, "values.yaml");
-    assert!(values.contains("maxmemory 481mb") && values.contains("1Gi"), "{}{said}{values}", fixed.said);
+    assert!(values.contains("maxmemory 116mb") && values.contains("256Mi"), "{}{said}{values}", fixed.said);
 }
 
 #[test]
@@ -144,15 +144,12 @@ fn fixes_that_restart_a_cluster_without_a_claim_are_held_back() {
     let fixed = Fixed::new(&manifest, "");
     assert!(!fixed.text().contains("maxmemory") && !fixed.text().contains("Probe"), "{}", fixed.said);
     fixed.says("the restart leaves no Cluster");
-    Fixed::new(&manifest, "--ruleset 0.6").says("the restart leaves no Cluster");
     assert!(fixed.run_next().contains("the Cluster has to be created again"));
 
     let before = Repository::new(&[("redis.yaml", &manifest)]);
     let after = Repository::new(&[("redis.yaml", &manifest.replace("7.4.6", "7.4.11"))]);
-    for (ruleset, fails) in [("0.6", false), ("0.7", true)] {
-        let answer = after.check(&format!(". --before {} --ruleset {ruleset}", before.root().display()));
-        assert_eq!(answer.code >= 11, fails, "{}", answer.out);
-    }
+    let answer = after.check(&format!(". --before {}", before.root().display()));
+    assert!(answer.code >= 11, "{}", answer.out);
 }
 
 #[test]
@@ -208,12 +205,9 @@ fn printed_command_omits_a_rule_that_it_could_not_write() {
 }
 
 #[test]
-fn readiness_probe_of_dragonfly_is_written_only_from_ruleset_0_7() {
-    for (ruleset, is_written) in [("0.6", false), ("0.7", true)] {
-        let options = format!("--new --profile production --ruleset {ruleset}");
-        let fixed = Fixed::new(&read_fixture("advice/dragonfly.yaml"), &options);
-        assert_eq!(fixed.text().contains("readinessProbe"), is_written, "{}", fixed.said);
-    }
+fn readiness_probe_of_dragonfly_is_written() {
+    let fixed = Fixed::new(&read_fixture("advice/dragonfly.yaml"), "--new --profile production");
+    assert!(fixed.text().contains("readinessProbe"), "{}", fixed.said);
 }
 
 #[test]
@@ -235,19 +229,17 @@ fn printed_fix_command_keeps_its_paths_and_changes_only_its_workload() {
 
 #[test]
 fn unknown_workload_option_is_a_usage_error() {
-    let answer = Repository::new(&[("redis.yaml", REDIS)]).plimsoll("fix . --workload shop/cache");
-    assert!(answer.code == 2 && answer.err.contains("there is no `shop/cache`; the input has cache"), "{}", answer.err);
+    let answer = Repository::new(&[("redis.yaml", REDIS)]).plimsoll("fix . --workload shop/pages");
+    assert!(answer.code == 2 && answer.err.contains("there is no `shop/pages`; the input has cache"), "{}", answer.err);
     let answer = Repository::new(&[("values.yaml", "mode: enforce\n")]).plimsoll("fix . --workload shop/cache");
     assert!(answer.code == 2 && answer.err.contains("docs/adopt.md#a-limit-that-is-too-small"), "{}", answer.err);
 }
 
 #[test]
-fn post_renderer_holds_back_restarting_fixes_only_from_ruleset_0_7() {
+fn post_renderer_holds_back_restarting_fixes() {
     let manifest = input("emptied-for-cpu");
-    for (ruleset, is_held) in [("0.6", false), ("0.7", true)] {
-        let answer = piped(&["fix", "-", "--suggested", "--ruleset", ruleset], manifest.as_str());
-        assert_eq!(answer.out == manifest, is_held, "{}", answer.err);
-    }
+    let answer = fix_stream(&["--suggested"], manifest.as_str());
+    assert_eq!(answer.out, manifest, "{}", answer.err);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::command::{Answer, piped, root};
+use crate::support::command::{Answer, fix_stream, root};
 use crate::support::repository::{Repository, answer};
 
 const POD: &str = "\
@@ -62,7 +62,7 @@ fn file_that_only_resembles_a_sealed_or_generated_file_is_fixed() {
 
 #[test]
 fn stdin_is_fixed_if_generated_but_not_if_encrypted() {
-    assert!(piped(&["fix", "-"], format!("# DO NOT EDIT\n{POD}")).out.contains("768mb"));
-    let answer = piped(&["fix", "-"], encrypted());
+    assert!(fix_stream(&[], format!("# DO NOT EDIT\n{POD}")).out.contains("768mb"));
+    let answer = fix_stream(&[], encrypted());
     assert_eq!((answer.code, answer.out), (1, encrypted()));
 }

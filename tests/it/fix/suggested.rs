@@ -8,7 +8,7 @@ use crate::support::command::root;
 use crate::support::random::Random;
 use crate::support::repository::Repository;
 
-const SETTINGS: &str = "ruleset = \"0.4\"\nprofile = \"resilient\"\n";
+const SETTINGS: &str = "profile = \"resilient\"\n";
 
 const QUEUE: &str = "\
 apiVersion: apps/v1
@@ -70,7 +70,7 @@ fn queue_gets_a_volume_claim_only_with_the_new_flag() {
 
         let said = repository.plimsoll("fix . --suggested --new").out;
         let fixed = read(&repository, "jobs.yaml");
-        assert_eq!(list_serious(&repository), ["auth-missing", "exporter-missing"], "{said}{fixed}");
+        assert_eq!(list_serious(&repository), ["auth-missing"], "{said}{fixed}");
         assert!(said.split_once("Left for you to decide").unwrap().1.contains("from a Secret"), "{said}");
         assert!(fixed.contains("# pinned") && !fixed.contains("emptyDir") && !fixed.contains("namespace"), "{fixed}");
         assert_eq!(repository.plimsoll("fix . --suggested --new --diff").out, "");
@@ -130,7 +130,7 @@ fn suggested_fixes_apply_to_a_kustomize_overlay() {
         return;
     };
     let said = repository.plimsoll("fix . --suggested --new").out;
-    assert_eq!(list_serious(&repository), ["auth-missing", "exporter-missing"], "{said}");
+    assert_eq!(list_serious(&repository), ["auth-missing"], "{said}");
 }
 
 #[test]
@@ -145,22 +145,18 @@ fn suggested_helm_values_use_block_scalars_and_keep_existing_style() {
     let said = repository.plimsoll("fix . --suggested").out;
     let fixed = read(&repository, "values.yaml");
     assert_eq!(list_serious(&repository), ["auth-missing"], "{said}{fixed}");
-    assert!(fixed.contains("  configuration: |\n") && fixed.contains("\n  appendonly no\n"), "{fixed}");
+    assert!(fixed.contains("  configuration: |\n    maxmemory 85mb\n    maxmemory-policy allkeys-lru\n"), "{fixed}");
     assert!(fixed.contains("{enabled: false}") && !fixed.contains("Preset") && !fixed.contains("\\n"), "{fixed}");
     assert_eq!(repository.plimsoll("fix . --suggested --diff").out, "");
 }
 
 #[test]
-fn chart_exporter_is_printed_instead_of_enabled_from_ruleset_0_7() {
-    for (ruleset, is_written) in [("0.6", true), ("0.7", false)] {
-        let Some(repository) = release("fix::an_exporter_is_a_decision", "sentinels", "replicas: 3\n") else { return };
-        let said = repository
-            .plimsoll(&format!("fix . --suggested --new --details --profile production --ruleset {ruleset}"))
-            .out;
-        assert_eq!(read(&repository, "values.yaml").contains("exporter"), is_written, "{said}");
-        assert_eq!(said.contains("      exporter:\n        enabled: true\n        resources:"), !is_written, "{said}");
-        assert!(said.contains("a password needs a planned stop") && !said.contains("auth: true"), "{said}");
-    }
+fn chart_exporter_is_printed_instead_of_enabled() {
+    let Some(repository) = release("fix::an_exporter_is_a_decision", "sentinels", "replicas: 3\n") else { return };
+    let said = repository.plimsoll("fix . --suggested --new --details --profile production").out;
+    assert!(!read(&repository, "values.yaml").contains("exporter"), "{said}");
+    assert!(said.contains("      exporter:\n        enabled: true\n        resources:"), "{said}");
+    assert!(said.contains("a password needs a planned stop") && !said.contains("auth: true"), "{said}");
 }
 
 #[test]

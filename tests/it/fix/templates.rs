@@ -166,7 +166,7 @@ fn limit_is_raised_in_a_chart_that_takes_no_maxmemory() {
         ("templates/redis.yaml", &template),
         ("mine.yaml", values),
     ];
-    let arguments = ". --values mine.yaml --release-name shop --workload shop-cache --memory 512Mi --ruleset latest";
+    let arguments = ". --values mine.yaml --release-name shop --workload shop-cache --memory 512Mi";
     let Some(answer) = fixes_marked("fix::limit_is_raised_in_a_chart", arguments, &files) else { return };
     assert!(answer.out.contains("deploy the raised limit, and then run `plimsoll adopt`"), "{}", answer.out);
 }
@@ -205,7 +205,7 @@ fn value_that_only_a_declined_edit_would_read_is_not_offered() {
         ("templates/queue.yaml", include_str!("../../data/queue-chart/templates/queue.yaml")),
         ("mine.yaml", "{}\n"),
     ];
-    let arguments = ". --values mine.yaml --release-name queue --workload queue --memory 2176Mi --ruleset latest";
+    let arguments = ". --values mine.yaml --release-name queue --workload queue --memory 2176Mi";
     let Some(answer) = fixes_marked("fix::value_that_only_a_declined", arguments, &files) else { return };
     assert!(answer.out.contains("not written") && !answer.out.contains("memoryLimit"), "{}", answer.out);
 }

@@ -27,6 +27,7 @@ kind: Deployment
 metadata:
   name: {{ .Release.Name }}-redis
 spec:
+  strategy: {type: Recreate}
   template:
     spec:
       containers:
@@ -122,7 +123,7 @@ fn fixed_chart_renders_correctly_with_another_limit_and_a_claim() {
         ];
         let Some(repository) = Repository::with_tools("fix::a_fixed_chart_holds", &files) else { return };
         let mut command = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
-        let fixed = answer(command.args(["fix", ".", "--ruleset", "0.3", "--memory", "512Mi"]));
+        let fixed = answer(command.args(["fix", ".", "--memory", "512Mi"]));
         let low = format!("{}{}", draw(runner, 105..256), draw(runner, select(&["Mi", "M", "000Ki", "000000"][..])));
         let high = format!("{}{}", draw(runner, 1..64), draw(runner, select(&["Gi", "G", ".5Gi", "e9"][..])));
         for limit in [low, high] {
@@ -180,7 +181,7 @@ fn snapshots_are_turned_off_in_a_plain_manifest_but_never_in_a_base() {
     let plain = base.replace("'10'", "'10'«¦, --save, \"\"»");
     let files = [("base/kustomization.yaml", "resources: [a.yaml]\n"), ("base/a.yaml", &base), ("b.yaml", &plain)];
     for path in ["base", "base/a.yaml"] {
-        let arguments = format!("{path} b.yaml --ruleset 0.3 --rule snapshot-not-kept --unsafe");
+        let arguments = format!("{path} b.yaml --rule snapshot-not-kept --unsafe");
         let Some(answer) = fixes_marked("fix::snapshots_are_turned_off", &arguments, &files) else { return };
         assert!(answer.out.contains("may add a volume"), "{}", answer.out);
     }

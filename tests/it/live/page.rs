@@ -29,7 +29,8 @@ fn documented_live_finding_matches_a_real_server() {
     let its = format!("shop/cart={}", server.address());
     let said = plimsoll(&["audit", "sts/cart", "--from-dump", "tests/fixtures/stored", "--live-address", &its]).out;
     let start = said.find("  medium  live-maxmemory-differs").unwrap();
-    let finding = said[start..].split("\n\n").next().unwrap().replace(&server.address(), SHOWN);
+    let lines: Vec<&str> = said[start..].lines().take(3).collect();
+    let finding = lines.join("\n").replace(&server.address(), SHOWN);
     let file = root().join("docs/audit.md");
     let page = fs::read_to_string(&file).unwrap();
     let (before, rest) = page.split_once(COMMAND).unwrap();

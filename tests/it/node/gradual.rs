@@ -46,7 +46,7 @@ fn upgrade_from_release<'a>(node: &'a Node, release: &ChartRelease) -> Redis<'a>
         );
         env!("CARGO_PKG_VERSION")
     };
-    let values = format!("mode=enforce,ruleset=0.3,replicas=1,image.tag={tag}");
+    let values = format!("mode=enforce,replicas=1,image.tag={tag}");
     release.run("install", &[RELEASED_CHART, "--create-namespace", "--set", &values]).done();
     plimsoll(&node.cluster, &["self-test", "--mode=enforce", "--wait=180"]).done();
     let redis = Redis::start(node, "upgraded", MAXMEMORY);
@@ -59,10 +59,6 @@ fn upgrade_from_release<'a>(node: &'a Node, release: &ChartRelease) -> Redis<'a>
     assert!(added.iter().all(|hook| hook[1] == "Ignore"), "{added:?}");
     redis.sync();
     redis.assert_undisturbed();
-
-    let warnings = node.cluster.apply("default", UNRELATED_POLICY).stderr;
-    assert!(warnings.contains("write `ruleset: \"0.3\"`"), "{warnings}");
-    node.cluster.kubectl(&["delete", "redispolicy", "quieter"], "").done();
     redis
 }
 
@@ -70,7 +66,7 @@ fn assert_unrelated_policy_changes_no_template(cluster: &ControlPlane) {
     create_redis(cluster, "pilot", "cart").done();
     let template = || cluster.get("sts", "pilot", "cart")["spec"]["template"].clone();
     let before = template();
-    // Only a named ruleset turns snapshots off, so the value would go if the policy dropped the ruleset.
+    // The plan would go if the policy did not inherit `writeTo`.
     assert!(before["metadata"]["annotations"]["plimsoll.dev/plan"].as_str().unwrap().contains("\"save\""), "{before}");
     assert_eq!(cluster.apply("default", UNRELATED_POLICY).stderr, "");
     cluster.kubectl(&["wait", "redispolicy/quieter", "--for=jsonpath={.status.mode}=enforce"], "").done();
@@ -87,8 +83,10 @@ fn assert_commands_know_the_installation(cluster: &ControlPlane) {
     assert!(tested.done().starts_with("ok, mode observe"));
     let audit = plimsoll(cluster, &["audit", "-A"]);
     assert!(audit.stdout.contains("mode enforce: pilot\n"), "{}", audit.stdout);
-    for ran in [audit, plimsoll(cluster, &["adopt", "-n", "observed"])] {
-        assert!(ran.stderr.contains("use `--profile baseline --ruleset 0.4 --write-to pods`"), "{}", ran.stderr);
+    assert!(!audit.stderr.contains("other settings"), "{}", audit.stderr);
+    for command in ["audit", "adopt"] {
+        let ran = plimsoll(cluster, &[command, "-n", "observed", "--profile=cache"]);
+        assert!(ran.stderr.contains("use `--profile baseline --write-to pods`"), "{}", ran.stderr);
     }
     let impact = ["policy", "impact", "baseline", "--against=cluster", "-n", "pilot"];
     assert!(plimsoll(cluster, &impact).done().contains("2 workloads: as before"));
@@ -107,7 +105,7 @@ fn an_upgraded_chart_enforces_one_namespace_at_a_time() {
     let release = ChartRelease::usual(cluster, helm);
     let upgraded = upgrade_from_release(node, &release);
 
-    release.set(&format!("mode=observe,enforceLabel={LABEL},ruleset=0.4,writeTo=pods"));
+    release.set(&format!("mode=observe,enforceLabel={LABEL},writeTo=pods"));
     assert_helm_test_proves(&release, "ok, mode enforce");
     let namespaces = ["pilot", "observed"].map(|name| cluster.namespace(name));
     cluster.kubectl(&["label", "namespace", "pilot", LABEL], "").done();

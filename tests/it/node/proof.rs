@@ -172,7 +172,7 @@ fn through_plimsoll_a_full_cache_evicts_and_takes_all_writes() {
 fn no_config_map_lifts_maxmemory_above_the_limit() {
     let Some(node) = shared("no_config_map_lifts_maxmemory_above_the_limit") else { return };
     let cluster = &node.cluster;
-    let webhook = Webhook::start(cluster, "bounded", TestSettings::pinned("resilient", "0.6"));
+    let webhook = Webhook::start(cluster, "bounded", TestSettings::profile("resilient"));
     let namespace = webhook.namespace("proof-bounded");
     let volume = json!({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": namespace}, "spec": {
         "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"],

@@ -40,6 +40,7 @@ fn rollout_under_a_tight_quota_keeps_its_requests_and_replicas() {
     let Some(node) = shared("rollout_under_a_tight_quota_keeps_its_requests_and_replicas") else { return };
     let namespace = start(node, "quota-through");
     guard(node).cover(&namespace);
+    node.cluster.kubectl(&["annotate", "sts/cache", "-n", &namespace, "plimsoll.dev/adopt=true"], "").done();
     let ran = node.cluster.kubectl(&["rollout", "restart", "sts/cache", "-n", &namespace], "");
     assert!(ran.ok && ran.stderr.contains("ResourceQuota team allows 150Mi"), "{}{}", ran.stdout, ran.stderr);
     let bound = format!("--timeout={}s", PATIENCE.as_secs());

@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
-use super::{PURPOSE, check, declared, finding, labelled, purposes, run, run_in, server, to_yaml};
+use super::{PURPOSE, check, declared, finding, fix, labelled, purposes, run, run_in, server, to_yaml};
 use crate::support::policy::{only, policy_file};
-use crate::support::repository::{REDIS, Repository};
+use crate::support::repository::Repository;
 use crate::support::statefulset::statefulset;
 
-const QUEUES: &str = "ruleset = '0.4'\n[[purpose]]\nvalue = 'queue'\n";
+const QUEUES: &str = "[[purpose]]\nvalue = 'queue'\n";
 
 fn purposes_in(repository: &Repository) -> Vec<String> {
     purposes(&repository.check(". -o json").json())
@@ -15,7 +15,7 @@ fn purposes_in(repository: &Repository) -> Vec<String> {
 
 #[test]
 fn strictest_declared_purpose_wins() {
-    let policy = policy_file("purpose-store", &only("baseline", &[], "ruleset: '0.4'\npurpose: store"));
+    let policy = policy_file("purpose-store", &only("baseline", &[], "purpose: store"));
     let command = format!("check - -o json --policy {policy}");
     let mut workload = declared("cache", server(""));
     assert_eq!(purposes(&run(&command, std::slice::from_ref(&workload)).json()), ["store policy"]);
@@ -25,7 +25,7 @@ fn strictest_declared_purpose_wins() {
 
 #[test]
 fn cost_of_a_maxmemory_suggests_no_cache_to_a_queue_or_store() {
-    let command = "try - --profile bounded --ruleset 0.11";
+    let command = "try - --profile bounded";
     let unknown = run(command, &[server("")]).out;
     assert!(unknown.contains("purpose=cache"), "{unknown}");
     for workload in [declared("queue", server("")), declared("store", server("")), labelled("airflow", server(""))] {
@@ -51,7 +51,6 @@ fn misspelt_purpose_error_lists_the_valid_values() {
 
 #[test]
 fn a_declaration_without_effect_is_reported() {
-    assert!(run("check - --ruleset 0.3", &[declared("queue", server(""))]).err.contains("name ruleset 0.11"));
     let settings = format!("{QUEUES}workloads = ['rdis']\n");
     let repository = Repository::new(&[("plimsoll.toml", &settings), ("redis.yaml", &to_yaml(&[server("")]))]);
     assert!(repository.check(".").err.contains("rdis"));
@@ -97,7 +96,6 @@ fn a_release_gets_the_annotation_through_its_values() {
         let release = json!({"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "a"},
             "spec": {"chart": {"spec": {"chart": "./chart", "sourceRef": {"kind": "GitRepository", "name": "own"}}}, "values": {"a": 1}}});
         let files = [
-            ("plimsoll.toml", "ruleset = '0.4'\n"),
             ("chart/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n"),
             ("chart/values.yaml", &format!("{key}: {{}}\n")),
             ("chart/templates/redis.yaml", &template),
@@ -120,7 +118,7 @@ fn a_release_gets_the_annotation_through_its_values() {
 #[test]
 fn misspelt_purpose_gets_maxmemory_but_no_eviction_policy() {
     for (purpose, evicts) in [("cache", true), ("qeue", false)] {
-        let fixed = run("fix - --ruleset 0.4 --profile cache", &[declared(purpose, server(""))]).out;
+        let fixed = fix("--profile cache", &[declared(purpose, server(""))]).out;
         assert!(fixed.contains("768mb"), "{fixed}");
         assert_eq!(fixed.contains("allkeys-lru"), evicts, "{fixed}");
     }
@@ -131,7 +129,7 @@ fn the_purpose_of_one_overlay_stays_out_of_its_base() {
     let base = to_yaml(&[server("")]);
     let files = [
         (".git/HEAD", ""),
-        ("plimsoll.toml", "ruleset = '0.4'\n[[purpose]]\nvalue = 'cache'\npaths = ['dev']\n"),
+        ("plimsoll.toml", "[[purpose]]\nvalue = 'cache'\npaths = ['dev']\n"),
         ("base/kustomization.yaml", "resources: [redis.yaml]\n"),
         ("base/redis.yaml", &base),
         ("dev/kustomization.yaml", "namespace: dev\nresources: [../base]\n"),
@@ -143,16 +141,4 @@ fn the_purpose_of_one_overlay_stays_out_of_its_base() {
     assert_eq!(read("base/redis.yaml"), base, "{}", fixed.out);
     let patch = read("dev/redis-patch.yaml");
     assert!(patch.contains("allkeys-lru") && patch.contains("/metadata/annotations/plimsoll.dev~1purpose"), "{patch}");
-}
-
-#[test]
-fn fix_warns_when_the_ruleset_ignores_a_purpose() {
-    const NOTE: &str = "declared purposes change no value yet; name ruleset 0.11";
-    let queue = [declared("queue", server(""))];
-    assert!(run("fix -", &queue).err.contains(NOTE));
-    assert!(!run("fix - --ruleset 0.4", &queue).err.contains(NOTE));
-    assert!(!run("fix -", &[server("")]).err.contains(NOTE));
-    let repository = Repository::new(&[("redis.yaml", REDIS), ("plimsoll.toml", &QUEUES.replace("0.4", "0.3"))]);
-    let err = run_in(&repository, "fix .").err;
-    assert_eq!(err.matches(NOTE).count(), 1, "{err}");
 }

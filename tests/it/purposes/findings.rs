@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::{arguments, check, declared, finding, labelled, run, server};
+use super::{arguments, check, declared, finding, fix, labelled, run, server};
 use crate::support::command::root;
 use crate::support::policy::{only, policy_file};
 use crate::support::releases::documents;
@@ -15,7 +15,7 @@ fn fixture(name: &str) -> Vec<Value> {
 }
 
 fn fixed(options: &str, workload: &Value) -> String {
-    arguments(&documents(&run(&format!("fix - {options}"), std::slice::from_ref(workload)).out)[0])
+    arguments(&documents(&fix(options, std::slice::from_ref(workload)).out)[0])
 }
 
 fn advice(report: &Value, rule: &str) -> String {
@@ -27,22 +27,20 @@ fn the_purpose_chooses_the_eviction_under_every_profile() {
     for profile in ["baseline", "production", "cache", "resilient"] {
         for purpose in ["cache", "queue", "store", "misspelt"] {
             let workload = declared(purpose, server(""));
-            let written = fixed(&format!("--ruleset 0.4 --profile {profile}"), &workload);
+            let written = fixed(&format!("--profile {profile}"), &workload);
             let evicts = purpose == "cache";
             assert_eq!(written.matches("allkeys-lru").count(), usize::from(evicts), "{profile} {purpose}: {written}");
             assert!(written.contains("--maxmemory ") && !written.contains("appendonly"), "{written}");
             assert!(purpose != "queue" || !written.contains("--save"), "{written}");
-            let older = format!("--ruleset 0.3 --profile {profile}");
-            assert_eq!(fixed(&older, &workload), fixed(&older, &server("")));
         }
     }
 }
 
 #[test]
 fn explicit_eviction_policy_and_policy_default_override_the_purpose() {
-    assert!(!fixed("--ruleset 0.4", &declared("cache", server("--maxmemory-policy noeviction"))).contains("allkeys"));
+    assert!(!fixed("", &declared("cache", server("--maxmemory-policy noeviction"))).contains("allkeys"));
     let rule = "maxmemory-policy-missing: {action: mutate, params: {default: allkeys-lfu}}";
-    let text = only("baseline", &["cache-never-evicts", "maxmemory-policy-missing"], "ruleset: '0.4'");
+    let text = only("baseline", &["cache-never-evicts", "maxmemory-policy-missing"], "");
     let policy = policy_file("purpose-lfu", &format!("{text}    {rule}\n"));
     assert_eq!(
         fixed(&format!("--policy {policy}"), &declared("cache", server(""))),
@@ -53,33 +51,36 @@ fn explicit_eviction_policy_and_policy_default_override_the_purpose() {
 #[test]
 fn eviction_is_unsafe_for_argo_cd() {
     let argo = labelled("argocd-redis", server(""));
-    assert!(!fixed("--ruleset 0.4", &argo).contains("allkeys"));
-    assert!(fixed("--ruleset 0.4 --unsafe", &argo).contains("allkeys-lru"));
+    assert!(!fixed("", &argo).contains("allkeys"));
+    assert!(fixed("--unsafe", &argo).contains("allkeys-lru"));
     assert!(advice(&check("baseline", &[argo]), "cache-never-evicts").contains("revoked tokens"));
 }
 
 #[test]
 fn safe_fixes_never_activate_eviction_on_a_queue() {
     let mut broker = fixture("policy-wakes").remove(0);
-    assert_eq!(fixed("--ruleset 0.4", &broker), arguments(&broker));
-    let repaired = fixed("--ruleset 0.4 --unsafe", &broker);
+    assert_eq!(fixed("", &broker), arguments(&broker));
+    let repaired = fixed("--unsafe", &broker);
     assert!(
         repaired.contains("noeviction") && repaired.contains("96mb") && !repaired.contains("allkeys"),
         "{repaired}"
     );
     // Without a maxmemory, a first limit would have the server killed.
     broker["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"memory": "1Gi"}});
-    assert!(!run("fix - --ruleset 0.4", &[broker]).out.contains("limits"));
+    assert!(!fix("", &[broker]).out.contains("limits"));
 }
 
 #[test]
-fn cache_gets_no_durability_warnings_but_keeps_its_denials() {
+fn cache_gets_no_finding_on_durability() {
     let unsaved = server("--save ''");
     assert!(finding(&check("production", std::slice::from_ref(&unsaved)), "persistence-off").is_object());
     assert!(finding(&check("production", &[declared("cache", unsaved)]), "persistence-off").is_null());
-    let ephemeral = [declared("cache", server("--appendonly yes"))];
-    assert!(finding(&check("baseline", &ephemeral), "storage-ephemeral").is_null());
-    assert_eq!(finding(&check("production", &ephemeral), "storage-ephemeral")["action"], "deny");
+    let ephemeral = server("--appendonly yes");
+    assert_eq!(finding(&check("production", std::slice::from_ref(&ephemeral)), "storage-ephemeral")["action"], "deny");
+    let cache = [declared("cache", ephemeral)];
+    for profile in ["baseline", "production"] {
+        assert!(finding(&check(profile, &cache), "storage-ephemeral").is_null(), "{profile}");
+    }
 }
 
 #[test]
@@ -108,27 +109,25 @@ fn resilient_profile_checks_explicit_maxmemory_against_its_own_threshold() {
     let message = finding(&check("resilient", &objects), "maxmemory-above-ratio")["message"].to_string();
     assert!(message.contains("768mb") && message.contains("481mb"), "{message}");
     assert!(finding(&check("production", &objects), "maxmemory-above-ratio").is_null());
-    assert!(fixed("--ruleset 0.4 --profile resilient --unsafe", &objects[0]).contains("481mb"));
-    assert!(fixed("--ruleset 0.3 --profile resilient --unsafe", &objects[0]).contains("768mb"));
+    assert!(fixed("--profile resilient --unsafe", &objects[0]).contains("481mb"));
 }
 
 #[test]
 fn only_resilient_or_a_policy_limits_subscribers() {
     let small = statefulset("redis").limit("128Mi").args(&["redis-server"]).build();
     let rule = "subscriber-buffer-not-sized";
-    let policy =
-        policy_file("purpose-pubsub", &format!("{}    {rule}: mutate\n", only("baseline", &[rule], "ruleset: '0.4'")));
-    assert!(!fixed("--ruleset 0.4", &small).contains("pubsub"));
-    for options in ["--ruleset 0.3", "--ruleset 0.4 --profile resilient", &format!("--policy {policy}")] {
+    let policy = policy_file("purpose-pubsub", &format!("{}    {rule}: mutate\n", only("baseline", &[rule], "")));
+    assert!(!fixed("", &small).contains("pubsub"));
+    for options in ["--profile resilient", &format!("--policy {policy}")] {
         assert!(fixed(options, &small).contains("pubsub"), "{options}");
     }
 }
 
 #[test]
-fn explicit_noeviction_keeps_snapshots_enabled_from_ruleset_0_4() {
+fn explicit_noeviction_keeps_snapshots_enabled() {
     let workload = server("--maxmemory-policy noeviction");
-    assert!(fixed("--ruleset 0.3", &workload).contains("--save"));
-    assert!(!fixed("--ruleset 0.4 --unsafe", &workload).contains("--save"));
+    assert!(fixed("", &server("")).contains("--save"));
+    assert!(!fixed("--unsafe", &workload).contains("--save"));
 }
 
 #[test]
@@ -151,7 +150,7 @@ fn sizes_for_a_purpose_need_no_fix_under_their_profile() {
             let mut workload = documents(&run(&command, &[]).out).remove(0);
             workload["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:7.4");
             assert_eq!(arguments(&workload).contains("allkeys-lru --appendonly no"), purpose == "cache");
-            assert_eq!(fixed(&format!("--ruleset 0.4 --unsafe --profile {profile}"), &workload), arguments(&workload));
+            assert_eq!(fixed(&format!("--unsafe --profile {profile}"), &workload), arguments(&workload));
             let rules = check(profile, &[workload])["summary"]["byRule"].to_string();
             assert!(
                 !["memory", "queue", "evict", "burst"].iter().any(|word| rules.contains(word)),
@@ -170,11 +169,11 @@ fn maxmemory_fix_for_argo_cd_warns_about_revoked_tokens() {
     let argo = labelled("argocd-redis-ha", server("--save '' --maxmemory 0 --maxmemory-policy volatile-lru"));
     let other = labelled("shop", argo.clone());
     for (workload, is_named) in [(declared("cache", argo.clone()), true), (argo, true), (other, false)] {
-        for command in ["fix - --ruleset 0.4", "try - --ruleset 0.4", "try - --ruleset 0.2"] {
-            let answer = run(command, std::slice::from_ref(&workload));
+        let objects = [workload];
+        for answer in [fix("", &objects), run("try -", &objects)] {
             let text = answer.out + &answer.err;
-            assert!(text.contains("768mb"), "{command}: {text}");
-            assert_eq!(text.contains("revoked"), is_named, "{command}: {text}");
+            assert!(text.contains("768mb"), "{text}");
+            assert_eq!(text.contains("revoked"), is_named, "{text}");
         }
     }
 }

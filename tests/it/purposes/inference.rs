@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{check, client, declared, finding, labelled, purposes, run, server, to_yaml};
+use super::{check, client, declared, finding, fix, labelled, purposes, run, server, to_yaml};
 use crate::support::command::{conforms, piped};
 use crate::support::policy::{only, policy_file};
 use crate::support::repository::Repository;
@@ -61,7 +61,7 @@ fn cache_is_inferred_only_for_a_dedicated_server_and_gets_no_eviction() {
     assert_eq!(purposes(&check("baseline", &shared)), ["none"]);
     let mut own = shared.map(|object| in_namespace(object, "searxng")).to_vec();
     assert_eq!(purposes(&check("baseline", &own)), ["cache client"]);
-    assert!(!run("fix - --unsafe --ruleset 0.4", &own).out.contains("allkeys"));
+    assert!(!fix("--unsafe", &own).out.contains("allkeys"));
     own.push(in_namespace(client("shop", "image: shop, env: [{name: REDIS_HOST, value: redis}]"), "searxng"));
     assert_eq!(purposes(&check("baseline", &own)), ["none"]);
 }
@@ -73,7 +73,6 @@ fn strictest_inferred_purpose_wins_unless_a_purpose_is_declared() {
     assert_eq!(purposes(&check("baseline", &with_sidekiq(argo))), ["queue client"]);
     assert_eq!(purposes(&check("baseline", &with_sidekiq(declared("cache", server(""))))), ["cache annotation"]);
     assert_eq!(purposes(&check("baseline", &[labelled("cache", server("--maxmemory-policy allkeys-lru"))])), ["none"]);
-    assert_eq!(purposes(&run("check - -o json --ruleset 0.3", &with_sidekiq(server(""))).json()), ["none"]);
 }
 
 #[test]
@@ -82,7 +81,7 @@ fn client_host_resolves_to_the_nearest_service_with_that_name() {
     let alone = to_yaml(&[server(""), headless_service("redis")]);
     let repository =
         Repository::new(&[("a/all.yaml", &with_worker), ("b/all.yaml", &alone), ("c/all.yaml", &with_worker)]);
-    assert_eq!(purposes(&repository.check(". -o json --ruleset 0.4").json()), ["queue client", "none", "queue client"]);
+    assert_eq!(purposes(&repository.check(". -o json").json()), ["queue client", "none", "queue client"]);
 }
 
 #[test]
@@ -95,7 +94,7 @@ fn a_client_may_be_in_another_overlay() {
         ("worker/all.yaml", &to_yaml(&[client("worker", SIDEKIQ)])),
     ];
     let Some(repository) = Repository::with_tools("a_client_may_be_in_another_overlay", &files) else { return };
-    assert_eq!(purposes(&repository.check(". -o json --ruleset 0.4").json()), ["queue client"]);
+    assert_eq!(purposes(&repository.check(". -o json").json()), ["queue client"]);
 }
 
 #[test]
@@ -115,7 +114,7 @@ fn an_inferred_purpose_never_denies() {
     let custom =
         "customRules: [{name: q, action: deny, message: m, expression: \"workload.purpose.value != 'queue'\"}]";
     let rules = ["eviction-drops-data", "queue-not-durable", "maxmemory-missing"];
-    let policy = policy_file("inferred-purpose", &only("production", &rules, &format!("ruleset: '0.4'\n{custom}")));
+    let policy = policy_file("inferred-purpose", &only("production", &rules, custom));
     let command = format!("check - -o json --fail-on deny --policy {policy}");
     let evicting = server("--maxmemory-policy allkeys-lru");
     for objects in [vec![labelled("harbor", evicting.clone())], with_sidekiq(evicting.clone()).to_vec()] {
@@ -141,8 +140,8 @@ fn every_output_shows_the_evidence_for_an_inferred_purpose() {
     assert_eq!(reopened["workloads"], report["workloads"]);
     conforms(&run("inspect - -o json", &objects).json(), "inspect.schema.json");
     let dump = policy_file("purpose-dump", &to_yaml(&objects));
-    let audit = format!("audit --from-dump {dump} --ruleset 0.4 -o json");
-    for command in ["inspect -", "inspect - -o json", "check - --ruleset 0.4 -o html", &audit] {
+    let audit = format!("audit --from-dump {dump} -o json");
+    for command in ["inspect -", "inspect - -o json", "check - -o html", &audit] {
         let output = run(command, &objects).out;
         assert!(output.contains("of Deployment shop/worker") && !output.contains("hunter2"), "{command}: {output}");
     }
@@ -155,7 +154,7 @@ fn application_default_eviction_policy_is_info_unless_the_server_is_shared() {
     assert_eq!(severity(&[sentry("volatile-lru")]), "info");
     assert_eq!(severity(&[sentry("allkeys-lru")]), "high");
     assert_eq!(severity(&with_sidekiq(sentry("volatile-lru"))), "high");
-    assert!(!run("fix - --unsafe --ruleset 0.4", &[sentry("volatile-lru")]).out.contains("noeviction"));
+    assert!(!fix("--unsafe", &[sentry("volatile-lru")]).out.contains("noeviction"));
 }
 
 #[test]

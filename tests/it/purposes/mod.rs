@@ -8,7 +8,7 @@ mod updates;
 
 use serde_json::{Value, json};
 
-use crate::support::command::{Answer, piped};
+use crate::support::command::{Answer, fix_stream, piped};
 use crate::support::releases::documents;
 use crate::support::repository::{Repository, answer};
 use crate::support::statefulset::statefulset;
@@ -47,12 +47,16 @@ fn run(command: &str, objects: &[Value]) -> Answer {
     piped(&command.split_whitespace().collect::<Vec<_>>(), to_yaml(objects))
 }
 
+fn fix(options: &str, objects: &[Value]) -> Answer {
+    fix_stream(&options.split_whitespace().collect::<Vec<_>>(), to_yaml(objects))
+}
+
 fn run_in(repository: &Repository, command: &str) -> Answer {
     answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(command.split_whitespace()))
 }
 
 fn check(profile: &str, objects: &[Value]) -> Value {
-    run(&format!("check - -o json --ruleset 0.4 --profile {profile}"), objects).json()
+    run(&format!("check - -o json --profile {profile}"), objects).json()
 }
 
 /// Returns the first finding of a rule; null if there is none.

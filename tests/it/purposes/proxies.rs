@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{check, client, purposes, run, server, to_yaml};
+use super::{check, client, fix, purposes, run, server, to_yaml};
 use crate::support::repository::Repository;
 use crate::support::statefulset::headless_service;
 
@@ -42,7 +42,7 @@ fn a_queue_behind_a_proxy_is_not_made_to_evict() {
     ] {
         let objects = [evicting_server(), proxy("front", container, configuration), worker("REDIS_HOST")].concat();
         assert_eq!(purposes(&check("baseline", &objects)), ["queue client"], "{container}");
-        let fixed = run("fix - --ruleset 0.4", &objects);
+        let fixed = fix("", &objects);
         assert!(fixed.code == 0 && !fixed.out.contains("768mb"), "{container}: {}", fixed.err);
     }
 }
@@ -57,7 +57,7 @@ fn a_server_whose_purpose_stays_unknown_gets_its_maxmemory() {
     ] {
         let objects = [evicting_server(), proxy("front", container, configuration), worker(variable)].concat();
         assert_eq!(purposes(&check("baseline", &objects)), ["none"], "{configuration}");
-        assert!(run("fix - --ruleset 0.4", &objects).out.contains("768mb"), "{configuration}");
+        assert!(fix("", &objects).out.contains("768mb"), "{configuration}");
     }
 }
 
@@ -72,7 +72,7 @@ fn purpose_is_inferred_through_cyclic_proxies_and_a_single_pod_service() {
     ]
     .concat();
     assert_eq!(purposes(&check("baseline", &objects)), ["queue client"]);
-    assert_eq!(purposes(&run("audit --from-dump - -o json --ruleset 0.4", &objects).json()), ["queue client"]);
+    assert_eq!(purposes(&run("audit --from-dump - -o json", &objects).json()), ["queue client"]);
 }
 
 #[test]
@@ -87,5 +87,5 @@ fn a_proxy_and_its_client_may_be_in_another_overlay() {
     let Some(repository) = Repository::with_tools("a_proxy_and_its_client_may_be_in_another_overlay", &files) else {
         return;
     };
-    assert_eq!(purposes(&repository.check(". -o json --ruleset 0.4").json()), ["queue client"]);
+    assert_eq!(purposes(&repository.check(". -o json").json()), ["queue client"]);
 }

@@ -9,14 +9,11 @@ use serde_json::{Value, json};
 use super::{arguments, declared, labelled, server};
 use crate::support::namespace::{Namespace, first_lookups, warns_of};
 use crate::support::policy::policies_with_only;
+use crate::support::settings::TestSettings;
 use crate::support::statefulset::{config_map, in_namespace};
 
 const RULES: [&str; 5] =
     ["maxmemory-missing", "maxmemory-policy-missing", "cache-never-evicts", "eviction-drops-data", "queue-not-durable"];
-
-fn namespace(profile: &str) -> Namespace {
-    Namespace { policies: policies_with_only(profile, &RULES, "ruleset: '0.4'"), ..Namespace::with_only(profile, &[]) }
-}
 
 fn with_image(image: &str, mut workload: Value) -> Value {
     workload["spec"]["template"]["spec"]["containers"][0]["image"] = json!(image);
@@ -25,7 +22,7 @@ fn with_image(image: &str, mut workload: Value) -> Value {
 
 #[test]
 fn declared_cache_gets_eviction_at_the_next_rollout_and_loses_it_on_rollback() {
-    let mut namespace = namespace("baseline");
+    let mut namespace = Namespace::with_only("baseline", &RULES);
     let cache = declared("cache", server(""));
     let (created, _) = namespace.apply(&server(""), None);
     let (annotated, _) = namespace.apply(&cache, Some(&created));
@@ -41,7 +38,7 @@ fn declared_cache_gets_eviction_at_the_next_rollout_and_loses_it_on_rollback() {
 
 #[test]
 fn declaring_a_running_queue_is_not_denied_and_ends_its_eviction_at_the_next_rollout() {
-    let mut namespace = namespace("production");
+    let mut namespace = Namespace::with_only("production", &RULES);
     let queue = declared("queue", server(""));
     let (created, _) = namespace.apply(&declared("cache", server("")), None);
     let (annotated, verdict) = namespace.apply(&queue, Some(&created));
@@ -54,7 +51,7 @@ fn declaring_a_running_queue_is_not_denied_and_ends_its_eviction_at_the_next_rol
 
 #[test]
 fn declaring_a_purpose_neither_adds_nor_removes_maxmemory_on_update() {
-    let mut namespace = namespace("baseline");
+    let mut namespace = Namespace::with_only("baseline", &RULES);
     let cache = with_image("redis:7.4.9", declared("cache", server("")));
     assert_eq!(arguments(&namespace.apply(&cache, Some(&Arc::new(server("")))).0), "redis-server");
     let evicting = server("--maxmemory-policy allkeys-lru");
@@ -66,8 +63,8 @@ fn declaring_a_purpose_neither_adds_nor_removes_maxmemory_on_update() {
 #[test]
 fn config_map_gets_no_maxmemory_that_would_activate_eviction_on_a_queue() {
     for (purpose, is_bounded) in [("cache", true), ("queue", false)] {
-        let mut namespace = namespace("baseline");
-        namespace.policies = policies_with_only("baseline", &RULES, "ruleset: '0.4'\ndelivery: configmap");
+        let mut namespace = Namespace::new(TestSettings::profile("baseline"));
+        namespace.policies = policies_with_only("baseline", &RULES, "delivery: configmap");
         let mut workload = declared(purpose, server("/conf/redis.conf"));
         let pod = &mut workload["spec"]["template"]["spec"];
         pod["volumes"] = json!([{"name": "conf", "configMap": {"name": "conf"}}]);
@@ -81,11 +78,12 @@ fn config_map_gets_no_maxmemory_that_would_activate_eviction_on_a_queue() {
 
 #[test]
 fn the_webhook_looks_up_nothing_for_a_purpose() {
-    let request = Namespace::request(&Arc::new(labelled("harbor", server(""))), None);
+    let policies = policies_with_only("production", &RULES, "");
     for hook in [Hook::Mutate, Hook::Validate] {
-        let [older, newer] = ["ruleset: '0.3'", "ruleset: '0.4'"].map(|spec| {
-            first_lookups(&policies_with_only("production", &RULES, spec), hook, request.clone(), Snapshot::new())
+        let [unknown, inferred] = ["shop", "harbor"].map(|name| {
+            let request = Namespace::request(&Arc::new(labelled(name, server(""))), None);
+            first_lookups(&policies, hook, request, Snapshot::new())
         });
-        assert_eq!(older, newer);
+        assert_eq!(unknown, inferred);
     }
 }

@@ -12,7 +12,6 @@ use serde_json::Value;
 use super::examples::failing_example;
 use crate::support::namespace::Namespace;
 use crate::support::policy::policies_with_only;
-use crate::support::settings::NEWEST_RULESET;
 use crate::support::settings::TestSettings;
 
 const COMMONEST: [&str; 30] = [
@@ -55,7 +54,7 @@ fn answer(rule: &RuleInfo, profile: &str) -> String {
     // With a rule that fixes only new servers, the webhook looks for Pods and claims, as a whole profile does.
     let rules = [rule.id, "cache-never-evicts"];
     let mut namespace = Namespace {
-        policies: policies_with_only(profile, &rules, &format!("ruleset: '{NEWEST_RULESET}'")),
+        policies: policies_with_only(profile, &rules, ""),
         snapshot: Snapshot::complete(&others.into_iter().map(Arc::new).collect::<Vec<_>>()),
         ..Namespace::new(TestSettings::profile("baseline"))
     };

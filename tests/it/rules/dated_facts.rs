@@ -1,4 +1,4 @@
-//! Findings that come from facts about images and operators, and their weight under older rulesets.
+//! Findings that come from facts about images and operators.
 
 use std::fs;
 
@@ -19,12 +19,12 @@ fn pod(image: &str) -> String {
 }
 
 /// Checks a manifest under a policy that denies one rule, and has all others off.
-fn check(manifest: &str, rule: &str, ruleset: &str) -> Answer {
+fn check(manifest: &str, rule: &str) -> Answer {
     let others = plimsoll::rules::all().into_iter().filter(|info| info.id != rule);
     let off: Vec<String> = others.map(|info| format!("{}: 'off'", info.id)).collect();
     let policy = format!(
         "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: p}}, \
-         spec: {{ruleset: '{ruleset}', rules: {{{}, {rule}: deny}}}}}}",
+         spec: {{rules: {{{}, {rule}: deny}}}}}}",
         off.join(", ")
     );
     let folder = tempfile::tempdir().unwrap();
@@ -38,8 +38,9 @@ fn find(answer: &Answer, rule: &str) -> Option<Value> {
 }
 
 #[test]
-fn a_newer_fact_warns_and_fails_no_run_until_its_ruleset_is_named() {
+fn each_fact_fails_a_run() {
     for (manifest, rule) in [
+        (pod("redis:7.4.8"), "image-known-rce"),
         (pod("redis:7.4.9"), "image-known-rce"),
         (pod("redis:7.0"), "image-known-rce"),
         (pod("bitnamilegacy/redis:latest"), "image-known-rce"),
@@ -49,17 +50,9 @@ fn a_newer_fact_warns_and_fails_no_run_until_its_ruleset_is_named() {
         (VALKEY.replace("FIELDS", "users: [{name: app}]"), "auth-missing"),
         (VALKEY.replace("FIELDS", "config: {shutdown-on-sigterm: save}"), "operator-field-ignored"),
     ] {
-        let before = check(&manifest, rule, "0.2");
-        assert_eq!(before.code, 0, "{manifest}: {}{}", before.out, before.err);
-        assert_eq!(find(&before, rule).unwrap()["action"], "warn", "{manifest}");
-        assert!(check(&manifest, rule, "0.3").code >= 13, "{manifest}");
+        let answer = check(&manifest, rule);
+        assert!(answer.code >= 13 && find(&answer, rule).is_some(), "{manifest}: {}{}", answer.out, answer.err);
     }
-}
-
-#[test]
-fn older_cve_is_still_denied_when_a_newer_cve_also_applies() {
-    let answer = check(&pod("redis:7.4.8"), "image-known-rce", "0.2");
-    assert_eq!((answer.code, &find(&answer, "image-known-rce").unwrap()["action"]), (13, &Value::from("deny")));
 }
 
 #[test]
@@ -69,7 +62,7 @@ fn suggested_operator_field_resolves_the_finding() {
         (VALKEY, "replicas: 1, scheduling: {node: {spread: {shard: {mode: Preferred}}}}", "spread-missing"),
         (VALKEY, "users: [{name: default, passwordSecret: {name: a}}]", "auth-missing"),
     ] {
-        assert_eq!(find(&check(&resource.replace("FIELDS", fields), rule, "0.3"), rule), None, "{fields}");
+        assert_eq!(find(&check(&resource.replace("FIELDS", fields), rule), rule), None, "{fields}");
     }
 }
 
@@ -81,11 +74,7 @@ fn redis_7_directive_is_rejected_only_for_a_known_older_image() {
         ("redis: {customConfig: ['maxmemory-clients 5%']}", false),
         ("redis: {image: 'redis:6.2.6', customConfig: ['maxmemory-clients 5%']}", true),
     ] {
-        assert_eq!(
-            find(&check(&FAILOVER.replace("FIELDS", fields), rule, "0.3"), rule).is_some(),
-            is_refused,
-            "{fields}"
-        );
+        assert_eq!(find(&check(&FAILOVER.replace("FIELDS", fields), rule), rule).is_some(), is_refused, "{fields}");
     }
 }
 
@@ -109,7 +98,7 @@ fn newest_default_storage_class_is_used() {
                  provisioner: pd.csi.storage.gke.io, parameters: {{type: {disk}}}}}"
             ));
         }
-        let answer = check(&objects.join("\n---\n"), "volume-not-ssd", "0.3");
+        let answer = check(&objects.join("\n---\n"), "volume-not-ssd");
         assert_eq!(find(&answer, "volume-not-ssd").is_some(), is_reported, "{hdd_year}");
     }
 }
@@ -128,9 +117,8 @@ fn cve_is_reported_only_for_affected_versions_and_cluster_modes() {
     ] {
         let args = format!("args: [--cluster-enabled, '{cluster}'], image:");
         let manifest = pod(&format!("valkey/valkey:{tag}")).replace("image:", &args);
-        let finding = find(&check(&manifest, rule, "0.4"), rule);
+        let finding = find(&check(&manifest, rule), rule);
         assert_eq!(finding.is_some(), flaw.is_some(), "{manifest}");
         assert!(finding.unwrap_or_default().to_string().contains(flaw.unwrap_or_default()), "{manifest}");
-        assert_eq!(check(&manifest, rule, "0.3").code, 0, "{manifest}");
     }
 }

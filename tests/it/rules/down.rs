@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::outages::outage;
 use crate::support::command::piped;
-use crate::support::policy::{only, policy_file};
+use crate::support::policy::file_with_only;
 use crate::support::repository::Repository;
 
 const FILE: &str = "file-missing";
@@ -19,13 +19,13 @@ const RULES: [&str; 7] = [FILE, POD, ROOT, PASSWORD, SERVICE, CLIENT, SENTINEL];
 const ARGS: &str = "args: [/etc/redis/redis.conf, --requirepass, $(REDISCLI_AUTH)]";
 const PROBE: &str = r#"[sh, -c, "redis-cli ping | grep -q PONG"]"#;
 
-fn policy(minor: u8) -> String {
-    policy_file(&format!("down-{minor}"), &only("production", &RULES, &format!("ruleset: '0.{minor}'")))
+fn policy() -> String {
+    file_with_only("production", &RULES)
 }
 
 /// Lists the findings of these rules, each as `severity rule: message`.
 pub(crate) fn findings(manifests: &str) -> Vec<String> {
-    let answer = piped(&["check", "--policy", &policy(4), "-o", "json", "-"], manifests);
+    let answer = piped(&["check", "--policy", &policy(), "-o", "json", "-"], manifests);
     assert!(matches!(answer.code, 0 | 11..=14), "{}", answer.err);
     describe(&answer.json())
 }
@@ -60,7 +60,7 @@ fn object(kind: &str, version: &str, name: &str, fields: &str) -> String {
 }
 
 #[test]
-fn each_fault_is_found_and_fails_a_run_only_under_its_ruleset() {
+fn each_fault_is_found_and_fails_a_run() {
     for (name, severity, rule) in [
         ("start/bash-in-alpine", "high", FILE),
         ("start/command-is-one-word", "high", FILE),
@@ -83,10 +83,8 @@ fn each_fault_is_found_and_fails_a_run_only_under_its_ruleset() {
         ("sentinel/ip-by-variable", "medium", SENTINEL),
     ] {
         finds(name, &[], &format!("{severity} {rule}:"));
-        for (minor, fails) in [(3, false), (4, true)] {
-            let answer = piped(&["check", "--policy", &policy(minor), "--threshold", severity, "-"], outage(name, &[]));
-            assert_eq!(answer.code != 0, fails, "{name} under 0.{minor}: {}{}", answer.out, answer.err);
-        }
+        let answer = piped(&["check", "--policy", &policy(), "--threshold", severity, "-"], outage(name, &[]));
+        assert!(answer.code >= 13, "{name}: {}{}", answer.out, answer.err);
     }
     passes("start/harmless", &[]);
     passes("clients/harmless", &[]);
@@ -228,13 +226,13 @@ fn secret_contents_are_never_printed_and_audit_ignores_them() {
     for name in ["start/secret-key-misnamed", "start/password-ends-in-newline"] {
         let manifests = outage(name, &[]);
         for format in ["text", "json", "sarif", "html"] {
-            let answer = piped(&["check", "--policy", &policy(4), "-o", format, "-"], &*manifests);
+            let answer = piped(&["check", "--policy", &policy(), "-o", format, "-"], &*manifests);
             assert_eq!(answer.code, 14, "{}", answer.err);
             for text in ["change-me", "Y2hhbmdl", "redis-password"] {
                 assert!(!answer.out.contains(text) && !answer.err.contains(text), "{name} as {format} shows {text}");
             }
         }
-        let audit = piped(&["audit", "-A", "--policy", &policy(4), "-o", "json", "--from-dump", "-"], manifests);
+        let audit = piped(&["audit", "-A", "--policy", &policy(), "-o", "json", "--from-dump", "-"], manifests);
         assert_eq!(describe(&audit.json()), [""; 0]);
     }
 }
@@ -264,7 +262,7 @@ fn flux_may_fill_in_a_password_from_a_secret() {
              spec:\n  path: ./apps\n  sourceRef: {{kind: GitRepository, name: flux-system}}\n{post_build}"
         );
         repository.write("cluster/apps.yaml", &flux);
-        let report = repository.check(". --ruleset 0.4 -o json").json();
+        let report = repository.check(". -o json").json();
         assert_eq!(report["summary"]["workloads"], 1, "{report}");
         assert_eq!(describe(&report).len(), count, "{report}");
     }

@@ -3,15 +3,14 @@
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 
-use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
 use crate::support::command::{piped, plimsoll};
-use crate::support::namespace::{Namespace, warns_of};
+use crate::support::namespace::Namespace;
 use crate::support::settings::TestSettings;
 
 const IMAGE: &str = "ghcr.io/dragonflydb/dragonfly:v1.40.1";
-const STRICTEST: [&str; 4] = ["--profile", "production", "--ruleset", "0.3"];
+const STRICTEST: [&str; 2] = ["--profile", "production"];
 
 /// Parses the fields of a flow mapping, and lays them over a Dragonfly without faults.
 fn over_sound(fields: &str) -> Value {
@@ -170,7 +169,7 @@ fn operators_clients_and_similarly_named_images_are_not_detected_as_servers() {
 }
 
 #[test]
-fn no_run_fails_before_ruleset_0_3() {
+fn broken_or_unjudged_server_fails_a_strict_run() {
     let enterprise =
         json!({"apiVersion": "app.redislabs.com/v1", "kind": "RedisEnterpriseCluster", "metadata": {"name": "rec"}});
     for (object, named, code) in [
@@ -179,12 +178,10 @@ fn no_run_fails_before_ruleset_0_3() {
         (enterprise, "RedisEnterpriseCluster", 1),
     ] {
         for command in [&["check", "-"][..], &["audit", "--from-dump", "-"]] {
-            for (ruleset, code) in [(&[][..], 0), (&["--ruleset", "0.2"][..], 0), (&["--ruleset", "0.3"][..], code)] {
-                let arguments = [command, &["--profile", "production", "--strict", "-o", "json"], ruleset].concat();
-                let answer = piped(&arguments, object.to_string());
-                assert_eq!(answer.code, code, "{arguments:?}: {}{}", answer.out, answer.err);
-                assert!(answer.out.contains(named), "{arguments:?}: {}", answer.out);
-            }
+            let arguments = [command, &["--profile", "production", "--strict", "-o", "json"]].concat();
+            let answer = piped(&arguments, object.to_string());
+            assert_eq!(answer.code, code, "{arguments:?}: {}{}", answer.out, answer.err);
+            assert!(answer.out.contains(named), "{arguments:?}: {}", answer.out);
         }
     }
 }
@@ -201,25 +198,19 @@ fn an_audit_shows_the_resource_in_place_of_its_statefulset() {
 }
 
 #[test]
-fn admission_never_patches_and_denies_only_under_ruleset_0_3() {
+fn admission_denies_and_never_patches() {
     const BROKEN: &str = "resources: {requests: {memory: 64Mi}, limits: {memory: 128Mi}}";
+    let custom = json!({"customRules": [{"name": "never", "expression": "false", "message": "No.", "action": "deny"}]});
     for object in [resource(BROKEN), set(BROKEN)] {
-        for (ruleset, is_denied) in [("", false), ("ruleset: '0.3', ", true)] {
-            let policy = format!(
-                "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: a}}, spec: {{{ruleset}\
-                 extends: production, customRules: [{{name: never, expression: 'false', message: No., action: deny}}]}}}}"
-            );
-            let mut namespace = Namespace::new(TestSettings::profile("production"));
-            namespace.policies = Policies::parse(&[("a.yaml".to_owned(), policy)]).unwrap();
-            let (stored, verdict) = namespace.apply(&object, None);
-            assert_eq!(*stored, object);
-            assert_eq!(verdict.denial.is_some(), is_denied, "{verdict:#?}");
-            assert!(is_denied || warns_of(&verdict, "dragonfly-cannot-start"), "{verdict:#?}");
-            assert!(verdict.judged.iter().all(|judged| judged.finding.rule.starts_with("dragonfly-")), "{verdict:#?}");
-            let mut changed = object.clone();
-            changed["spec"]["replicas"] = json!(3);
-            assert_eq!(namespace.apply(&changed, Some(&stored)).1.denial, None, "an old fault denies no update");
-        }
+        let settings = TestSettings::profile("production");
+        let mut namespace = Namespace { policies: settings.policies_with(custom.clone()), ..Namespace::new(settings) };
+        let (stored, verdict) = namespace.apply(&object, None);
+        assert_eq!(*stored, object);
+        assert!(verdict.denial.as_ref().is_some_and(|text| text.contains("dragonfly-cannot-start")), "{verdict:#?}");
+        assert!(verdict.judged.iter().all(|judged| judged.finding.rule.starts_with("dragonfly-")), "{verdict:#?}");
+        let mut changed = object.clone();
+        changed["spec"]["replicas"] = json!(3);
+        assert_eq!(namespace.apply(&changed, Some(&stored)).1.denial, None, "an old fault denies no update");
     }
 }
 
@@ -330,8 +321,6 @@ fn the_memcached_port_is_open_despite_a_password() {
     assert!(check(&[resource(exposed)]).to_string().contains("memcached port 11211 outside the cluster"));
     finds(&[resource(&format!("{exposed}, authentication: {{clientCaCertSecret: {{name: a, key: b}}}}"))], &[]);
     for fields in [exposed, "snapshot: {cron: '0 * * * *'}", "serviceSpec: {name: dfly}"] {
-        let codes = ["0.3", "0.4"]
-            .map(|ruleset| piped(&["check", "-", "--ruleset", ruleset], resource(fields).to_string()).code);
-        assert_eq!(codes, [0, 14], "{fields}");
+        assert_eq!(piped(&["check", "-"], resource(fields).to_string()).code, 14, "{fields}");
     }
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::sync::Arc;
 
 use plimsoll::engine::{Hook, Verdict};
+use plimsoll::policy::{Action, Policies, Target};
 use plimsoll::rules::{self, RuleInfo};
 use regex::Regex;
 use serde_json::{Value, json};
@@ -73,12 +74,8 @@ fn said(rule: &RuleInfo, objects: &[Value]) -> String {
 
 /// Returns a policy file in which only this rule is on: as in `baseline`, or as a warning if it is off there.
 fn policy_for(rule: &RuleInfo) -> String {
-    if rule.profiles.baseline.action != rules::ProfileAction::Off {
-        // A later rule that adds a directive is off until its ruleset is named.
-        if rule.adds_directive.is_some() && rule.since > (0, 1) {
-            let ruleset = format!("ruleset: '{}.{}'", rule.since.0, rule.since.1);
-            return policy_file(&format!("{}-named", rule.id), &only("baseline", &[rule.id], &ruleset));
-        }
+    let baseline = Policies::profile("baseline").unwrap();
+    if baseline.of(&Target::namespace("")).action(rule.id, rule.severity).0 != Action::Off {
         return file_with_only("baseline", &[rule.id]);
     }
     policy_file(&format!("{}-on", rule.id), &format!("{}    {}: warn\n", only("baseline", &[rule.id], ""), rule.id))

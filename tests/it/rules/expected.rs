@@ -113,7 +113,9 @@ fn non_redis_workloads_are_not_detected_as_redis() {
             continue;
         }
         let answer = plimsoll(&["check", "--threshold", "info", "--profile", "production", "-o", "json", &path]);
-        assert_eq!((answer.code, &answer.json()["findings"]), (0, &json!([])), "{path}");
-        assert_eq!(answer.err.is_empty(), !path.contains("redis-enterprise-cluster"), "{path}: {}", answer.err);
+        // It is a Redis, but one that Plimsoll can't judge.
+        let is_unjudged = path.contains("redis-enterprise-cluster");
+        assert_eq!((answer.code, &answer.json()["findings"]), (i32::from(is_unjudged), &json!([])), "{path}");
+        assert_eq!(answer.err.is_empty(), !is_unjudged, "{path}: {}", answer.err);
     }
 }

@@ -10,7 +10,6 @@ use serde_json::Value;
 
 use crate::support::command::{plimsoll, root};
 use crate::support::renewal::{assert_file_holds, is_blessing};
-use crate::support::settings::NEWEST_RULESET;
 
 /// The shipped profiles, in the order in which `plimsoll explain` names them.
 const PROFILES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
@@ -66,13 +65,8 @@ fn the_schema_of_inspect_is_up_to_date() {
     assert_file_holds(&file, &format!("{:#}\n", report::models_schema()));
 }
 
-/// A profile with the full action of every rule.
 fn profile(name: &str) -> (&str, Policies) {
-    let policy = format!(
-        "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: {name}}}, \
-         spec: {{extends: {name}, ruleset: '{NEWEST_RULESET}'}}}}"
-    );
-    (name, Policies::parse(&[(name.to_owned(), policy)]).unwrap())
+    (name, Policies::profile(name).unwrap())
 }
 
 /// What `plimsoll explain` prints into a pipe.
@@ -91,8 +85,8 @@ fn notice_page(notice: &rules::Notice) -> String {
 fn index() -> String {
     let mut text = "# Rules\n\nThese pages are written from the rules themselves. `plimsoll explain RULE` prints one, and says \
                     how to silence the rule.\n\n\
-                    The table gives each profile's [action](../glossary.md#action) under the newest [ruleset](../rulesets.md), \
-                    for findings of the severity named.\n`plimsoll init` sets up that ruleset and the profile `bounded`. \
+                    The table gives each profile's [action](../glossary.md#action) for findings of the severity named.\n\
+                    `plimsoll init` sets up the profile `bounded`. \
                     \"mutate, else deny\" means that the webhook fixes the problem where that is safe,\nand otherwise \
                     refuses the workload.\n\n\
                     | rule | severity | baseline | production | cache | resilient | bounded | what is wrong |\n\

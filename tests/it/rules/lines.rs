@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::support::command::{plimsoll, root};
 use crate::support::repository::Repository;
 
-const SETTINGS: &str = "profile = \"production\"\nruleset = \"0.6\"\nthreshold = \"info\"\n";
+const SETTINGS: &str = "profile = \"production\"\nthreshold = \"info\"\n";
 
 const RESTRICTED: &str = r#"apiVersion: v1
 kind: Namespace

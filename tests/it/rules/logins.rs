@@ -25,20 +25,19 @@ fn list_messages(repository: &Repository, rule: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_client_without_the_password_fails_only_under_its_ruleset() {
+fn a_client_without_the_password_fails_a_run() {
     let repository = Repository::new(&[("redis.yaml", &format!("---{SERVER}")), ("web.yaml", &client("jobs", ""))]);
     assert_eq!(
         list_messages(&repository, "client-misses-server"),
         ["Deployment shop/web has no password, so the server answers it with NOAUTH"]
     );
-    let others = repository.check(". -o json --ruleset 0.6").json();
+    let others = repository.check(". -o json").json();
     let others = others["findings"].as_array().unwrap().iter().map(|finding| &finding["rule"]);
     let ignores = others.filter(|rule| *rule != "client-misses-server");
     let ignores: Vec<String> =
         ignores.map(|rule| format!("[[ignore]]\nrule = {rule}\nreason = \"another test\"\n")).collect();
     repository.write("plimsoll.toml", &ignores.concat());
-    assert_eq!(repository.check(". --ruleset 0.4 --threshold medium").code, 0);
-    assert_ne!(repository.check(". --ruleset 0.6 --threshold medium").code, 0);
+    assert_eq!(repository.check(". --threshold medium").code, 13);
 }
 
 #[test]
@@ -84,8 +83,7 @@ spec:
 
 /// Makes a repository whose folder `prod` has the values of a chart with this server.
 fn release(test: &str) -> Option<Repository> {
-    let settings =
-        "ruleset = \"0.6\"\nprofile = \"production\"\n[[chart]]\npath = \"chart\"\nvalues = [\"prod/values.yaml\"]\n";
+    let settings = "profile = \"production\"\n[[chart]]\npath = \"chart\"\nvalues = [\"prod/values.yaml\"]\n";
     let template =
         format!("---{SERVER}").replacen("metadata: {", "metadata: {labels: {helm.sh/chart: jobs-1.0.0}, ", 1);
     let files = [

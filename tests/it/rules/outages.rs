@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::support::command::{piped, root};
-use crate::support::policy::{only, policy_file};
+use crate::support::policy::file_with_only;
 
 const LOGIN: &str = "replication-cannot-authenticate";
 const UNREACHABLE: &str = "master-unreachable";
@@ -21,14 +21,13 @@ pub(super) fn outage(name: &str, edits: &[(&str, &str)]) -> String {
     text
 }
 
-fn policy(rule: &str, ruleset: &str) -> String {
-    let spec = if ruleset.is_empty() { String::new() } else { format!("ruleset: '{ruleset}'") };
-    policy_file(&format!("outage-{rule}-{}", ruleset.replace('.', "")), &only("production", &[rule], &spec))
+fn policy(rule: &str) -> String {
+    file_with_only("production", &[rule])
 }
 
 /// Lists the findings of one rule under `production`.
 pub(crate) fn findings(rule: &str, manifests: &str) -> Vec<Value> {
-    let report = piped(&["check", "--policy", &policy(rule, "0.3"), "-o", "json", "-"], manifests).json();
+    let report = piped(&["check", "--policy", &policy(rule), "-o", "json", "-"], manifests).json();
     report["findings"].as_array().unwrap().iter().filter(|finding| finding["rule"] == rule).cloned().collect()
 }
 
@@ -60,7 +59,7 @@ pub(crate) fn set(name: &str, pods: u64, mut container: Value) -> String {
 }
 
 #[test]
-fn each_outage_is_found_and_fails_a_run_only_under_its_ruleset() {
+fn each_outage_is_found_and_fails_a_run() {
     for (name, rule, severity) in [
         ("default-user-off-no-masteruser", LOGIN, "high"),
         ("egress-closed-to-the-master", UNREACHABLE, "high"),
@@ -76,28 +75,15 @@ fn each_outage_is_found_and_fails_a_run_only_under_its_ruleset() {
         ("tls-without-ca", "config-not-accepted", "high"),
         ("user-and-aclfile", "config-not-accepted", "high"),
     ] {
-        let manifests = outage(name, &[]);
-        for (ruleset, fails) in [("", false), ("0.3", true)] {
-            let answer =
-                piped(&["check", "--policy", &policy(rule, ruleset), "--threshold", severity, "-"], &*manifests);
-            assert!(answer.out.contains(rule), "{name}: {}{}", answer.out, answer.err);
-            assert_eq!(answer.code != 0, fails, "{name} under {ruleset:?}: {}{}", answer.out, answer.err);
-        }
+        let answer = piped(&["check", "--policy", &policy(rule), "--threshold", severity, "-"], outage(name, &[]));
+        assert!(answer.code >= 13 && answer.out.contains(rule), "{name}: {}{}", answer.out, answer.err);
     }
 }
 
 #[test]
-fn new_check_of_an_existing_rule_denies_only_under_its_ruleset() {
-    const RULE: &str = "config-not-accepted";
-    let named = policy_file("outage-named", &format!("{}    {RULE}: deny\n", only("production", &[RULE], "")));
-    let older = set("jobs", 1, json!({"args": ["--maxmemory", "1Gi"]}));
-    for (policy, action) in
-        [(policy(RULE, ""), "warn"), (named, "warn"), (policy(RULE, "0.2"), "warn"), (policy(RULE, "0.3"), "deny")]
-    {
-        for (manifests, action) in [(outage("tls-without-ca", &[]), action), (older.clone(), "deny")] {
-            let report = piped(&["check", "--policy", &policy, "-o", "json", "-"], manifests).json();
-            assert_eq!(report["findings"][0]["action"], action, "{policy}");
-        }
+fn configuration_that_the_server_refuses_is_denied() {
+    for manifests in [outage("tls-without-ca", &[]), set("jobs", 1, json!({"args": ["--maxmemory", "1Gi"]}))] {
+        assert_eq!(findings("config-not-accepted", &manifests)[0]["action"], "deny", "{manifests}");
     }
 }
 

@@ -26,7 +26,7 @@ fn with_values(values: &str) -> String {
 }
 
 #[test]
-fn examples_fail_only_under_their_ruleset_and_fixed_ones_are_silent() {
+fn examples_fail_and_fixed_ones_are_silent() {
     let Some(repository) = repository("releases::examples") else { return };
     for (rule, place) in
         [(IGNORED, "release.yaml:9"), (RANDOM, "templates/server.yaml:2"), (UNDEFINED, "apps/cache/cache.yaml:12")]
@@ -35,8 +35,7 @@ fn examples_fail_only_under_their_ruleset_and_fixed_ones_are_silent() {
         let places = repository.places(".", rule);
         assert!(places.len() == 1 && places[0].ends_with(place), "{rule}: {places:?}");
         let policy = file_with_only("baseline", &[rule]);
-        assert_eq!(repository.check(&format!(". --policy {policy}")).code, 0, "{rule}");
-        assert!(repository.check(&format!(". --policy {policy} --ruleset 0.4")).code >= 13, "{rule}");
+        assert!(repository.check(&format!(". --policy {policy}")).code >= 13, "{rule}");
         repository.write("release.yaml", &example(rule, "Fixed"));
         says(&repository, ".", rule, "");
     }

@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use crate::support::command::{Answer, piped, plimsoll, root};
 use crate::support::namespace::Namespace;
-use crate::support::policy::policies_with_only;
 use crate::support::releases::documents;
 
 fn path_of(case: &str) -> String {
@@ -15,7 +14,7 @@ fn path_of(case: &str) -> String {
 }
 
 fn check(case: &str, format: &str) -> Answer {
-    plimsoll(&["check", &path_of(case), "--profile", "production", "--ruleset", "0.2", "-o", format])
+    plimsoll(&["check", &path_of(case), "--profile", "production", "-o", format])
 }
 
 #[test]
@@ -62,9 +61,8 @@ fn reported_plain_text_password_is_never_printed() {
 }
 
 /// Sends the update from the first to the second workload of a case.
-fn update(case: &str, rule: &str, ruleset: &str) -> Verdict {
+fn update(case: &str, rule: &str) -> Verdict {
     let mut namespace = Namespace::with_only("production", &[rule]);
-    namespace.policies = policies_with_only("production", &[rule], &format!("ruleset: '{ruleset}'"));
     let objects = documents(&std::fs::read_to_string(root().join(path_of(case))).unwrap());
     let (workloads, others): (Vec<Value>, Vec<Value>) =
         objects.into_iter().partition(|object| object["apiVersion"] == "apps/v1");
@@ -77,15 +75,14 @@ fn update(case: &str, rule: &str, ruleset: &str) -> Verdict {
 }
 
 #[test]
-fn an_image_that_cannot_read_the_claim_is_denied_from_ruleset_0_2_on() {
-    let denial = update("redis-74-claim-to-valkey-8", "image-cannot-read-data", "0.2").denial.unwrap();
+fn an_image_that_cannot_read_the_claim_is_denied() {
+    let denial = update("redis-74-claim-to-valkey-8", "image-cannot-read-data").denial.unwrap();
     assert!(denial.contains("Valkey 8 refuses the files that Redis 7 has written (RDB format 12)"), "{denial}");
-    assert_eq!(update("redis-74-claim-to-valkey-8", "image-cannot-read-data", "0.1").denial, None);
 }
 
 #[test]
 fn a_command_that_is_renamed_over_an_append_only_file_is_a_warning() {
-    let verdict = update("rename-while-aof-holds-it", "rename-hides-aof-command", "0.2");
+    let verdict = update("rename-while-aof-holds-it", "rename-hides-aof-command");
     assert_eq!(verdict.denial, None);
     assert!(verdict.warnings.iter().any(|warning| warning.contains("renames FLUSHALL")), "{:?}", verdict.warnings);
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::support::command::{piped, plimsoll};
+use crate::support::command::{fix_stream, piped, plimsoll};
 use crate::support::repository::Repository;
 
 /// What is found on a release of `tests/fixtures/servers` under a profile.
@@ -45,14 +45,13 @@ fn a_directive_that_a_newer_release_may_have_is_a_warning() {
     }
 }
 
-/// Release 0.3 wrote no directive for such a server, and one that a Helm upgrade added would restart it.
 #[test]
 fn post_renderer_leaves_a_config_with_a_newer_directive_unchanged() {
     let manifest = include_str!("../../fixtures/servers/newer-directive.yaml").replace("--maxmemory, 512mb, ", "");
     assert!(piped(&["check", "-"], manifest.as_str()).out.contains("maxmemory-missing"));
     let unlimited = manifest.replace("limits: {memory: 1Gi}", "limits: {}");
     for (profile, input) in [("cache", &manifest), ("resilient", &manifest), ("baseline", &unlimited)] {
-        let answer = piped(&["fix", "-", "--profile", profile, "--ruleset", "0.3"], input.as_str());
+        let answer = fix_stream(&["--profile", profile], input.as_str());
         assert_eq!((answer.code, &answer.out), (0, input), "{profile}");
     }
 }
@@ -104,8 +103,8 @@ const CLUSTER: &str = include_str!("../../fixtures/servers/cluster-8.12.yaml");
 const LZ4: &str = include_str!("../../fixtures/servers/valkey-lz4.yaml");
 
 /// Checks a manifest under `baseline`. Returns the actions on the findings of one rule.
-fn actions(manifest: &str, ruleset: &str, rule: &str) -> Vec<Value> {
-    let answer = piped(&["check", "-", "--profile", "baseline", "--ruleset", ruleset, "-o", "json"], manifest);
+fn actions(manifest: &str, rule: &str) -> Vec<Value> {
+    let answer = piped(&["check", "-", "--profile", "baseline", "-o", "json"], manifest);
     let report = answer.json();
     let found = of_rule(report["findings"].as_array().unwrap(), rule);
     found.iter().map(|finding| finding["action"].clone()).collect()
@@ -113,35 +112,31 @@ fn actions(manifest: &str, ruleset: &str, rule: &str) -> Vec<Value> {
 
 #[test]
 fn newer_directive_value_is_denied_only_on_a_pinned_version_that_lacks_it() {
-    for ruleset in ["0.1", "0.7"] {
-        for image in ["valkey/valkey:9", "valkey/valkey:latest", "bitnami/valkey:latest", "example.com/valkey:9.2.2"] {
-            let manifest = LZ4.replace("valkey/valkey:9", image);
-            assert!(actions(&manifest, ruleset, "config-not-accepted").is_empty(), "{image}");
-            assert!(actions(&manifest, ruleset, "unknown-fact").contains(&"warn".into()), "{image}");
-        }
-        let pinned = LZ4.replace("valkey/valkey:9", "valkey/valkey:9.1.2");
-        assert_eq!(actions(&pinned, ruleset, "config-not-accepted"), ["deny"]);
+    for image in ["valkey/valkey:9", "valkey/valkey:latest", "bitnami/valkey:latest", "example.com/valkey:9.2.2"] {
+        let manifest = LZ4.replace("valkey/valkey:9", image);
+        assert!(actions(&manifest, "config-not-accepted").is_empty(), "{image}");
+        assert!(actions(&manifest, "unknown-fact").contains(&"warn".into()), "{image}");
     }
+    let pinned = LZ4.replace("valkey/valkey:9", "valkey/valkey:9.1.2");
+    assert_eq!(actions(&pinned, "config-not-accepted"), ["deny"]);
 }
 
-/// The post-renderer has written no directive for such a server, and one that it added now would restart it.
 #[test]
 fn the_post_renderer_adds_no_directive_beside_a_newer_value() {
     let manifest = LZ4.replace("--maxmemory, 512mb, ", "");
-    let answer = piped(&["fix", "-", "--profile", "cache", "--ruleset", "0.6"], manifest.as_str());
+    let answer = fix_stream(&["--profile", "cache"], manifest.as_str());
     assert_eq!(answer.out, manifest);
 }
 
 #[test]
-fn a_cluster_without_tls_is_denied_on_8_12_from_its_ruleset() {
+fn a_cluster_without_tls_is_denied_on_8_12() {
     const RULE: &str = "config-not-accepted";
-    assert_eq!(actions(CLUSTER, "0.7", RULE), ["deny"]);
-    assert_eq!(actions(CLUSTER, "0.6", RULE), ["warn"]);
+    assert_eq!(actions(CLUSTER, RULE), ["deny"]);
     for image in ["redis:8", "redis:latest", "redis"] {
-        assert_eq!(actions(&CLUSTER.replace("redis:8.12.0", image), "0.7", RULE), ["warn"], "{image}");
+        assert_eq!(actions(&CLUSTER.replace("redis:8.12.0", image), RULE), ["warn"], "{image}");
     }
     let waived = CLUSTER.replace("args: [", "args: [--cluster-bus-port-protected-mode, 'no', ");
-    assert!(actions(&waived, "0.7", RULE).is_empty() && actions(&waived, "0.7", "unknown-fact").is_empty());
+    assert!(actions(&waived, RULE).is_empty() && actions(&waived, "unknown-fact").is_empty());
 }
 
 #[test]
@@ -149,9 +144,8 @@ fn the_upgrade_of_a_cluster_without_tls_to_8_12_fails_the_gate() {
     for old_image in ["redis:8.10.2", "redis:8"] {
         let old = CLUSTER.replace("redis:8.12.0", old_image);
         let repository = Repository::new(&[("old/redis.yaml", &old), ("new/redis.yaml", CLUSTER)]);
-        let answer = repository.check("new --before old --ruleset 0.7");
+        let answer = repository.check("new --before old");
         assert_eq!(answer.code, 14, "{}", answer.out);
         assert!(answer.out.contains("does not start") && !answer.out.contains("comes back"), "{}", answer.out);
-        assert_eq!(repository.check("new --before old --ruleset 0.6").code, 0);
     }
 }

@@ -40,9 +40,13 @@ pub(crate) fn without_record(object: &Value) -> Value {
     object
 }
 
-/// Whether a warning comes from this rule.
+/// Whether a warning tells of this rule, in full or in a list of rules.
 pub(crate) fn warns_of(verdict: &Verdict, rule: &str) -> bool {
-    verdict.warnings.iter().any(|warning| warning.starts_with(&format!("{rule}: ")))
+    verdict.warnings.iter().any(|warning| {
+        let text = warning.trim_start_matches("Plimsoll: ");
+        let is_list = text.starts_with("also found: ") || text.starts_with("as before: ");
+        text.starts_with(&format!("{rule}: ")) || (is_list && text.split([' ', ',', ';']).any(|word| word == rule))
+    })
 }
 
 /// The verdict on a request of which each look-up is answered so.

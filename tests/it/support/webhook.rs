@@ -42,7 +42,7 @@ spec:
           livenessProbe: {tcpSocket: {port: 6379}}
 "#;
 
-/// The settings of the tests of single cases, which no later rule or ruleset changes.
+/// The settings of the tests of single cases, which no later rule changes.
 pub(crate) const BASELINE: TestSettings = TestSettings::profile("baseline").with_only(&RULES_IN_CLUSTER_TESTS);
 pub(crate) const PRODUCTION: TestSettings = TestSettings::profile("production").with_only(&RULES_IN_CLUSTER_TESTS);
 
@@ -345,7 +345,7 @@ impl Webhook {
         if silent {
             return std::array::from_fn(|index| self.reviews(&[HOOKS[index]]) > before[index]);
         }
-        // From ruleset 0.7 a denial comes alone, so only an admitted probe shows the mutation.
+        // A denial comes alone, so only an admitted probe shows the mutation.
         if said.contains("Plimsoll refused") {
             said += &send(&PROBE.replace("1gb", "100mb, --save, '', --requirepass, probe"));
         }

@@ -23,7 +23,7 @@ fn claim(more: &Value) -> Value {
 }
 
 #[test]
-fn pvc_that_may_hold_data_withholds_maxmemory_and_waives_only_that_denial() {
+fn pvc_that_may_hold_data_withholds_maxmemory_under_keep_and_waives_only_that_denial() {
     const OLD: &str = "claim data-cache-0 is bound and over ten minutes old";
     for (time, state, why) in [
         ("10:10", json!({}), OLD),
@@ -33,13 +33,15 @@ fn pvc_that_may_hold_data_withholds_maxmemory_and_waives_only_that_denial() {
         ("10:01", json!({"/spec/dataSource": {"kind": "VolumeSnapshot"}}), "claim data-cache-0 has a dataSource"),
         ("10:01", json!({"/metadata/labels": {"velero.io/restore-name": "a"}}), "claim data-cache-0 was restored"),
     ] {
-        for profile in ["baseline", "production", "cache"] {
+        let keep = "maxmemory: {existing: keep}";
+        for (profile, spec) in [("baseline", keep), ("production", keep), ("production", ""), ("cache", "")] {
             let mut namespace = namespace(profile);
-            namespace.policies = namespace.policies.at(format!("2026-01-01T{time}:00Z").parse().unwrap());
+            let now = format!("2026-01-01T{time}:00Z").parse().unwrap();
+            namespace.policies = policies_with_only(profile, &RULES, spec).at(now);
             configure(&mut namespace, "appendonly yes\n");
             namespace.snapshot.insert_object(Arc::new(claim(&state)));
             let (stored, verdict) = namespace.apply(&cache(&[]).build(), None);
-            let is_given = why.is_empty() || profile == "cache";
+            let is_given = why.is_empty() || spec != keep;
             assert_eq!(maxmemory(&stored), if is_given { "192mb" } else { "" }, "{time} {state} {profile}");
             assert_eq!(request(&stored), "256Mi", "a fix that harms no data");
             match profile {
@@ -88,7 +90,10 @@ fn existing_statefulset_gets_maxmemory_according_to_maxmemory_existing() {
         let spec = format!("maxmemory: {{existing: {existing}}}");
         let (given, verdict) = next_rollout(&spec, before, json!(null));
         assert_eq!(given, after, "{existing} {before:?}");
-        if after.is_empty() {
+        if after.is_empty() && before.is_empty() {
+            let first = &verdict.warnings[0];
+            assert!(first.contains("may hold data") && first.contains("`plimsoll adopt statefulset/cache"), "{first}");
+        } else if after.is_empty() {
             let why = if before == HIGHER { "it had 230mb" } else { "it may already hold data" };
             says_why(&verdict, &format!("or run `plimsoll adopt`; not applied: {why}"));
         }

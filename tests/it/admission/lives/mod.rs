@@ -73,6 +73,6 @@ fn request(object: &Value) -> &Value {
 /// A warning of a missing maxmemory with these words.
 #[track_caller]
 fn says_why(verdict: &Verdict, words: &str) {
-    let told: Vec<&String> = verdict.warnings.iter().filter(|told| told.starts_with("maxmemory-missing: ")).collect();
+    let told: Vec<&String> = verdict.warnings.iter().filter(|told| told.contains("maxmemory-missing: ")).collect();
     assert!(told.len() == 1 && told[0].contains(words) && !told[0].ends_with('…'), "{words:?}: {:?}", verdict.warnings);
 }

@@ -22,7 +22,7 @@ fn adopted(mut object: Value) -> Value {
 
 #[track_caller]
 fn assert_warned(verdict: &Verdict, words: &str) {
-    assert!(verdict.denial.is_none() && verdict.warnings.iter().any(|told| told.ends_with(words)), "{verdict:?}");
+    assert!(verdict.denial.is_none() && verdict.warnings.iter().any(|told| told.contains(words)), "{verdict:?}");
 }
 
 #[test]
@@ -32,13 +32,10 @@ fn preexisting_workload_keeps_its_memory_request() {
         let old = Arc::new(cache(&[]).build_as(kind));
         let (next, verdict) = namespace.apply(&cache(&[]).image("redis:8").build_as(kind), Some(&old));
         assert_eq!(request(&next), "64Mi");
-        assert_warned(
-            &verdict,
-            "(192Mi more to schedule), or annotate plimsoll.dev/adopt=true; not applied: it might then fit on no node",
-        );
+        assert_warned(&verdict, "as before: cache: memory-request-below-limit;");
         let (larger, verdict) = namespace.apply(&edited(&next, "limits", "32Gi"), Some(&next));
         assert_eq!(request(&larger), "64Mi");
-        assert_warned(&verdict, "not applied: it might then fit on no node");
+        assert_warned(&verdict, "or annotate plimsoll.dev/adopt=true; not applied: it might then fit on no node");
         let (_, verdict) = namespace.apply(&edited(&next, "requests", "32Mi"), Some(&next));
         assert_eq!(verdict.denial.is_some(), profile == "production", "a lower request is the user's doing");
     }
@@ -95,9 +92,6 @@ fn manually_lowered_request_is_raised_again_with_a_warning() {
     for object in [original, with_image] {
         assert_warned(&mutate(object), "is not lowered to 64Mi; to ask for less, lower the memory limit");
     }
-    assert_warned(
-        &mutate(edited(&ours, "requests", "128Mi")),
-        "fixed: raise the request to the limit (128Mi more to schedule)",
-    );
+    assert_warned(&mutate(edited(&ours, "requests", "128Mi")), "its Pods request 128Mi more memory");
     assert_eq!(mutate(cache(&[]).build()).warnings, [""; 0], "the same manifest again");
 }

@@ -31,7 +31,7 @@ fn create_that_missed_mutation_reports_why_fixes_were_not_applied() {
     let mut namespace = namespace("production");
     configure(&mut namespace, "appendonly yes\n");
     let denial = created_past_mutation(&mut namespace).denial.unwrap();
-    assert!(denial.contains(WHY), "{denial}");
+    assert!(denial.contains("because the mutating webhook gave no answer"), "{denial}");
 }
 
 #[test]

@@ -20,7 +20,7 @@ fn shop(spec: &str) -> Shop {
 }
 
 fn enforcing() -> Shop {
-    shop("ruleset: '0.7'")
+    shop("")
 }
 
 fn annotated(object: &Value, name: &str, value: Option<&str>) -> Value {
@@ -62,11 +62,11 @@ fn annotation_set_at_create_can_change_without_a_restart() {
 }
 
 #[test]
-fn reapply_keeps_ignore_annotations_under_any_mode_and_ruleset() {
+fn reapply_keeps_ignore_annotations_under_any_mode() {
     let manifest = annotated(&resource("replicated"), "purpose", Some("store"));
     let created = enforcing().create(&resource("replicated")).stored;
     let stored = enforcing().admit(&annotated(&created, "purpose", Some("store")), Some(&created)).stored;
-    for spec in ["ruleset: '0.7'", "ruleset: '0.6'", "mode: warn", "mode: observe"] {
+    for spec in ["", "mode: warn", "mode: observe"] {
         let again = shop(spec).admit(&manifest, Some(&stored));
         assert_eq!((&again.stored["spec"], again.mark().is_string()), (&stored["spec"], true), "{spec}");
     }
@@ -75,7 +75,7 @@ fn reapply_keeps_ignore_annotations_under_any_mode_and_ruleset() {
 #[test]
 fn annotation_already_in_the_pod_template_stays_and_warns_on_change() {
     let manifest = annotated(&resource("single"), "purpose", Some("store"));
-    let stored = shop("ruleset: '0.6'").create(&manifest).stored;
+    let stored = manifest.clone();
     assert_eq!(copied_annotations(&stored), json!({"plimsoll.dev/purpose": "store"}));
     let mut shop = enforcing();
     for sent in [&manifest, &stored, &annotated(&stored, "adopt", Some("true"))] {
@@ -102,11 +102,9 @@ fn new_resource_keeps_the_pod_annotations_of_an_orphaned_statefulset() {
 #[test]
 fn annotation_change_that_restarts_pods_gets_a_warning() {
     let stored = enforcing().create(&resource("single")).stored;
-    for spec in ["ruleset: '0.6'", "ruleset: '0.7'\nmode: warn"] {
-        let updated = shop(spec).admit(&annotated(&stored, "adopt", Some("true")), Some(&stored));
-        assert_eq!(copied_annotations(&updated.stored), json!({"plimsoll.dev/adopt": "true"}));
-        updated.warns(RESTARTS);
-    }
+    let updated = shop("mode: warn").admit(&annotated(&stored, "adopt", Some("true")), Some(&stored));
+    assert_eq!(copied_annotations(&updated.stored), json!({"plimsoll.dev/adopt": "true"}));
+    updated.warns(RESTARTS);
     let out = enforcing().admit(&annotated(&stored, "opt-out", Some("true")), Some(&stored));
     out.warns(RESTARTS);
     enforcing().admit(&annotated(&out.stored, "opt-out", None), Some(&out.stored)).warns(RESTARTS);

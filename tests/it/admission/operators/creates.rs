@@ -18,9 +18,8 @@ fn spotahome_gets_options_in_its_command() {
     assert_eq!(created.at("/spec/sentinel/resources/requests/memory"), "128Mi");
     assert_eq!(created.at("/spec/redis/customReadinessProbe/timeoutSeconds"), 5);
     assert!(created.at("/spec/redis/customConfig").is_null() && created.at("/metadata/labels").is_null());
-    created.warns(
-        "; fixed: add `--maxmemory 768mb` to spec.redis.command (0.75 of the limit 1Gi; a save risks an OOM kill above",
-    );
+    created.warns("maxmemory 768mb (maxmemory-missing)");
+    created.warns("cost: failover: a save risks an OOM kill above");
     let mark: Value = serde_json::from_str(created.mark().as_str().unwrap()).unwrap();
     assert_eq!((&mark["v"], &mark["spec.sentinel/resources.requests.memory"]["was"]), (&json!(1), &json!("64Mi")));
 }
@@ -64,7 +63,7 @@ fn opstree_gets_dynamic_config_a_version_warning_and_ignore_annotations() {
     assert_eq!(created.at("/spec/sentinel/resources/requests/memory"), "128Mi");
     assert_eq!(*created.at("/spec/livenessProbe"), json!({"timeoutSeconds": 5, "initialDelaySeconds": 5}));
     assert_eq!(*created.at("/spec/kubernetesConfig/ignoreAnnotations"), json!(["example.com/owner", MARK_ANNOTATION]));
-    created.warns("), but operators before v0.26.0 ignore it");
+    created.warns("dynamicConfig was changed, but operators before v0.26.0 ignore it");
     created.warns("a save risks an OOM kill above about 4000 writes/s");
 }
 
@@ -124,10 +123,11 @@ fn shared_dynamic_config_does_not_override_a_roles_config_file() {
 
 #[test]
 fn possibly_set_maxmemory_is_not_overridden() {
-    for change in ["{maxMemoryPercentOfLimit: 50}", "{additionalRedisConfig: later}"] {
-        let created =
-            Shop::new("production").create(&edited(&resource("single"), &format!("spec: {{redisConfig: {change}}}")));
-        assert!(created.at("/spec/redisConfig/dynamicConfig").is_null() && created.denial.is_none(), "{created:?}");
+    let single = edited(&resource("single"), "spec: {redisConfig: {additionalRedisConfig: later}}");
+    for (profile, waits) in [("baseline", false), ("production", true)] {
+        let created = Shop::new(profile).create(&single);
+        assert!(created.at("/spec/redisConfig/dynamicConfig").is_null(), "{created:?}");
+        assert_eq!(created.denial.map(|denial| denial.contains("apply ConfigMap later first")), waits.then_some(true));
     }
 }
 
@@ -136,7 +136,7 @@ fn maxmemory_is_not_appended_after_an_invalid_dynamic_config_line() {
     let single = edited(&resource("single"), "spec: {redisConfig: {dynamicConfig: [databases 4]}}");
     let created = Shop::new("baseline").create(&single);
     assert_eq!(*created.at("/spec/redisConfig/dynamicConfig"), json!(["databases 4"]));
-    assert!(!created.warnings.contains("fixed: add"), "{}", created.warnings);
+    assert!(!created.warnings.contains("(maxmemory-missing)"), "{}", created.warnings);
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn warn_mode_does_not_patch_and_a_denial_reports_a_missed_mutation() {
     assert!(!warned.is_patched && warned.denial.is_none());
     warned.warns("add `maxmemory 768mb` to spec.config");
     let missed = Shop::new("production").0.decide(Hook::Validate, &Shop::request(&resource("nodes"), None));
-    assert!(missed.denial.unwrap().contains("not applied: the mutating webhook gave no answer"));
+    assert!(missed.denial.unwrap().contains("because the mutating webhook gave no answer"));
 }
 
 #[test]

@@ -14,9 +14,9 @@ struct Life {
     stored: Value,
 }
 
-fn shop(ruleset: &str) -> Shop {
+fn shop() -> Shop {
     let rules = [&RULES[..], &[LOWERED]].concat();
-    Shop::under(policies_with_only("resilient", &rules, &format!("ruleset: '{ruleset}'")))
+    Shop::under(policies_with_only("resilient", &rules, ""))
 }
 
 fn limit(amount: &str) -> String {
@@ -31,7 +31,8 @@ fn manifest(name: &str, amount: &str) -> Value {
 }
 
 impl Life {
-    fn begin(mut shop: Shop, manifest: &Value) -> Self {
+    fn begin(manifest: &Value) -> Self {
+        let mut shop = shop();
         let stored = edited(&shop.create(manifest).stored, "metadata: {generation: 1}");
         Self { shop, stored }
     }
@@ -64,7 +65,7 @@ fn first_limit_decrease_is_denied_after_the_operator_adds_its_finalizer() {
     let own = "spec: {redisConfig: {dynamicConfig: [maxmemory 900mb]}}";
     for manifest in ["single", "replicated", "sharded"].map(|name| manifest(name, "2Gi")) {
         for manifest in [edited(&manifest, own), manifest] {
-            let mut life = Life::begin(shop("0.7"), &manifest);
+            let mut life = Life::begin(&manifest);
             life.update(FINALIZED);
             assert_eq!(life.stored["metadata"]["generation"], 2);
             assert!(life.refuses_lowering(), "{manifest}");
@@ -77,13 +78,15 @@ fn first_limit_decrease_is_denied_after_the_operator_adds_its_finalizer() {
 }
 
 #[test]
-fn first_limit_decrease_only_warns_under_an_older_ruleset() {
-    for (created, now) in [("0.6", "0.6"), ("0.6", "0.7"), ("0.7", "0.6")] {
-        let mut life = Life::begin(shop(created), &manifest("single", "2Gi"));
-        life.update(FINALIZED);
-        life.shop = shop(now);
-        assert!(!life.refuses_lowering(), "{created}, then {now}");
-    }
+fn limit_decrease_only_warns_if_the_first_limits_are_not_recorded() {
+    let own = "{metadata: {generation: 1}, spec: {redisConfig: {dynamicConfig: [maxmemory 900mb]}}}";
+    let mut life = Life { shop: shop(), stored: edited(&manifest("single", "2Gi"), own) };
+    life.update(FINALIZED);
+    let lower =
+        edited(&edited(&life.stored, &limit("256Mi")), "spec: {redisConfig: {dynamicConfig: [maxmemory 100mb]}}");
+    let lowered = life.shop.admit(&lower, Some(&life.stored));
+    assert_eq!(lowered.denial, None);
+    lowered.warns(LOWERED);
 }
 
 #[test]
@@ -94,7 +97,7 @@ fn return_to_an_earlier_limit_is_not_denied() {
     // The operator leaves the generation of a copied resource at 1.
     for manifest in [edited(&small, FINALIZED), small] {
         for is_seen in [true, false] {
-            let mut life = Life::begin(shop("0.7"), &manifest);
+            let mut life = Life::begin(&manifest);
             life.update(FINALIZED);
             if is_seen {
                 life.update(&raise);
@@ -112,7 +115,7 @@ fn return_to_an_earlier_limit_is_not_denied() {
 
 #[test]
 fn limit_decrease_is_allowed_after_changes_that_bypassed_the_webhook() {
-    let mut life = Life::begin(shop("0.7"), &edited(&manifest("single", "2Gi"), FINALIZED));
+    let mut life = Life::begin(&edited(&manifest("single", "2Gi"), FINALIZED));
     for amount in ["256Mi", "2Gi"] {
         life.store(edited(&life.stored, &limit(amount)));
     }
@@ -120,7 +123,7 @@ fn limit_decrease_is_allowed_after_changes_that_bypassed_the_webhook() {
 }
 
 /// A resource that was raised from 256Mi to 2Gi, with its old manifest and the workloads of its servers.
-fn raised(name: &str, ruleset: &str) -> (Life, Value, Vec<Value>) {
+fn raised(name: &str) -> (Life, Value, Vec<Value>) {
     let (workloads, pods): (&[(&str, &str)], u64) = match name {
         "single" => (&[("single", "single")], 1),
         "sharded" => (&[("sharded-leader", "sharded-leader"), ("sharded-follower", "sharded-follower")], 3),
@@ -142,7 +145,7 @@ fn raised(name: &str, ruleset: &str) -> (Life, Value, Vec<Value>) {
         edited(&resource(name), &json!({"spec": spec}).to_string())
     };
     let old = sized("256Mi", "100mb");
-    let mut life = Life::begin(shop(ruleset), &old);
+    let mut life = Life::begin(&old);
     life.update(&json!({"spec": sized("2Gi", "900mb")["spec"]}).to_string());
     let children = workloads.iter().map(|(workload, container)| {
         json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": workload, "namespace": "shop"},
@@ -156,23 +159,22 @@ fn raised(name: &str, ruleset: &str) -> (Life, Value, Vec<Value>) {
 #[test]
 fn old_manifest_is_denied_unless_a_server_is_unready_or_missing() {
     for name in ["single", "sharded", "failover", "nodes"] {
-        let is_denied = |ruleset: &str, change: &dyn Fn(&mut Vec<Value>)| {
-            let (life, old, mut children) = raised(name, ruleset);
+        let is_denied = |change: &dyn Fn(&mut Vec<Value>)| {
+            let (life, old, mut children) = raised(name);
             change(&mut children);
             let answer = life.shop.with(&children).admit(&old, Some(&life.stored));
             assert!(answer.denial.as_ref().unwrap_or(&answer.warnings).contains(LOWERED), "{name}: {answer:?}");
             answer.denial.is_some()
         };
-        assert!(is_denied("0.11", &|_| ()), "{name}");
-        assert!(!is_denied("0.9", &|_| ()), "{name}");
-        assert!(!is_denied("0.11", &|children| drop(children.pop())), "{name}");
+        assert!(is_denied(&|_| ()), "{name}");
+        assert!(!is_denied(&|children| drop(children.pop())), "{name}");
         for trouble in [
             "status: {readyReplicas: null}",
             "status: {updatedReplicas: 0}",
             "status: {replicas: 0, updatedReplicas: 0, readyReplicas: 0}",
             "metadata: {generation: 2}",
         ] {
-            assert!(!is_denied("0.11", &|children| children[0] = edited(&children[0], trouble)), "{name}: {trouble}");
+            assert!(!is_denied(&|children| children[0] = edited(&children[0], trouble)), "{name}: {trouble}");
         }
     }
 }

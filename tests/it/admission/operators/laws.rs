@@ -13,7 +13,7 @@ use crate::support::command::{plimsoll, root};
 use crate::support::left_out::{first_or_all, left_out};
 use crate::support::operators::{edited, resources_to_fix};
 use crate::support::releases::documents;
-use crate::support::settings::{LAW_SETTINGS, TestSettings};
+use crate::support::settings::LAW_SETTINGS;
 
 /// Lists the folders of the recorded resources.
 fn recorded(test: &str) -> Vec<PathBuf> {
@@ -34,7 +34,7 @@ fn read(folder: &std::path::Path, file: &str) -> Vec<Value> {
 /// Calls `law` with each resource, in a namespace that holds its ConfigMaps, under each profile. Outside
 /// `make test-all` the resources take turns with the profiles.
 fn for_each_resource(test: &str, law: impl Fn(&mut Shop, &Value, &str)) {
-    let mut profiles = [&LAW_SETTINGS[..], &[TestSettings::profile("production")]].concat();
+    let mut profiles = LAW_SETTINGS;
     let own = resources_to_fix().into_iter().map(|resource| vec![resource]);
     for objects in own.chain(recorded(test).iter().map(|folder| read(folder, "resource.yaml"))) {
         profiles.rotate_left(1);
@@ -59,7 +59,7 @@ fn reapplying_a_custom_resource_changes_nothing() {
         for sent in [manifest, &merged, &stored] {
             let applied = shop.admit(sent, Some(&stored));
             assert_eq!((&applied.stored, applied.denial), (&stored, None), "{name}");
-            assert!(!applied.warnings.contains("; fixed: "), "{name}: {}", applied.warnings);
+            assert!(!applied.warnings.contains("Plimsoll changed"), "{name}: {}", applied.warnings);
         }
     });
 }
@@ -90,7 +90,8 @@ fn patch_adds_no_new_or_worse_findings() {
                     .any(|old| old.finding.rule == "maxmemory-missing" && old.finding.workload == finding.workload);
             assert!(is_old || was_unbounded, "{name}: {}: {}", finding.rule, finding.message);
         }
-        assert!(!created.warnings.contains("gave no answer"), "{name}: {}", created.warnings);
+        let told = created.denial.as_ref().unwrap_or(&created.warnings);
+        assert!(!told.contains("gave no answer"), "{name}: {told}");
         assert_eq!(created.stored["metadata"]["labels"], manifest["metadata"]["labels"], "{name}");
         assert_eq!(created.is_patched, created.mark().is_string(), "{name}");
     });

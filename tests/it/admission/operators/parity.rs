@@ -21,10 +21,10 @@ const RULES: [&str; 4] =
     ["memory-limit-missing", "memory-request-below-limit", "maxmemory-missing", "maxmemory-above-ratio"];
 
 /// The kinds of warning that belong to no rule, each with words that only it has.
-const REMARKS: [(&str, &str); 11] = [
+const REMARKS: [(&str, &str); 13] = [
     ("demanded", "the policy demands "),
     ("way-back", "to restart it without Plimsoll's values"),
-    ("gitops", "(Argo CD: write it "),
+    ("gitops", "Argo CD may see drift"),
     ("overridden", "the memory request stays "),
     ("quota", " Pods can run now: "),
     ("no-room", "; not fixed: ResourceQuota "),
@@ -32,8 +32,13 @@ const REMARKS: [(&str, &str); 11] = [
     ("deferred", "dry run: "),
     ("early", "before the rollout replaces it can be OOM-killed"),
     ("held-back", "reaches the old Pods at once"),
+    ("falls", "maxmemory falls from "),
+    ("lost", " loses its maxmemory "),
     ("copied", "because the operator copies "),
 ];
+
+/// The starts of the lines that come with any fix or denial.
+const FRAME: [&str; 4] = ["cost: ", "Plimsoll refused ", "  ", "To deploy it as it is"];
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -149,15 +154,18 @@ async fn run(subject: &Subject, case: &Case) -> String {
 
 fn classify(warnings: &[String], denial: &str) -> String {
     let mut kinds = BTreeSet::new();
-    // The write rate and the cost of a fix are lines of their own where the field's name is long.
-    let warnings =
-        warnings.iter().filter(|line| !line.contains("with that maxmemory a save ") && !line.contains(": cost: "));
-    let warned = warnings.map(|line| (if line.contains("; fixed: ") { "fix" } else { "warn" }, line.as_str()));
+    let warned = warnings.iter().map(|line| ("warn", line.trim_start_matches("Plimsoll: ")));
     for (action, line) in warned.chain(denial.lines().map(|line| ("deny", line))) {
         let mut found: Vec<String> =
             REMARKS.iter().filter(|it| line.contains(it.1)).map(|it| it.0.to_owned()).collect();
         let word = line.split(':').next().unwrap();
-        if RULES.contains(&word) || found.is_empty() || action == "deny" {
+        let named = RULES.iter().filter(|rule| line.contains(**rule));
+        if word.starts_with("Plimsoll changed ") {
+            found.extend(named.map(|rule| format!("fix:{rule}")));
+        } else if RULES.contains(&word)
+            || word == "try again"
+            || (found.is_empty() && !FRAME.iter().any(|start| line.starts_with(start)))
+        {
             found.push(format!("{action}:{word}"));
         }
         kinds.extend(found);

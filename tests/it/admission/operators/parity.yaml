@@ -84,9 +84,9 @@ cases:
 - name: opt out
   profile: baseline
   steps: [*create, &out {edits: true, annotations: {plimsoll.dev/opt-out: "true"}}]
-  answer: 256Mi -, warn:Plimsoll, warn:maxmemory-missing, warn:memory-request-below-limit
+  answer: 256Mi -, lost, warn:maxmemory-missing, warn:memory-request-below-limit
   # OpsTree copies the annotation into its Pod template.
-  except: {opstree: "256Mi -, copied, warn:Plimsoll, warn:maxmemory-missing, warn:memory-request-below-limit"}
+  except: {opstree: "256Mi -, copied, lost, warn:maxmemory-missing, warn:memory-request-below-limit"}
 - name: opt out of what the policy demands
   steps: [*create, *out]
   answer: 1Gi 768mb, demanded
@@ -100,26 +100,23 @@ cases:
 - name: remove the limit
   steps: [{memory: [1Gi, 1Gi]}, {memory: [1Gi]}]
   answer: 1Gi 768mb, deny:memory-limit-missing
-  # A Pod template gets its maxmemory back as a fix, and a resource keeps its field.
-  except: &kept {plain: "1Gi 768mb, deny:memory-limit-missing, fix:maxmemory-missing"}
 - name: remove the limit in a dry run
   steps: [{memory: [1Gi, 1Gi]}, {memory: [1Gi], dryRun: true}]
   answer: 1Gi 768mb, deny:memory-limit-missing
-  except: *kept
 - name: a dry run whose denial depends on a LimitRange
+  policy: "replaces: deny"
   steps:
   - memory: [256Mi]
-    skipsMutation: true
     dryRun: true
     beside:
     - apiVersion: v1
       kind: LimitRange
       metadata: {name: all, namespace: shop}
       spec: {limits: [{type: Container, default: {memory: 1Gi}}]}
-  answer: 256Mi -, deferred, deny:maxmemory-missing, unanswered, warn:memory-request-below-limit
+  answer: 256Mi 768mb, deferred, warn:memory-request-below-limit
 - name: lower the limit
   steps: [*create, &lower {memory: [256Mi, 512Mi]}]
-  answer: 512Mi 384mb, fix:maxmemory-missing, fix:memory-request-below-limit, warn:cost
+  answer: 512Mi 384mb, falls, fix:maxmemory-missing, fix:memory-request-below-limit
 - name: go back to the higher limit
   steps: [*create, *lower, *create]
   answer: 1Gi 768mb, fix:maxmemory-missing, fix:memory-request-below-limit
@@ -130,15 +127,15 @@ cases:
 - name: "delivery: deny"
   policy: "delivery: deny"
   steps: [*create]
-  answer: 1Gi -, deny:maxmemory-missing, fix:memory-request-below-limit
+  answer: 1Gi -, deny:maxmemory-missing
 - name: "delivery: configmap"
   policy: "delivery: configmap"
   steps: [*create]
-  answer: 1Gi -, deny:maxmemory-missing, fix:memory-request-below-limit
+  answer: 1Gi -, deny:maxmemory-missing
 - name: "create under replaces: deny"
   policy: "replaces: deny"
   steps: [*create]
-  answer: 256Mi 768mb, deny:memory-request-below-limit, fix:maxmemory-missing
+  answer: 256Mi 768mb, deny:memory-request-below-limit
 - name: "lower the request under replaces: deny"
   policy: "replaces: deny"
   steps: [{memory: [1Gi, 1Gi]}, {memory: [512Mi, 1Gi]}]

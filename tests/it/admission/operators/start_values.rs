@@ -19,10 +19,6 @@ fn shop() -> Shop {
     Shop::under(TestSettings::recommended().policies())
 }
 
-fn released_shop() -> Shop {
-    Shop::under(TestSettings { ruleset: Some("0.9"), ..TestSettings::recommended() }.policies())
-}
-
 fn opstree(kind: &str, change: &str) -> Value {
     let config = json!({"image": IMAGE, "resources": {"limits": {"memory": "256Mi"}, "requests": {"memory": "256Mi"}}});
     let metadata = json!({"name": "cart", "namespace": "shop"});
@@ -141,18 +137,14 @@ fn a_pod_stays_as_sent_unless_its_resource_is_read_and_has_a_maxmemory() {
         assert!(!NewPod::admit(&shop(), &opstree_child(&resource), &[&resource]).is_patched, "{resource}");
     }
     assert!(!NewPod::admit(&shop(), &opstree_child(&bounded), &[]).is_patched);
-    assert!(!NewPod::admit(&released_shop(), &opstree_child(&bounded), &[&bounded]).is_patched);
 }
 
 #[test]
 fn only_an_operators_pod_needs_one_more_lookup() {
     let resource = sending("maxmemory 100mb");
     let child = opstree_child(&resource);
-    let count =
-        |child: &Value| [released_shop(), shop()].map(|shop| NewPod::admit(&shop, child, &[&resource]).lookups.len());
-    let [before, now] = count(&child);
-    assert_eq!(now, before + 1);
-    assert_eq!(count(&edited(&child, "metadata: {ownerReferences: null}")), [before, before]);
+    let count = |child: &Value| NewPod::admit(&shop(), child, &[&resource]).lookups.len();
+    assert_eq!((count(&edited(&child, "metadata: {ownerReferences: null}")), count(&child)), (1, 2));
 }
 
 #[test]
@@ -203,7 +195,6 @@ fn the_next_rollout_of_an_adopted_resource_writes_the_value_with_the_first_limit
     let rolled = shop().admit(&new, Some(&stored));
     assert_eq!(rolled.at("/spec/redisConfig/dynamicConfig/0"), "maxmemory 116mb");
     assert_eq!(rolled.at("/spec/kubernetesConfig/resources/limits/memory"), "256Mi");
-    assert!(!released_shop().admit(&new, Some(&stored)).stored.to_string().contains("maxmemory 116mb"));
 }
 
 #[test]
@@ -212,7 +203,6 @@ fn a_percentage_becomes_an_owned_maxmemory_that_follows_it_and_the_limit() {
         |percent: u8| opstree("Redis", &format!("spec: {{redisConfig: {{maxMemoryPercentOfLimit: {percent}}}}}"));
     let first_line = "/spec/redisConfig/dynamicConfig/0";
     assert_eq!(shop().create(&asking(90)).at(first_line), "maxmemory 192mb");
-    assert!(!released_shop().create(&asking(50)).at("/spec/redisConfig").to_string().contains("maxmemory "));
     let created = shop().create(&asking(50));
     assert_eq!(created.at(first_line), "maxmemory 128mb");
     assert!(!created.warnings.contains("operator-field-ignored"), "{}", created.warnings);

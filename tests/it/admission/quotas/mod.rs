@@ -84,8 +84,8 @@ fn request_raise_that_exceeds_the_quota_is_withheld_with_a_warning() {
         assert_eq!(
             verdict.warnings,
             [format!(
-                "{RULE}: container redis: memory request 512Mi is below the limit 1Gi; not fixed: ResourceQuota team \
-                 allows 2Gi of requests.memory, and 3 Pods of 1Gi do not fit"
+                "Plimsoll: {RULE}: cache: container redis: memory request 512Mi is below the limit 1Gi; not fixed: \
+                 ResourceQuota team allows 2Gi of requests.memory, and 3 Pods of 1Gi do not fit"
             )]
         );
     }

@@ -26,7 +26,8 @@ fn scaled(replicas: u64) -> Value {
 
 #[test]
 fn scale_up_beyond_the_quota_warns_with_the_amounts() {
-    let expected = "not all 5 Pods can run now: ResourceQuota team has 172Mi of requests.memory left, and this asks for 192Mi more";
+    let expected = "Plimsoll: not all 5 Pods can run now: ResourceQuota team has 172Mi of requests.memory left, and \
+                    this asks for 192Mi more";
     for subresource in [Some("scale"), None] {
         assert_eq!(told("enforce", &scaled(5), subresource, quota("300Mi", "128Mi")), [expected], "{subresource:?}");
         assert_eq!(told("warn", &scaled(5), subresource, quota("300Mi", "128Mi")), [expected]);

@@ -83,7 +83,7 @@ fn image_alias_reaches_the_webhook_through_helm_values() {
         let option = args.iter().filter_map(Value::as_str).find(|word| word.starts_with("--image-like")).unwrap();
         let tried = repository.plimsoll(&format!("try redis.yaml --no-config --policy policy.yaml {option}")).out;
         assert!(tried.contains("768mb"), "{tried}");
-        let audited = piped(&["audit", "--ruleset=0.4", "--from-dump", "-"], format!("{rendered}\n---\n{PAGES}"));
+        let audited = piped(&["audit", "--from-dump", "-"], format!("{rendered}\n---\n{PAGES}"));
         assert!(audited.err.contains(&format!("--image-like '{COPY}=redis'")), "{}", audited.err);
     }
 }

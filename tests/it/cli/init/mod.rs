@@ -73,7 +73,7 @@ fn purpose_flags_become_annotations_through_fix() {
     init(&repository, "--purpose cache --purpose shop/cart=store");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", "cache by settings"]);
     repository.plimsoll("fix .");
-    let without_settings = purposes(&repository, ". --no-config --ruleset latest");
+    let without_settings = purposes(&repository, ". --no-config");
     assert_eq!(without_settings, ["queue by labels", "store by annotation", "cache by annotation"]);
 }
 
@@ -111,7 +111,7 @@ fn wrong_arguments_write_nothing() {
         ("--purpose cart=store --purpose shop/cart=cache", "two purposes"),
         ("--purpose store --purpose cache", "only one may have no name"),
         ("--purpose mail=cache", "is a queue, declared by"),
-        ("--ruleset 9.9", "the rulesets are"),
+        ("--ruleset 9.9", "write a number, such as"),
         ("absent", "absent: there is no such"),
         ("redis.yaml", "is a file"),
     ] {
@@ -123,11 +123,12 @@ fn wrong_arguments_write_nothing() {
 
 #[test]
 fn existing_files_are_kept_and_reported() {
-    let files = [("plimsoll.toml", "ruleset = '0.3'\n"), (VALUES, "mode: warn\n"), (WORKFLOW, ""), ("a/b.yaml", REDIS)];
+    let files =
+        [("plimsoll.toml", "ruleset = '0.11'\n"), (VALUES, "mode: warn\n"), (WORKFLOW, ""), ("a/b.yaml", REDIS)];
     let repository = Repository::new(&files);
-    let out = init(&repository, "a --webhook --workflow --ruleset 0.3").out;
+    let out = init(&repository, "a --webhook --workflow --ruleset 0.11").out;
     assert_eq!(out.matches("Kept ").count(), 3, "{out}");
-    assert!(out.contains("plimsoll audit -A --profile baseline --ruleset 0.3\n"), "{out}");
+    assert!(out.contains("plimsoll audit -A\n"), "{out}");
     for options in ["--profile cache", "--ruleset latest", "--purpose cache"] {
         assert_eq!(repository.plimsoll(&format!("init {options}")).code, 2);
     }

@@ -36,9 +36,9 @@ fn the_values_agree_with_existing_settings() {
     for helm in helms("the_values_agree_with_existing_settings") {
         for (settings, options) in [
             ("", "--profile=baseline"),
-            ("ruleset = 0.3\nprofile = 'cache'", "--profile=cache --ruleset=0.3"),
+            ("ruleset = 0.11\nprofile = 'cache'", "--profile=cache --ruleset=0.11"),
             ("ruleset = 'latest'", &format!("--profile=baseline --ruleset={NEWEST_RULESET}")),
-            ("ruleset = '0.5'", "--profile=baseline --ruleset=0.4"),
+            ("ruleset = '0.5'", "--profile=baseline --ruleset=0.11"),
             ("ruleset = '9.9'", &format!("--profile=baseline --ruleset={NEWEST_RULESET}")),
         ] {
             let repository = Repository::new(&[("plimsoll.toml", settings)]);

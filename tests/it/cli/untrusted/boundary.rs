@@ -25,7 +25,7 @@ fn chart_symlink_cannot_leave_the_repository() {
 #[test]
 fn chart_at_the_repository_root_cannot_read_dot_git() {
     let template = r#"{{ fail (print "<" (.Files.Get ".git/config") ">") }}"#;
-    let case = Case::new(&[("templates/fail.yaml", template), ("templates/pod.yaml", POD), (".git/config", PRIVATE)]);
+    let case = Case::new(&[("templates/pod.yaml", &format!("{template}\n{POD}")), (".git/config", PRIVATE)]);
     case.write("Chart.yaml", "apiVersion: v2\nname: c\nversion: 1.0.0").is_refused("<>");
 }
 

@@ -30,7 +30,7 @@ fn exempt_user_is_exempt_only_for_workloads_that_the_policy_matches() {
     let cart = Release { args: too_much(), ..Release::new("cart") };
     let apply = ["apply", "-n", &namespace, "--as", ROBOT, "-f", "-"];
     let ran = cluster.kubectl(&apply, &cart.set().to_string());
-    assert!(ran.ok && ran.stderr.contains("Warning: maxmemory-above-ratio: "), "{}", ran.stderr);
+    assert!(ran.ok && ran.stderr.contains("Warning: maxmemory-above-ratio: cart: "), "{}", ran.stderr);
     let ran = cluster.kubectl(&apply, &release.set().to_string());
     assert!(ran.ok && !ran.stderr.contains("Warning"), "{}", ran.stderr);
     let stored = container(cluster, "statefulset", &namespace, "ledger");

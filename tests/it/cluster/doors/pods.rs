@@ -18,7 +18,9 @@ fn a_bare_pod_is_patched_and_denied_as_a_workload() {
     assert_eq!(stored["resources"]["requests"]["memory"], "1Gi");
     let told = denied(webhook.cluster, &namespace, &bare("other", &too_much()), &[]);
     assert!(
-        told.contains(r#"webhook "pods.validate.plimsoll.dev" denied the request: maxmemory-above-ratio: "#),
+        told.contains(
+            "\"pods.validate.plimsoll.dev\" denied the request: Plimsoll refused Pod other.\nmaxmemory-above-ratio: "
+        ),
         "{told}"
     );
 }
@@ -133,12 +135,13 @@ fn pod_resize_below_maxmemory_plus_overhead_is_denied() {
     // 1.1 x 768 + 12 = 856.8 MiB
     let refused = resize("856Mi");
     assert!(!refused.ok);
-    let expected = r#"webhook "resize.validate.plimsoll.dev" denied the request: maxmemory-above-ratio: "#;
+    let expected = "webhook \"resize.validate.plimsoll.dev\" denied the request: Plimsoll refused this change to Pod cart-0.\n\
+                    maxmemory-above-ratio: ";
     assert!(refused.stderr.contains(expected), "{}", refused.stderr);
     let limit = || child(cluster, &namespace, "cart")["spec"]["containers"][0]["resources"]["limits"]["memory"].clone();
     assert_eq!(limit(), "1Gi");
     let passes = resize("857Mi");
-    assert!(passes.ok && passes.stderr.contains("Warning: maxmemory-above-ratio: "), "{}", passes.stderr);
+    assert!(passes.ok && passes.stderr.contains("Warning: Plimsoll: maxmemory-above-ratio: "), "{}", passes.stderr);
     assert_eq!(limit(), "857Mi");
     assert!(resize("2Gi").ok);
     assert_eq!(child(cluster, &namespace, "cart")["spec"]["containers"][0]["args"], ours("768mb"), "never patched");
@@ -212,7 +215,7 @@ fn a_deployment_is_not_scaled_below_three_sentinels() {
     let scale =
         |to: &str| cluster.kubectl(&["scale", "deployment/votes", "-n", &namespace, &format!("--replicas={to}")], "");
     let refused = scale("2");
-    assert!(!refused.ok && refused.stderr.contains("denied the request: too-few-sentinels: "), "{}", refused.stderr);
+    assert!(!refused.ok && refused.stderr.contains(" votes.\ntoo-few-sentinels: "), "{}", refused.stderr);
     assert_eq!(cluster.get("deployment", &namespace, "votes")["spec"]["replicas"], 3);
     scale("5").done();
     let off = scale("0");

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{denied, too_much};
+use super::{container, denied, ours, too_much};
 use crate::cluster::manifests::{Release, list};
 use crate::cluster::webhook::production;
 use crate::support::control_plane::ControlPlane;
@@ -41,8 +41,8 @@ fn lose(cluster: &ControlPlane, namespace: &str) {
 }
 
 #[test]
-fn restore_keeps_owned_values_and_derives_no_new_maxmemory() {
-    let Some(webhook) = production("restore_keeps_owned_values_and_derives_no_new_maxmemory") else { return };
+fn restore_keeps_owned_values_and_a_restored_claim_gets_a_maxmemory() {
+    let Some(webhook) = production("restore_keeps_owned_values_and_a_restored_claim_gets_a_maxmemory") else { return };
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("restored");
     let release = with_claim(&Release::new("ledger").args);
@@ -58,12 +58,11 @@ fn restore_keeps_owned_values_and_derives_no_new_maxmemory() {
     assert!(mark(&again).is_string());
     assert_eq!(mark(&again), mark(&stored));
     lose(cluster, &namespace);
-    // Its data may be live: a maxmemory that was not there would evict or refuse.
     let restore = ["label", "pvc/data-ledger-0", "velero.io/restore-name=nightly", "-n", &namespace];
     cluster.kubectl(&restore, "").done();
     let told = cluster.apply(&namespace, &claiming(&release).to_string()).stderr;
-    assert!(!cluster.get("statefulset", &namespace, "ledger")["spec"].to_string().contains("--maxmemory\""));
-    assert!(told.contains("maxmemory-missing: ") && told.contains("claim data-ledger-0 was restored"), "{told}");
+    assert_eq!(container(cluster, "statefulset", &namespace, "ledger")["args"], ours("768mb"));
+    assert!(told.contains("if its volume holds over 768mb, it is full from the start"), "{told}");
 }
 
 /// A claim is no proof that it ran so: anybody can make one.

@@ -229,8 +229,7 @@ fn a_custom_rule_denies_in_its_own_words(cluster: &ControlPlane, namespace: &str
         let ran = dry_run(cluster, &ledger(namespace));
         if ran.stderr.contains("custom/own/big-enough") { Ok(ran.stderr) } else { Err(ran.stderr + &ran.stdout) }
     });
-    let last = denial.lines().last().unwrap();
-    assert!(last.ends_with("denied the request: custom/own/big-enough: a ledger of 943718400 bytes"), "{denial}");
+    assert!(denial.contains("StatefulSet ledger.\ncustom/own/big-enough: a ledger of 943718400 bytes\n"), "{denial}");
     let spec = format!(
         "{{workload: {{apiVersion: apps/v1, kind: StatefulSet, namespace: {namespace}, name: ledger}}, \
          rules: [custom/own/big-enough], reason: a reason, expires: '2199-03-01'}}"

@@ -30,13 +30,11 @@ fn rollback_below_the_data_passes_only_if_the_rollout_is_stuck() {
 }
 
 #[test]
-fn old_manifest_is_refused_after_a_raise_and_an_adoption_from_ruleset_0_9() {
-    for (ruleset, is_refused) in [("0.8", false), ("0.9", true)] {
-        let mut site = Site::running(TestSettings::pinned("bounded", ruleset), "workload", Manifest::store(256));
-        site.apply(Manifest::store(1024), "helm");
-        site.adopt();
-        assert_eq!(site.apply(Manifest::store(256), "helm").denial.is_some(), is_refused);
-    }
+fn old_manifest_is_refused_after_a_raise_and_an_adoption() {
+    let mut site = Site::running(TestSettings::recommended(), "workload", Manifest::store(256));
+    site.apply(Manifest::store(1024), "helm");
+    site.adopt();
+    assert!(site.apply(Manifest::store(256), "helm").denial.unwrap().contains("memory-limit-below-data"));
 }
 
 #[test]

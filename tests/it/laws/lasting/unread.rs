@@ -10,24 +10,13 @@ use crate::support::settings::TestSettings;
 const DEFAULTS: Memory = Memory { limit: Some(512), request: Some(512), maxmemory: Some(238) };
 const OVERRIDES: &str = "the added maxmemory 238mb overrides any in the configuration of container redis";
 
-fn under(ruleset: &'static str) -> TestSettings {
-    TestSettings { ruleset: Some(ruleset), ..TestSettings::recommended() }
-}
-
-fn created_under(settings: TestSettings, manifest: Manifest) -> Site {
-    let mut site = Site::running(settings, "workload", manifest);
-    site.stored = site.api.admit(&manifest.build(), Call::default()).object;
-    site.set_ready_pods(1);
-    site
-}
-
 fn with_file() -> Manifest {
     Manifest { unread: Unread::File, ..Manifest::default() }
 }
 
 /// A server with a file from a Secret, as 0.9.0 stored it.
-fn patched_despite_file(ruleset: &'static str) -> Site {
-    let mut site = Site::running(under(ruleset), "workload", with_file());
+fn patched_despite_file() -> Site {
+    let mut site = Site::running(TestSettings::recommended(), "workload", with_file());
     site.stored = serde_json::from_str(include_str!("../../../fixtures/unread/patched-by-0.9.0.json")).unwrap();
     site.set_ready_pods(1);
     site
@@ -41,36 +30,33 @@ fn audit(workload: &Value) -> String {
 }
 
 #[test]
-fn new_server_with_an_unread_file_is_refused_for_its_limit_from_ruleset_0_11() {
-    let create = |ruleset| ApiInMemory::new(under(ruleset).policies()).admit(&with_file().build(), Call::default());
-    let denial = create("0.11").denial.unwrap();
+fn new_server_with_an_unread_file_is_refused_for_its_limit() {
+    let api = ApiInMemory::new(TestSettings::recommended().policies());
+    let denial = api.admit(&with_file().build(), Call::default()).denial.unwrap();
     assert!(denial.contains("memory-limit-missing") && denial.contains("can't read its configuration"), "{denial}");
-    let admitted = create("0.9");
+    let api = ApiInMemory::new(TestSettings::profile("baseline").policies());
+    let admitted = api.admit(&with_file().build(), Call::default());
     assert_eq!((admitted.denial, &admitted.object["spec"]), (None, &with_file().build()["spec"]));
     assert!(admitted.warnings[0].contains("cart gets no memory limit and no maxmemory"), "{:?}", admitted.warnings);
 }
 
 #[test]
 fn values_that_were_written_or_adopted_despite_a_file_stay() {
-    for ruleset in ["0.9", "0.11"] {
-        let mut adopted = Site::running(under(ruleset), "workload", with_file());
-        adopted.adopt();
-        for mut site in [patched_despite_file(ruleset), adopted] {
-            let before = site.stored["spec"].clone();
-            for tool in ["kubectl-client-side-apply", "helm"] {
-                assert_eq!(site.apply(with_file(), tool).denial, None);
-                assert_eq!((site.replace(tool).denial, &site.stored["spec"]), (None, &before));
-            }
-            assert_eq!(Memory::of(&site.next_pod()).maxmemory, Some(238));
-            assert!(audit(&site.stored).contains(OVERRIDES), "{}", audit(&site.stored));
-            for patch_release in [1, 2] {
-                let answer = site.apply(Manifest { patch_release, ..with_file() }, "helm");
-                assert!(answer.denial.is_none() && answer.warnings.join("\n").contains(OVERRIDES), "{answer:?}");
-                assert_eq!(Memory::of(&site.stored["spec"]["template"]), DEFAULTS);
-            }
-            let warnings = site.restart().warnings;
-            assert!(warnings[0].contains(OVERRIDES), "{warnings:?}");
+    for mut site in [patched_despite_file(), Site::adopted("workload", with_file())] {
+        let before = site.stored["spec"].clone();
+        for tool in ["kubectl-client-side-apply", "helm"] {
+            assert_eq!(site.apply(with_file(), tool).denial, None);
+            assert_eq!((site.replace(tool).denial, &site.stored["spec"]), (None, &before));
         }
+        assert_eq!(Memory::of(&site.next_pod()).maxmemory, Some(238));
+        assert!(audit(&site.stored).contains(OVERRIDES), "{}", audit(&site.stored));
+        for patch_release in [1, 2] {
+            let answer = site.apply(Manifest { patch_release, ..with_file() }, "helm");
+            assert!(answer.denial.is_none() && answer.warnings.join("\n").contains(OVERRIDES), "{answer:?}");
+            assert_eq!(Memory::of(&site.stored["spec"]["template"]), DEFAULTS);
+        }
+        let warnings = site.restart().warnings;
+        assert!(warnings[0].contains(OVERRIDES), "{warnings:?}");
     }
 }
 
@@ -79,7 +65,7 @@ fn audit_of_many_workloads_names_those_that_are_overridden() {
     let mut other = Manifest::store(1024).build();
     other["metadata"]["name"] = "other".into();
     for write_to in ["workload", "pods"] {
-        for site in [patched_despite_file("0.11"), Site::adopted(write_to, with_file())] {
+        for site in [patched_despite_file(), Site::adopted(write_to, with_file())] {
             let printed = audit(&json!({"apiVersion": "v1", "kind": "List", "items": [site.stored, other]}));
             assert!(printed.contains("The added maxmemory of StatefulSet shop/cart (238mb) overrides"), "{printed}");
         }
@@ -88,7 +74,7 @@ fn audit_of_many_workloads_names_those_that_are_overridden() {
 
 #[test]
 fn higher_limit_brings_no_advice_to_raise_the_overriding_value() {
-    let mut site = patched_despite_file("0.11");
+    let mut site = patched_despite_file();
     let warnings = site.apply(Manifest { limit: Some(3072), ..with_file() }, "helm").warnings.join("\n");
     assert!(warnings.contains("then loses its keys") && !warnings.contains("fixed-while"), "{warnings}");
 }
@@ -117,7 +103,7 @@ fn adoption_does_not_return_after_the_owner_has_had_a_maxmemory() {
 }
 
 #[test]
-fn update_that_leaves_no_place_is_refused_or_names_the_loss_first() {
+fn update_that_leaves_no_place_is_refused() {
     let copy = "`{match: registry.example.com/redis, like: redis}` to `images`";
     for (before, image, unread, way_out) in [
         (Image::BareRedis, Image::Copy, Unread::Nothing, copy),
@@ -126,16 +112,10 @@ fn update_that_leaves_no_place_is_refused_or_names_the_loss_first() {
         (Image::Bitnami, Image::Bitnami, Unread::Variable, "limit of your own"),
     ] {
         let manifest = Manifest { image: before, ..Manifest::store(1024) };
-        for ruleset in ["0.9", "0.11"] {
-            let mut adopted = Site::running(under(ruleset), "workload", manifest);
-            adopted.adopt();
-            for mut site in [created_under(under(ruleset), manifest), adopted] {
-                let answer = site.apply(Manifest { image, unread, ..manifest }, "helm");
-                assert_eq!(answer.denial.is_some(), ruleset == "0.11", "{image:?} {unread:?}: {answer:?}");
-                let first = answer.denial.as_ref().unwrap_or_else(|| &answer.warnings[0]);
-                assert!(first.contains("its maxmemory 481mb"), "{answer:?}");
-                assert_eq!(first.contains("plimsoll.dev/opt-out"), ruleset == "0.11", "{answer:?}");
-                assert!(format!("{first} {:?}", answer.warnings).contains(way_out), "{answer:?}");
+        for mut site in [Site::created("workload", manifest), Site::adopted("workload", manifest)] {
+            let denial = site.apply(Manifest { image, unread, ..manifest }, "helm").denial.unwrap_or_default();
+            for words in ["its maxmemory 481mb", "plimsoll.dev/opt-out", way_out] {
+                assert!(denial.contains(words), "{image:?} {unread:?}: {denial}");
             }
         }
     }
@@ -170,7 +150,6 @@ fn valkey_with_unread_flags_has_its_maxmemory_in_args() {
     };
     for unread in [Unread::EnvFrom, Unread::Variable] {
         let manifest = Manifest { unread, ..plain };
-        assert_eq!(created_under(under("0.9"), manifest).stored["spec"], manifest.build()["spec"]);
         let mut site = Site::created("workload", manifest);
         assert!(has_args(&site, "481mb"), "{}", site.stored);
         let warnings = site.apply(Manifest { limit: Some(2048), request: Some(2048), ..manifest }, "helm").warnings;
@@ -179,23 +158,21 @@ fn valkey_with_unread_flags_has_its_maxmemory_in_args() {
         let unlimited = Manifest { limit: None, request: None, ..manifest };
         assert!(site.api.admit(&unlimited.build(), Call::default()).denial.is_some());
     }
-    let mut site = created_under(under("0.9"), plain);
+    let mut site = Site::created("workload", plain);
     assert_eq!(site.apply(Manifest { unread: Unread::EnvFrom, ..plain }, "helm").denial, None);
     assert!(has_args(&site, "481mb"), "{}", site.stored);
 }
 
 #[test]
-fn valkey_with_flags_in_a_config_map_gets_args_from_ruleset_0_11() {
+fn valkey_with_flags_in_a_config_map_gets_args() {
     let mut manifest = Manifest { image: Image::Valkey, ..Manifest::store(1024) }.build();
     manifest["spec"]["template"]["spec"]["containers"][0]["envFrom"] = json!([{"configMapRef": {"name": "flags"}}]);
-    for (ruleset, flags, maxmemory) in
-        [("0.11", "--hz 20", Some(481)), ("0.9", "--hz 20", None), ("0.11", "--maxmemory 0", None)]
-    {
-        let api = ApiInMemory::new(under(ruleset).policies());
+    for (flags, maxmemory) in [("--hz 20", Some(481)), ("--maxmemory 0", None)] {
+        let api = ApiInMemory::new(TestSettings::recommended().policies());
         api.put(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "flags"},
             "data": {"VALKEY_EXTRA_FLAGS": flags}}));
         let admitted = api.admit(&manifest, Call::default());
-        assert_eq!(Memory::of(&admitted.object["spec"]["template"]).maxmemory, maxmemory, "{ruleset} {flags}");
+        assert_eq!(Memory::of(&admitted.object["spec"]["template"]).maxmemory, maxmemory, "{flags}");
         assert_eq!(admitted.denial.is_none(), maxmemory.is_some(), "{admitted:?}");
     }
 }

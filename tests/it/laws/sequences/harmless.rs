@@ -14,7 +14,6 @@ use super::subject::{CLAIM, Subject, read_maxmemory};
 use super::{Revision, Walk};
 use crate::support::namespace::Namespace;
 use crate::support::plans::{as_run, bare_template, plan_of, with_plan_of};
-use crate::support::settings::NEWEST_RULESET;
 
 const NOW: &str = "2026-01-01T12:00:00Z";
 
@@ -84,8 +83,6 @@ impl Walk<'_> {
             _ if is_users => true,
             Remains { has_terminating_pod: true, .. } if ran_with.is_some() => maxmemory >= ran_with,
             Remains { has_terminating_pod: true, .. } => maxmemory.is_none(),
-            // Older rulesets never bound a server that finds old data.
-            _ if self.settings.ruleset != Some(NEWEST_RULESET) => maxmemory.is_none(),
             _ if maxmemory.is_none() => {
                 verdict.warnings.first().is_some_and(|first| first.contains("stays without a maxmemory"))
             }

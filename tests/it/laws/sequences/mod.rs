@@ -18,6 +18,7 @@ use self::subject::{CONTAINERS, Subject, Template, read_maxmemory, read_request}
 use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
 use crate::support::plans::{as_run, with_plan_of, writing_to};
+use crate::support::policy::RULES_IN_CLUSTER_TESTS;
 use crate::support::random::Random;
 use crate::support::releases::own_releases;
 use crate::support::settings::TestSettings;
@@ -101,7 +102,6 @@ struct Way {
 /// One workload on its way through a sequence.
 struct Walk<'a> {
     subject: &'a Subject,
-    settings: TestSettings,
     namespace: Namespace,
     enforced: Policies,
     write_to: &'static str,
@@ -131,7 +131,6 @@ impl<'a> Walk<'a> {
         let (enforced, mode) = (namespace.policies.clone(), Mode::Enforce);
         Self {
             subject,
-            settings,
             namespace,
             enforced,
             write_to: way.write_to,
@@ -360,13 +359,18 @@ fn walk_all(settings: TestSettings, places: &[&'static str], mut random: Random)
 }
 
 #[test]
-fn random_updates_add_no_restart_and_keep_maxmemory_under_the_charts_default() {
-    walk_all(TestSettings::chart_default(), &["workload"], Random::for_test(0));
+fn random_updates_add_no_restart_and_keep_maxmemory_under_baseline() {
+    walk_all(TestSettings::profile("baseline"), &["workload"], Random::for_test(0));
 }
 
 #[test]
-fn random_updates_add_no_restart_and_keep_maxmemory_without_a_ruleset() {
-    walk_all(TestSettings::profile("production"), &["workload"], Random::for_test(1));
+fn random_updates_add_no_restart_and_keep_maxmemory_under_production() {
+    // The whole profile would refuse to create most of the releases.
+    walk_all(
+        TestSettings::profile("production").with_only(&RULES_IN_CLUSTER_TESTS),
+        &["workload"],
+        Random::for_test(1),
+    );
 }
 
 #[test]

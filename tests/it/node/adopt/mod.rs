@@ -28,10 +28,18 @@ const NAMESPACE: &str = "fleet";
 const PASSWORD: &str = "only-in-the-secret";
 /// The maxmemory that a limit of 128Mi gives.
 const BOUND: &str = "100663296";
-/// The Pods that get it at once.
-const FITTING: [&str; 6] = ["plain-0", "charted-0", "locked-0", "watched-0", "watched-1", "watched-2"];
+/// The Pods that get a maxmemory at once. That of `unlimited-0` follows from the limit of 288Mi that its data needs.
+const FITTING: [(&str, &str); 7] = [
+    ("plain-0", BOUND),
+    ("charted-0", BOUND),
+    ("locked-0", BOUND),
+    ("watched-0", BOUND),
+    ("watched-1", BOUND),
+    ("watched-2", BOUND),
+    ("unlimited-0", "226492416"),
+];
 /// The other Pods that answer, with the maxmemory that they keep.
-const OTHERS: [(&str, &str); 4] = [("unlimited-0", "0"), ("full-0", "0"), ("renamed-0", "0"), ("own-0", "52428800")];
+const OTHERS: [(&str, &str); 3] = [("full-0", "0"), ("renamed-0", "0"), ("own-0", "52428800")];
 /// The Pods that are written to all the time.
 const LOADED: [&str; 5] = ["plain-0", "charted-0", "locked-0", "watched-0", "full-0"];
 
@@ -99,7 +107,7 @@ impl Fleet {
         let mut fleet = Self { node, clients: Vec::new() };
         node.cluster.namespace(NAMESPACE);
         fleet.deploy(0);
-        for pod in FITTING.into_iter().chain(OTHERS.map(|(pod, _)| pod)) {
+        for (pod, _) in FITTING.into_iter().chain(OTHERS) {
             fleet.await_field(pod, "loading", "0");
         }
         let master = node.cluster.get("pod", NAMESPACE, "watched-0")["status"]["podIP"].as_str().unwrap().to_owned();
@@ -197,15 +205,15 @@ impl Fleet {
 
     /// Lists the processes of all servers that answer.
     fn runs(&self) -> Vec<String> {
-        let pods = FITTING.into_iter().chain(OTHERS.map(|(pod, _)| pod));
-        pods.map(|pod| self.info(pod).remove("run_id").unwrap()).collect()
+        let pods = FITTING.into_iter().chain(OTHERS);
+        pods.map(|(pod, _)| self.info(pod).remove("run_id").unwrap()).collect()
     }
 
     /// Checks the maxmemory of all servers, and that none has lost a key or a write.
     #[track_caller]
-    fn runs_with(&self, of_fitting: &str) {
+    fn runs_with(&self, of_fitting: [(&str, &str); 7]) {
         self.await_writes();
-        for (pod, maxmemory) in FITTING.map(|pod| (pod, of_fitting)).into_iter().chain(OTHERS) {
+        for (pod, maxmemory) in of_fitting.into_iter().chain(OTHERS) {
             let info = self.info(pod);
             assert_eq!((&*info["maxmemory"], &*info["evicted_keys"]), (maxmemory, "0"), "{pod}");
             assert_eq!(info.get("errorstat_OOM"), None, "{pod}");
@@ -248,7 +256,7 @@ fn adopt_sets_maxmemory_on_a_fleet_without_a_restart() {
     for name in ["plain", "charted"] {
         assert_eq!(fleet.annotations(name), ["adopt", "measured"], "{name}");
     }
-    fleet.runs_with(BOUND);
+    fleet.runs_with(FITTING);
     assert!(fleet.shell("plain-0", &fill(2000)).stdout.contains("OOM command not allowed"));
     assert!(!fleet.shell("charted-0", &fill(2000)).done().contains("OOM"));
     assert_eq!(fleet.runs(), runs, "a server has restarted");
@@ -277,7 +285,7 @@ fn the_plan_changes_nothing(fleet: &Fleet) {
     let locked = fleet.plimsoll(&["adopt", "sts/locked", "-n", NAMESPACE, "--live-secrets", "-o", "json"]).done();
     assert!(locked.contains("add `--maxmemory 96mb` to args"), "{locked}");
     assert_eq!(fleet.annotations("plain"), [""; 0]);
-    fleet.runs_with("0");
+    fleet.runs_with(FITTING.map(|(pod, _)| (pod, "0")));
     let asks_for_password = |flags: &[&str]| {
         fleet.plimsoll(&[&["audit", "-A", "--live", "-o", "json"], flags].concat()).stdout.contains("a password for")
     };
@@ -289,19 +297,18 @@ fn those_that_fit_are_bounded(fleet: &Fleet) {
     has_step(&fleet.adopt(&["sts/watched", "-n", NAMESPACE, "--apply", "--yes"]), "watched", "roll-out", "--now");
     assert_eq!(fleet.info("watched-0")["maxmemory"], "0");
     let done = fleet.adopt(&["-A", "--live-secrets", "--apply", "--now", "--yes", "--allow-eviction"]);
-    fleet.runs_with(BOUND);
-    for name in ["plain", "charted", "locked", "watched"] {
+    fleet.runs_with(FITTING);
+    for name in ["plain", "charted", "locked", "watched", "unlimited"] {
         has_step(&done, name, "adopted", "adopted");
         assert_eq!(done[name]["next_rollout"], "kept");
     }
     assert_eq!(done["watched"]["servers"].as_array().unwrap().len(), 3);
     assert_eq!(done["watched"]["changes"][3], "set maxmemory 96mb on watched-0", "the master is the last");
     has_step(&done, "renamed", "roll-out", "renamed-0 refuses CONFIG");
-    has_step(&done, "unlimited", "needs-limit", "needs a limit of 288Mi");
-    has_step(&done, "full", "raise-limit", "raise the limit to 192Mi first");
+    has_step(&done, "full", "raise-limit", "raise the limit to 256Mi first");
     has_step(&done, "dying", "raise-limit", "dying-0 was OOM-killed at 128Mi");
     has_step(&done, "own", "configure", "maxmemory 50mb");
-    for name in ["unlimited", "full", "dying", "own"] {
+    for name in ["full", "dying", "own"] {
         assert_eq!(fleet.annotations(name), [""; 0], "{name}");
     }
     let again = fleet.adopt(&["-A", "--live-secrets", "--apply", "--now", "--yes"]);
@@ -324,8 +331,8 @@ fn undo_restores_them(fleet: &Fleet) {
     assert!(without_password.code == 1 && without_password.stdout.contains("locked-0 may keep its maxmemory"));
     let left: Vec<_> = fleet.adopt(&["-A", "--live-secrets", "--undo", "--yes"]).into_keys().collect();
     assert_eq!(left, ["locked"]);
-    fleet.runs_with("0");
-    for name in ["plain", "charted", "locked", "watched", "renamed"] {
+    fleet.runs_with(FITTING.map(|(pod, _)| (pod, "0")));
+    for name in ["plain", "charted", "locked", "watched", "unlimited", "renamed"] {
         assert_eq!(fleet.annotations(name), [""; 0], "{name}");
     }
 }

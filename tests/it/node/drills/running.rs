@@ -108,7 +108,9 @@ fn full(site: &Site) {
     site.restart_and_count(&["cart-0"], LOGIN, KEYS);
     site.ask("cart", &format!("{LOGIN} config set maxmemory 20mb")).unwrap();
     fill(760);
-    assert!(site.await_advice("full").contains("deploy a memory limit"));
+    let step = site.await_reason("full")["nextSteps"][0].take();
+    let resize = "plimsoll fix . --workload full/cart --memory 256Mi";
+    assert!(step["command"].as_str().unwrap().starts_with(resize), "{step}");
 }
 
 fn expired_certificate(site: &Site) {

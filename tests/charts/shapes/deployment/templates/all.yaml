@@ -33,7 +33,13 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts: [{name: data, mountPath: /data}, {name: config, mountPath: /data/conf}]
         {{- if .Values.metrics.enabled }}
-        - {name: metrics, image: "oliver006/redis_exporter:v1.62.0"}
+        - name: metrics
+          image: oliver006/redis_exporter:v1.62.0
+          {{- if .Values.auth.enabled }}
+          env:
+            - name: REDIS_PASSWORD
+              valueFrom: {secretKeyRef: {name: {{ .Values.auth.usersExistingSecret }}, key: {{ .Values.auth.aclUsers.default.passwordKey }}}}
+          {{- end }}
         {{- end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}-init-scripts}}
