@@ -102,8 +102,17 @@ fn is_unchanged_by_update(review: &Review, prior: &PriorFindings, finding: &Find
     review.request.old.as_deref().is_some_and(keeps_purpose)
         && prior.contains_same_or_worse(finding)
         && !may_prevent_server_start(finding)
+        && !is_withheld_despite_adoption(review, finding)
         // Without the old ConfigMap, a finding only may have been there.
         && name_pruned_config_maps(review).is_none()
+}
+
+/// Returns true if the owner of an adopted workload expects this update to bring a fix, and must learn why it does not.
+fn is_withheld_despite_adoption(review: &Review, finding: &Finding) -> bool {
+    let request = review.request;
+    string_in_map(&request.object, "/metadata/annotations", rules::ADOPT) == Some("true")
+        && request.old.as_deref().is_some_and(|old| old["spec"] != request.object["spec"])
+        && finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some() || fix.no_room.is_some())
 }
 
 fn format_rule_list(heading: &str, findings: Vec<&Finding>, review: &Review, command: &str) -> Vec<String> {
