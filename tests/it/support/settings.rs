@@ -1,4 +1,4 @@
-//! The profile, the ruleset and the rules that a test runs under. The fuzz targets use this file too.
+//! The profile and the rules that a test runs under. The fuzz targets use this file too.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -23,7 +23,6 @@ pub(crate) const LAW_SETTINGS: [TestSettings; 4] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct TestSettings {
     pub(crate) profile: &'static str,
-    pub(crate) ruleset: Option<&'static str>,
     pub(crate) default_memory: Option<&'static str>,
     /// The only rules that are on; `None` for the whole profile.
     pub(crate) rules: Option<&'static [&'static str]>,
@@ -35,17 +34,8 @@ impl TestSettings {
         Self { default_memory: Some("512Mi"), ..Self::profile("bounded") }
     }
 
-    /// What the Helm chart installs without values.
-    pub(crate) const fn chart_default() -> Self {
-        Self::pinned("baseline", "0.2")
-    }
-
-    pub(crate) const fn pinned(profile: &'static str, ruleset: &'static str) -> Self {
-        Self { profile, ruleset: Some(ruleset), default_memory: None, rules: None }
-    }
-
     pub(crate) const fn profile(profile: &'static str) -> Self {
-        Self { profile, ruleset: None, default_memory: None, rules: None }
+        Self { profile, default_memory: None, rules: None }
     }
 
     pub(crate) const fn with_only(self, rules: &'static [&'static str]) -> Self {
@@ -55,24 +45,19 @@ impl TestSettings {
     /// Returns these settings as flags. Only a policy can choose rules.
     pub(crate) fn flags(self) -> Vec<String> {
         let mut flags = vec![format!("--profile={}", self.profile)];
-        flags.extend(self.ruleset.map(|ruleset| format!("--ruleset={ruleset}")));
         flags.extend(self.default_memory.map(|size| format!("--default-memory={size}")));
         flags
     }
 
     /// Returns the same as lines of plimsoll.toml.
     pub(crate) fn toml(self) -> String {
-        let ruleset = self.ruleset.map(|ruleset| format!("ruleset = \"{ruleset}\"\n")).unwrap_or_default();
         let memory = self.default_memory.map(|size| format!("default-memory = \"{size}\"\n")).unwrap_or_default();
-        format!("{ruleset}profile = \"{}\"\n{memory}", self.profile)
+        format!("profile = \"{}\"\n{memory}", self.profile)
     }
 
     /// Returns a RedisPolicy that has these settings beside the fields of `spec`.
     pub(crate) fn policy(self, name: &str, mut spec: Value) -> Value {
         spec["extends"] = json!(self.profile);
-        if let Some(ruleset) = self.ruleset {
-            spec["ruleset"] = json!(ruleset);
-        }
         if let Some(on) = self.rules {
             for rule in plimsoll::rules::all().iter().filter(|rule| !on.contains(&rule.id)) {
                 spec["rules"][rule.id] = json!("off");
@@ -96,7 +81,7 @@ impl TestSettings {
         // Read once: the laws make thousands of namespaces.
         static READ: Mutex<BTreeMap<TestSettings, Policies>> = Mutex::new(BTreeMap::new());
         let read = || match self {
-            Self { profile, ruleset: None, default_memory: None, rules: None } => Policies::profile(profile).unwrap(),
+            Self { profile, default_memory: None, rules: None } => Policies::profile(profile).unwrap(),
             _ => self.policies_with(json!({})),
         };
         READ.lock().unwrap_or_else(PoisonError::into_inner).entry(self).or_insert_with(read).clone()
