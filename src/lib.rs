@@ -6,7 +6,7 @@
 //!
 //! # Example
 //!
-//! Read a workload, and judge it by a shipped profile:
+//! Read a workload, and judge it by a shipped profile. These names are the whole API, and any other may change.
 //!
 //! ```
 //! use std::sync::Arc;
@@ -32,13 +32,16 @@
 //! ```
 
 // These modules hold the parsers, interpreters and basic types.
+#[doc(hidden)]
 pub mod budget;
 mod cel;
 pub mod kubernetes;
 mod needs;
 mod purpose;
+#[doc(hidden)]
 pub mod redis;
 mod shell;
+#[doc(hidden)]
 pub mod yaml;
 
 // These modules build the model of a Redis workload.
@@ -48,11 +51,13 @@ pub mod workload;
 // These modules produce findings, fixes and decisions. Like the modules above, they do no I/O.
 mod diagnosis;
 pub mod engine;
+#[doc(hidden)]
 pub mod patch;
 pub mod policy;
 pub mod rules;
 
 // These modules read input from files, the API server and running Redis servers.
+#[doc(hidden)]
 pub mod cluster;
 mod live;
 mod manifests;
@@ -60,9 +65,11 @@ mod trust;
 
 // These modules compute and format results.
 mod impact;
+#[doc(hidden)]
 pub mod report;
 
 // These modules implement the webhook and the CLI's commands.
+#[doc(hidden)]
 pub mod admission;
 mod adopt;
 mod audit;
@@ -73,6 +80,7 @@ mod sandbox;
 mod sizing;
 
 // This module parses the command line and runs the command.
+#[doc(hidden)]
 pub mod cli;
 
 #[cfg(test)]

@@ -35,28 +35,28 @@ pub struct AdmissionRequest<'a> {
     pub uid: Text<'a>,
     /// The kind of `object`: `Scale` for a scale subresource.
     #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
-    pub kind: GroupVersionKind<'a>,
+    pub(crate) kind: GroupVersionKind<'a>,
     /// The requested resource, such as `statefulsets`. A request to a subresource names the parent resource.
     #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
-    pub resource: GroupVersionResource<'a>,
+    pub(crate) resource: GroupVersionResource<'a>,
     /// The requested subresource, such as `scale` or `resize`.
     #[serde(borrow, default)]
-    pub sub_resource: Option<Text<'a>>,
+    pub(crate) sub_resource: Option<Text<'a>>,
     /// The name of the object; empty until the API server has generated a name from `generateName`.
     #[serde(borrow, default)]
-    pub name: Text<'a>,
+    pub(crate) name: Text<'a>,
     /// The namespace of the object; empty for cluster-scoped objects.
     #[serde(borrow, default)]
-    pub namespace: Text<'a>,
+    pub(crate) namespace: Text<'a>,
     /// The operation: `CREATE`, `UPDATE`, `DELETE` or `CONNECT`.
     #[serde(borrow, default)]
-    pub operation: Text<'a>,
+    pub(crate) operation: Text<'a>,
     /// The user who sent the request to the API server.
     #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
-    pub user_info: UserInfo<'a>,
+    pub(crate) user_info: UserInfo<'a>,
     /// True for a dry run, in which the API server stores nothing.
     #[serde(default, deserialize_with = "unquoted::optional")]
-    pub dry_run: Option<bool>,
+    pub(crate) dry_run: Option<bool>,
     /// The received object, as raw JSON; `None` on DELETE.
     #[serde(borrow, default)]
     pub object: Option<&'a RawValue>,
@@ -93,38 +93,38 @@ impl std::ops::Deref for Text<'_> {
 
 /// A group, version and kind.
 #[derive(Debug, Default, Deserialize)]
-pub struct GroupVersionKind<'a> {
+pub(crate) struct GroupVersionKind<'a> {
     /// The API group; empty for the core group.
     #[serde(borrow, default)]
-    pub group: Text<'a>,
+    pub(crate) group: Text<'a>,
     /// The API version, such as `v1`.
     #[serde(borrow, default)]
-    pub version: Text<'a>,
+    pub(crate) version: Text<'a>,
     /// The kind, such as `StatefulSet`.
     #[serde(borrow, default)]
-    pub kind: Text<'a>,
+    pub(crate) kind: Text<'a>,
 }
 
 /// A group, version and resource.
 #[derive(Debug, Default, Deserialize)]
-pub struct GroupVersionResource<'a> {
+pub(crate) struct GroupVersionResource<'a> {
     /// The API group; empty for the core group.
     #[serde(borrow, default)]
-    pub group: Text<'a>,
+    pub(crate) group: Text<'a>,
     /// The API version, such as `v1`.
     #[serde(borrow, default)]
-    pub version: Text<'a>,
+    pub(crate) version: Text<'a>,
     /// The plural name of the resource, such as `statefulsets`.
     #[serde(borrow, default)]
-    pub resource: Text<'a>,
+    pub(crate) resource: Text<'a>,
 }
 
 /// The user who sent the request to the API server.
 #[derive(Debug, Default, Deserialize)]
-pub struct UserInfo<'a> {
+pub(crate) struct UserInfo<'a> {
     /// The user's name, such as `system:serviceaccount:kube-system:statefulset-controller`.
     #[serde(borrow, default)]
-    pub username: Text<'a>,
+    pub(crate) username: Text<'a>,
 }
 
 #[derive(Default, Deserialize)]
@@ -161,7 +161,7 @@ impl<'a> AdmissionRequest<'a> {
     ///
     /// # Errors
     /// If the object is nested deeper than 128 levels, or contains a number that a `Value` can't represent.
-    pub fn parse_object(&self) -> Result<Option<Value>, EnvelopeError> {
+    pub(crate) fn parse_object(&self) -> Result<Option<Value>, EnvelopeError> {
         parse_optional_object("object", self.object)
     }
 
@@ -169,7 +169,7 @@ impl<'a> AdmissionRequest<'a> {
     ///
     /// # Errors
     /// In the same cases as [`AdmissionRequest::parse_object`].
-    pub fn parse_old_object(&self) -> Result<Option<Value>, EnvelopeError> {
+    pub(crate) fn parse_old_object(&self) -> Result<Option<Value>, EnvelopeError> {
         parse_optional_object("oldObject", self.old_object)
     }
 }
@@ -228,7 +228,7 @@ pub fn write_verdict(uid: &str, verdict: &Verdict) -> Result<Vec<u8>, serde_json
 ///
 /// # Errors
 /// Never fails in practice, because all map keys are strings.
-pub fn write_internal_error(uid: &str, message: &str) -> Result<Vec<u8>, serde_json::Error> {
+pub(crate) fn write_internal_error(uid: &str, message: &str) -> Result<Vec<u8>, serde_json::Error> {
     let status = Status { code: 500, reason: "InternalError", message };
     serialize_admission_response(uid, &Verdict::default(), Some(status))
 }

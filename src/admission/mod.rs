@@ -18,12 +18,9 @@ mod telemetry;
 
 pub(crate) use self::certificate::managed::{CertificateLeader, CertificateNames, CertificateWatch};
 pub use self::certificate::serving::Certificate;
-pub use self::certificate::tls_error::TlsError;
 pub use self::config::{Config, Limits};
-pub use self::decode::envelope_error::EnvelopeError;
 pub(crate) use self::http::router::Health;
-pub use self::review::no_verdict::Unanswered;
 pub use self::review::reviewer::Reviewer;
 pub(crate) use self::server::serve_probes_and_metrics;
 pub use self::server::{Handle, Server};
-pub use self::start_error::StartError;
+pub(crate) use self::start_error::StartError;

@@ -20,7 +20,7 @@ pub const NEEDS: &str = "scripts and configuration files that take less to read"
 /// A counter of the work and memory that are used to read one object. After one charge has failed, all later charges
 /// fail too, so that no result is based on partly read input.
 #[derive(Debug)]
-pub struct Meter {
+pub(crate) struct Meter {
     review: Option<Budget>,
     /// The units of work that may still be spent on reading this object.
     work: Cell<usize>,
@@ -41,9 +41,9 @@ pub struct Meter {
 
 /// The work and memory that one call of [`Meter::measure`] has used.
 #[derive(Debug, Clone, Copy)]
-pub struct Cost {
+pub(crate) struct Cost {
     /// The work that the measured call used. One unit is the time to examine one byte.
-    pub work: usize,
+    pub(crate) work: usize,
     /// The bytes that were still allocated when the measured call returned.
     kept: usize,
     /// The most bytes that were allocated at any time during the measured call.
@@ -69,7 +69,7 @@ impl Default for Meter {
 impl Meter {
     /// Creates a meter for reading one object. Its work is also charged to the budget of the `review`, if there is one.
     #[must_use]
-    pub fn new(review: Option<&Budget>) -> Self {
+    pub(crate) fn new(review: Option<&Budget>) -> Self {
         let is_over = review.is_some_and(Budget::is_spent);
         Self {
             review: review.cloned(),
@@ -87,19 +87,19 @@ impl Meter {
 
     /// Returns true if a budget has run out, so that the object was read only in part.
     #[must_use]
-    pub fn is_spent(&self) -> bool {
+    pub(crate) fn is_spent(&self) -> bool {
         self.state.get() != State::Open
     }
 
     /// Returns true if reading stopped because the review's shared budget ran out or was cancelled. Another review
     /// could read more of the object.
     #[must_use]
-    pub fn is_cut_short(&self) -> bool {
+    pub(crate) fn is_cut_short(&self) -> bool {
         self.state.get() == State::CutShort
     }
 
     /// Calls `run`, and returns its result with the work and memory that it used.
-    pub fn measure<T>(&self, run: impl FnOnce() -> T) -> (T, Cost) {
+    pub(crate) fn measure<T>(&self, run: impl FnOnce() -> T) -> (T, Cost) {
         let (work, memory) = (self.work.get(), self.memory.get());
         let least_before = self.least_memory.replace(memory);
         let result = run();
@@ -114,7 +114,7 @@ impl Meter {
     ///
     /// In that case this meter is charged the cost, so that it runs out at about the same point with and without a
     /// cache. The review's budget is charged only for the work that was really done.
-    pub fn reuse(&self, cost: Cost, is_valid: impl FnOnce() -> bool) -> bool {
+    pub(crate) fn reuse(&self, cost: Cost, is_valid: impl FnOnce() -> bool) -> bool {
         if self.is_spent() || cost.work > self.work.get() || cost.peak > self.memory.get() {
             return false;
         }
@@ -127,12 +127,12 @@ impl Meter {
 
     /// Returns true if the budget ran out after [`Meter::reuse`] had charged for a cached result or for checking it.
     /// Without the cache, the budget might have been enough.
-    pub fn ran_out_with_cache(&self) -> bool {
+    pub(crate) fn ran_out_with_cache(&self) -> bool {
         self.ran_out_with_cache.get()
     }
 
     /// Marks the budget as spent, so that every later charge fails.
-    pub fn give_up(&self) {
+    pub(crate) fn give_up(&self) {
         if !self.is_spent() {
             self.state.set(State::Spent);
             self.ran_out_with_cache.set(self.has_tried_cache.get());
@@ -151,13 +151,13 @@ impl Meter {
     }
 
     /// Returns the bytes of memory that remain; 0 if the budget is spent.
-    pub fn room(&self) -> usize {
+    pub(crate) fn room(&self) -> usize {
         if self.is_spent() { 0 } else { self.memory.get() }
     }
 
     /// Charges work, and returns false if the budget has run out. One unit is the time to examine one byte, about a
     /// nanosecond.
-    pub fn work(&self, bytes: usize) -> bool {
+    pub(crate) fn work(&self, bytes: usize) -> bool {
         let unsettled = self.work_not_charged_to_review.get().saturating_add(bytes);
         if unsettled < WORK_BATCH_SIZE {
             self.work_not_charged_to_review.set(unsettled);
@@ -169,25 +169,25 @@ impl Meter {
 
     /// Charges memory for `bytes` that stay allocated, and the work of writing them. Returns false if the budget has
     /// run out.
-    pub fn keep(&self, bytes: usize) -> bool {
+    pub(crate) fn keep(&self, bytes: usize) -> bool {
         self.work(bytes / WRITTEN_BYTES_PER_WORK_UNIT) && self.subtract_or_mark_spent(&self.memory, bytes)
     }
 
     /// Charges for `bytes` that are allocated and freed at once. Returns false if the budget has run out.
-    pub fn lend(&self, bytes: usize) -> bool {
+    pub(crate) fn lend(&self, bytes: usize) -> bool {
         let fits = self.keep(bytes);
         self.give_back(bytes);
         fits
     }
 
     /// Credits `bytes` of freed memory to the object's remaining memory budget.
-    pub fn give_back(&self, bytes: usize) {
+    pub(crate) fn give_back(&self, bytes: usize) {
         self.memory.set(self.memory.get().saturating_add(bytes).min(MAX_MEMORY));
     }
 
     /// Runs optional work with a quarter of the remaining budget. Returns `None` if that is not enough; the rest of the
     /// object can then still be read.
-    pub fn run_within_part<T>(&self, run: impl FnOnce() -> T) -> Option<T> {
+    pub(crate) fn run_within_part<T>(&self, run: impl FnOnce() -> T) -> Option<T> {
         const PARTS: usize = 4;
         if self.is_spent() {
             return None;

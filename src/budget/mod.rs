@@ -8,6 +8,7 @@ mod meter;
 mod review;
 mod size;
 
-pub use self::meter::{Cost, Meter, NEEDS};
-pub use self::review::Budget;
+pub use self::meter::NEEDS;
+pub(crate) use self::meter::{Cost, Meter};
+pub(crate) use self::review::Budget;
 pub(crate) use self::size::estimate_bytes_in_memory;

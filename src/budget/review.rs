@@ -33,13 +33,13 @@ impl Default for Budget {
 impl Budget {
     /// Cancels the budget, because the review's answer is no longer awaited. Objects that are being read are soon
     /// abandoned.
-    pub fn end(&self) {
+    pub(crate) fn end(&self) {
         self.0.is_spent.store(true, Ordering::Relaxed);
     }
 
     /// Returns true if the budget was cancelled, or if a charge exceeded the remaining work.
     #[must_use]
-    pub fn is_spent(&self) -> bool {
+    pub(crate) fn is_spent(&self) -> bool {
         self.0.is_spent.load(Ordering::Relaxed)
     }
 

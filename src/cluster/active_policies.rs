@@ -37,13 +37,13 @@ impl PolicyWatchSnapshot {
 
 /// The numbers of policies and of failing watches, for metrics.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct PolicyCounts {
+pub(crate) struct PolicyCounts {
     /// The number of policies in force.
-    pub active: usize,
+    pub(crate) active: usize,
     /// The number of invalid policies and exceptions.
-    pub refused: usize,
+    pub(crate) refused: usize,
     /// The number of watches that are failing.
-    pub failing_watches: usize,
+    pub(crate) failing_watches: usize,
 }
 
 /// Publishes the policy set in force, and keeps the last valid policies while any policy is invalid.

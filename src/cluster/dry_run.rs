@@ -18,7 +18,7 @@ const IMMUTABLE_SUFFIX: &str = "field is immutable";
 
 /// The reason why a patch did not pass its dry run.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum DryRunError {
+pub(crate) enum DryRunError {
     /// The object can't be patched, because Plimsoll does not support its kind, or its name is invalid.
     #[error("{0} can't be patched")]
     NotPatchable(ObjectRef),
@@ -38,7 +38,7 @@ impl ClusterReader {
     ///
     /// # Errors
     /// Fails with the API server's reason if the patch is refused, or if the request fails or times out.
-    pub async fn try_patch(&self, object: &ObjectRef, patch: &[PatchOperation]) -> Result<(), DryRunError> {
+    pub(crate) async fn try_patch(&self, object: &ObjectRef, patch: &[PatchOperation]) -> Result<(), DryRunError> {
         // kube depends on another version of the json-patch crate, so the operations are converted through JSON.
         let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
         let patch = Patch::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);

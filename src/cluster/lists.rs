@@ -30,7 +30,7 @@ const MAX_RESTARTS: usize = 3;
 
 /// Reads objects from a cluster with its client's permissions, and writes nothing.
 #[derive(Clone)]
-pub struct ClusterReader {
+pub(crate) struct ClusterReader {
     pub(super) client: Client,
     /// The timeout of each request; `None` for no timeout.
     pub(super) timeout: Option<Duration>,
@@ -38,16 +38,16 @@ pub struct ClusterReader {
 
 /// The namespace and label selector that restrict a list request.
 #[derive(Debug, Clone, Default)]
-pub struct ListScope {
+pub(crate) struct ListScope {
     /// The namespace to list; empty for all namespaces.
-    pub namespace: String,
+    pub(crate) namespace: String,
     /// A label selector in the syntax of `kubectl -l`; empty for all objects.
-    pub selector: String,
+    pub(crate) selector: String,
 }
 
 /// The reason why an object or a list could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ReadError {
+pub(crate) enum ReadError {
     /// There is no such object, or the API server serves no such kind.
     #[error("the API server knows nothing of it")]
     NotFound,
@@ -91,7 +91,7 @@ pub(super) struct PageMetadata {
 impl ClusterReader {
     /// Creates a reader that uses `client`, with an optional timeout for each request.
     #[must_use]
-    pub fn new(client: Client, timeout: Option<Duration>) -> Self {
+    pub(crate) fn new(client: Client, timeout: Option<Duration>) -> Self {
         Self { client, timeout }
     }
 
@@ -99,7 +99,7 @@ impl ClusterReader {
     ///
     /// # Errors
     /// Fails if the object does not exist, or can't be read.
-    pub async fn get(&self, kind: &Kind, namespace: &str, name: &str) -> Result<Value, ReadError> {
+    pub(crate) async fn get(&self, kind: &Kind, namespace: &str, name: &str) -> Result<Value, ReadError> {
         if !is_valid_object_name(name) {
             return Err(ReadError::NotFound);
         }
@@ -114,7 +114,7 @@ impl ClusterReader {
     ///
     /// # Errors
     /// Fails if any page can't be read. A partial list is never returned.
-    pub async fn list<T>(
+    pub(crate) async fn list<T>(
         &self,
         kind: &Kind,
         scope: &ListScope,
@@ -162,7 +162,7 @@ impl ClusterReader {
     }
 
     /// Performs a look-up against the API server. A look-up of Pods by label is unsupported, and gives `Seen::Unknown`.
-    pub async fn look(&self, lookup: &Lookup) -> Seen<Vec<Arc<Value>>> {
+    pub(crate) async fn look(&self, lookup: &Lookup) -> Seen<Vec<Arc<Value>>> {
         let result = match (lookup, lookup.kind()) {
             (Lookup::Object(name), Some(kind)) => {
                 self.get(kind, &name.namespace, &name.name).await.map(|object| vec![Arc::new(object)])
@@ -234,7 +234,7 @@ pub(super) fn has_redis_keyword_or_workload_ref(item_json: &str) -> bool {
 
 /// Parses a list item and adds the `apiVersion` and `kind` that list items omit; `None` if the text is no JSON object.
 #[must_use]
-pub fn item_of_list(kind: &Kind, item_json: &str) -> Option<Value> {
+pub(crate) fn item_of_list(kind: &Kind, item_json: &str) -> Option<Value> {
     let mut object = parse_json_with_managers(item_json).ok()?;
     let fields = object.as_object_mut()?;
     fields.insert("apiVersion".to_owned(), kind.api_version.into());
@@ -244,7 +244,7 @@ pub fn item_of_list(kind: &Kind, item_json: &str) -> Option<Value> {
 
 /// Parses only the namespace and name of a list item into a reference; `None` if the text has no valid `metadata`.
 #[must_use]
-pub fn name_of_item(kind: &Kind, item_json: &str) -> Option<ObjectRef> {
+pub(crate) fn name_of_item(kind: &Kind, item_json: &str) -> Option<ObjectRef> {
     #[derive(Deserialize)]
     struct Item {
         metadata: Metadata,

@@ -59,7 +59,7 @@ impl PolicyWatch {
     }
 
     /// Watches only the labels of namespaces, for policies that come from files.
-    pub async fn start_for_namespaces(client: Client, policies: Policies) -> Self {
+    pub(crate) async fn start_for_namespaces(client: Client, policies: Policies) -> Self {
         Self::start_namespace_watch_and_await_first_lists(client, policies, None, JoinSet::new()).await
     }
 
@@ -83,7 +83,7 @@ impl PolicyWatch {
 
     /// Makes this watch also report the errors of the quota watch `quotas`.
     #[must_use]
-    pub fn beside(mut self, quotas: Arc<QuotaWatch>) -> Self {
+    pub(crate) fn beside(mut self, quotas: Arc<QuotaWatch>) -> Self {
         self.quotas = Some(quotas);
         self
     }
@@ -127,7 +127,7 @@ impl PolicyWatch {
     }
 
     /// Stores each new set of policies in `in_force`, and passes the policy counts to `report`. Never returns.
-    pub async fn run(mut self, in_force: Arc<ArcSwap<Policies>>, report: impl Fn(PolicyCounts)) {
+    pub(crate) async fn run(mut self, in_force: Arc<ArcSwap<Policies>>, report: impl Fn(PolicyCounts)) {
         let mut active = ActivePolicies::new(self.base_policies.clone(), in_force);
         let (statuses, states) = watch::channel(None);
         self.tasks.spawn(StatusWriter::new(self.client.clone()).write_statuses_until_closed(states));

@@ -34,7 +34,7 @@ impl ClusterReader {
     ///
     /// # Errors
     /// Fails if RBAC forbids the port-forward, or if the API server or the node does not answer.
-    pub async fn forward(
+    pub(crate) async fn forward(
         &self,
         namespace: &str,
         pod: &str,

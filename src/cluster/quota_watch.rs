@@ -17,7 +17,7 @@ use super::watched_object::WatchedObject;
 use crate::kubernetes::{Kind, Seen};
 
 /// A cache of the resource quotas of all namespaces, kept current by a watch.
-pub struct QuotaWatch {
+pub(crate) struct QuotaWatch {
     quotas: Receiver<KindWatchState<Arc<Value>>>,
     /// The watch task, which is aborted when this struct is dropped.
     _tasks: JoinSet<()>,
@@ -26,7 +26,7 @@ pub struct QuotaWatch {
 impl QuotaWatch {
     /// Starts the watch and returns without waiting for the first list. Must be called on a tokio runtime.
     #[must_use]
-    pub fn start(client: Client) -> Self {
+    pub(crate) fn start(client: Client) -> Self {
         let resource = api_resource_for_kind(&Kind::RESOURCE_QUOTA);
         let api: Api<WatchedObject> = Api::all_with(client, &resource);
         let (sender, quotas) = create_watch_state_channel();

@@ -53,9 +53,10 @@ pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
 pub(crate) use self::judge::assumptions::MessageWithAssumptions;
 pub(crate) use self::judge::change::judge_manifest_change;
+#[doc(hidden)]
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{FixableFinding, find_fixable_finding_on_new_service, list_fixable_findings};
-pub use self::judge::ignore::{IGNORE, unknown_words};
+pub(crate) use self::judge::ignore::{IGNORE, unknown_words};
 pub(crate) use self::judge::ignore::{
     IGNORE_REASON, ignore_item_matches_rule, is_ignorable_rule_id, read_ignore_reason, read_ignored_rule_ids,
     shorten_ignore_reason,
@@ -67,16 +68,19 @@ pub(crate) use self::judge::resource::{
 pub use self::judge::workload::judge;
 pub(crate) use self::late_start::LateStart;
 pub(crate) use self::message::redactor::Redactor;
-pub use self::message::{ReportedFinding, group_findings};
+pub(crate) use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::missed_plan::MissedPlan;
 pub(crate) use self::notices::Notices;
 pub(crate) use self::operator::preserve::restarts_component;
 pub(crate) use self::purpose::{find_purpose_outside_admission, list_all_service_names, list_client_service_names};
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
-pub use self::request::maker::{Maker, usual_user};
+pub(crate) use self::request::maker::Maker;
+#[doc(hidden)]
+pub use self::request::maker::usual_user;
 pub(crate) use self::request::maker::{find_managing_owner_kind, with_operator_settings_unknown};
 pub(crate) use self::request::related::is_externally_reachable_service;
 pub(crate) use self::request::sender::Sender;
+#[doc(hidden)]
 pub use self::resolve::{Resolution, Step, WorkloadCache};
 pub(crate) use self::simulate::{
     Outcome, Simulation, simulate_admission, with_adopt_annotation, without_recorded_limits,
@@ -84,4 +88,7 @@ pub(crate) use self::simulate::{
 pub(crate) use self::unread_config::find_overriding_maxmemory;
 pub(crate) use self::validate::next_rollout::with_pod_restart_change;
 pub(crate) use self::verdict::FIXED_RULES_ANNOTATION;
-pub use self::verdict::{Hook, Judged, ObjectPatch, Operation, Request, Verdict};
+pub use self::verdict::Judged;
+pub(crate) use self::verdict::ObjectPatch;
+#[doc(hidden)]
+pub use self::verdict::{Hook, Operation, Request, Verdict};

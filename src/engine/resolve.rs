@@ -125,7 +125,7 @@ impl Resolution {
     }
 
     /// Records the result of a look-up.
-    pub fn record(&mut self, lookup: Lookup, seen: Seen<Vec<Arc<Value>>>) {
+    pub(crate) fn record(&mut self, lookup: Lookup, seen: Seen<Vec<Arc<Value>>>) {
         if matches!(&seen, Seen::Found(objects) if objects.iter().any(|object| has_plan(object))) {
             self.unexpanded_lookups.push(lookup.clone());
         }
@@ -149,7 +149,7 @@ impl Resolution {
 
     /// Returns all look-up results.
     #[must_use]
-    pub fn into_seen(self) -> Snapshot {
+    pub(crate) fn into_seen(self) -> Snapshot {
         self.seen
     }
 

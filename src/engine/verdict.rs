@@ -91,7 +91,7 @@ pub struct Judged {
     /// the finding counts.
     pub suppressed_by: Option<String>,
     /// The fix as patches per object, ready to print.
-    pub patches: Vec<ObjectPatch>,
+    pub(crate) patches: Vec<ObjectPatch>,
     /// The reason why admission does not apply a safe fix; `None` if the fix is applied, or if the reason is not
     /// reported.
     pub unapplied: Option<String>,
@@ -148,18 +148,18 @@ impl Judged {
 
 /// A patch for one object.
 #[derive(Debug, Clone, Serialize)]
-pub struct ObjectPatch {
+pub(crate) struct ObjectPatch {
     /// The object to patch.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// The JSON patch (RFC 6902).
-    pub patch: Vec<PatchOperation>,
+    pub(crate) patch: Vec<PatchOperation>,
 }
 
 impl ObjectPatch {
     /// Returns true if the patch changes the Pod template of `workload` and so restarts Pods. A workload with zero
     /// replicas has none to restart.
     #[must_use]
-    pub fn restarts(&self, workload: &Workload) -> bool {
+    pub(crate) fn restarts(&self, workload: &Workload) -> bool {
         let mut paths = self.patch.iter().map(|operation| operation.path().as_str());
         self.object == workload.object
             && workload.replicas.value() != Some(&0)

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 const MAX_LINEAR_SEARCH_KEYS: usize = 16;
 
 /// The estimated bytes of memory that one JSON value takes, not counting its string content.
-pub const NODE_BYTES: usize = 64;
+pub(crate) const NODE_BYTES: usize = 64;
 
 /// Returns the value at a JSON pointer (RFC 6901), like `Value::pointer` but faster; `None` if there is none.
 #[must_use]
@@ -47,7 +47,7 @@ fn first_key_length_and_whether_it_has_escape(pointer: &str) -> (usize, bool) {
 
 /// Returns the value under `key` in a JSON object, without hashing the key if the map is small; `None` if it is absent.
 #[must_use]
-pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
+pub(crate) fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
     if map.len() > MAX_LINEAR_SEARCH_KEYS {
         return map.get(key);
     }
@@ -61,7 +61,7 @@ pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
 
 /// Returns true if two JSON trees are equal, like `==` but faster if both have their keys in the same order.
 #[must_use]
-pub fn equal(first: &Value, second: &Value) -> bool {
+pub(crate) fn equal(first: &Value, second: &Value) -> bool {
     match (first, second) {
         _ if std::ptr::eq(first, second) => true,
         (Value::Object(first), Value::Object(second)) => {
@@ -77,7 +77,7 @@ pub fn equal(first: &Value, second: &Value) -> bool {
 
 /// Returns true if any string value in a JSON tree equals `exact_text`. Keys are not compared.
 #[must_use]
-pub fn holds(tree: &Value, exact_text: &str) -> bool {
+pub(crate) fn holds(tree: &Value, exact_text: &str) -> bool {
     match tree {
         Value::String(string) => string == exact_text,
         Value::Array(list) => list.iter().any(|value| holds(value, exact_text)),
@@ -88,7 +88,7 @@ pub fn holds(tree: &Value, exact_text: &str) -> bool {
 
 /// Returns true if any string value in a JSON tree contains `substring`. Keys are not searched.
 #[must_use]
-pub fn mentions(tree: &Value, substring: &str) -> bool {
+pub(crate) fn mentions(tree: &Value, substring: &str) -> bool {
     any_string_value_contains_any(tree, &[substring])
 }
 
@@ -104,13 +104,13 @@ pub(crate) fn any_string_value_contains_any(tree: &Value, substrings: &[&str]) -
 
 /// Returns the estimated memory that a JSON tree takes, in bytes.
 #[must_use]
-pub fn size(tree: &Value) -> usize {
+pub(crate) fn size(tree: &Value) -> usize {
     usize::MAX - left_after(tree, usize::MAX).unwrap_or(0)
 }
 
 /// Subtracts the estimated size of a JSON tree from `budget_bytes`; `None` if the tree is larger than that.
 #[must_use]
-pub fn left_after(tree: &Value, budget_bytes: usize) -> Option<usize> {
+pub(crate) fn left_after(tree: &Value, budget_bytes: usize) -> Option<usize> {
     let remaining = budget_bytes.checked_sub(NODE_BYTES)?;
     match tree {
         Value::String(text) => remaining.checked_sub(text.len()),
@@ -124,7 +124,7 @@ pub fn left_after(tree: &Value, budget_bytes: usize) -> Option<usize> {
 
 /// Reallocates each map and list of a JSON tree at its exact size. Spare capacity is half the memory of a parsed tree.
 #[must_use]
-pub fn compact(tree: Value) -> Value {
+pub(crate) fn compact(tree: Value) -> Value {
     match tree {
         Value::Object(map) => {
             let mut compacted = Map::with_capacity(map.len());
@@ -142,7 +142,7 @@ pub fn compact(tree: Value) -> Value {
 
 /// Yields each key and value of `map`, with the value that `other_map` has under that key. No key is hashed while both
 /// maps have their keys in the same order.
-pub fn pairs<'a>(
+pub(crate) fn pairs<'a>(
     map: &'a Map<String, Value>,
     other_map: &'a Map<String, Value>,
 ) -> impl Iterator<Item = (&'a String, &'a Value, Option<&'a Value>)> {

@@ -9,7 +9,7 @@ pub struct Kind {
     /// The kind's name, as in `kind: StatefulSet`.
     pub name: &'static str,
     /// The kind's `apiVersion` in which Plimsoll reads its objects, such as `apps/v1`.
-    pub api_version: &'static str,
+    pub(crate) api_version: &'static str,
     /// The plural resource name, as in the API server's URL paths.
     pub plural: &'static str,
     /// The short name that kubectl accepts, such as `sts`; empty if there is none.
@@ -17,11 +17,11 @@ pub struct Kind {
     /// The category of the kind: for example, a StatefulSet is a `Workload` and a ConfigMap is `Configuration`.
     pub role: KindRole,
     /// True if the kind is namespaced, and false if it is cluster-scoped.
-    pub namespaced: bool,
+    pub(crate) namespaced: bool,
     /// The JSON pointer to the Pod template: empty for a Pod itself, and `None` for a kind without a template.
     pub template: Option<&'static str>,
     /// True if the kind has the `scale` subresource.
-    pub scales: bool,
+    pub(crate) scales: bool,
     /// True if Plimsoll lists all objects of this kind in a namespace when it builds a model or reviews a request.
     pub listed: bool,
 }
@@ -152,7 +152,7 @@ impl Kind {
         Self { short: "limits", listed: true, ..Self::new("v1", "LimitRange", "limitranges", KindRole::Configuration) };
 
     /// `PodDisruptionBudget`, which limits how many Pods a drain may evict at once.
-    pub const POD_DISRUPTION_BUDGET: Self = Self {
+    pub(crate) const POD_DISRUPTION_BUDGET: Self = Self {
         short: "pdb",
         listed: true,
         ..Self::new("policy/v1", "PodDisruptionBudget", "poddisruptionbudgets", KindRole::Neighbour)
@@ -211,7 +211,7 @@ impl Kind {
     };
 
     /// `PriorityClass`, by which a quota may select the Pods that it counts.
-    pub const PRIORITY_CLASS: Self = Self {
+    pub(crate) const PRIORITY_CLASS: Self = Self {
         short: "pc",
         namespaced: false,
         ..Self::new("scheduling.k8s.io/v1", "PriorityClass", "priorityclasses", KindRole::Surroundings)
@@ -224,15 +224,16 @@ impl Kind {
     };
 
     /// The kind `Report` of openreports.io, in which findings are stored. No rule reads it, so [`Kind::all`] omits it.
-    pub const REPORT: Self = Self::new("openreports.io/v1alpha1", "Report", "reports", KindRole::Surroundings);
+    pub(crate) const REPORT: Self = Self::new("openreports.io/v1alpha1", "Report", "reports", KindRole::Surroundings);
 
     /// `PolicyReport` of wgpolicyk8s.io, the predecessor of the `Report` of openreports.io.
-    pub const POLICY_REPORT: Self =
+    pub(crate) const POLICY_REPORT: Self =
         Self::new("wgpolicyk8s.io/v1alpha2", "PolicyReport", "policyreports", KindRole::Surroundings);
 
     /// The kind `Node`, whose memory is compared with the requests of Pods. No rule reads it, so [`Kind::all`] omits
     /// it.
-    pub const NODE: Self = Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
+    pub(crate) const NODE: Self =
+        Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
 
     /// The Kubernetes kind `Event`. The table `KINDS` omits it, because an audit reads only the Events of workloads
     /// that lack ready Pods.
@@ -303,7 +304,7 @@ impl Kind {
     }
 
     /// Returns the kinds that have a Pod template, and Pod itself.
-    pub fn workloads() -> impl Iterator<Item = &'static Self> {
+    pub(crate) fn workloads() -> impl Iterator<Item = &'static Self> {
         KINDS.iter().filter(|kind| kind.template.is_some())
     }
 
@@ -326,7 +327,7 @@ impl Kind {
     /// `extensions/v1beta1`; `None` for any other version, or for an unknown kind. Source: kubernetes.io, "Deprecated
     /// API Migration Guide".
     #[must_use]
-    pub fn successor(api_version: &str, kind: &str) -> Option<&'static str> {
+    pub(crate) fn successor(api_version: &str, kind: &str) -> Option<&'static str> {
         if !matches!(api_version, "apps/v1beta1" | "apps/v1beta2" | "extensions/v1beta1") {
             return None;
         }
@@ -341,14 +342,14 @@ impl Kind {
 
     /// Returns the kind of an object, ignoring the version; `None` if Plimsoll doesn't know the kind.
     #[must_use]
-    pub fn of(object: &ObjectRef) -> Option<&'static Self> {
+    pub(crate) fn of(object: &ObjectRef) -> Option<&'static Self> {
         Self::find(object.group(), &object.kind)
     }
 
     /// Finds the workload kind for a name that a user typed, such as `sts`, `statefulsets.apps` or `STATEFULSET`. If
     /// two kinds share the name and no group is given, Kubernetes' built-in kind wins.
     #[must_use]
-    pub fn named(text: &str) -> Option<&'static Self> {
+    pub(crate) fn named(text: &str) -> Option<&'static Self> {
         let text = text.to_ascii_lowercase();
         let (name, group) = text.split_once('.').map_or((text.as_str(), None), |(name, group)| (name, Some(group)));
         Self::kinds_that_can_have_findings().find(|kind| {
@@ -401,7 +402,7 @@ impl Kind {
 
     /// Returns true if `api_version` is in this kind's API group, whatever the version.
     #[must_use]
-    pub fn is_of(&self, api_version: &str) -> bool {
+    pub(crate) fn is_of(&self, api_version: &str) -> bool {
         match api_version.split_once('/') {
             Some((group, _)) => group == self.group(),
             None => api_version == self.api_version,

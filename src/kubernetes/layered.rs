@@ -12,7 +12,7 @@ use crate::budget::Budget;
 
 /// A view of another inventory in which one object is replaced or hidden.
 #[derive(Clone)]
-pub struct Layered<'a> {
+pub(crate) struct Layered<'a> {
     base: &'a dyn Inventory,
     name: Lookup,
     /// A list look-up for which this inventory returns only the replacement object; `None` if all lists come from
@@ -24,13 +24,13 @@ pub struct Layered<'a> {
 impl<'a> Layered<'a> {
     /// Returns a view of `base` in which `object` replaces the object of the same name.
     #[must_use]
-    pub fn with(base: &'a dyn Inventory, object: Arc<Value>) -> Self {
+    pub(crate) fn with(base: &'a dyn Inventory, object: Arc<Value>) -> Self {
         Self { base, name: Lookup::Object(ObjectRef::of(&object)), list: None, object: Some(object) }
     }
 
     /// Returns a view of `base` in which the object called `name` is absent.
     #[must_use]
-    pub fn without(base: &'a dyn Inventory, name: ObjectRef) -> Self {
+    pub(crate) fn without(base: &'a dyn Inventory, name: ObjectRef) -> Self {
         Self { base, name: Lookup::Object(name), list: None, object: None }
     }
 

@@ -14,6 +14,7 @@ mod hosts;
 mod immutable;
 mod invalid;
 mod inventory;
+#[doc(hidden)]
 pub mod json;
 mod keys;
 mod kinds;
@@ -55,18 +56,24 @@ pub(crate) use self::fields::{
 pub(crate) use self::hosts::find_possible_service_hosts_in_config_line;
 pub(crate) use self::immutable::{CLAIM_SIZE, RefusalCause, RefusedChange, list_changes_api_server_would_reject};
 pub(crate) use self::invalid::FieldConflict;
+#[doc(hidden)]
 pub use self::inventory::{Inventory, Seen};
 pub(crate) use self::keys::ConfigMapOrSecretKeys;
+#[doc(hidden)]
 pub use self::kinds::{Kind, KindRole};
-pub use self::layered::Layered;
+pub(crate) use self::layered::Layered;
+#[doc(hidden)]
 pub use self::lookup::Lookup;
 pub(crate) use self::lookup_rounds::LookupRounds;
+#[doc(hidden)]
 pub use self::lookups::{LookupFuture, Lookups, MemoryLookups};
 pub(crate) use self::names::{
     MAX_LABEL_BYTES, is_dns_label, is_dns_subdomain, is_valid_custom_rule_name, may_be_same_namespace,
     strip_kustomize_hash_suffix,
 };
-pub use self::object::{ObjectRef, Place, Pointer};
+pub(crate) use self::object::Pointer;
+#[doc(hidden)]
+pub use self::object::{ObjectRef, Place};
 pub(crate) use self::owner::{
     find_controller_owner, has_name_generated_by_workload, is_api_version_of_custom_resource,
     is_controlled_by_deployment_or_custom_resource, list_possible_owning_workloads,
@@ -76,6 +83,7 @@ pub(crate) use self::printable::{
     is_control_or_line_break_or_bidi_char, quote_for_shell, to_printable_line, to_printable_text_keeping_line_feeds,
 };
 pub(crate) use self::proxied_clients::{ProxiedClient, find_queue_and_store_clients_behind_proxies};
+#[doc(hidden)]
 pub use self::quantity::Quantity;
 pub(crate) use self::recorder::{LookupRecorder, RecordedLookups};
 pub(crate) use self::redis_words::{

@@ -71,19 +71,19 @@ pub struct Pointer(String);
 impl Pointer {
     /// Returns the empty pointer, which refers to the whole document.
     #[must_use]
-    pub fn root() -> Self {
+    pub(crate) fn root() -> Self {
         Self::default()
     }
 
     /// Creates a pointer from text that is already escaped. A missing leading slash is added.
     #[must_use]
-    pub fn new(text: &str) -> Self {
+    pub(crate) fn new(text: &str) -> Self {
         if text.is_empty() || text.starts_with('/') { Self(text.to_owned()) } else { Self(format!("/{text}")) }
     }
 
     /// Returns this pointer extended by one map key, which is escaped here, or by an array index.
     #[must_use]
-    pub fn key(&self, key: impl fmt::Display) -> Self {
+    pub(crate) fn key(&self, key: impl fmt::Display) -> Self {
         let mut child = String::with_capacity(self.0.len() + 24);
         child.push_str(&self.0);
         let mut child = Self(child);
@@ -92,7 +92,7 @@ impl Pointer {
     }
 
     /// Appends one map key or array index to this pointer, like [`Pointer::key`] but in place.
-    pub fn push(&mut self, key: impl fmt::Display) {
+    pub(crate) fn push(&mut self, key: impl fmt::Display) {
         let start = self.0.len() + 1;
         let _ = write!(self.0, "/{key}"); // Writing to a `String` never fails.
         let written = self.0.get(start..).unwrap_or_default();
@@ -105,23 +105,23 @@ impl Pointer {
 
     /// Returns this pointer extended by a path that is already escaped, such as `resources/limits`.
     #[must_use]
-    pub fn join(&self, path: &str) -> Self {
+    pub(crate) fn join(&self, path: &str) -> Self {
         Self([&self.0, "/", path.trim_start_matches('/')].concat())
     }
 
     /// Returns the pointer to the enclosing map or array; `None` for the root.
     #[must_use]
-    pub fn parent(&self) -> Option<Self> {
+    pub(crate) fn parent(&self) -> Option<Self> {
         self.0.rsplit_once('/').map(|(parent, _)| Self(parent.to_owned()))
     }
 
     /// Yields this pointer and each of its parents, up to the root.
-    pub fn ancestors(&self) -> impl Iterator<Item = Self> {
+    pub(crate) fn ancestors(&self) -> impl Iterator<Item = Self> {
         std::iter::successors(Some(self.clone()), Self::parent)
     }
 
     /// Yields the pointer's keys and indices, unescaped.
-    pub fn segments(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn segments(&self) -> impl Iterator<Item = String> {
         self.0.split('/').skip(1).map(|segment| json::unescape_pointer_key(segment).into_owned())
     }
 
@@ -135,7 +135,7 @@ impl Pointer {
 
     /// Returns true if this pointer equals `other` or points inside it.
     #[must_use]
-    pub fn is_within(&self, other: &Self) -> bool {
+    pub(crate) fn is_within(&self, other: &Self) -> bool {
         self.0.strip_prefix(&other.0).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
@@ -166,16 +166,16 @@ pub struct Place {
     /// The JSON pointer to the field in the object.
     pub at: Pointer,
     /// The 1-based line inside a multi-line string, such as a file in a ConfigMap; `None` if the whole field is meant.
-    pub line: Option<u32>,
+    pub(crate) line: Option<u32>,
     /// The 1-based column inside a line of a multi-line string; `None` if no column is known.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub column: Option<u32>,
+    pub(crate) column: Option<u32>,
 }
 
 impl Place {
     /// Creates a place without a line or column.
     #[must_use]
-    pub fn new(object: ObjectRef, at: Pointer) -> Self {
+    pub(crate) fn new(object: ObjectRef, at: Pointer) -> Self {
         Self { object, at, line: None, column: None }
     }
 }

@@ -55,13 +55,13 @@ impl Quantity {
 
     /// Creates a quantity from a number of whole units, such as bytes.
     #[must_use]
-    pub fn of_bytes(bytes: u64) -> Self {
+    pub(crate) fn of_bytes(bytes: u64) -> Self {
         Self { nanos: i128::from(bytes).saturating_mul(NANO) }
     }
 
     /// Returns true if the quantity is between 0 and 1, exclusive. For example, `512m` is half a byte.
     #[must_use]
-    pub fn is_below_one(self) -> bool {
+    pub(crate) fn is_below_one(self) -> bool {
         self.nanos > 0 && self.nanos < NANO
     }
 

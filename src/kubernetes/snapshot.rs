@@ -60,7 +60,7 @@ impl Snapshot {
     }
 
     /// Sets the work and memory budget that is shared by all models built with this snapshot from now on.
-    pub fn draw_on(&mut self, budget: Budget) {
+    pub(crate) fn draw_on(&mut self, budget: Budget) {
         self.budget = Some(budget);
     }
 
@@ -87,12 +87,12 @@ impl Snapshot {
 
     /// Returns true if the snapshot has a result for `lookup`, even an absent or unknown one.
     #[must_use]
-    pub fn holds(&self, lookup: &Lookup) -> bool {
+    pub(crate) fn holds(&self, lookup: &Lookup) -> bool {
         self.seen.contains_key(lookup)
     }
 
     /// Removes the unknown results, so that those look-ups are tried again.
-    pub fn forget_unknown(&mut self) {
+    pub(crate) fn forget_unknown(&mut self) {
         self.seen.retain(|_, seen| !matches!(seen, Seen::Unknown(_)));
     }
 
@@ -103,18 +103,12 @@ impl Snapshot {
 
     /// Returns the number of look-ups that have a result.
     #[must_use]
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.seen.len()
     }
 
-    /// Returns true if no look-up has a result.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.seen.is_empty()
-    }
-
     /// Yields all objects that were found. An object appears once for each look-up that found it.
-    pub fn objects(&self) -> impl Iterator<Item = &Arc<Value>> {
+    pub(crate) fn objects(&self) -> impl Iterator<Item = &Arc<Value>> {
         self.seen.values().flat_map(|seen| match seen {
             Seen::Found(objects) => objects.as_slice(),
             Seen::Absent | Seen::Unknown(_) => &[],

@@ -60,7 +60,7 @@ pub struct Named {
 
 /// A value that fills a `{}` in the message of a [`Needs`].
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum Name {
+pub(crate) enum Name {
     /// The name of a file, variable or program.
     Text(String),
     /// A name that comes from Plimsoll and not from a user's object, such as a directive. It is never redacted.
@@ -72,52 +72,52 @@ pub enum Name {
 impl Needs {
     /// Creates the `Needs` for an object that was not read.
     #[must_use]
-    pub fn object(name: ObjectRef) -> Self {
+    pub(crate) fn object(name: ObjectRef) -> Self {
         Self::Lookup(Arc::new(Lookup::Object(name)))
     }
 
     /// Creates the `Needs` for an object that does not exist, or not yet.
     #[must_use]
-    pub fn absent(name: ObjectRef) -> Self {
+    pub(crate) fn absent(name: ObjectRef) -> Self {
         Self::Absent(Arc::new(name))
     }
 
     /// Creates the `Needs` for the value of an environment variable.
     #[must_use]
-    pub fn variable(variable_name: &str) -> Self {
+    pub(crate) fn variable(variable_name: &str) -> Self {
         Self::Variable(variable_name.into())
     }
 
     /// Creates the `Needs` for the value of a directive that is only filled in when the server starts.
     #[must_use]
-    pub fn directive(directive_name: &str) -> Self {
+    pub(crate) fn directive(directive_name: &str) -> Self {
         Self::thing("the value that {} gets at startup").with(Name::Directive(directive_name.to_owned()))
     }
 
     /// Creates a `Needs` from a noun phrase that follows "depends on", such as `the text of {}`. [`Needs::with`] fills
     /// in each `{}`.
     #[must_use]
-    pub const fn thing(noun_phrase_template: &'static str) -> Self {
+    pub(crate) const fn thing(noun_phrase_template: &'static str) -> Self {
         Self::Thing(Words::Plain(noun_phrase_template))
     }
 
     /// Creates a `Needs` from a question that follows "depends on", such as `what {} prints`. [`Needs::with`] fills in
     /// each `{}`.
     #[must_use]
-    pub const fn answer(question_template: &'static str) -> Self {
+    pub(crate) const fn answer(question_template: &'static str) -> Self {
         Self::Answer(Words::Plain(question_template))
     }
 
     /// Creates a `Needs` from a phrase that follows "which branch of the start script", such as `sets {}`.
     /// [`Needs::with`] fills in each `{}`.
     #[must_use]
-    pub const fn branch(branch_effect_template: &'static str) -> Self {
+    pub(crate) const fn branch(branch_effect_template: &'static str) -> Self {
         Self::Branch(Words::Plain(branch_effect_template))
     }
 
     /// Fills the next `{}` of the message template with `placeholder_value`.
     #[must_use]
-    pub fn with(self, placeholder_value: impl Into<Name>) -> Self {
+    pub(crate) fn with(self, placeholder_value: impl Into<Name>) -> Self {
         match self {
             Self::Thing(words) => Self::Thing(words.fill_next_placeholder(placeholder_value.into())),
             Self::Answer(words) => Self::Answer(words.fill_next_placeholder(placeholder_value.into())),
@@ -183,7 +183,7 @@ impl Needs {
 
     /// Returns a copy in which `map_name` has replaced each name from a user's object, for example to redact it.
     #[must_use]
-    pub fn with_names(&self, map_name: &dyn Fn(&str) -> String) -> Self {
+    pub(crate) fn with_names(&self, map_name: &dyn Fn(&str) -> String) -> Self {
         let map_object = |name: &ObjectRef| ObjectRef { name: map_name(&name.name), ..name.clone() };
         match self {
             Self::Lookup(lookup) => match &**lookup {

@@ -29,7 +29,7 @@ pub(crate) fn find_container_pointer(object: &Value, wanted_container_name: &str
 /// Returns true if the container `container_name` has the same `command`, `args` and image in both objects. An unset list equals
 /// an empty list, and the image's tag and digest are ignored.
 #[must_use]
-pub fn starts_alike(first: &Value, second: &Value, container_name: &str) -> bool {
+pub(crate) fn starts_alike(first: &Value, second: &Value, container_name: &str) -> bool {
     let (Some(first_at), Some(second_at)) =
         (find_container_pointer(first, container_name), find_container_pointer(second, container_name))
     else {
@@ -66,7 +66,7 @@ pub(crate) fn pointer_for_mark_key(object: &Value, key: &Key) -> Option<Pointer>
 
 /// Returns the mark's key for the field that `at` points to; `None` if the field is not inside a container.
 #[must_use]
-pub fn key_of(object: &Value, at: &Pointer) -> Option<Key> {
+pub(crate) fn key_of(object: &Value, at: &Pointer) -> Option<Key> {
     let template = pod_template_pointer(object);
     let rest = at.as_str().strip_prefix(template.as_str())?;
     let rest = rest.strip_prefix("/spec/containers/").or_else(|| rest.strip_prefix("/spec/initContainers/"))?;

@@ -7,7 +7,7 @@ use crate::kubernetes::Pointer;
 /// The error for a JSON pointer at which no value can be written.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{at}` can't be written: {why}")]
-pub struct TreeError {
+pub(crate) struct TreeError {
     at: Pointer,
     why: &'static str,
 }

@@ -55,7 +55,7 @@ pub(crate) fn apply_fixes_until_converged<F: Borrow<Finding>>(
 ///
 /// # Errors
 /// Fails, and leaves `object` unchanged, if a field that has to be set can't be written.
-pub fn apply_fix(object: &mut Value, workload: Option<&Workload>, finding: &Finding) -> Result<bool, TreeError> {
+pub(crate) fn apply_fix(object: &mut Value, workload: Option<&Workload>, finding: &Finding) -> Result<bool, TreeError> {
     FixWriter { mark: Mark::default(), preserved: &Mark::default() }.apply_fix(object, workload, finding)
 }
 

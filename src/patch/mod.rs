@@ -20,13 +20,12 @@ pub(crate) mod start_file;
 pub(crate) mod suggested;
 
 pub(crate) use self::container_path::find_container_pointer as container_at;
-pub use self::container_path::{key_of, starts_alike};
+pub(crate) use self::container_path::{key_of, starts_alike};
 pub(crate) use self::delivery::config_map::list_lines_in_mark;
-pub use self::delivery::config_map::{Line, keep_lines, lines, put_line, take_out_lines};
-pub use self::delivery::path::DeliveryPath;
+pub(crate) use self::delivery::config_map::{Line, keep_lines, lines, put_line, take_out_lines};
+pub(crate) use self::delivery::path::DeliveryPath;
 pub use self::diff::diff;
-pub use self::edit::TreeError;
-pub use self::fixpoint::apply_fix;
+pub(crate) use self::fixpoint::apply_fix;
 pub(crate) use self::fixpoint::{add_and_record_directive, apply_fixes_until_converged};
 pub use self::ownership::mark::{ANNOTATION as MARK_ANNOTATION, Entry, Key, Mark};
-pub use self::ownership::report::{AppliedValue, applied_values};
+pub(crate) use self::ownership::report::{AppliedValue, applied_values};

@@ -63,7 +63,7 @@ pub enum Mode {
 impl Mode {
     /// Returns the mode's name in policies and in output.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Observe => "observe",
             Self::Warn => "warn",
@@ -73,7 +73,7 @@ impl Mode {
 
     /// Returns the strongest action that this mode allows, such as `Audit` in `observe` mode.
     #[must_use]
-    pub fn cap(self) -> Action {
+    pub(crate) fn cap(self) -> Action {
         match self {
             Self::Observe => Action::Audit,
             Self::Warn => Action::Warn,

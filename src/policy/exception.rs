@@ -14,28 +14,26 @@ const DAY: i64 = 24 * 60 * 60;
 
 /// A parsed `RedisPolicyException`, which waives some rules for one workload until it expires.
 #[derive(Debug, Clone)]
-pub struct Exception {
+pub(crate) struct Exception {
     /// The exception's `metadata.name`.
-    pub name: String,
+    pub(crate) name: String,
     /// The exception's namespace. An exception applies only if a policy lists this namespace under
     /// `spec.exceptions.namespaces`.
-    pub namespace: String,
+    pub(crate) namespace: String,
     /// The workload whose findings are waived.
-    pub workload: ObjectRef,
+    pub(crate) workload: ObjectRef,
     /// The ids of the waived rules.
-    pub rules: Vec<String>,
-    /// The author's reason for the exception.
-    pub reason: String,
+    pub(crate) rules: Vec<String>,
     /// The exception's `spec.expires`. A policy's `maxDays` can end the exception earlier.
-    pub expires: Timestamp,
+    pub(crate) expires: Timestamp,
     /// The exception's `creationTimestamp` in the cluster; `None` for an exception from a file.
-    pub created: Option<Timestamp>,
+    pub(crate) created: Option<Timestamp>,
 }
 
 impl Exception {
     /// Returns the exception's name for reports, such as `RedisPolicyException platform/ledger-until-q3`.
     #[must_use]
-    pub fn title(&self) -> String {
+    pub(crate) fn title(&self) -> String {
         self.to_object_ref().to_string()
     }
 
@@ -113,7 +111,6 @@ mod tests {
             namespace: "platform".to_owned(),
             workload: ObjectRef::new("apps/v1", "StatefulSet", "shop", "ledger"),
             rules: vec!["maxmemory-missing".to_owned()],
-            reason: "a reason".to_owned(),
             expires: parse_date_as_utc_midnight("2027-03-01").unwrap(),
             created: created.map(parse_time),
         }

@@ -11,18 +11,9 @@ use crate::kubernetes::{Kind, ObjectRef};
 use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, format_did_you_mean_or_choices};
 
 impl Policies {
-    /// Validates policy files, given as pairs of name and text. Returns warnings, such as for exceptions that have no
-    /// effect at `now`. Exceptions are checked against policies only if the files contain a policy.
-    ///
-    /// # Errors
-    /// Returns every error with its file and line, like [`Policies::parse`].
-    pub fn check(files: &[(String, String)], now: Timestamp) -> Result<Vec<Warning>, Diagnostics> {
-        Self::validate_policy_files_against_install_defaults(Some(&InstallationDefaults::default()), files, now)
-    }
-
-    /// Validates policy files like [`Self::check`], and warns about policies that are less strict than the webhook's
-    /// installed defaults, such as its `--profile`. `installed_defaults` is `None` if those defaults are unknown.
-    pub(crate) fn validate_policy_files_against_install_defaults(
+    /// Validates policy files, given as pairs of name and text. Warns of exceptions that have no effect at `now`, and of
+    /// policies that are less strict than the webhook's `installed_defaults`, if those are known.
+    pub(crate) fn check(
         installed_defaults: Option<&InstallationDefaults>,
         file_names_and_texts: &[(String, String)],
         now: Timestamp,
@@ -139,7 +130,9 @@ mod tests {
     fn list_warnings_after_replacing(files: &[&str], from: &str, to: &str) -> Vec<String> {
         let name = |(index, text): (usize, &&str)| (format!("{index}.yaml"), text.replace(from, to));
         let files: Vec<(String, String)> = files.iter().enumerate().map(name).collect();
-        let warnings = Policies::check(&files, "2027-02-20T12:00:00Z".parse().unwrap()).unwrap();
+        let warnings =
+            Policies::check(Some(&InstallationDefaults::default()), &files, "2027-02-20T12:00:00Z".parse().unwrap())
+                .unwrap();
         warnings.iter().map(ToString::to_string).collect()
     }
 

@@ -21,7 +21,7 @@ pub struct Policy {
     /// The name of the `RedisPolicy` or profile.
     pub name: String,
     /// The setting that decides where a fix writes the computed maxmemory, such as in the mounted ConfigMap.
-    pub delivery: DeliveryMode,
+    pub(crate) delivery: DeliveryMode,
     /// A digest of the policy's spec. Saved reports use it to detect that the policy was edited.
     pub(crate) checksum: String,
     pub(crate) priority: i32,
@@ -180,7 +180,7 @@ impl Policy {
 
     /// Returns true if the policy exempts this user, whose requests are then neither patched nor denied.
     #[must_use]
-    pub fn exempts(&self, user: &str) -> bool {
+    pub(crate) fn exempts(&self, user: &str) -> bool {
         self.exempt_users.iter().any(|exempt| match exempt.strip_suffix('*') {
             Some(stem) => user.starts_with(stem),
             None => user == exempt,

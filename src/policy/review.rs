@@ -13,7 +13,7 @@ use crate::yaml::Diagnostic;
 
 /// The reason why an exception is not in force.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum InactiveError {
+pub(crate) enum InactiveError {
     /// The exception is invalid.
     #[error("it has errors")]
     Invalid,
@@ -81,7 +81,7 @@ impl Policies {
     ///
     /// # Errors
     /// Returns the reason why the exception is inactive, for its status.
-    pub fn is_active(&self, exception_object: &Value) -> Result<(), InactiveError> {
+    pub(crate) fn is_active(&self, exception_object: &Value) -> Result<(), InactiveError> {
         let Ok(exception) = exception_api::validate_and_parse_exception(exception_object) else {
             return Err(InactiveError::Invalid);
         };

@@ -73,7 +73,7 @@ impl Policies {
 
     /// Adds the exceptions of `others` to these policies.
     #[must_use]
-    pub fn with_exceptions_of(mut self, others: &Self) -> Self {
+    pub(crate) fn with_exceptions_of(mut self, others: &Self) -> Self {
         self.exceptions = self.exceptions.iter().chain(&*others.exceptions).cloned().collect();
         self
     }
@@ -250,7 +250,7 @@ impl Policies {
     /// Returns a policy that might apply to `target` instead of the chosen one, because it has a higher priority and
     /// selects on namespace labels that are unknown; `None` if there is no such policy.
     #[must_use]
-    pub fn waits_for_labels(&self, target: &Target) -> Option<&Policy> {
+    pub(crate) fn waits_for_labels(&self, target: &Target) -> Option<&Policy> {
         if target.has_known_namespace_labels(&self.namespaces) {
             return None;
         }
@@ -273,7 +273,7 @@ impl Policies {
 
     /// Returns an error message if `rule_id` is no built-in rule, notice or custom rule; `None` if the id is known.
     #[must_use]
-    pub fn unknown_rule(&self, rule_id: &str) -> Option<String> {
+    pub(crate) fn unknown_rule(&self, rule_id: &str) -> Option<String> {
         let built_in = rules::entries().map(|entry| entry.info.id);
         let notices = rules::NOTICES.iter().map(|notice| notice.id);
         let known: Vec<&str> = built_in.chain(notices).chain(self.list_custom_rule_ids()).collect();
@@ -293,14 +293,14 @@ impl Policies {
 
     /// Returns the `onError` setting of a namespace, which decides a request whose review fails with an internal error.
     #[must_use]
-    pub fn on_error(&self, namespace: &str) -> OnError {
+    pub(crate) fn on_error(&self, namespace: &str) -> OnError {
         self.of(&Target::namespace(namespace)).on_error
     }
 
     /// Returns the `onBudget` setting of a namespace, which decides a request that exceeds a review's resource budget.
     /// Outside `enforce` mode it is always `warn`.
     #[must_use]
-    pub fn on_budget(&self, namespace: &str) -> OnBudget {
+    pub(crate) fn on_budget(&self, namespace: &str) -> OnBudget {
         let policy = self.of(&Target::namespace(namespace));
         if self.effective_mode_of_policy(policy) == Mode::Enforce { policy.on_budget } else { OnBudget::Warn }
     }
@@ -329,7 +329,7 @@ impl Policies {
 
     /// Returns the highest mode that the named policy has in any namespace; `None` if the policy is not in force.
     #[must_use]
-    pub fn mode_of(&self, policy_name: &str) -> Option<Mode> {
+    pub(crate) fn mode_of(&self, policy_name: &str) -> Option<Mode> {
         let policy = self.ranked.iter().find(|policy| policy.name == policy_name)?;
         let is_uncapped = self.namespaces.iter().any(|(namespace, labels)| {
             self.namespace_has_enforce_label(namespace)
@@ -368,7 +368,7 @@ impl Policies {
     /// Returns the longest lifetime in days (`maxDays`) that a policy allows an exception from `namespace`; `None` if
     /// no policy accepts exceptions from there.
     #[must_use]
-    pub fn honoured_days(&self, namespace: &str) -> Option<u16> {
+    pub(crate) fn honoured_days(&self, namespace: &str) -> Option<u16> {
         let policies = self.ranked.iter().chain(std::iter::once(&*self.fallback));
         let exceptions = policies.map(|policy| &policy.exceptions);
         let honoured = exceptions.filter(|honoured| honoured.namespaces.iter().any(|name| name == namespace));

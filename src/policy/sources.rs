@@ -15,11 +15,11 @@ use crate::yaml::{Diagnostic, Diagnostics};
 
 /// A policy or exception from the cluster that is skipped as invalid, with its errors.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refused {
+pub(crate) struct Refused {
     /// The invalid policy or exception.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// The validation errors of the policy or exception; never empty.
-    pub diagnostics: Vec<Diagnostic>,
+    pub(crate) diagnostics: Vec<Diagnostic>,
 }
 
 impl Policies {
@@ -78,7 +78,7 @@ impl Policies {
     /// Returns a copy of this set with its policies and exceptions replaced by a cluster's `objects`. Invalid objects
     /// are skipped and returned as [`Refused`]. Of two policies with the same priority, the older is used.
     #[must_use]
-    pub fn of_objects<'a>(&self, objects: impl IntoIterator<Item = &'a Value>) -> (Self, Vec<Refused>) {
+    pub(crate) fn of_objects<'a>(&self, objects: impl IntoIterator<Item = &'a Value>) -> (Self, Vec<Refused>) {
         let mut objects: Vec<&Value> = objects.into_iter().collect();
         objects.sort_by_cached_key(|object| (read_creation_timestamp(object), ObjectRef::of(object)));
         let (mut policies, mut exceptions, mut refused) = (Vec::new(), Vec::new(), Vec::new());

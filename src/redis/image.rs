@@ -92,7 +92,7 @@ impl Server {
     /// Returns the product and version of the server in the image `image`, such as `redis:7.2.4`, as far as the name
     /// and tag show them.
     #[must_use]
-    pub fn of_image(image: &str) -> Self {
+    pub(crate) fn of_image(image: &str) -> Self {
         Self::from_image_as_if_table_listed_only(image, ReleaseSet::all())
     }
 
@@ -171,7 +171,7 @@ pub(crate) fn compare_image_with_minimum_redis(image_reference: &str, minimum: V
 /// Returns true if `image` is an official image of Redis, Valkey or KeyDB, or a mirror that keeps its path. No other
 /// image is certain to start as the official image does.
 #[must_use]
-pub fn is_official_image(image: &str) -> bool {
+pub(crate) fn is_official_image(image: &str) -> bool {
     identify_product_and_publisher(&parse_image_reference(image))
         .is_some_and(|(_, maker)| matches!(maker, ImagePublisher::Official | ImagePublisher::Bundle))
 }

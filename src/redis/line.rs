@@ -4,7 +4,7 @@
 /// The error for an unclosed quote, or for text directly after a closing quote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("unbalanced quotes")]
-pub struct Unbalanced;
+pub(crate) struct Unbalanced;
 
 /// The rule on whether text may directly follow a closing quote in redis.conf, as in `"a"b`. It differs between
 /// releases.
@@ -22,7 +22,7 @@ pub(crate) enum QuoteSyntax {
 ///
 /// # Errors
 /// Fails on unbalanced quotes, for which redis-server refuses the line.
-pub fn split_line(line: &[u8]) -> Result<Vec<Vec<u8>>, Unbalanced> {
+pub(crate) fn split_line(line: &[u8]) -> Result<Vec<Vec<u8>>, Unbalanced> {
     split_line_with_quote_syntax(line, QuoteSyntax::Closed)
 }
 

@@ -40,7 +40,7 @@ const BYTES_PER_DIRECTIVE: usize = 256;
 /// Loads the configuration as the server would at startup. Never fails: the errors on which the server would exit are
 /// in [`Loaded::problems`].
 #[must_use]
-pub fn load(start: &Start) -> Loaded {
+pub(crate) fn load(start: &Start) -> Loaded {
     let mut groups = parse_command_line_per_release(start.args, start.server.releases)
         .into_iter()
         .map(|reading| load_config_for_one_group_of_releases(start, &reading));
@@ -89,6 +89,7 @@ fn load_config_for_one_group_of_releases(start: &Start, parsed: &CommandLineForR
         directory: start.working_dir.to_owned(),
         loaded: Loaded {
             mode: if is_sentinel { Mode::Sentinel } else { Mode::Server },
+            #[cfg(test)]
             exits: command_line.exits,
             ..Loaded::default()
         },

@@ -11,23 +11,23 @@ use super::versions::find_value_kind_of_directive;
 use super::word::Word;
 
 /// The command line, working directory and files with which a server starts.
-pub struct Start<'a> {
+pub(crate) struct Start<'a> {
     /// The product and version of the server.
-    pub server: &'a Server,
+    pub(crate) server: &'a Server,
     /// The program's name. `redis-sentinel` starts the server as a Sentinel.
-    pub argv0: &'a str,
+    pub(crate) argv0: &'a str,
     /// The arguments after the program's name.
-    pub args: &'a [Vec<u8>],
+    pub(crate) args: &'a [Vec<u8>],
     /// The absolute path of the working directory.
-    pub working_dir: &'a str,
+    pub(crate) working_dir: &'a str,
     /// The content of standard input; `None` if it is unknown.
-    pub stdin: Option<&'a [u8]>,
+    pub(crate) stdin: Option<&'a [u8]>,
     /// The file system from which the server reads its configuration files.
-    pub files: &'a dyn Files,
+    pub(crate) files: &'a dyn Files,
 }
 
 /// The file system of a server, accessed by absolute path.
-pub trait Files {
+pub(crate) trait Files {
     /// Returns the content of the file at `path`, or the reason why there is none.
     fn read(&self, path: &str) -> FileSeen;
 
@@ -44,7 +44,7 @@ pub trait Files {
 
 /// The result of reading a path in the server's file system: a file's content, a directory, missing or unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum FileSeen {
+pub(crate) enum FileSeen {
     /// The path is a file with this content.
     Text(Vec<u8>),
     /// The path certainly does not exist.
@@ -57,24 +57,25 @@ pub enum FileSeen {
 
 /// The configuration that a server loads at startup, with its problems.
 #[derive(Debug, Default)]
-pub struct Loaded {
+pub(crate) struct Loaded {
     /// The mode in which the process runs: server or Sentinel.
-    pub mode: Mode,
+    pub(crate) mode: Mode,
     /// The directives in the order in which they take effect.
-    pub applied: Vec<Applied>,
+    pub(crate) applied: Vec<Applied>,
     /// The errors in the configuration, in order. A real server exits at the first error.
-    pub problems: Vec<Problem>,
+    pub(crate) problems: Vec<Problem>,
     /// The parts of the configuration that could not be read.
-    pub unseen: Vec<Unseen>,
+    pub(crate) unseen: Vec<Unseen>,
     /// The paths of the configuration files that were read, in the order in which they were opened.
-    pub files: Vec<String>,
+    pub(crate) files: Vec<String>,
     /// The server's working directory from a `dir` directive; `None` if no directive sets it.
-    pub directory: Option<String>,
+    pub(crate) directory: Option<String>,
     /// True if every possible version of the server parses an option appended to its command line as a new directive,
     /// and not as the value of the preceding option.
-    pub takes_options: bool,
+    pub(crate) takes_options: bool,
     /// True if the server only prints something and exits, as with `--version`.
-    pub exits: bool,
+    #[cfg(test)]
+    pub(crate) exits: bool,
     /// True if the configuration has a line that only a release missing from `versions.txt` may accept.
     pub(crate) needs_newer_release: bool,
     /// The origin of each refused line, with what is known of the refusal besides the server's error.
@@ -85,7 +86,7 @@ pub struct Loaded {
 
 /// The mode in which `redis-server` runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Mode {
+pub(crate) enum Mode {
     /// The process runs as an ordinary Redis server that stores data, not as a Sentinel.
     #[default]
     Server,
@@ -96,18 +97,18 @@ pub enum Mode {
 /// A directive that the server accepted from a line of redis.conf or a command-line option, with its arguments and its
 /// origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Applied {
+pub(crate) struct Applied {
     /// The directive's canonical name, in lower case and with aliases resolved.
-    pub name: Cow<'static, str>,
+    pub(crate) name: Cow<'static, str>,
     /// The arguments after the directive's name.
-    pub words: Vec<Word>,
+    pub(crate) words: Vec<Word>,
     /// The file line or the argument that sets the directive.
-    pub origin: Origin,
+    pub(crate) origin: Origin,
 }
 
 /// The place that a directive comes from: a line of a file, a line of standard input, or a command-line option.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Origin {
+pub(crate) enum Origin {
     /// A line of a configuration file.
     File {
         /// The absolute path of the file.
@@ -129,32 +130,32 @@ pub enum Origin {
 
 /// An error in the configuration, on which `redis-server` exits.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Problem {
+pub(crate) struct Problem {
     /// The phase of startup in which the server exits.
-    pub stage: Stage,
+    pub(crate) stage: Stage,
     /// The category of the configuration error, such as an unknown directive or an invalid value.
-    pub kind: ProblemKind,
+    pub(crate) kind: ProblemKind,
     /// The source of the faulty line; `None` if no single line causes the error.
-    pub origin: Option<Origin>,
+    pub(crate) origin: Option<Origin>,
     /// The line number that the server prints in its error; `None` if Plimsoll predicts none. The lines of standard
     /// input and the options are numbered after the file's lines.
-    pub line: Option<u32>,
+    pub(crate) line: Option<u32>,
     /// The column of the error in its line, starting at 1; `None` if unknown. For an invalid value, it is the column at
     /// which the value starts.
-    pub column: Option<u32>,
+    pub(crate) column: Option<u32>,
     /// The name of the faulty directive; `None` if the problem is not tied to a directive's name.
-    pub directive: Option<String>,
+    pub(crate) directive: Option<String>,
     /// Plimsoll's description of the error, which never contains a secret value.
-    pub message: String,
+    pub(crate) message: String,
     /// True if every possible version of the server exits on this error; false if the server may still start.
-    pub certain: bool,
+    pub(crate) certain: bool,
     /// True if the line contains a placeholder that is filled in later: `${X}`, `{{ }}`, `%X%` or `__X__`.
-    pub placeholder: bool,
+    pub(crate) placeholder: bool,
 }
 
 /// The phase of startup in which a server exits on a problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stage {
+pub(crate) enum Stage {
     /// The server refuses the syntax or a value while it parses the configuration.
     Config,
     /// The server exits because it can't open a configuration file.
@@ -167,7 +168,7 @@ pub enum Stage {
 
 /// The category of a configuration error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ProblemKind {
+pub(crate) enum ProblemKind {
     /// A line has unbalanced quotes.
     Quoting,
     /// The server does not know the directive's name.
@@ -184,21 +185,21 @@ pub enum ProblemKind {
 
 /// A part of the configuration that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unseen {
+pub(crate) struct Unseen {
     /// The path of the unreadable file or folder; `-` for standard input, and empty if the part has no path.
-    pub path: String,
+    pub(crate) path: String,
     /// The kind of configuration input that could not be read, such as a file, standard input or a directory listing.
-    pub what: UnseenPart,
+    pub(crate) what: UnseenPart,
     /// The origin of the line, usually an `include`, that leads to the unreadable part; `None` for the main file and
     /// standard input, which are read before the command-line options.
-    pub origin: Option<Origin>,
+    pub(crate) origin: Option<Origin>,
     /// The number of directives that took effect before the unreadable part.
-    pub applied: usize,
+    pub(crate) applied: usize,
 }
 
 /// The kind of configuration input that could not be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum UnseenPart {
+pub(crate) enum UnseenPart {
     /// The content of a configuration file is unknown. Only the implementor of [`Files`] can give the reason.
     File,
     /// The content of the server's standard input is unknown.
@@ -216,29 +217,29 @@ pub enum UnseenPart {
 
 /// The kinds of persistence that a server has enabled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Persistence {
+pub(crate) struct Persistence {
     /// True if the append-only file is enabled.
-    pub aof: bool,
+    pub(crate) aof: bool,
     /// True if RDB snapshots are enabled.
-    pub rdb: bool,
+    pub(crate) rdb: bool,
 }
 
 impl Loaded {
     /// Returns the last line that sets `directive`, which overrides the earlier lines; `None` if no line sets it.
     #[must_use]
-    pub fn last(&self, directive: &str) -> Option<&Applied> {
+    pub(crate) fn last(&self, directive: &str) -> Option<&Applied> {
         self.applied.iter().rev().find(|applied| applied.name == directive)
     }
 
     /// Returns all lines that set `directive`, in order.
-    pub fn all(&self, directive: &str) -> impl Iterator<Item = &Applied> {
+    pub(crate) fn all(&self, directive: &str) -> impl Iterator<Item = &Applied> {
         self.applied.iter().filter(move |applied| applied.name == directive)
     }
 
     /// Returns true if no unreadable file can override `directive`: the directive takes a single value, and is
     /// set after all unreadable parts. An option on the command line overrides any file.
     #[must_use]
-    pub fn is_certain(&self, directive: &str) -> bool {
+    pub(crate) fn is_certain(&self, directive: &str) -> bool {
         let is_single = find_value_kind_of_directive(directive).is_some_and(|kind| !kind.takes_multiple_words());
         if !is_single {
             return false;
@@ -255,14 +256,14 @@ impl Loaded {
 
     /// Returns the effective `maxmemory`, which may be 0, and its origin; `None` if no directive sets it.
     #[must_use]
-    pub fn maxmemory(&self) -> Option<(Bytes, &Origin)> {
+    pub(crate) fn maxmemory(&self) -> Option<(Bytes, &Origin)> {
         let applied = self.last("maxmemory")?;
         Some((Bytes::parse(applied.words.first()?.unredacted_bytes()).ok()?, &applied.origin))
     }
 
     /// Returns the effective `maxmemory-policy` in lower case, and its origin; `None` if no directive sets it.
     #[must_use]
-    pub fn maxmemory_policy(&self) -> Option<(String, &Origin)> {
+    pub(crate) fn maxmemory_policy(&self) -> Option<(String, &Origin)> {
         let applied = self.last("maxmemory-policy")?;
         Some((applied.words.first()?.text()?.to_ascii_lowercase(), &applied.origin))
     }

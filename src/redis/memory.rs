@@ -5,12 +5,12 @@ use std::fmt;
 
 /// A memory size in bytes. `Display` uses redis.conf syntax: `mb` or `kb` if that is exact, and otherwise plain bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Bytes(pub u64);
+pub(crate) struct Bytes(pub(crate) u64);
 
 /// The error for text that is not a memory size in redis.conf syntax.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a memory size; write it as `768mb`, without fraction, sign or blank")]
-pub struct BadSize;
+pub(crate) struct BadSize;
 
 /// The maximum number of digits in a size, which is the capacity of redis-server's buffer.
 const MAX_DIGITS: usize = 127;
@@ -21,7 +21,7 @@ impl Bytes {
     ///
     /// # Errors
     /// Fails on an unknown unit, a sign, a fraction, or more than 127 digits.
-    pub fn parse(text: &[u8]) -> Result<Self, BadSize> {
+    pub(crate) fn parse(text: &[u8]) -> Result<Self, BadSize> {
         let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
         let (number, unit) = text.split_at_checked(digits).ok_or(BadSize)?;
         if number.len() > MAX_DIGITS {

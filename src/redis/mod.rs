@@ -46,17 +46,17 @@ pub(crate) use self::additions::BUS_PROTECTION;
 pub(crate) use self::config_set::{ConfigSetReply, is_settable_only_at_start, predict_config_set};
 pub(crate) use self::conflict::{DirectiveConflict, find_directive_conflict};
 pub(crate) use self::dated_facts::{DATED_FACTS, GoneFolder, parse_official_image_version};
-pub use self::image::is_official_image;
+pub(crate) use self::image::is_official_image;
 pub(crate) use self::image::{HardenedImage, is_behind_docker_hub_proxy};
 pub(crate) use self::image::{
     MeetsMinimumVersion, compare_image_with_minimum_redis, parse_image_version_if_publisher_is_known,
 };
-pub use self::line::{Unbalanced, split_line};
-pub use self::load::load;
-pub use self::loaded::{
-    Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
+pub(crate) use self::line::split_line;
+pub(crate) use self::load::load;
+pub(crate) use self::loaded::{
+    Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
-pub use self::memory::{BadSize, Bytes};
+pub(crate) use self::memory::Bytes;
 pub(crate) use self::near_miss::find_intended_directive_for_typo;
 pub(crate) use self::passwords::{
     AnonymousAccess, PasswordForm, evaluate_anonymous_access, is_password_placeholder, parse_user_lines_of_acl_file,
@@ -65,17 +65,16 @@ pub(crate) use self::redacted::{
     ELLIPSIS, HIDDEN, contains_no_literal_password, find_offset_of_trailing_yaml_key, find_password_free_prefix,
     is_secret_directive, is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables,
 };
-pub use self::redacted::{Redacted, may_hold_secret};
-pub use self::refused::has_placeholder;
+pub(crate) use self::redacted::{Redacted, may_hold_secret};
+pub(crate) use self::refused::has_placeholder;
 pub(crate) use self::refused_line::RefusalKind;
 pub(crate) use self::rights::{AclDenial, RedisClientTask, find_reason_acl_denies_task_to_user};
-pub use self::sentinel::Monitor;
 pub use self::server::Server;
 pub(crate) use self::server::TagVersion;
-pub use self::settings::has_one_plain_value;
+pub(crate) use self::settings::has_one_plain_value;
 pub(crate) use self::versions::Product;
-pub use self::versions::{directive_name, is_directive};
-pub use self::word::Word;
+pub(crate) use self::versions::{directive_name, is_directive};
+pub(crate) use self::word::Word;
 pub(crate) use self::written::{
     EMPTY_WORD, REPLICA_BUFFER, SUBSCRIBER_BUFFER, arguments_may_set_directive,
     format_directive_as_command_line_arguments, is_buffer_limit_with_client_class,

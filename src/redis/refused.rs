@@ -89,7 +89,7 @@ const BRACKETS: [(&str, &str); 10] = [
 /// `${X}`, `$(X)`, `$X`, `{{ }}`, `%X%`, `__X__`, `@X@`, `#{X}#`, `<%= x %>`, `((x))`, `<x>`, `<path:kv/x#key>`,
 /// `vault:kv/x#key` or `ref+vault://kv/x`.
 #[must_use]
-pub fn has_placeholder(line: &[u8]) -> bool {
+pub(crate) fn has_placeholder(line: &[u8]) -> bool {
     if !line.iter().any(|byte| matches!(byte, b'{' | b'%' | b'_' | b'$' | b'@' | b'(' | b'[' | b'<' | b':')) {
         return false; // Fast path: most lines have no character that a placeholder needs.
     }

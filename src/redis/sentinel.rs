@@ -9,17 +9,17 @@ use super::value_error::ValueError;
 
 /// A master that a Sentinel monitors, from a `sentinel monitor` line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Monitor {
+pub(crate) struct Monitor {
     /// The name under which the Sentinels know the master.
-    pub name: String,
+    pub(crate) name: String,
     /// The master's host name or IP address.
-    pub host: String,
+    pub(crate) host: String,
     /// The master's port.
-    pub port: u16,
+    pub(crate) port: u16,
     /// The number of Sentinels that must agree that the master is down.
-    pub quorum: u32,
+    pub(crate) quorum: u32,
     /// The file line or command-line argument that the `sentinel monitor` directive comes from.
-    pub origin: Origin,
+    pub(crate) origin: Origin,
 }
 
 pub(crate) fn list_monitored_masters(loaded: &Loaded) -> Vec<Monitor> {

@@ -68,7 +68,7 @@ pub(crate) struct TagVersion {
 impl Server {
     /// Returns a server of unknown product and version. It refuses only the directives that every version refuses.
     #[must_use]
-    pub fn unknown() -> Self {
+    pub(crate) fn unknown() -> Self {
         Self {
             releases: ReleaseSet::all(),
             same_minor_releases: ReleaseSet::NONE,
@@ -128,14 +128,14 @@ impl Server {
     /// Marks the server as started by the container's `command`. This skips the image's entrypoint, so the bundled
     /// modules may not be loaded.
     #[must_use]
-    pub fn without_entrypoint(self) -> Self {
+    pub(crate) fn without_entrypoint(self) -> Self {
         Self { modules: PreloadedModules::Unknown, ..self }
     }
 
     /// Returns true if the image may contain its own configuration, which the server reads when it starts without
     /// arguments.
     #[must_use]
-    pub fn may_bake_configuration(&self) -> bool {
+    pub(crate) fn may_bake_configuration(&self) -> bool {
         self.may_have_baked_config
     }
 

@@ -43,7 +43,7 @@ pub(crate) fn format_effective_save_points(loaded: &Loaded) -> String {
 /// Returns true if the directive `name` takes one number, size or keyword, or save points. Two such values are equal
 /// exactly if `CONFIG GET` prints them identically.
 #[must_use]
-pub fn has_one_plain_value(name: &str) -> bool {
+pub(crate) fn has_one_plain_value(name: &str) -> bool {
     let kind = find_value_kind_of_directive(name);
     matches!(
         kind,
@@ -62,7 +62,7 @@ pub fn has_one_plain_value(name: &str) -> bool {
 impl Loaded {
     /// Returns every directive that is set, with the value that `CONFIG GET` would show. Passwords are omitted.
     #[must_use]
-    pub fn settings(&self) -> BTreeMap<String, String> {
+    pub(crate) fn settings(&self) -> BTreeMap<String, String> {
         let mut settings = BTreeMap::new();
         for applied in &self.applied {
             if let Some(value) = format_as_config_get_unless_secret_or_unlisted(applied) {
@@ -89,7 +89,7 @@ impl Loaded {
     /// Returns the effective value of the directive `name` in redis.conf syntax, and the origin of its last line;
     /// `None` if no line sets it. `name` may be an alias. A password is returned as `(redacted)`.
     #[must_use]
-    pub fn setting(&self, name: &str) -> Option<(String, &Origin)> {
+    pub(crate) fn setting(&self, name: &str) -> Option<(String, &Origin)> {
         if is_buffer_limit_with_client_class(name) {
             return self.find_buffer_limit_value_and_origin_for_client_class(name);
         }

@@ -162,7 +162,7 @@ pub(crate) fn all_known_releases() -> &'static [KnownRelease] {
 
 /// Returns true if any known release has a directive called `name`.
 #[must_use]
-pub fn is_directive(name: &str) -> bool {
+pub(crate) fn is_directive(name: &str) -> bool {
     !find_version_table_rows_of_directive(&name.to_ascii_lowercase()).is_empty()
 }
 
@@ -192,7 +192,7 @@ pub(crate) fn find_value_kind_of_directive(name_or_alias: &str) -> Option<&'stat
 /// Returns the canonical name, that of Redis 7.0, if `name` is an alias of a directive. Returns any other name
 /// unchanged.
 #[must_use]
-pub fn directive_name(name: &str) -> &str {
+pub(crate) fn directive_name(name: &str) -> &str {
     find_version_table_rows_of_directive(name).first().map_or(name, |directive| directive.name)
 }
 

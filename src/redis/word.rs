@@ -9,7 +9,7 @@ use super::redacted::HIDDEN;
 
 /// One argument of a directive, which is printed as `(redacted)` if it may be a password.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Word {
+pub(crate) struct Word {
     bytes: Vec<u8>,
     secret: bool,
 }
@@ -21,7 +21,7 @@ impl Word {
 
     /// Returns the word as text; `None` if it is a secret or not valid UTF-8.
     #[must_use]
-    pub fn text(&self) -> Option<&str> {
+    pub(crate) fn text(&self) -> Option<&str> {
         if self.secret { None } else { std::str::from_utf8(&self.bytes).ok() }
     }
 

@@ -2,26 +2,26 @@
 
 /// The results of all policy test cases in a folder.
 #[derive(Debug)]
-pub struct CaseResults {
+pub(crate) struct CaseResults {
     /// The result of each case, sorted by name.
-    pub cases: Vec<CaseResult>,
+    pub(crate) cases: Vec<CaseResult>,
 }
 
 /// The result of one policy test case.
 #[derive(Debug)]
-pub struct CaseResult {
+pub(crate) struct CaseResult {
     /// The name of the case's folder.
-    pub name: String,
+    pub(crate) name: String,
     /// One line for each difference between the expected and the actual result.
-    pub wrong: Vec<String>,
+    pub(crate) wrong: Vec<String>,
     /// Notes on things that the author of the case may not have intended. They don't fail the case.
-    pub notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
 }
 
 impl CaseResults {
     /// Returns the number of cases whose result differs from the expected result.
     #[must_use]
-    pub fn failed(&self) -> usize {
+    pub(crate) fn failed(&self) -> usize {
         self.cases.iter().filter(|case| !case.wrong.is_empty()).count()
     }
 }

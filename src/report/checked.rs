@@ -61,11 +61,11 @@ pub(crate) struct CheckedFinding {
 
 /// A replacement of a span of text in a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TextEdit {
+pub(crate) struct TextEdit {
     /// The span that is replaced.
-    pub location: Location,
+    pub(crate) location: Location,
     /// The replacement text.
-    pub text: String,
+    pub(crate) text: String,
 }
 
 impl CheckedWorkload {

@@ -18,7 +18,7 @@ use crate::rules::Severity;
 /// The change of a finding from an earlier report to a later report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum DiffStatus {
+pub(crate) enum DiffStatus {
     /// The finding was absent from the earlier report, or did not count there.
     New,
     /// The finding is now more severe, or further from the allowed value, than in the earlier report.
@@ -37,32 +37,32 @@ pub enum DiffStatus {
 
 /// A finding and its status in the comparison of two reports.
 #[derive(Debug)]
-pub struct Compared<'a> {
+pub(crate) struct Compared<'a> {
     /// The change of the finding from the earlier report to the later report.
-    pub status: DiffStatus,
+    pub(crate) status: DiffStatus,
     /// The finding from the later report, or from the earlier report if the later report lacks it.
-    pub finding: &'a SavedFinding,
+    pub(crate) finding: &'a SavedFinding,
 }
 
 /// The comparison of two reports: each finding that counts in either report, with its status.
 #[derive(Debug)]
-pub struct Difference<'a> {
+pub(crate) struct Difference<'a> {
     /// The earlier report.
-    pub old: &'a SavedReport,
+    pub(crate) old: &'a SavedReport,
     /// The later report.
-    pub new: &'a SavedReport,
+    pub(crate) new: &'a SavedReport,
     /// The findings of the later report in their order, followed by those that only the earlier report has.
-    pub findings: Vec<Compared<'a>>,
+    pub(crate) findings: Vec<Compared<'a>>,
 }
 
 impl DiffStatus {
     /// All statuses, in output order.
-    pub const ALL: [Self; 7] =
+    pub(crate) const ALL: [Self; 7] =
         [Self::New, Self::Worse, Self::Fixed, Self::Suppressed, Self::Gone, Self::Unseen, Self::Unchanged];
 
     /// Returns the name of the status, as every output format prints it.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::New => "new",
             Self::Worse => "worse",
@@ -91,7 +91,7 @@ impl DiffStatus {
 impl<'a> Difference<'a> {
     /// Compares two reports.
     #[must_use]
-    pub fn new(old: &'a SavedReport, new: &'a SavedReport) -> Self {
+    pub(crate) fn new(old: &'a SavedReport, new: &'a SavedReport) -> Self {
         let later = LaterReportIndex::from_reports(old, new);
         let before = list_findings_with_deviation_from_allowed(old);
         // Each value is a queue of indices into `before`, because one file may contain a workload several times, as the
@@ -127,7 +127,7 @@ impl<'a> Difference<'a> {
     }
 
     /// Returns the findings that have `status`.
-    pub fn of(&self, status: DiffStatus) -> impl Iterator<Item = &'a SavedFinding> {
+    pub(crate) fn of(&self, status: DiffStatus) -> impl Iterator<Item = &'a SavedFinding> {
         self.findings.iter().filter(move |compared| compared.status == status).map(|compared| compared.finding)
     }
 
@@ -145,7 +145,7 @@ impl<'a> Difference<'a> {
 
     /// Returns the highest severity among the findings that are new or worse and fail a run under `gate`.
     #[must_use]
-    pub fn highest_new(&self, gate: Gate) -> Option<Severity> {
+    pub(crate) fn highest_new(&self, gate: Gate) -> Option<Severity> {
         self.new_or_worse_findings().filter(|finding| finding.fails_run(gate)).map(|finding| finding.severity).max()
     }
 }

@@ -11,7 +11,7 @@ use crate::kubernetes::is_control_or_line_break_or_bidi_char;
 
 /// How a report is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Format {
+pub(crate) enum Format {
     /// For people.
     Text,
     /// For programs.
@@ -19,7 +19,7 @@ pub enum Format {
 }
 
 /// A report that can be written as text for people.
-pub trait ToText {
+pub(crate) trait ToText {
     /// Writes the report to `page`.
     ///
     /// # Errors
@@ -28,7 +28,7 @@ pub trait ToText {
 }
 
 /// A report that can be converted to JSON. The JSON formats are stable, and have schemas in `docs/schemas/`.
-pub trait ToJson {
+pub(crate) trait ToJson {
     /// Returns the report as JSON.
     fn to_json(&self) -> Value;
 }
@@ -37,7 +37,7 @@ pub trait ToJson {
 ///
 /// # Errors
 /// Fails if writing to `page` fails.
-pub fn write<R: ToText + ToJson + ?Sized>(format: Format, report: &R, page: &mut Page<'_>) -> io::Result<()> {
+pub(crate) fn write<R: ToText + ToJson + ?Sized>(format: Format, report: &R, page: &mut Page<'_>) -> io::Result<()> {
     match format {
         Format::Text => report.write_text(page),
         Format::Json => write_terminal_safe_json(page.out, &report.to_json()),

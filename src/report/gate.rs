@@ -5,7 +5,7 @@ use crate::rules::Severity;
 
 /// The threshold at which a finding fails a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Gate {
+pub(crate) enum Gate {
     /// A finding fails the run if it has at least this severity.
     Severity(Severity),
     /// A finding fails the run if the webhook's action on it is at least this strong.
@@ -15,7 +15,7 @@ pub enum Gate {
 impl Gate {
     /// Returns true if an unsuppressed finding with this severity and action fails a run.
     #[must_use]
-    pub fn fails(self, severity: Severity, action: Action) -> bool {
+    pub(crate) fn fails(self, severity: Severity, action: Action) -> bool {
         match self {
             Self::Severity(lowest) => severity >= lowest,
             Self::Action(weakest) => action >= weakest,

@@ -9,7 +9,7 @@ use crate::kubernetes::ObjectRef;
 
 /// The property by which findings are grouped.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum GroupBy {
+pub(crate) enum GroupBy {
     /// The namespace of the workload.
     Namespace,
     /// The rule of the finding.
@@ -22,19 +22,19 @@ pub enum GroupBy {
 
 /// The counts for the findings that share a namespace, rule, severity or label value.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Group {
+pub(crate) struct Group {
     /// The value that the findings share; empty if the namespace or label is missing.
-    pub name: String,
+    pub(crate) name: String,
     /// The number of workloads that the findings affect.
-    pub workloads: usize,
+    pub(crate) workloads: usize,
     /// The number of findings of each severity. Findings with one cause count once.
-    pub findings: BySeverity,
+    pub(crate) findings: BySeverity,
 }
 
 impl GroupBy {
     /// Returns the heading of the table column that lists the groups.
     #[must_use]
-    pub fn title(&self) -> &str {
+    pub(crate) fn title(&self) -> &str {
         match self {
             Self::Namespace => "namespace",
             Self::Rule => "rule",
@@ -55,7 +55,7 @@ impl GroupBy {
 
 /// Groups and counts the findings, the worst group first. Suppressed findings and unknown facts are not counted.
 #[must_use]
-pub fn group(report: &SavedReport, group_by: &GroupBy) -> Vec<Group> {
+pub(crate) fn group(report: &SavedReport, group_by: &GroupBy) -> Vec<Group> {
     let mut groups: BTreeMap<&str, Vec<Numbered<SavedFinding>>> = BTreeMap::new();
     let tally = FindingCounter::new(report);
     for (finding, label) in

@@ -12,49 +12,49 @@ use crate::workload::{Fact, Workload};
 
 /// A list of workloads, each with the values that its mark records.
 #[derive(Debug)]
-pub struct Marks {
+pub(crate) struct Marks {
     /// The workloads, in input order.
-    pub workloads: Vec<MarkedWorkload>,
+    pub(crate) workloads: Vec<MarkedWorkload>,
 }
 
 /// A workload and the values that its mark records.
 #[derive(Debug)]
-pub struct MarkedWorkload {
+pub(crate) struct MarkedWorkload {
     /// The workload.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// True if the workload has a mark that can't be parsed.
-    pub is_unreadable: bool,
+    pub(crate) is_unreadable: bool,
     /// The values that Plimsoll wrote.
-    pub values: Vec<MarkedValue>,
+    pub(crate) values: Vec<MarkedValue>,
 }
 
 /// One value that Plimsoll wrote. Text that may be a password is hidden.
 #[derive(Debug)]
-pub struct MarkedValue {
+pub(crate) struct MarkedValue {
     /// The name of the container.
-    pub container: String,
+    pub(crate) container: String,
     /// The path within the container, such as `resources.requests.memory`.
-    pub path: String,
+    pub(crate) path: String,
     /// The value that Plimsoll wrote.
-    pub set: String,
+    pub(crate) set: String,
     /// The previous value; `None` if the value was added.
-    pub was: Option<String>,
+    pub(crate) was: Option<String>,
     /// For a directive, its delivery: `args`, `script`, `env:NAME` or `overlay:<mountPath>:<key>`.
-    pub via: Option<String>,
+    pub(crate) via: Option<String>,
     /// For a directive, the memory limit from which the value was derived.
-    pub limit: Option<String>,
+    pub(crate) limit: Option<String>,
     /// For a directive, the formula that derived the value, such as `ratio:0.75`.
-    pub derive: Option<String>,
+    pub(crate) derive: Option<String>,
     /// True if the object still has the value that Plimsoll wrote.
-    pub holds: bool,
+    pub(crate) holds: bool,
     /// A description of the current value, such as `holds` or `drifted: removed`.
-    pub now: String,
+    pub(crate) now: String,
 }
 
 impl MarkedWorkload {
     /// Reads the mark of an object and compares it with the object.
     #[must_use]
-    pub fn read(workload: &Workload, object: &Value) -> Self {
+    pub(crate) fn read(workload: &Workload, object: &Value) -> Self {
         let annotation =
             object.pointer("/metadata/annotations").and_then(|annotations| annotations.get(MARK_ANNOTATION));
         let applied = applied_values(with_mark_from_applied_plan(object).as_ref().unwrap_or(object));

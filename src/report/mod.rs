@@ -49,38 +49,35 @@ mod unjudged;
 mod worse;
 
 pub(crate) use self::baseline::Baseline;
-pub use self::cases::{CaseResult, CaseResults};
+pub(crate) use self::cases::{CaseResult, CaseResults};
 pub(crate) use self::changes::{ChangeKind, Comparison, DataOutcome, RedisChange};
-pub use self::checked::TextEdit;
+pub(crate) use self::checked::TextEdit;
 pub(crate) use self::checked::{CheckedFinding, CheckedWorkload};
 pub(crate) use self::combined::CombinedReport;
-pub use self::difference::{Compared, DiffStatus, Difference};
+pub(crate) use self::difference::Difference;
 pub(crate) use self::excerpt::{ExcerptRequest, Excerpts, extract_source_excerpts};
-pub use self::format::{Format, ToJson, ToText, write};
-pub use self::formats::{DifferenceFormat, Findings, FindingsFormat};
+pub(crate) use self::format::{Format, ToJson, ToText, write};
+pub(crate) use self::formats::{DifferenceFormat, Findings, FindingsFormat};
 pub(crate) use self::formats::{FormatOptions, RepositoryCheckout};
-pub use self::gate::Gate;
-pub use self::groups::{Group, GroupBy, group};
+pub(crate) use self::gate::Gate;
+pub(crate) use self::groups::{Group, GroupBy, group};
 pub(crate) use self::inspection::Model;
 pub use self::json::models_schema;
-pub use self::marks::{MarkedValue, MarkedWorkload, Marks};
+pub(crate) use self::marks::{MarkedWorkload, Marks};
 pub(crate) use self::objects::PolicyReportObject;
-pub use self::overview::Overview;
-pub use self::page::Page;
+pub(crate) use self::overview::Overview;
+pub(crate) use self::page::Page;
 pub(crate) use self::page::format_count_with_noun;
-pub use self::policy_check::PolicyCheck;
+pub(crate) use self::policy_check::PolicyCheck;
 pub(crate) use self::refusals::DeniedCreation;
-pub use self::repair::Repair;
+pub(crate) use self::repair::Repair;
 pub(crate) use self::resize::{ResizeCommand, describe_amounts};
-pub use self::rollout::NextRollout;
-pub use self::rule_table::{RulePage, RuleTable};
+pub(crate) use self::rollout::NextRollout;
+pub(crate) use self::rule_table::{RulePage, RuleTable};
 pub(crate) use self::run::FixDryRun;
 pub(crate) use self::run::RunReport;
 pub(crate) use self::saved::WorkloadSelection;
-pub use self::saved::{
-    BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
-    SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload,
-};
+pub(crate) use self::saved::{BySeverity, Headroom, SavedReport};
 pub(crate) use self::settings::{RunSettings, SavedGate};
 pub(crate) use self::shortage::{BoundedServer, MemoryShortage};
 pub(crate) use self::start_step::StartStep;
@@ -89,13 +86,13 @@ pub(crate) use self::template_owner::TemplateOwner;
 pub(crate) use self::text::{MAX_WORKLOADS_IN_FULL, ReportText, ShortText};
 pub use self::text::{notice_page, page};
 pub(crate) use self::topics::ExplainPage;
-pub use self::trend::TrendPoint;
+pub(crate) use self::trend::TrendPoint;
 pub(crate) use self::triage::{
     AdoptionState, Incident, IncidentKind, LocalPasswordSource, LoweredLimit, MemoryPlan, MoreMemory, ReadinessBlocker,
     SuggestedCommandBuilder, WorkloadHistory, kubectl_short_kind,
 };
 pub(crate) use self::trial::TrialWithSettings;
-pub use self::trial::{
+pub(crate) use self::trial::{
     ApplyResult, Denial, ObjectChange, Remark, StoredAs, Trial, TrialCounts, TrialEvent, TrialInput, TrialStage,
     TriedObject, WebhookEffect,
 };

@@ -6,11 +6,11 @@ use super::trend::TrendPoint;
 
 /// A saved report, with the trend over the earlier reports.
 #[derive(Debug)]
-pub struct Overview<'a> {
+pub(crate) struct Overview<'a> {
     /// The report.
-    pub report: &'a SavedReport,
+    pub(crate) report: &'a SavedReport,
     /// The property by which the report's findings are grouped.
-    pub by: GroupBy,
+    pub(crate) by: GroupBy,
     /// One point for this report and for each earlier report, the oldest first.
-    pub trend: &'a [TrendPoint],
+    pub(crate) trend: &'a [TrendPoint],
 }

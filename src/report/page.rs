@@ -15,7 +15,7 @@ const MAX_WRAP_COLUMNS: usize = 110;
 const MIN_WRAP_COLUMNS: usize = 40;
 
 /// An output stream and the width at which text is wrapped.
-pub struct Page<'a> {
+pub(crate) struct Page<'a> {
     pub(crate) out: &'a mut dyn Write,
     /// The width of the terminal in columns; `None` without a terminal, in which case no line is wrapped.
     pub(crate) width: Option<usize>,
@@ -23,7 +23,7 @@ pub struct Page<'a> {
 
 impl<'a> Page<'a> {
     /// Creates a page that wraps text at `width` columns, or never if `width` is `None`.
-    pub fn new(out: &'a mut dyn Write, width: Option<usize>) -> Self {
+    pub(crate) fn new(out: &'a mut dyn Write, width: Option<usize>) -> Self {
         Self { out, width }
     }
 

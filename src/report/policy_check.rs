@@ -2,11 +2,11 @@
 
 /// The errors and warnings that were found in policy files.
 #[derive(Debug)]
-pub struct PolicyCheck {
+pub(crate) struct PolicyCheck {
     /// The number of files that were read.
-    pub files: usize,
+    pub(crate) files: usize,
     /// The errors that prevent the files from loading, each with its location.
-    pub errors: Vec<String>,
+    pub(crate) errors: Vec<String>,
     /// The problems that make an exception ineffective, each with its location.
-    pub warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
 }

@@ -8,21 +8,21 @@ use crate::rules::Applicability;
 /// A fix and the API server's answer to a dry run of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Repair {
+pub(crate) struct Repair {
     /// The rule of the finding that is fixed.
-    pub rule: String,
+    pub(crate) rule: String,
     /// The workload of the finding.
-    pub workload: ObjectRef,
+    pub(crate) workload: ObjectRef,
     /// The container, volume or directive that the finding is about.
-    pub subject: String,
+    pub(crate) subject: String,
     /// The description of the fix, in the imperative.
-    pub fix: String,
+    pub(crate) fix: String,
     /// The safety of the fix: safe, unsafe or for display only.
-    pub applicability: Applicability,
+    pub(crate) applicability: Applicability,
     /// True if the fix restarts the Pods of the workload.
-    pub restarts: bool,
+    pub(crate) restarts: bool,
     /// The message with which the API server refuses the fix; `None` if the fix is accepted.
-    pub refused: Option<String>,
+    pub(crate) refused: Option<String>,
 }
 
 impl Repair {

@@ -8,24 +8,24 @@ pub(super) const REQUEST_LOWERED_MESSAGE: &str =
 
 /// The predicted result of a workload's next rollout, if the policies are enforced and the workload is not edited.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NextRollout {
+pub(crate) struct NextRollout {
     /// The workload.
-    pub workload: ObjectRef,
+    pub(crate) workload: ObjectRef,
     /// The rules that deny the rollout.
-    pub denied: Vec<String>,
+    pub(crate) denied: Vec<String>,
     /// The rules whose fixes are applied.
-    pub patched: Vec<String>,
+    pub(crate) patched: Vec<String>,
     /// True if a server gets no maxmemory, because it may already store more data than a new maxmemory would allow.
-    pub stays_without_maxmemory: bool,
+    pub(crate) stays_without_maxmemory: bool,
     /// The memory request of each Pod after the rollout, in bytes; `None` unless the request fitted on a node before
     /// and now fits on none.
-    pub exceeds_nodes: Option<u64>,
+    pub(crate) exceeds_nodes: Option<u64>,
 }
 
 impl NextRollout {
     /// Returns the result of the rollout: `denied`, `patched` or `unchanged`.
     #[must_use]
-    pub fn outcome(&self) -> &'static str {
+    pub(crate) fn outcome(&self) -> &'static str {
         match (self.denied.is_empty(), self.patched.is_empty()) {
             (false, _) => "denied",
             (true, false) => "patched",

@@ -5,18 +5,18 @@ use crate::rules::RuleInfo;
 
 /// The table of all rules, with their actions in the built-in profiles.
 #[derive(Debug)]
-pub struct RuleTable {
+pub(crate) struct RuleTable {
     /// The rules, in the order of the rule registry.
-    pub rules: Vec<RuleInfo>,
+    pub(crate) rules: Vec<RuleInfo>,
     /// The built-in profiles, each with its name.
-    pub profiles: Vec<(&'static str, Policies)>,
+    pub(crate) profiles: Vec<(&'static str, Policies)>,
 }
 
 /// The documentation page of one rule.
 #[derive(Debug)]
-pub struct RulePage {
+pub(crate) struct RulePage {
     /// The rule.
-    pub rule: &'static RuleInfo,
+    pub(crate) rule: &'static RuleInfo,
     /// The built-in profiles, each with its name.
-    pub profiles: Vec<(&'static str, Policies)>,
+    pub(crate) profiles: Vec<(&'static str, Policies)>,
 }

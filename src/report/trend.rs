@@ -9,25 +9,25 @@ use super::tally::{DisplayedFindingCounts, FindingCounter};
 
 /// The counts of one report in a series of reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct TrendPoint {
+pub(crate) struct TrendPoint {
     /// The time at which the report was made.
-    pub time: Timestamp,
+    pub(crate) time: Timestamp,
     /// The number of Redis workloads.
-    pub workloads: usize,
+    pub(crate) workloads: usize,
     /// The number of workloads that will be OOM-killed as their data grows.
-    pub deadly: usize,
+    pub(crate) deadly: usize,
     /// The number of findings of each severity; `info` also includes the unknown facts.
-    pub findings: BySeverity,
+    pub(crate) findings: BySeverity,
     /// The number of findings that the previous report did not have; `None` for the first report.
-    pub new: Option<usize>,
+    pub(crate) new: Option<usize>,
     /// The number of findings that were fixed since the previous report; `None` for the first report.
-    pub fixed: Option<usize>,
+    pub(crate) fixed: Option<usize>,
 }
 
 impl TrendPoint {
     /// Returns one point for each of `reports`, which must be sorted by time.
     #[must_use]
-    pub fn of_all<'a>(reports: impl IntoIterator<Item = &'a SavedReport>) -> Vec<Self> {
+    pub(crate) fn of_all<'a>(reports: impl IntoIterator<Item = &'a SavedReport>) -> Vec<Self> {
         let mut points = Vec::new();
         let mut before: Option<&SavedReport> = None;
         for report in reports {

@@ -10,9 +10,9 @@ use crate::yaml::Diagnostic;
 
 /// The record of a whole `plimsoll try` run.
 #[derive(Debug, Default)]
-pub struct Trial {
+pub(crate) struct Trial {
     /// The events of the run, in the order in which they happened.
-    pub events: Vec<TrialEvent>,
+    pub(crate) events: Vec<TrialEvent>,
 }
 
 /// A `plimsoll try` run, with the settings that its text output mentions.
@@ -26,7 +26,7 @@ pub(crate) struct TrialWithSettings<'a> {
 
 /// One event of a `plimsoll try` run.
 #[derive(Debug)]
-pub enum TrialEvent {
+pub(crate) enum TrialEvent {
     /// An input could not be read or judged.
     Problem(Diagnostic),
     /// There is no object to try.
@@ -58,7 +58,7 @@ pub enum TrialEvent {
 
 /// The source of the objects that `plimsoll try` applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TrialInput {
+pub(crate) enum TrialInput {
     /// The built-in demo release.
     Release,
     /// The user's manifests.
@@ -67,13 +67,11 @@ pub enum TrialInput {
 
 /// A stage of a `plimsoll try` run, which describes how the following objects are applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum TrialStage {
+pub(crate) enum TrialStage {
     /// The user's manifests are applied. The string names the policies in use.
     Manifests(String),
     /// The built-in demo release is applied. The string names the policies in use.
     Release(String),
-    /// The demo release is applied under a stricter profile. The built-in demo has no such stage.
-    Production,
     /// The demo release is applied with a typo in its ConfigMap.
     Edited,
     /// The repaired ConfigMap is applied.
@@ -84,28 +82,26 @@ pub enum TrialStage {
 
 /// The result of applying one object in `plimsoll try`.
 #[derive(Debug)]
-pub struct TriedObject {
+pub(crate) struct TriedObject {
     /// The object's name as kubectl prints it, such as `statefulset.apps/cart`.
-    pub name: String,
-    /// The outcome: the object was stored, refused, edited or not sent.
-    pub result: ApplyResult,
+    pub(crate) name: String,
+    /// The outcome: the object was stored, refused or not sent.
+    pub(crate) result: ApplyResult,
     /// Notes on webhook conditions that could not be evaluated.
-    pub notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
     /// The webhook's warnings.
-    pub warnings: Vec<String>,
+    pub(crate) warnings: Vec<String>,
     /// A note on the details that this object's output omits.
-    pub remark: Option<Remark>,
+    pub(crate) remark: Option<Remark>,
     /// The webhook's denial, if the object was refused.
-    pub denial: Option<Denial>,
+    pub(crate) denial: Option<Denial>,
     /// The object before and after its change, if it was changed.
-    pub change: Option<ObjectChange>,
+    pub(crate) change: Option<ObjectChange>,
 }
 
 /// The outcome of applying one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ApplyResult {
-    /// The object was edited in its manifest, and no webhook was called.
-    Edited,
+pub(crate) enum ApplyResult {
     /// The object was stored without a call to any webhook. The string is the reason.
     KeptAway(String),
     /// The webhook admitted the object, and it was stored.
@@ -116,7 +112,7 @@ pub enum ApplyResult {
 
 /// The effect of an apply on the stored object, in kubectl's terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StoredAs {
+pub(crate) enum StoredAs {
     /// The object did not exist before.
     Created,
     /// The object existed, and the apply changed it.
@@ -127,7 +123,7 @@ pub enum StoredAs {
 
 /// The webhook's effect on an object that it admitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum WebhookEffect {
+pub(crate) enum WebhookEffect {
     /// The webhook had no noticeable effect.
     None,
     /// The webhook reported on the object, but did not change it.
@@ -138,61 +134,54 @@ pub enum WebhookEffect {
 
 /// A note about what is omitted from an object's output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Remark {
+pub(crate) enum Remark {
     /// A fix that a warning mentions was not stored, since the object was refused.
     FixNotStored,
     /// The stored object already has the webhook's changes.
     ChangesStored,
-    /// Some warnings and changes are omitted, since they were shown earlier.
-    Repeated {
-        /// The number of omitted warnings.
-        warnings: usize,
-        /// The number of omitted changes.
-        changes: usize,
-    },
 }
 
 /// A webhook's refusal of an object.
 #[derive(Debug, Clone)]
-pub struct Denial {
+pub(crate) struct Denial {
     /// The file that kubectl would name in its error message.
-    pub file: String,
+    pub(crate) file: String,
     /// The name of the refusing webhook, as the API server reports it.
-    pub webhook: String,
+    pub(crate) webhook: String,
     /// The webhook's reason for the refusal.
-    pub message: String,
+    pub(crate) message: String,
 }
 
 /// The number of objects with each outcome in a `plimsoll try` run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct TrialCounts {
+pub(crate) struct TrialCounts {
     /// The number of objects that were sent to the webhook.
-    pub reviewed: usize,
+    pub(crate) reviewed: usize,
     /// The number of objects that the webhook changed.
-    pub changed: usize,
+    pub(crate) changed: usize,
     /// The number of objects that got a warning.
-    pub warned: usize,
+    pub(crate) warned: usize,
     /// The number of objects that were refused.
-    pub refused: usize,
+    pub(crate) refused: usize,
 }
 
 /// An object before and after a change. Passwords are redacted, so the two versions may look equal.
 #[derive(Debug)]
-pub struct ObjectChange {
+pub(crate) struct ObjectChange {
     /// The object before the change.
-    pub before: Redacted,
+    pub(crate) before: Redacted,
     /// The object after the change.
-    pub after: Redacted,
+    pub(crate) after: Redacted,
 }
 
 impl Trial {
     /// Appends an event to the record.
-    pub fn add(&mut self, event: TrialEvent) {
+    pub(crate) fn add(&mut self, event: TrialEvent) {
         self.events.push(event);
     }
 
     /// Appends the result of applying one object to the record.
-    pub fn object(&mut self, object: TriedObject) {
+    pub(crate) fn object(&mut self, object: TriedObject) {
         self.add(TrialEvent::Object(Box::new(object)));
     }
 }
@@ -200,7 +189,7 @@ impl Trial {
 impl ObjectChange {
     /// Returns the change with passwords redacted; `None` if `before` and `after` are equal.
     #[must_use]
-    pub fn between(before: &Value, after: &Value) -> Option<Self> {
+    pub(crate) fn between(before: &Value, after: &Value) -> Option<Self> {
         if before == after {
             return None;
         }

@@ -9,27 +9,27 @@ use crate::workload::{Container, Workload};
 
 /// The inputs of a rule besides the workload, such as the door and the values that Plimsoll owns.
 #[derive(Debug, Clone)]
-pub struct Context<'a> {
+pub(crate) struct Context<'a> {
     /// The door at which the workload is checked: admission, files or the cluster audit.
-    pub door: Door,
+    pub(crate) door: Door,
     /// The workload's state: it is either being created, or may already have data.
-    pub lifecycle: Lifecycle,
+    pub(crate) lifecycle: Lifecycle,
     /// The policy's settings for deriving maxmemory from the memory limit.
-    pub derivation: Derivation,
+    pub(crate) derivation: Derivation,
     /// The values that Plimsoll owns according to the mark.
-    pub owned: OwnedValues,
+    pub(crate) owned: OwnedValues,
     /// The workload before an update.
-    pub old: Option<&'a Workload>,
+    pub(crate) old: Option<&'a Workload>,
     /// The reason why the workload may already have data, as a message: `claim data-redis-0 may hold data`.
-    pub data_holder: Option<String>,
+    pub(crate) data_holder: Option<String>,
     /// True if the request creates the StatefulSet's governing Service. Only then can that Service be made headless.
-    pub service_is_new: bool,
+    pub(crate) service_is_new: bool,
 }
 
 impl<'a> Context<'a> {
     /// Creates a context for a workload with no owned values and no previous state.
     #[must_use]
-    pub fn new(door: Door, lifecycle: Lifecycle, derivation: Derivation) -> Self {
+    pub(crate) fn new(door: Door, lifecycle: Lifecycle, derivation: Derivation) -> Self {
         Self {
             door,
             lifecycle,
@@ -43,28 +43,28 @@ impl<'a> Context<'a> {
 
     /// Sets the values that Plimsoll owns.
     #[must_use]
-    pub fn owned(mut self, owned: OwnedValues) -> Self {
+    pub(crate) fn owned(mut self, owned: OwnedValues) -> Self {
         self.owned = owned;
         self
     }
 
     /// Sets the workload as it was before the update.
     #[must_use]
-    pub fn old(mut self, old: Option<&'a Workload>) -> Self {
+    pub(crate) fn old(mut self, old: Option<&'a Workload>) -> Self {
         self.old = old;
         self
     }
 
     /// Sets the reason that messages give for why the workload may already have data.
     #[must_use]
-    pub fn data_holder(mut self, data_holder: Option<String>) -> Self {
+    pub(crate) fn data_holder(mut self, data_holder: Option<String>) -> Self {
         self.data_holder = data_holder;
         self
     }
 
     /// Sets whether the request creates the governing Service, which can then still be made headless.
     #[must_use]
-    pub fn service_is_new(mut self, service_is_new: bool) -> Self {
+    pub(crate) fn service_is_new(mut self, service_is_new: bool) -> Self {
         self.service_is_new = service_is_new;
         self
     }
@@ -72,7 +72,7 @@ impl<'a> Context<'a> {
     /// Returns `Safe` if the workload is being created or Plimsoll owns the value at `path`. Otherwise returns
     /// `Unsafe`, because the fix could harm existing data.
     #[must_use]
-    pub fn safe_on_create(&self, container: &str, path: &str) -> Applicability {
+    pub(crate) fn safe_on_create(&self, container: &str, path: &str) -> Applicability {
         let is_safe = self.lifecycle == Lifecycle::Creating || self.owned.contains(container, path);
         if is_safe { Applicability::Safe } else { Applicability::Unsafe }
     }
@@ -80,7 +80,7 @@ impl<'a> Context<'a> {
     /// Derives a server's maxmemory from its memory limit. While the limit is unchanged, an owned maxmemory is never
     /// lowered, and it stays exactly as it is if it was derived with the same `headroom` setting.
     #[must_use]
-    pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
+    pub(crate) fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
         let derived = self.derivation.maxmemory_for(workload, server, limit_bytes)?;
         if let Some(owned) = self.owned.maxmemory(&server.name).filter(|owned| owned.limit_bytes == limit_bytes)
             && self.derivation.headroom().is_some()
@@ -120,7 +120,7 @@ impl<'a> Context<'a> {
 
 /// The state of a workload's servers: new and empty, or possibly with data that a fix could harm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Lifecycle {
+pub(crate) enum Lifecycle {
     /// The workload is being created, and no earlier Pods or claims of it exist.
     Creating,
     /// The workload exists or may exist, so its servers may have data.
@@ -129,7 +129,7 @@ pub enum Lifecycle {
 
 /// The values of one workload that the mark names as owned.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct OwnedValues {
+pub(crate) struct OwnedValues {
     values: Vec<OwnedValue>,
 }
 
@@ -141,14 +141,14 @@ impl OwnedValues {
 
     /// Returns true if Plimsoll owns the value at this path of a container.
     #[must_use]
-    pub fn contains(&self, container: &str, path: &str) -> bool {
+    pub(crate) fn contains(&self, container: &str, path: &str) -> bool {
         self.find_value(container, path).is_some_and(|value| !value.is_waiting)
     }
 
     /// Returns true if the mark lists the directive as awaited: Plimsoll may set it once the user's configuration does
     /// not.
     #[must_use]
-    pub fn is_waiting(&self, container: &str, path: &str) -> bool {
+    pub(crate) fn is_waiting(&self, container: &str, path: &str) -> bool {
         self.find_value(container, path).is_some_and(|value| value.is_waiting)
     }
 
@@ -162,7 +162,7 @@ impl OwnedValues {
 
     /// The owned maxmemory of a container.
     #[must_use]
-    pub fn maxmemory(&self, container: &str) -> Option<OwnedMaxmemory> {
+    pub(crate) fn maxmemory(&self, container: &str) -> Option<OwnedMaxmemory> {
         self.find_value(container, size::MAXMEMORY)?.maxmemory
     }
 }
@@ -175,29 +175,29 @@ impl FromIterator<OwnedValue> for OwnedValues {
 
 /// A value that the mark names as owned.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OwnedValue {
+pub(crate) struct OwnedValue {
     /// The name of the container that has the value.
-    pub container: String,
+    pub(crate) container: String,
     /// The path in the container, such as `resources.requests.memory`, or a directive, such as `maxmemory`.
-    pub path: String,
+    pub(crate) path: String,
     /// The size and the memory limit that it was derived from, if the value is a maxmemory.
-    pub maxmemory: Option<OwnedMaxmemory>,
+    pub(crate) maxmemory: Option<OwnedMaxmemory>,
     /// True if the value is an awaited directive: the object lacks it, and Plimsoll writes it once no other source sets
     /// it.
-    pub is_waiting: bool,
+    pub(crate) is_waiting: bool,
     /// The formula that derived the value, under its name in the mark, such as `ratio:0.75`.
-    pub formula: Option<String>,
+    pub(crate) formula: Option<String>,
     /// True if the value is a memory limit that came from a LimitRange's default.
-    pub is_from_limit_range: bool,
+    pub(crate) is_from_limit_range: bool,
 }
 
 /// A maxmemory that Plimsoll has set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct OwnedMaxmemory {
+pub(crate) struct OwnedMaxmemory {
     /// The maxmemory in bytes.
-    pub bytes: u64,
+    pub(crate) bytes: u64,
     /// The memory limit, in bytes, from which the maxmemory was derived.
-    pub limit_bytes: u64,
+    pub(crate) limit_bytes: u64,
 }
 
 #[cfg(test)]

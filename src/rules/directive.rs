@@ -12,7 +12,7 @@ pub(crate) const SAVE: &str = "save";
 
 /// A value for a directive, optionally with an explanation of how it was derived.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DirectiveValue {
+pub(crate) struct DirectiveValue {
     text: String,
     reason: Option<String>,
     derived: Option<Derived>,
@@ -21,14 +21,14 @@ pub struct DirectiveValue {
 impl DirectiveValue {
     /// Sets the explanation of the value that messages show, such as `0.75 of the limit 1Gi`.
     #[must_use]
-    pub fn because(mut self, reason: String) -> Self {
+    pub(crate) fn because(mut self, reason: String) -> Self {
         self.reason = Some(reason);
         self
     }
 
     /// Records, for the mark, the memory limit that the value was derived from and the formula, such as `ratio:0.75`.
     #[must_use]
-    pub fn derived(mut self, limit: String, by: String) -> Self {
+    pub(crate) fn derived(mut self, limit: String, by: String) -> Self {
         self.derived = Some(Derived { limit, by });
         self
     }

@@ -35,11 +35,11 @@ pub enum Severity {
 
 impl Severity {
     /// All severities, least severe first.
-    pub const ALL: [Self; 4] = [Self::Info, Self::Low, Self::Medium, Self::High];
+    pub(crate) const ALL: [Self; 4] = [Self::Info, Self::Low, Self::Medium, Self::High];
 
     /// Returns the severity's lowercase name, as used in every output format.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Info => "info",
             Self::Low => "low",
@@ -65,7 +65,7 @@ pub struct Finding {
     /// A one-line description of the problem.
     pub message: String,
     /// The name or path in `message` that is quoted from a configuration. Some recipients are not allowed to read it.
-    pub quoted: Option<String>,
+    pub(crate) quoted: Option<String>,
     /// The workload that the finding is about.
     pub workload: ObjectRef,
     /// The name of the container, volume or directive that the finding is about. The name is part of the finding's
@@ -74,7 +74,7 @@ pub struct Finding {
     /// The object and field that the finding points to.
     pub at: Place,
     /// Other places that are relevant to the finding.
-    pub related: Vec<Related>,
+    pub(crate) related: Vec<Related>,
     /// The fix for the problem, if there is one.
     pub fix: Option<Fix>,
     /// The relative distance of the checked value from the allowed value: 0.5 means 50% too much or too little. It is 0
@@ -83,26 +83,26 @@ pub struct Finding {
     /// For an [`UNKNOWN_FACT`](super::UNKNOWN_FACT) notice, the missing input that would make the fact known.
     pub needs: Option<Needs>,
     /// The fact of the model that is unknown, if any.
-    pub fact: Option<FactName>,
+    pub(crate) fact: Option<FactName>,
     /// The fact that the finding assumes without proof. Such a finding is never denied.
-    pub assumed_fact: Option<FactName>,
+    pub(crate) assumed_fact: Option<FactName>,
 }
 
 /// The fields that identify a finding across runs and across changes to the workload.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Identity {
+pub(crate) struct Identity {
     /// The rule's id, or that of a [`Notice`](super::Notice).
-    pub rule: RuleId,
+    pub(crate) rule: RuleId,
     /// The workload that the finding is about.
-    pub workload: ObjectRef,
+    pub(crate) workload: ObjectRef,
     /// The name of the container, volume or directive that the finding is about; never an index or a value.
-    pub subject: String,
+    pub(crate) subject: String,
 }
 
 impl Finding {
     /// Creates a finding without a fix and without related places.
     #[must_use]
-    pub fn new(identity: Identity, severity: Severity, at: Place, message: String) -> Self {
+    pub(crate) fn new(identity: Identity, severity: Severity, at: Place, message: String) -> Self {
         let Identity { rule, workload, subject } = identity;
         Self {
             rule,
@@ -139,7 +139,7 @@ impl Finding {
 
     /// Adds a related place with its label.
     #[must_use]
-    pub fn related(mut self, place: Place, label: &str) -> Self {
+    pub(crate) fn related(mut self, place: Place, label: &str) -> Self {
         self.related.reserve_exact(1);
         self.related.push(Related { place, label: label.to_owned() });
         self
@@ -147,48 +147,26 @@ impl Finding {
 
     /// Sets the fix.
     #[must_use]
-    pub fn fix(mut self, fix: Fix) -> Self {
+    pub(crate) fn fix(mut self, fix: Fix) -> Self {
         self.fix = Some(fix);
-        self
-    }
-
-    /// Sets the severity, for a finding that is less severe than the rule's default.
-    #[must_use]
-    pub fn severity(mut self, severity: Severity) -> Self {
-        self.severity = severity;
-        self
-    }
-
-    /// Records the part of the message that is quoted from a configuration, so that it can be hidden from some
-    /// recipients.
-    #[must_use]
-    pub fn quoting(mut self, quoted: Option<String>) -> Self {
-        self.quoted = quoted;
         self
     }
 
     /// Sets the missing input without which the finding's fact stays unknown.
     #[must_use]
-    pub fn needs(mut self, needs: Needs) -> Self {
+    pub(crate) fn needs(mut self, needs: Needs) -> Self {
         self.needs = Some(needs);
-        self
-    }
-
-    /// Sets the relative distance of the checked value from the allowed value.
-    #[must_use]
-    pub fn gap(mut self, gap: f64) -> Self {
-        self.gap = gap;
         self
     }
 }
 
 /// A second place that is relevant to a finding, with a label.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Related {
+pub(crate) struct Related {
     /// The object and field that the label refers to.
-    pub place: Place,
+    pub(crate) place: Place,
     /// A short description of the field at `place`, such as `the limit`.
-    pub label: String,
+    pub(crate) label: String,
 }
 
 /// The safety level of a fix, which decides whether the fix may be applied automatically.
@@ -207,7 +185,7 @@ pub enum Applicability {
 impl Applicability {
     /// Returns the applicability's lowercase name, as used in every output format.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Safe => "safe",
             Self::Unsafe => "unsafe",
@@ -224,15 +202,15 @@ pub struct Fix {
     /// A description of the change, in the imperative: `raise the request to the limit`.
     pub description: String,
     /// The advice to show instead of `description` if the policy leaves it to the user to set directives.
-    pub by_hand: Option<String>,
+    pub(crate) by_hand: Option<String>,
     /// The reason why the fix is not `Safe` for this workload, although it can be for others.
-    pub withheld: Option<Withheld>,
+    pub(crate) withheld: Option<Withheld>,
     /// True if the fix replaces a value that the user wrote; false if it only adds values.
-    pub replaces: bool,
+    pub(crate) replaces: bool,
     /// The reason why the namespace lacks the capacity for the fix. If this is set, even a safe fix is not applied.
-    pub no_room: Option<String>,
+    pub(crate) no_room: Option<String>,
     /// The missing input that the fix depends on, and that its description mentions.
-    pub needs: Option<Needs>,
+    pub(crate) needs: Option<Needs>,
     /// The edits that the fix makes, in order.
     pub edits: Vec<Edit>,
     /// The changes that the fix makes or describes; empty if `options` contain them.
@@ -246,35 +224,25 @@ pub struct Fix {
 impl Fix {
     /// A fix that the webhook may apply.
     #[must_use]
-    pub fn safe(description: &str) -> Self {
+    pub(crate) fn safe(description: &str) -> Self {
         Self::new(Applicability::Safe, description)
     }
 
     /// A fix that is applied only if the user asks for it.
     #[must_use]
-    pub fn unsafe_(description: &str) -> Self {
+    pub(crate) fn unsafe_(description: &str) -> Self {
         Self::new(Applicability::Unsafe, description)
     }
 
     /// A fix that is only shown as advice, because the user has to decide on the change.
     #[must_use]
-    pub fn display(description: &str) -> Self {
+    pub(crate) fn display(description: &str) -> Self {
         Self::new(Applicability::Display, description)
-    }
-
-    /// A manual fix that depends on a missing input. The text `is unknown:` and the reason are appended to
-    /// `description`.
-    #[must_use]
-    pub fn waiting_for(description: &str, needs: &Needs) -> Self {
-        Self {
-            needs: Some(needs.clone()),
-            ..Self::display(&format!("{description} is unknown: {}", needs.format_reason_for_unknown_fact()))
-        }
     }
 
     /// Creates a fix with the given applicability and no edits.
     #[must_use]
-    pub fn new(applicability: Applicability, description: &str) -> Self {
+    pub(crate) fn new(applicability: Applicability, description: &str) -> Self {
         Self {
             applicability,
             description: description.to_owned(),
@@ -292,7 +260,7 @@ impl Fix {
 
     /// Downgrades a `Safe` fix to `Unsafe`, and clears the reason in `withheld`.
     #[must_use]
-    pub fn at_most_unsafe(mut self) -> Self {
+    pub(crate) fn at_most_unsafe(mut self) -> Self {
         if self.applicability == Applicability::Safe {
             self.applicability = Applicability::Unsafe;
         }
@@ -302,20 +270,20 @@ impl Fix {
 
     /// Adds an edit that overwrites a field that the user has set in the finding's workload.
     #[must_use]
-    pub fn replace(mut self, at: Pointer, value: impl Into<Value>) -> Self {
+    pub(crate) fn replace(mut self, at: Pointer, value: impl Into<Value>) -> Self {
         self.replaces = true;
         self.add(at, value)
     }
 
     /// Adds an edit that sets a missing field in the finding's workload. Missing parent objects are created.
     #[must_use]
-    pub fn add(self, at: Pointer, value: impl Into<Value>) -> Self {
+    pub(crate) fn add(self, at: Pointer, value: impl Into<Value>) -> Self {
         self.edit(Edit::Set { object: None, at, value: value.into() })
     }
 
     /// Appends an edit of any kind to the fix.
     #[must_use]
-    pub fn edit(mut self, edit: Edit) -> Self {
+    pub(crate) fn edit(mut self, edit: Edit) -> Self {
         self.edits.reserve_exact(1); // Most fixes have a single edit, and a report can contain thousands of fixes.
         self.edits.push(edit);
         self
@@ -404,7 +372,7 @@ pub enum Edit {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Derived {
     /// The memory limit as the manifest writes it, such as `1Gi`.
-    pub limit: String,
+    pub(crate) limit: String,
     /// The name of the formula, as the mark records it: `ratio:0.75`.
-    pub by: String,
+    pub(crate) by: String,
 }

@@ -33,31 +33,32 @@ pub struct RuleInfo {
     /// The safety level of the rule's fix, which decides whether the webhook may apply it.
     pub fix: FixSafety,
     /// The action that each built-in profile takes on the rule's findings.
-    pub profiles: Profiles,
+    #[cfg_attr(not(test), expect(dead_code, reason = "`make bless` writes the profiles from it"))]
+    pub(crate) profiles: Profiles,
     /// The stage in which the rule's fix is applied; `None` if the rule has no automatic fix.
-    pub stage: Option<Stage>,
+    pub(crate) stage: Option<Stage>,
     /// The directive that the rule's fix adds if the configuration lacks it. The policy's `delivery` decides where the
     /// directive is written.
-    pub adds_directive: Option<&'static str>,
+    pub(crate) adds_directive: Option<&'static str>,
     /// The directive that makes this rule's findings urgent. If another fix gives a workload this directive, the user
     /// gets a warning for these findings, even if the policy would only audit them.
-    pub reported_with: Option<&'static str>,
+    pub(crate) reported_with: Option<&'static str>,
     /// The directive that the rule keeps in step with the memory limit. If a Pod gets another limit than its template,
     /// the owned directive is derived again for the Pod, and the change is attributed to this rule.
-    pub follows_limit: Option<&'static str>,
+    pub(crate) follows_limit: Option<&'static str>,
     /// The kind of the object that the rule's fix changes, if that is not the workload. The fix is then applied when
     /// that object is created, not when the workload is.
-    pub fixes_kind: Option<&'static str>,
+    pub(crate) fixes_kind: Option<&'static str>,
     /// The doors at which the rule is checked.
     pub doors: Doors,
     /// The strongest action that a policy may take on the rule's findings when only the number of replicas changes.
-    pub at_scale: Strongest,
+    pub(crate) at_scale: Strongest,
     /// The strongest action that a policy may take on the rule's findings when a Pod is resized in place.
-    pub at_resize: AtResize,
+    pub(crate) at_resize: AtResize,
     /// The strongest action that a policy may take when a ConfigMap changes and the finding points into that ConfigMap.
-    pub at_config_map: Strongest,
+    pub(crate) at_config_map: Strongest,
     /// The kinds of objects to look up for the rule, besides the workload, its ConfigMaps and its LimitRanges.
-    pub needs: &'static [&'static str],
+    pub(crate) needs: &'static [&'static str],
     /// An alternative id that users may write for the rule.
     pub(crate) alias: Option<&'static str>,
     /// The group of settings that the rule checks and fixes.
@@ -194,7 +195,7 @@ pub(crate) enum GivenMemory {
 
 /// A group of fixes that are applied together. The stages run in this order, and the rules run again after each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Stage {
+pub(crate) enum Stage {
     /// Fixes of memory limits.
     Limit,
     /// Fixes of resource requests.
@@ -211,7 +212,7 @@ pub enum Stage {
 
 impl Stage {
     /// All stages, in the order in which they run.
-    pub const ALL: [Self; 6] =
+    pub(crate) const ALL: [Self; 6] =
         [Self::Limit, Self::Request, Self::Maxmemory, Self::Probes, Self::Network, Self::Topology];
 }
 
@@ -232,7 +233,7 @@ pub enum FixSafety {
 impl FixSafety {
     /// Returns the letter that stands for this safety level in the tables of rules.
     #[must_use]
-    pub fn symbol(self) -> &'static str {
+    pub(crate) fn symbol(self) -> &'static str {
         match self {
             Self::Safe => "S",
             Self::SafeOnCreate => "S¹",
@@ -279,24 +280,24 @@ pub struct Doors {
     /// The strongest action at admission.
     pub admission: Strongest,
     /// True if the rule is checked on files.
-    pub files: bool,
+    pub(crate) files: bool,
     /// True if the rule is checked in the cluster audit.
-    pub cluster: bool,
+    pub(crate) cluster: bool,
 }
 
 impl Doors {
     /// The rule is checked at every door, and may deny a request.
-    pub const ALL: Self = Self { admission: Strongest::Deny, files: true, cluster: true };
+    pub(crate) const ALL: Self = Self { admission: Strongest::Deny, files: true, cluster: true };
     /// The rule is checked at every door, but never denies a request.
-    pub const WARN_AT_ADMISSION: Self = Self { admission: Strongest::Warn, ..Self::ALL };
+    pub(crate) const WARN_AT_ADMISSION: Self = Self { admission: Strongest::Warn, ..Self::ALL };
     /// The rule is checked only at admission, because it compares the new object with the stored one.
-    pub const ADMISSION: Self = Self { admission: Strongest::Deny, files: false, cluster: false };
+    pub(crate) const ADMISSION: Self = Self { admission: Strongest::Deny, files: false, cluster: false };
     /// The rule is never checked at admission, so the webhook makes no look-ups for it.
-    pub const FILES_AND_CLUSTER: Self = Self { admission: Strongest::Never, ..Self::ALL };
+    pub(crate) const FILES_AND_CLUSTER: Self = Self { admission: Strongest::Never, ..Self::ALL };
     /// The rule is checked only on files, because it needs the sources from which the manifests were rendered.
     pub(crate) const FILES: Self = Self { cluster: false, ..Self::FILES_AND_CLUSTER };
     /// The rule is checked only in the cluster audit, because it needs a running workload.
-    pub const CLUSTER: Self = Self { files: false, ..Self::FILES_AND_CLUSTER };
+    pub(crate) const CLUSTER: Self = Self { files: false, ..Self::FILES_AND_CLUSTER };
 
     /// The rule is checked only by `check --before`, because a single admission request does not show the problem.
     pub(crate) const CHANGED_FILES: Self = Self { admission: Strongest::Never, ..Self::ADMISSION };
@@ -327,17 +328,17 @@ impl fmt::Display for Doors {
 
 /// The strongest actions that a policy may take when a Pod is resized in place, by the severity of the finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct AtResize {
+pub(crate) struct AtResize {
     /// The strongest action for findings of high severity.
-    pub high: Strongest,
+    pub(crate) high: Strongest,
     /// The strongest action for findings below high severity.
-    pub lower: Strongest,
+    pub(crate) lower: Strongest,
 }
 
 impl AtResize {
     /// The strongest action for a finding of this severity.
     #[must_use]
-    pub fn strongest(self, severity: Severity) -> Strongest {
+    pub(crate) fn strongest(self, severity: Severity) -> Strongest {
         if severity == Severity::High { self.high } else { self.lower }
     }
 }

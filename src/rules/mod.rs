@@ -72,42 +72,49 @@ use std::sync::LazyLock;
 pub(crate) use self::before::{ChangeHarm, ServicesInOtherReleases, WorkloadBeforeChange};
 pub(crate) use self::chart_fix::{ChartFix, HelmAdvice};
 pub(crate) use self::chart_values::ChartKeys;
-pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
+pub(crate) use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub(crate) use self::cost::{FixSideEffect, MAXMEMORY_POLICY};
-pub use self::directive::DirectiveValue;
+pub(crate) use self::directive::DirectiveValue;
 pub(crate) use self::directive::{SAVE, has_data_directory_on_no_volume};
 pub(crate) use self::example::expand_example_to_statefulset;
 pub(crate) use self::existing_data::{has_no_maxmemory, may_load_data_at_startup};
 pub(crate) use self::fault::OutageCause;
 pub(crate) use self::finding::ALSO_HERE;
-pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Related, Severity};
+pub use self::finding::Finding;
+#[doc(hidden)]
+pub use self::finding::{Applicability, Severity};
+pub(crate) use self::finding::{Derived, Edit, Fix, Identity};
 pub(crate) use self::gap::is_made_worse;
 pub(crate) use self::harm::Harm;
-pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};
+#[doc(hidden)]
+pub use self::info::{Door, RuleInfo, Strongest};
+pub(crate) use self::info::{Doors, FixSafety, Stage};
 pub(crate) use self::info::{GivenMemory, SettingGroup};
 pub(crate) use self::live::describe_refused_writes;
 pub(crate) use self::live_check::describe_what_fills_server;
 pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
-pub use self::maxmemory::derivation::Derivation;
+pub(crate) use self::maxmemory::derivation::Derivation;
 pub(crate) use self::maxmemory::derivation::DeriveMethod;
-pub use self::maxmemory::existing::Existing;
-pub use self::maxmemory::headroom::{Demand, Peak, Writes};
-pub use self::maxmemory::ratio::Ratio;
+pub(crate) use self::maxmemory::existing::Existing;
+pub(crate) use self::maxmemory::headroom::{Demand, Peak, Writes};
+pub(crate) use self::maxmemory::ratio::Ratio;
 pub(crate) use self::maxmemory::resilient::OutputBufferClass;
 pub(crate) use self::measurement::{MEASURED_ANNOTATION, Measurement, SetMaxmemory};
 pub(crate) use self::memory::memory_request_missing::SENTINEL_MEMORY;
 pub(crate) use self::memory::replica_smaller_than_master::{REPLICA_SIZE_RULE, rule_id_if_master_outgrows_replicas};
-pub use self::notice::{
-    EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, IGNORE_UNUSED, NOTICES, Notice, UNKNOWN_FACT, notice,
-};
+#[doc(hidden)]
+pub use self::notice::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, NOTICES, Notice};
+pub(crate) use self::notice::{IGNORE_UNUSED, UNKNOWN_FACT, notice};
 pub(crate) use self::precaution::Precaution;
-pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
+#[doc(hidden)]
 pub use self::registry::Entry;
+#[cfg(test)]
+pub(crate) use self::profile::{ProfileAction, ProfileSetting, Profiles};
 pub(crate) use self::remark::ViolationRemark;
 pub(crate) use self::remedy::{AdviceOption, Decision, Suggestion, format_advice_options};
 pub(crate) use self::resource_fix::ResourceFix;
 pub(crate) use self::rule::ConfiguredRule;
-pub use self::rule_id::RuleId;
+pub(crate) use self::rule_id::RuleId;
 pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{
     BusProtectionCause, ClientEndpoint, DataCompatibility, DurableVolume, MemoryAutoscaler, Port, PredictedDataOutcome,
@@ -121,7 +128,7 @@ pub(crate) use self::transition::{
     Transition,
 };
 pub(crate) use self::violation::{BriefText, ConfigLoadEffect, Violation, ViolationMessage};
-pub use self::withheld::{ADOPT, Withheld};
+pub(crate) use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group, in the order in which Plimsoll lists them.
 const GROUPS: &[&[Entry]] = &[
@@ -143,7 +150,7 @@ const GROUPS: &[&[Entry]] = &[
 ];
 
 /// Returns the registry entries of all built-in rules, ordered by group.
-pub fn entries() -> impl Iterator<Item = &'static Entry> {
+pub(crate) fn entries() -> impl Iterator<Item = &'static Entry> {
     GROUPS.iter().copied().flatten()
 }
 

@@ -5,7 +5,7 @@ use super::finding::Severity;
 use super::info::Doors;
 
 /// The id of a finding about a fact that Plimsoll could not determine.
-pub const UNKNOWN_FACT: &str = "unknown-fact";
+pub(crate) const UNKNOWN_FACT: &str = "unknown-fact";
 /// The id of a finding about an exception that has expired.
 pub const EXCEPTION_EXPIRED: &str = "exception-expired";
 /// The id of a finding about an exception that expires within a week.
@@ -13,7 +13,7 @@ pub const EXCEPTION_EXPIRING: &str = "exception-expiring";
 /// The id of a finding about an exception that matches no finding.
 pub const EXCEPTION_UNUSED: &str = "exception-unused";
 /// The id of a finding about a `plimsoll.dev/ignore` annotation that suppresses no finding.
-pub const IGNORE_UNUSED: &str = "ignore-unused";
+pub(crate) const IGNORE_UNUSED: &str = "ignore-unused";
 
 /// The documentation that `plimsoll explain` prints for a kind of finding that comes from no rule.
 #[derive(Debug, Clone, Copy)]
@@ -23,11 +23,11 @@ pub struct Notice {
     /// The highest severity with which the notice is reported.
     pub severity: Severity,
     /// The doors at which the notice is reported.
-    pub doors: Doors,
+    pub(crate) doors: Doors,
     /// A summary of the notice in one line.
     pub summary: &'static str,
     /// The notice's full documentation, in Markdown.
-    pub page: &'static str,
+    pub(crate) page: &'static str,
 }
 
 /// All kinds of findings that come from no rule.
@@ -122,6 +122,6 @@ Take the rule's id out of the annotation.
 
 /// Returns the notice with this id; `None` if there is none.
 #[must_use]
-pub fn notice(id: &str) -> Option<&'static Notice> {
+pub(crate) fn notice(id: &str) -> Option<&'static Notice> {
     NOTICES.iter().find(|notice| notice.id == id)
 }

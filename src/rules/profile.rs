@@ -4,7 +4,7 @@ use super::finding::Severity;
 
 /// The action that a profile takes on a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ProfileAction {
+pub(crate) enum ProfileAction {
     /// Applies the fix (`mutate`), and denies the request if the finding can't be fixed.
     MutateOrDeny,
     /// Applies the fix (`mutate`), and warns if the finding can't be fixed.
@@ -21,13 +21,13 @@ pub enum ProfileAction {
 
 /// The action and the parameters of one rule in one profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ProfileSetting {
+pub(crate) struct ProfileSetting {
     /// The action for the rule's findings.
-    pub action: ProfileAction,
+    pub(crate) action: ProfileAction,
     /// The actions that replace the rule's default action for findings of particular severities.
-    pub severities: &'static [(Severity, ProfileAction)],
+    pub(crate) severities: &'static [(Severity, ProfileAction)],
     /// The rule's parameters, as pairs of a name and a YAML value.
-    pub params: &'static [(&'static str, &'static str)],
+    pub(crate) params: &'static [(&'static str, &'static str)],
 }
 
 /// Applies a finding's fix if that is safe, and otherwise denies the request.
@@ -50,44 +50,44 @@ impl ProfileSetting {
 
     /// Returns this setting with different actions for findings of the given severities.
     #[must_use]
-    pub const fn by_severity(self, severities: &'static [(Severity, ProfileAction)]) -> Self {
+    pub(crate) const fn by_severity(self, severities: &'static [(Severity, ProfileAction)]) -> Self {
         Self { severities, ..self }
     }
 
     /// Returns this setting with the given rule parameters, as pairs of a name and a YAML value.
     #[must_use]
-    pub const fn params(self, params: &'static [(&'static str, &'static str)]) -> Self {
+    pub(crate) const fn params(self, params: &'static [(&'static str, &'static str)]) -> Self {
         Self { params, ..self }
     }
 }
 
 /// The settings of one rule in each built-in profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Profiles {
+pub(crate) struct Profiles {
     /// The rule's setting in the profile `baseline`, which suits every workload.
-    pub baseline: ProfileSetting,
+    pub(crate) baseline: ProfileSetting,
     /// The rule's setting in the profile `production`, for data that must not be lost.
-    pub production: ProfileSetting,
+    pub(crate) production: ProfileSetting,
     /// The rule's setting in the profile `cache`, for data that may be lost.
-    pub cache: ProfileSetting,
+    pub(crate) cache: ProfileSetting,
 }
 
 impl Profiles {
     /// Uses the same setting in all profiles.
     #[must_use]
-    pub const fn all(setting: ProfileSetting) -> Self {
+    pub(crate) const fn all(setting: ProfileSetting) -> Self {
         Self { baseline: setting, production: setting, cache: setting }
     }
 
     /// Replaces the setting for the profile `production`.
     #[must_use]
-    pub const fn production(self, production: ProfileSetting) -> Self {
+    pub(crate) const fn production(self, production: ProfileSetting) -> Self {
         Self { production, ..self }
     }
 
     /// Replaces the setting for the profile `cache`.
     #[must_use]
-    pub const fn cache(self, cache: ProfileSetting) -> Self {
+    pub(crate) const fn cache(self, cache: ProfileSetting) -> Self {
         Self { cache, ..self }
     }
 }

@@ -53,7 +53,7 @@ impl Entry {
 
     /// Returns the JSON Schema of the rule's parameters.
     #[must_use]
-    pub fn schema(&self, generator: &mut SchemaGenerator) -> Schema {
+    pub(crate) fn schema(&self, generator: &mut SchemaGenerator) -> Schema {
         (self.schema)(generator)
     }
 }

@@ -16,13 +16,13 @@ impl RuleId {
 
     /// Returns the id of the custom rule `name` that the policy `policy` defines.
     #[must_use]
-    pub fn custom(policy: &str, name: &str) -> Self {
+    pub(crate) fn custom(policy: &str, name: &str) -> Self {
         Self(Cow::Owned(format!("{}{policy}/{name}", Self::CUSTOM)))
     }
 
     /// Returns true if a policy defines the rule. `plimsoll explain` has no page for such a rule.
     #[must_use]
-    pub fn is_custom(&self) -> bool {
+    pub(crate) fn is_custom(&self) -> bool {
         self.0.starts_with(Self::CUSTOM)
     }
 

@@ -2,13 +2,13 @@
 
 /// The reason why Plimsoll does not add a directive to a server, although the policy allows fixes of that kind.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Withheld {
+pub(crate) struct Withheld {
     /// The reason as a clause for messages, such as `it had 900mb`.
-    pub why: String,
+    pub(crate) why: String,
     /// True if Plimsoll would add the directive if the workload had the annotation [`ADOPT`].
-    pub is_adoptable: bool,
+    pub(crate) is_adoptable: bool,
 }
 
 /// The annotation that asks Plimsoll to give an existing workload a maxmemory at its next rollout, even if the policy
 /// would withhold that fix.
-pub const ADOPT: &str = "plimsoll.dev/adopt";
+pub(crate) const ADOPT: &str = "plimsoll.dev/adopt";

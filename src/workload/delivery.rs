@@ -26,7 +26,7 @@ impl Container {
     /// Returns the delivery for one directive. This is `self.delivery`, unless a later source sets the directive: the
     /// start script's command line overrides every file, and a flags variable may override `args`.
     #[must_use]
-    pub fn delivery_of(&self, directive: &str) -> Cow<'_, Delivery> {
+    pub(crate) fn delivery_of(&self, directive: &str) -> Cow<'_, Delivery> {
         let Some(config) = &self.config else { return Cow::Borrowed(&self.delivery) };
         let is_file = matches!(self.delivery, Delivery::Overlay(_) | Delivery::Display(_));
         if is_file && config.is_set_on_script_command_line(directive) {

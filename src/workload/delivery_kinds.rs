@@ -7,7 +7,7 @@ use crate::needs::Needs;
 
 /// The place to write a directive so that it takes effect and overrides the server's other settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Delivery {
+pub(crate) enum Delivery {
     /// The directive's name and value are appended to `args`.
     Args,
     /// The directive goes into this environment variable, such as `REDIS_EXTRA_FLAGS`, which the image's entrypoint
@@ -27,17 +27,17 @@ pub enum Delivery {
 
 /// The inputs from which the `patch` module builds an overlay.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Overlay {
+pub(crate) struct Overlay {
     /// The name of the user's volume that the overlay replaces.
-    pub volume: String,
+    pub(crate) volume: String,
     /// The `volumes` entry that the overlay replaces, as the user wrote it.
-    pub source: Value,
+    pub(crate) source: Value,
     /// The JSON pointer to the server container's `volumeMounts` entry for the configuration folder.
-    pub mount: Pointer,
+    pub(crate) mount: Pointer,
     /// The `mountPath` at which the server's container mounts the configuration folder.
-    pub mount_path: String,
+    pub(crate) mount_path: String,
     /// The name of the ConfigMap that the user's volume mounts.
-    pub config_map: String,
+    pub(crate) config_map: String,
     /// The ConfigMap key of the configuration file that the server reads last.
-    pub key: String,
+    pub(crate) key: String,
 }

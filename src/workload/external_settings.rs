@@ -17,11 +17,11 @@ const LIMIT: &str = "limit";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExternalSetting {
     /// The name of the server's container.
-    pub container: String,
+    pub(crate) container: String,
     /// The name of the setting: `maxmemory`, `maxmemory-policy` or `limit`.
-    pub name: String,
+    pub(crate) name: String,
     /// The value in redis.conf syntax or as a Kubernetes quantity; `None` if the setting is certainly unset.
-    pub value: Option<String>,
+    pub(crate) value: Option<String>,
 }
 
 impl ExternalSetting {
@@ -39,7 +39,7 @@ impl Workload {
     /// Lists the external settings whose values are known. Directives are listed only if the workload reads a
     /// ConfigMap.
     #[must_use]
-    pub fn outside_facts(&self) -> Vec<ExternalSetting> {
+    pub(crate) fn outside_facts(&self) -> Vec<ExternalSetting> {
         let reads_config_maps = self.references.iter().any(is_config_map_lookup);
         let mut facts = Vec::new();
         for server in self.servers() {
@@ -59,7 +59,7 @@ impl Workload {
     }
 
     /// Overrides the model with the recorded value of an external setting. A memory limit in the manifest is kept.
-    pub fn assume(&mut self, setting: &ExternalSetting) {
+    pub(crate) fn assume(&mut self, setting: &ExternalSetting) {
         let object = self.object.clone();
         let servers = self.containers.iter_mut().filter(|container| container.name == setting.container);
         for server in servers {
@@ -78,7 +78,7 @@ impl Workload {
 
     /// Fills an unknown maxmemory, maxmemory-policy or memory limit in `self` from `later`, a newer version of the
     /// workload, so that a value that may have been the same does not count as a change.
-    pub fn fill_unknown(&mut self, later: &Self) {
+    pub(crate) fn fill_unknown(&mut self, later: &Self) {
         for server in &mut self.containers {
             let Some(now) = later.containers.iter().find(|now| now.name == server.name) else { continue };
             let (Some(config), Some(known)) = (&mut server.config, &now.config) else { continue };
@@ -93,7 +93,7 @@ impl Workload {
 
     /// Marks the configuration of all servers as unknown, because something besides the manifest configures them.
     /// `needs` names that source.
-    pub fn leave_configuration_open(&mut self, needs: &Needs) {
+    pub(crate) fn leave_configuration_open(&mut self, needs: &Needs) {
         for config in self.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
             config.mark_all_values_unknown(needs);
         }

@@ -24,7 +24,7 @@ impl<T> Fact<T> {
     }
 
     /// Returns the missing input of an unknown fact; `None` if the fact is known.
-    pub fn needs(&self) -> Option<&Needs> {
+    pub(crate) fn needs(&self) -> Option<&Needs> {
         match self {
             Self::Set(_) | Self::Unset => None,
             Self::Unknown(needs) => Some(needs),
@@ -60,5 +60,5 @@ pub struct Setting<T> {
     /// The configured value, such as the bytes of maxmemory or the text `allkeys-lru`.
     pub value: T,
     /// The place that sets the value: the object, the JSON pointer into it, and the line within that field.
-    pub origin: Place,
+    pub(crate) origin: Place,
 }

@@ -14,7 +14,7 @@ use super::unknown_fact::FactName;
 /// `probes` speak of the server container, or of the Sentinel in a workload of Sentinels alone.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(deny_unknown_fields, rename = "workload")]
-pub struct WorkloadView<'a> {
+pub(crate) struct WorkloadView<'a> {
     /// Group and version of its object.
     #[serde(rename = "apiVersion")]
     pub(crate) api_version: &'a str,

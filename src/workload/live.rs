@@ -5,40 +5,40 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// The number of hash slots in a Redis Cluster.
-pub const SLOTS: u16 = 16_384;
+pub(crate) const SLOTS: u16 = 16_384;
 
 /// One running server or Sentinel.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LiveServer {
+pub(crate) struct LiveServer {
     /// The name of the server's Pod, or the address at which the server was queried.
-    pub name: String,
+    pub(crate) name: String,
     /// The name of the server's container; empty if unknown.
-    pub container: String,
+    pub(crate) container: String,
     /// The current memory limit of the server's container in bytes, which an in-place resize may have changed since the
     /// Pod was created; `None` if no limit is known.
-    pub limit_bytes: Option<u64>,
+    pub(crate) limit_bytes: Option<u64>,
     /// The running server's replies to commands such as `INFO` and `CONFIG GET`.
-    pub answers: Answers,
+    pub(crate) answers: Answers,
 }
 
 /// The replies of one server. A command that was not sent, or that the server refused, leaves its field empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Answers {
+pub(crate) struct Answers {
     /// The reply to `CONFIG GET` for the directives that the server's configuration sets.
-    pub config: Fields,
+    pub(crate) config: Fields,
     /// The reply to `INFO`.
-    pub info: Fields,
+    pub(crate) info: Fields,
     /// The reply to `LATENCY LATEST`: the longest latency of each event, in milliseconds.
-    pub pauses: Fields,
+    pub(crate) pauses: Fields,
     /// The reply to `CLUSTER INFO`.
-    pub cluster: Fields,
+    pub(crate) cluster: Fields,
     /// The Redis Cluster's hash slots that have an online master, according to `CLUSTER SHARDS`; `None` without a reply
     /// to that command.
-    pub served_slots: Option<Vec<RangeInclusive<u16>>>,
+    pub(crate) served_slots: Option<Vec<RangeInclusive<u16>>>,
     /// The reply to `SENTINEL MASTERS`. Each master has the reply to `SENTINEL CKQUORUM` in the field `ckquorum`.
-    pub masters: Vec<Fields>,
+    pub(crate) masters: Vec<Fields>,
     /// True if the server refused the connection with `max number of clients reached`.
-    pub is_at_maxclients: bool,
+    pub(crate) is_at_maxclients: bool,
 }
 
 /// A server that started less than this many seconds ago may not have found its peers yet.
@@ -128,29 +128,29 @@ fn find_replica_attribute<'a>(replica_info: &'a str, attribute: &str) -> Option<
 
 /// The fields of a server's reply, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Fields(BTreeMap<String, String>);
+pub(crate) struct Fields(BTreeMap<String, String>);
 
 impl Fields {
     /// Returns the text of the field `name` in a server's reply, such as `role` in `INFO`; `None` if the field is
     /// absent.
     #[must_use]
-    pub fn text(&self, name: &str) -> Option<&str> {
+    pub(crate) fn text(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
     }
 
     /// Returns the field `name` of a server's reply as a number; `None` if it is absent or not a non-negative integer.
     #[must_use]
-    pub fn number(&self, name: &str) -> Option<u64> {
+    pub(crate) fn number(&self, name: &str) -> Option<u64> {
         self.text(name)?.parse().ok()
     }
 
     /// Iterates over the names and values of all fields, sorted by name.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
     /// Sets the field `name` of a server's reply to `value`, replacing any earlier value.
-    pub fn insert(&mut self, name: &str, value: String) {
+    pub(crate) fn insert(&mut self, name: &str, value: String) {
         self.0.insert(name.to_owned(), value);
     }
 }

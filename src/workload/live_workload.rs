@@ -17,7 +17,7 @@ pub(crate) const ADDRESS_ONLY_KIND: &str = "Server";
 impl Workload {
     /// Returns an empty model for a server that is known only by its address, without a Kubernetes object.
     #[must_use]
-    pub fn of_address(address: &str) -> Self {
+    pub(crate) fn of_address(address: &str) -> Self {
         Self {
             object: ObjectRef::new("", ADDRESS_ONLY_KIND, "", address),
             flavour: Flavour::detect_from_server_startup(None),
@@ -42,12 +42,12 @@ impl Workload {
 
     /// Returns the container that a running server belongs to, if known.
     #[must_use]
-    pub fn container_of(&self, server: &LiveServer) -> Option<&Container> {
+    pub(crate) fn container_of(&self, server: &LiveServer) -> Option<&Container> {
         self.containers.iter().find(|container| container.name == server.container)
     }
 
     /// Records that running servers could not be queried. `needs` names the missing input.
-    pub fn add_unasked(&mut self, needs: Needs) {
+    pub(crate) fn add_unasked(&mut self, needs: Needs) {
         match self.unknown.iter_mut().find(|unknown| unknown.fact == FactName::Live) {
             Some(unknown) => unknown.needs = Needs::Reported(format!("{}; {needs}", unknown.needs).into()),
             None => self.unknown.push(UnknownFact { fact: FactName::Live, needs, at: Pointer::root() }),

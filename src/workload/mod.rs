@@ -65,15 +65,19 @@ pub(crate) use self::charts::{
     IntendedEffect, KnownChart, MisplacedValue, ParentChart, RequiredHelmValue, SUBCHART_HINT, UserReleaseValues,
     find_name_of_matching_bitnami_resources_preset,
 };
+#[doc(hidden)]
+pub use self::config::Config;
 pub(crate) use self::config::OptionAppendTarget;
 pub(crate) use self::config::load::ExecutionPathConfig;
-pub use self::config::{Config, ConfigProblem, Persistence};
-pub use self::delivery_kinds::{Delivery, Overlay};
+pub(crate) use self::config::{ConfigProblem, Persistence};
+pub(crate) use self::delivery_kinds::{Delivery, Overlay};
 pub(crate) use self::dragonfly_flags::DragonflyFlags;
-pub use self::external_settings::ExternalSetting;
-pub use self::fact::{Fact, Setting};
-pub use self::fields::WorkloadView;
-pub use self::flavours::Flavour;
+pub(crate) use self::external_settings::ExternalSetting;
+#[doc(hidden)]
+pub use self::fact::Fact;
+pub(crate) use self::fact::Setting;
+pub(crate) use self::fields::WorkloadView;
+pub(crate) use self::flavours::Flavour;
 pub(crate) use self::flavours::{
     WrongStart, entrypoint_drops_root_without_capability_check, image_starts_as_root,
     is_default_data_or_config_path_of_known_image, is_known_server_or_sentinel_image, keeps_default_capability,
@@ -81,29 +85,33 @@ pub(crate) use self::flavours::{
 pub(crate) use self::image::{parse_tag_version_numbers, split_repository_and_tag};
 pub(crate) use self::image_alias::{ImageAliases, guess_public_image_behind_private_copy, may_have_outdated_alias};
 pub(crate) use self::inline_script::InlineScript;
-pub use self::live::{Answers, Fields, LiveServer, SLOTS};
+pub(crate) use self::live::{Answers, Fields, LiveServer, SLOTS};
 pub(crate) use self::live_workload::ADDRESS_ONLY_KIND;
 pub(crate) use self::memory_use::MemoryContent;
 pub(crate) use self::missing::{
     AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container, is_busybox_or_alpine_image,
 };
 pub use self::model::*;
+#[doc(hidden)]
 pub use self::model_cache::ModelCache;
-pub use self::network::{GoverningService, Service};
-pub use self::operators::is_operators;
+pub(crate) use self::network::{GoverningService, Service};
+pub(crate) use self::operators::is_operators;
 pub(crate) use self::operators::{CustomResourceOwner, is_redis_enterprise_cluster_or_database};
-pub use self::overlay::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, is_overlay_volume, overlay_volume_name};
+pub(crate) use self::overlay::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, is_overlay_volume, overlay_volume_name};
 pub(crate) use self::placeholder::is_template_placeholder;
-pub use self::pod_memory::declared_limit;
-pub use self::probe_timeout::InnerTimeout;
-pub use self::probes::{Probe, Probes};
+pub(crate) use self::pod_memory::declared_limit;
+pub(crate) use self::probe_timeout::InnerTimeout;
+pub(crate) use self::probes::Probe;
+#[doc(hidden)]
 pub use self::reading::Reading;
 pub(crate) use self::rendering::{HELM_VALUES, RandomSecretKey, RenderingFacts, UndefinedVariable};
-pub use self::resources::{Amount, Malformed, Memory, PodLimit, PodMemory, Wrong};
+pub(crate) use self::resources::{Amount, Malformed, Memory, Wrong};
+#[doc(hidden)]
 pub use self::role::Role;
 pub(crate) use self::start_value::{START_ANNOTATION, read_start_maxmemory};
-pub use self::storage::{Claim, Obstacle, Storage, Volume, VolumeSource};
+pub(crate) use self::storage::{Claim, Obstacle, Storage, Volume, VolumeSource};
+#[doc(hidden)]
 pub use self::surroundings::Surroundings;
-pub use self::topology::{Peer, Sentinels, Strategy, Ties, Topology, WatchedMaster, find_ties};
-pub use self::unknown_fact::{FactName, UnknownFact};
-pub use crate::needs::{Name, Needs};
+pub(crate) use self::topology::{Peer, Sentinels, Strategy, Ties, Topology, find_ties};
+pub(crate) use self::unknown_fact::{FactName, UnknownFact};
+pub(crate) use crate::needs::Needs;

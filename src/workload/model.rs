@@ -19,43 +19,43 @@ use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer};
 #[derive(Debug, Clone)]
 pub struct Workload {
     /// The kind, namespace and name of the workload's object.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// The chart, operator or image family that produced the manifest, as recognised by its shape.
-    pub flavour: Flavour,
+    pub(crate) flavour: Flavour,
     /// The topology of the servers, such as standalone or Redis Cluster.
-    pub topology: Topology,
+    pub(crate) topology: Topology,
     /// The desired number of Pods, `spec.replicas`, which defaults to 1. Unset for a DaemonSet or a bare Pod, and
     /// unknown if it is not a number.
-    pub replicas: Fact<u64>,
+    pub(crate) replicas: Fact<u64>,
     /// The path of the Pod template, such as `/spec/template`; the root for a bare Pod.
-    pub template: Pointer,
+    pub(crate) template: Pointer,
     /// The Pod-level memory request and limit (`spec.resources`), which the Pod's containers share.
-    pub pod_memory: PodMemory,
+    pub(crate) pod_memory: PodMemory,
     /// All containers and native sidecars, in order. Ordinary init containers are left out.
     pub containers: Vec<Container>,
     /// The update strategy of a Deployment; `None` for other kinds.
-    pub strategy: Option<Strategy>,
+    pub(crate) strategy: Option<Strategy>,
     /// The Service that a StatefulSet names in `spec.serviceName`; `None` for other kinds.
-    pub governing: Option<GoverningService>,
+    pub(crate) governing: Option<GoverningService>,
     /// The Sentinels of this workload; `None` if it runs none.
     pub sentinels: Option<Sentinels>,
     /// The other workload whose Sentinels monitor this workload's servers, if any.
-    pub watched_by: Option<ObjectRef>,
+    pub(crate) watched_by: Option<ObjectRef>,
     /// The PodDisruptionBudgets that cover the workload's Pods; unset if there are none, or if the workload has only
     /// one Pod.
-    pub disruption_budgets: Fact<Vec<ObjectRef>>,
+    pub(crate) disruption_budgets: Fact<Vec<ObjectRef>>,
     /// The GitOps tool, `Argo CD` or `Flux`, that tracks the manifest according to its labels or annotations; `None` if
     /// neither does.
-    pub gitops: Option<&'static str>,
+    pub(crate) gitops: Option<&'static str>,
     /// The kind of the Redis operator's custom resource that owns this workload, if any. Users edit that resource, so
     /// Plimsoll never patches the workload.
-    pub operator: Option<String>,
+    pub(crate) operator: Option<String>,
     /// The facts of this model, such as maxmemory, that could not be determined, each with its missing input.
-    pub unknown: Vec<UnknownFact>,
+    pub(crate) unknown: Vec<UnknownFact>,
     /// The look-ups that the model depends on, answered or not. A door has to fetch them.
     pub references: Vec<Lookup>,
     /// The replies of the running servers; empty unless they were queried.
-    pub live: Vec<LiveServer>,
+    pub(crate) live: Vec<LiveServer>,
     /// True if the review ended or ran out of budget while this model was built: see
     /// [`Reading::is_cut_short`](super::Reading::is_cut_short).
     pub is_cut_short: bool,
@@ -78,7 +78,7 @@ impl Workload {
     }
 
     /// The containers that run a server or a Sentinel.
-    pub fn redis_containers(&self) -> impl Iterator<Item = &Container> {
+    pub(crate) fn redis_containers(&self) -> impl Iterator<Item = &Container> {
         self.containers.iter().filter(|container| container.role.is_redis())
     }
 
@@ -95,7 +95,7 @@ impl Workload {
 
     /// Estimates the memory that this model and its findings use, in bytes.
     #[must_use]
-    pub fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         const SERVER: usize = 8 << 10;
         let configs = self.containers.iter().filter_map(|container| container.config.as_ref());
         let servers: usize = configs.map(|config| SERVER + config.estimate_bytes_this_struct_occupies()).sum();
@@ -106,7 +106,7 @@ impl Workload {
 
     /// Returns the place at path `at` in the workload's own object.
     #[must_use]
-    pub fn place(&self, at: Pointer) -> Place {
+    pub(crate) fn place(&self, at: Pointer) -> Place {
         Place::new(self.object.clone(), at)
     }
 }
@@ -119,9 +119,9 @@ pub struct Container {
     /// The container's role, such as server, Sentinel or exporter.
     pub role: Role,
     /// The container's path in the object, such as `/spec/template/spec/containers/0`.
-    pub at: Pointer,
+    pub(crate) at: Pointer,
     /// The container's image reference as written in the manifest, such as `redis:7.4`.
-    pub image: String,
+    pub(crate) image: String,
     /// Memory request and limit as declared.
     pub memory: Memory,
     /// The container's liveness, readiness and startup probes.
@@ -131,10 +131,10 @@ pub struct Container {
     /// The directory and volume that the server writes its data set to; `None` if the container runs no server.
     pub storage: Option<Storage>,
     /// True if arguments appended to `args` reach the program, with no shell or script in between.
-    pub hands_on_args: bool,
+    pub(crate) hands_on_args: bool,
     /// The default place, such as `args` or an environment variable, to which Plimsoll writes a directive for this
     /// server. [`Container::delivery_of`] gives the place for a specific directive.
-    pub delivery: Delivery,
+    pub(crate) delivery: Delivery,
 }
 
 impl Container {

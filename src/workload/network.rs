@@ -15,33 +15,33 @@ const MAX_PORTS: usize = 16;
 
 /// The governing Service of a StatefulSet.
 #[derive(Debug, Clone)]
-pub struct GoverningService {
+pub(crate) struct GoverningService {
     /// The StatefulSet's `spec.serviceName`; empty if unset.
-    pub name: String,
+    pub(crate) name: String,
     /// The Service that the StatefulSet's `spec.serviceName` names; unset if that field is empty or no such Service
     /// exists.
-    pub service: Fact<Service>,
+    pub(crate) service: Fact<Service>,
     /// The name of a headless Service that selects the StatefulSet's Pods but is not its `spec.serviceName`; `None` if
     /// no such Service is known.
-    pub other_headless: Option<String>,
+    pub(crate) other_headless: Option<String>,
 }
 
 /// The fields of a Service that rules read.
 #[derive(Debug, Clone)]
-pub struct Service {
+pub(crate) struct Service {
     /// The Service's namespace and name.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// True if the Service has `clusterIP: None`.
-    pub headless: bool,
+    pub(crate) headless: bool,
     /// True if the Service has a cluster IP, which can no longer be changed.
-    pub allocated: bool,
+    pub(crate) allocated: bool,
     /// The reason why the Service can't be headless, as a phrase that follows its name, such as `is of type NodePort`;
     /// `None` if it is not exposed and the workload does not use its `…_SERVICE_HOST` variable.
-    pub exposed: Option<String>,
+    pub(crate) exposed: Option<String>,
     /// The ports that differ from their `targetPort`, as in `6379 -> 6380`. A headless Service ignores such a mapping.
-    pub mapped_ports: Vec<String>,
+    pub(crate) mapped_ports: Vec<String>,
     /// The Service's `targetPort` names that match no container port of the Pod template.
-    pub unresolved_ports: Vec<String>,
+    pub(crate) unresolved_ports: Vec<String>,
 }
 
 /// Reads the Service that a StatefulSet names in `spec.serviceName`; `None` for other kinds.

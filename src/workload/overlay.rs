@@ -14,10 +14,10 @@ use crate::kubernetes::{Seen, array_at, string_in_map, text_at};
 use crate::shell::{ANY_FILE, Dialect, ExpandedWordPart, PartialText, Pattern};
 
 /// The Pod template annotation that contains the overlay's configuration file, which the server reads last.
-pub const OVERLAY_ANNOTATION: &str = "plimsoll.dev/maxmemory-conf";
+pub(crate) const OVERLAY_ANNOTATION: &str = "plimsoll.dev/maxmemory-conf";
 
 /// The folder in the overlay volume that contains the user's own file, which Plimsoll's file includes.
-pub const OVERLAY_FOLDER: &str = "plimsoll";
+pub(crate) const OVERLAY_FOLDER: &str = "plimsoll";
 
 const NAME_LIMIT: usize = 63;
 const SUFFIX: &str = "-plimsoll";
@@ -45,7 +45,7 @@ pub(crate) enum OverlayError {
 
 /// Returns the name of the overlay volume for the user's volume. A name over 63 characters is shortened with a hash.
 #[must_use]
-pub fn overlay_volume_name(original_volume_name: &str) -> String {
+pub(crate) fn overlay_volume_name(original_volume_name: &str) -> String {
     let plain = format!("{original_volume_name}{SUFFIX}");
     if plain.len() <= NAME_LIMIT {
         return plain;
@@ -58,7 +58,7 @@ pub fn overlay_volume_name(original_volume_name: &str) -> String {
 
 /// Returns true if a volume is an overlay, that is, if it projects [`OVERLAY_ANNOTATION`].
 #[must_use]
-pub fn is_overlay_volume(volume: &Value) -> bool {
+pub(crate) fn is_overlay_volume(volume: &Value) -> bool {
     let path = format!("metadata.annotations['{OVERLAY_ANNOTATION}']");
     for source in array_at(volume, "/projected/sources") {
         if array_at(source, "/downwardAPI/items").iter().any(|item| text_at(item, "/fieldRef/fieldPath") == path) {

@@ -24,7 +24,7 @@ pub(crate) fn record_pod_limit_in_containers(containers: &mut [Container], pod: 
 /// Returns the effective memory limit of a container in bytes, like `Memory::limit_bytes`, but from the object alone,
 /// without look-ups.
 #[must_use]
-pub fn declared_limit(object: &Value, pod_template_at: &Pointer, container_name: &str) -> Option<u64> {
+pub(crate) fn declared_limit(object: &Value, pod_template_at: &Pointer, container_name: &str) -> Option<u64> {
     let spec = pod_template_at.join("spec");
     let mut memory = None;
     let mut others = Some(0_u64);
@@ -55,7 +55,7 @@ impl Workload {
     /// Returns the bytes that the scheduler reserves for a Pod with Pod-level memory: the Pod's request, else the sum
     /// of the containers' requests, else the Pod's limit. `None` for a Pod without Pod-level memory.
     #[must_use]
-    pub fn pod_request_bytes(&self) -> Option<u64> {
+    pub(crate) fn pod_request_bytes(&self) -> Option<u64> {
         let PodMemory { request, limit, .. } = &self.pod_memory;
         if let Some(request) = request {
             return Some(request.bytes);
@@ -73,7 +73,7 @@ impl Workload {
     /// containers' limits. `None` for a Pod without Pod-level memory, or if the sum is needed and a container has no
     /// limit.
     #[must_use]
-    pub fn pod_limit_bytes(&self) -> Option<u64> {
+    pub(crate) fn pod_limit_bytes(&self) -> Option<u64> {
         if let Some(limit) = &self.pod_memory.limit {
             return Some(limit.bytes);
         }

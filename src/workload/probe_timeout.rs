@@ -16,7 +16,7 @@ const MAX_TIMEOUTS: usize = 16;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InnerTimeout {
     /// The timeout in seconds.
-    pub seconds: i64,
+    pub(crate) seconds: i64,
     /// Where the timeout is written.
     pub(crate) place: TimeoutPlace,
 }

@@ -16,14 +16,14 @@ pub struct Probes {
     /// The `livenessProbe`, whose failure restarts the container; `None` if the container has none.
     pub liveness: Option<Probe>,
     /// The `readinessProbe`, whose failure takes the Pod out of its Services; `None` if the container has none.
-    pub readiness: Option<Probe>,
+    pub(crate) readiness: Option<Probe>,
     /// The `startupProbe`, which delays the other probes until it succeeds; `None` if the container has none.
-    pub startup: Option<Probe>,
+    pub(crate) startup: Option<Probe>,
 }
 
 impl Probes {
     /// The probes that are declared, with their field names.
-    pub fn declared(&self) -> impl Iterator<Item = (&'static str, &Probe)> {
+    pub(crate) fn declared(&self) -> impl Iterator<Item = (&'static str, &Probe)> {
         [("livenessProbe", &self.liveness), ("readinessProbe", &self.readiness), ("startupProbe", &self.startup)]
             .into_iter()
             .filter_map(|(name, probe)| probe.as_ref().map(|probe| (name, probe)))
@@ -34,25 +34,25 @@ impl Probes {
 #[derive(Debug, Clone)]
 pub struct Probe {
     /// The probe's path in the object.
-    pub at: Pointer,
+    pub(crate) at: Pointer,
     /// The seconds before the first attempt; 0 by default.
-    pub initial_delay_seconds: i64,
+    pub(crate) initial_delay_seconds: i64,
     /// The seconds that one attempt may take; 1 by default.
-    pub timeout_seconds: i64,
+    pub(crate) timeout_seconds: i64,
     /// The seconds between attempts; 10 by default.
-    pub period_seconds: i64,
+    pub(crate) period_seconds: i64,
     /// The number of failed attempts after which the probe counts as failed; 3 by default.
-    pub failure_threshold: i64,
+    pub(crate) failure_threshold: i64,
     /// The timeout that applies besides `timeoutSeconds`: in the probe's command or script, as in `timeout 1 redis-cli
     /// ping`, or in a service mesh's sidecar. `None` if no such timeout was found.
     pub inner: Option<InnerTimeout>,
     /// True if the probe runs a command whose own timeout can't be determined.
-    pub script_unknown: bool,
+    pub(crate) script_unknown: bool,
     /// True if a numeric field of the probe, such as `timeoutSeconds`, contains a string: either a placeholder, or a
     /// value that the API server rejects.
-    pub is_open: bool,
+    pub(crate) is_open: bool,
     /// The probe's JSON as written in the manifest, without defaults.
-    pub declared: Value,
+    pub(crate) declared: Value,
 }
 
 /// Reads the probes of a container. A probe in `previous` is reused if its declaration is unchanged.

@@ -21,7 +21,7 @@ pub enum Reading {
 impl Reading {
     /// Returns the workload's model; `None` if the object runs no Redis or more look-ups are needed to decide.
     #[must_use]
-    pub fn workload(self) -> Option<Arc<Workload>> {
+    pub(crate) fn workload(self) -> Option<Arc<Workload>> {
         match self {
             Self::Workload(workload) => Some(workload),
             Self::NotRedis | Self::Undecided(_) => None,
@@ -32,13 +32,13 @@ impl Reading {
     /// more facts, so this result must not be cached. An object whose analysis was interrupted always gives a
     /// [`Reading::Workload`].
     #[must_use]
-    pub fn is_cut_short(&self) -> bool {
+    pub(crate) fn is_cut_short(&self) -> bool {
         matches!(self, Self::Workload(workload) if workload.is_cut_short)
     }
 
     /// Returns the look-ups that this result depends on, answered or not.
     #[must_use]
-    pub fn references(&self) -> &[Lookup] {
+    pub(crate) fn references(&self) -> &[Lookup] {
         match self {
             Self::Workload(workload) => &workload.references,
             Self::NotRedis => &[],

@@ -16,7 +16,7 @@ impl Workload {
     /// Returns the model of `after`, given that `self` is the model of `before`. Returns `None` if the objects differ
     /// in more than container resources, probes and fields that the model ignores.
     #[must_use]
-    pub fn refreshed(&self, before: &Value, after: &Value) -> Option<Self> {
+    pub(crate) fn refreshed(&self, before: &Value, after: &Value) -> Option<Self> {
         if compare_object_versions(before, after) == ModelDifference::Other {
             return None;
         }
@@ -32,7 +32,7 @@ impl Workload {
 
     /// Returns true if the path `at` is within the resources or probes of one of the workload's containers.
     #[must_use]
-    pub fn is_resource_field(&self, at: &Pointer) -> bool {
+    pub(crate) fn is_resource_field(&self, at: &Pointer) -> bool {
         self.containers.iter().any(|container| {
             at.is_within(&container.at) && RESOURCE_FIELDS.iter().any(|field| at.is_within(&container.at.key(field)))
         })
@@ -42,7 +42,7 @@ impl Workload {
     /// probes](Workload::is_resource_field). Returns false if that is impossible; the caller must then discard this
     /// model and read `after`.
     #[must_use]
-    pub fn refresh_resources(&mut self, after: &Value) -> bool {
+    pub(crate) fn refresh_resources(&mut self, after: &Value) -> bool {
         for container in &mut self.containers {
             let Some(value) = container.at.find(after) else { return false };
             if has_resource_field_ref_variable(value) {

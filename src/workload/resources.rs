@@ -16,47 +16,47 @@ pub struct Memory {
     /// The container's `resources.limits.memory`; `None` if it is unset, 0 or malformed.
     pub limit: Option<Amount>,
     /// The default limit in bytes from a LimitRange, if `limit` is unset.
-    pub default_limit: Option<u64>,
+    pub(crate) default_limit: Option<u64>,
     /// The default request in bytes from a LimitRange, if `limit` and `request` are both unset.
-    pub default_request: Option<u64>,
+    pub(crate) default_request: Option<u64>,
     /// The place of the first LimitRange entry that gave this container a default memory limit or request; `None` if no
     /// entry did.
-    pub defaults_from: Option<Place>,
+    pub(crate) defaults_from: Option<Place>,
     /// The missing input, if `limit` is unset and the namespace's LimitRanges could not be read.
-    pub default_unseen: Option<Needs>,
+    pub(crate) default_unseen: Option<Needs>,
     /// The Pod-level limit, `spec.resources.limits.memory`, if the Pod has one.
-    pub pod_limit: Option<PodLimit>,
+    pub(crate) pod_limit: Option<PodLimit>,
     /// Requests and limits that are not valid memory quantities.
-    pub malformed: Vec<Malformed>,
+    pub(crate) malformed: Vec<Malformed>,
     /// True if a `resourceFieldRef` in the Pod exposes this container's memory request, so that a start script or
     /// argument may depend on its value.
-    pub is_request_read: bool,
+    pub(crate) is_request_read: bool,
 }
 
 /// A Pod-level memory limit, as it applies to one of the Pod's containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PodLimit {
+pub(crate) struct PodLimit {
     /// The Pod's limit.
-    pub amount: Amount,
+    pub(crate) amount: Amount,
     /// The sum of the other containers' limits, in bytes; `None` if one of those containers has no limit.
-    pub others: Option<u64>,
+    pub(crate) others: Option<u64>,
 }
 
 /// The memory of a whole Pod as declared, `spec.resources` of the Pod template.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PodMemory {
+pub(crate) struct PodMemory {
     /// The Pod-level memory request.
-    pub request: Option<Amount>,
+    pub(crate) request: Option<Amount>,
     /// The Pod-level memory limit.
-    pub limit: Option<Amount>,
+    pub(crate) limit: Option<Amount>,
     /// The Pod-level requests and limits that are not valid memory quantities.
-    pub malformed: Vec<Malformed>,
+    pub(crate) malformed: Vec<Malformed>,
 }
 
 impl PodMemory {
     /// Returns true if the Pod declares no Pod-level memory, so that only the containers' own values apply.
     #[must_use]
-    pub fn is_unset(&self) -> bool {
+    pub(crate) fn is_unset(&self) -> bool {
         self.request.is_none() && self.limit.is_none() && self.malformed.is_empty()
     }
 }
@@ -66,7 +66,7 @@ impl Memory {
     /// by the Pod's limit. With only a Pod limit, returns that limit minus the other containers' limits, or `None` if
     /// one of them has no limit. Without any limit, returns `None`.
     #[must_use]
-    pub fn limit_bytes(&self) -> Option<u64> {
+    pub(crate) fn limit_bytes(&self) -> Option<u64> {
         match (self.declared_or_limit_range_limit_bytes(), &self.pod_limit) {
             (Some(own), Some(pod)) => Some(own.min(pod.amount.bytes)),
             (None, Some(pod)) => Some(pod.amount.bytes.saturating_sub(pod.others?)),
@@ -77,14 +77,14 @@ impl Memory {
     /// Returns the most bytes that the container can use: [`Memory::limit_bytes`], or the whole Pod limit if the
     /// container's share is unknown. `None` if there is no limit at all.
     #[must_use]
-    pub fn most_bytes(&self) -> Option<u64> {
+    pub(crate) fn most_bytes(&self) -> Option<u64> {
         self.limit_bytes().or_else(|| self.pod_limit.as_ref().map(|pod| pod.amount.bytes))
     }
 
     /// Formats the most memory that the container can use as a quantity such as `1Gi`, in the manifest's spelling if
     /// the manifest has that value; `None` if there is no limit.
     #[must_use]
-    pub fn limit_text(&self) -> Option<String> {
+    pub(crate) fn limit_text(&self) -> Option<String> {
         let bytes = self.most_bytes()?;
         Some(match self.limit_written().filter(|written| written.bytes == bytes) {
             Some(written) => written.text.clone(),
@@ -95,7 +95,7 @@ impl Memory {
     /// Returns the declared amount, of the container or the Pod, that determines the limit; `None` if there is none, or
     /// if a LimitRange determines the limit.
     #[must_use]
-    pub fn limit_written(&self) -> Option<&Amount> {
+    pub(crate) fn limit_written(&self) -> Option<&Amount> {
         let pod = self.pod_limit.as_ref().map(|pod| &pod.amount);
         match (&self.limit, pod) {
             (Some(own), Some(pod)) if pod.bytes < own.bytes => Some(pod),
@@ -107,7 +107,7 @@ impl Memory {
 
     /// Returns the container's memory limit if it is not a usable quantity, such as `1GB`; otherwise `None`.
     #[must_use]
-    pub fn malformed_limit(&self) -> Option<&Malformed> {
+    pub(crate) fn malformed_limit(&self) -> Option<&Malformed> {
         self.malformed.iter().find(|malformed| malformed.is_limit)
     }
 
@@ -118,7 +118,7 @@ impl Memory {
 
     /// Returns the container's memory request if it is not a usable quantity, such as `1GB`; otherwise `None`.
     #[must_use]
-    pub fn malformed_request(&self) -> Option<&Malformed> {
+    pub(crate) fn malformed_request(&self) -> Option<&Malformed> {
         self.malformed.iter().find(|malformed| !malformed.is_limit)
     }
 
@@ -134,9 +134,9 @@ pub struct Amount {
     /// The amount in bytes, rounded up as the API server does.
     pub bytes: u64,
     /// The amount as written, such as `1Gi`.
-    pub text: String,
+    pub(crate) text: String,
     /// The amount's path in the object.
-    pub at: Pointer,
+    pub(crate) at: Pointer,
 }
 
 impl Amount {
@@ -150,20 +150,20 @@ impl Amount {
 
 /// A memory request or limit that is not a usable quantity, such as `1GB`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Malformed {
+pub(crate) struct Malformed {
     /// True for a limit, false for a request.
-    pub is_limit: bool,
+    pub(crate) is_limit: bool,
     /// The unusable memory request or limit as written in the manifest, such as `1GB`.
-    pub text: String,
+    pub(crate) text: String,
     /// The value's path in the object.
-    pub at: Pointer,
+    pub(crate) at: Pointer,
     /// The reason why the value is unusable.
-    pub wrong: Wrong,
+    pub(crate) wrong: Wrong,
 }
 
 /// The reason why a memory request or limit is unusable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wrong {
+pub(crate) enum Wrong {
     /// The value is not a quantity, so the API server rejects it.
     NoQuantity,
     /// The value is negative, so the API server rejects it.
@@ -182,7 +182,7 @@ impl Malformed {
     /// Returns the quantity that the author most likely meant: `1Gi` for `1GB`, `512Mi` for `512m`; `None` if there is
     /// no good guess.
     #[must_use]
-    pub fn meant(&self) -> Option<String> {
+    pub(crate) fn meant(&self) -> Option<String> {
         if self.wrong == Wrong::Bytes {
             // A small number without a unit most likely means gigabytes, and a large number megabytes.
             let number: f64 = self.text.parse().ok()?;

@@ -24,7 +24,7 @@ pub enum Role {
 impl Role {
     /// Returns the name of this kind of container, such as `server` or `exporter`, as the model's JSON shows it.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Server | Self::Dragonfly => "server",
             Self::Sentinel => "sentinel",
@@ -38,7 +38,7 @@ impl Role {
 
     /// Returns true for a Redis server or a Sentinel.
     #[must_use]
-    pub fn is_redis(self) -> bool {
+    pub(crate) fn is_redis(self) -> bool {
         matches!(self, Self::Server | Self::Sentinel)
     }
 }

@@ -15,7 +15,7 @@ use crate::kubernetes::{Inventory, Lookup, Seen};
 #[derive(Clone, Copy)]
 pub struct Surroundings<'a> {
     /// The other objects that are known, such as ConfigMaps and Services.
-    pub inventory: &'a dyn Inventory,
+    pub(crate) inventory: &'a dyn Inventory,
     cache: Option<&'a ModelCache>,
     aliases: Option<&'a dyn ImageAliases>,
 }
@@ -35,7 +35,7 @@ impl<'a> Surroundings<'a> {
 
     /// Returns surroundings with another inventory, and the same cache and image aliases.
     #[must_use]
-    pub fn with<'b>(&self, inventory: &'b dyn Inventory) -> Surroundings<'b>
+    pub(crate) fn with<'b>(&self, inventory: &'b dyn Inventory) -> Surroundings<'b>
     where
         'a: 'b,
     {
@@ -45,14 +45,14 @@ impl<'a> Surroundings<'a> {
     /// Returns the model of a workload, using this inventory and cache; `None` if the object is no Redis workload. See
     /// [`Workload::read`].
     #[must_use]
-    pub fn read_workload(&self, object: &Arc<Value>) -> Option<Arc<Workload>> {
+    pub(crate) fn read_workload(&self, object: &Arc<Value>) -> Option<Arc<Workload>> {
         self.read(object).workload()
     }
 
     /// Returns the model of an object to which fixes are being applied; `None` if the object is no Redis workload. The
     /// object is cloned only if its model is not cached.
     #[must_use]
-    pub fn read_draft(&self, object: &Value) -> Option<Arc<Workload>> {
+    pub(crate) fn read_draft(&self, object: &Value) -> Option<Arc<Workload>> {
         let cache = if self.aliases.is_none() { self.cache } else { None };
         match cache.and_then(|cache| cache.find_cached_reading(object, self.inventory)) {
             Some(reading) => reading.workload(),

@@ -7,19 +7,19 @@ use crate::needs::Needs;
 
 /// A fact of the model whose value could not be determined.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UnknownFact {
+pub(crate) struct UnknownFact {
     /// The fact that is unknown, such as a server's maxmemory or the number of Pods.
-    pub fact: FactName,
+    pub(crate) fact: FactName,
     /// The missing input that would make the fact known.
-    pub needs: Needs,
+    pub(crate) needs: Needs,
     /// The JSON pointer to the part of the workload that the unknown fact concerns, such as a container or
     /// `/spec/replicas`.
-    pub at: Pointer,
+    pub(crate) at: Pointer,
 }
 
 /// The name of a fact that may be unknown in the model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FactName {
+pub(crate) enum FactName {
     /// The role of a container, such as server or Sentinel.
     Role,
     /// The `maxmemory` that the server would start with.
@@ -53,7 +53,7 @@ pub enum FactName {
 impl FactName {
     /// Returns the key under which `inspect -o json` prints this fact, such as `maxmemory_bytes`.
     #[must_use]
-    pub fn field(self) -> &'static str {
+    pub(crate) fn field(self) -> &'static str {
         match self {
             Self::Role => "role",
             Self::MaxmemoryBytes => "maxmemory_bytes",
@@ -74,7 +74,7 @@ impl FactName {
 
     /// Returns the name of this fact as it appears in messages, such as `maxmemory` or `the governing Service`.
     #[must_use]
-    pub fn words(self) -> &'static str {
+    pub(crate) fn words(self) -> &'static str {
         match self {
             Self::MaxmemoryBytes => "maxmemory",
             Self::MaxmemoryPolicy => "maxmemory-policy",

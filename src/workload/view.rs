@@ -20,7 +20,7 @@ use crate::redis::Redacted;
 impl Workload {
     /// Returns this workload as an element of the `workloads` array that `inspect -o json` prints.
     #[must_use]
-    pub fn view(&self) -> WorkloadView<'_> {
+    pub(crate) fn view(&self) -> WorkloadView<'_> {
         let first_of =
             |role| self.containers.iter().find(move |container| container.role_with_dragonfly_as_server() == role);
         let main = first_of(Role::Server).or_else(|| first_of(Role::Sentinel));

@@ -10,40 +10,40 @@ use super::span::{Location, Span};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Diagnostic {
     /// The file name as the user gave it; `None` if the object does not come from a file.
-    pub file: Option<Arc<str>>,
+    pub(crate) file: Option<Arc<str>>,
     /// The range of text in the file that the diagnostic points to; `None` if it is unknown.
-    pub span: Option<Span>,
+    pub(crate) span: Option<Span>,
     /// The field path in the object; the root path if the problem is not inside an object.
-    pub path: Path,
+    pub(crate) path: Path,
     /// The description of the problem, on one line.
-    pub message: String,
+    pub(crate) message: String,
     /// Advice on how to correct the problem; `None` if there is none.
-    pub help: Option<String>,
+    pub(crate) help: Option<String>,
 }
 
 impl Diagnostic {
     /// Creates a diagnostic for the field at `path` in an object.
     #[must_use]
-    pub fn new(path: Path, message: impl Into<String>) -> Self {
+    pub(crate) fn new(path: Path, message: impl Into<String>) -> Self {
         Self { path, message: message.into(), ..Self::default() }
     }
 
     /// Creates a diagnostic for a whole file or folder.
     #[must_use]
-    pub fn of_file(file: &str, message: impl Into<String>) -> Self {
+    pub(crate) fn of_file(file: &str, message: impl Into<String>) -> Self {
         Self { file: Some(Arc::from(file)), message: message.into(), ..Self::default() }
     }
 
     /// Adds advice on how to correct the problem.
     #[must_use]
-    pub fn with_help(mut self, help: impl Into<String>) -> Self {
+    pub(crate) fn with_help(mut self, help: impl Into<String>) -> Self {
         self.help = Some(help.into());
         self
     }
 
     /// Sets the file and the span that the diagnostic points to.
     #[must_use]
-    pub fn with_location(mut self, file: &Arc<str>, span: Span) -> Self {
+    pub(crate) fn with_location(mut self, file: &Arc<str>, span: Span) -> Self {
         self.file = Some(Arc::clone(file));
         self.span = Some(span);
         self
@@ -76,7 +76,7 @@ impl std::error::Error for Diagnostic {}
 
 /// A diagnostic that is not an error. It is displayed with the label `warning: `.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Warning(pub Diagnostic);
+pub(crate) struct Warning(pub(crate) Diagnostic);
 
 impl fmt::Display for Warning {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

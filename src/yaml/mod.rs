@@ -24,7 +24,7 @@ mod syntax_error;
 mod text;
 mod tree;
 
-pub use self::diagnostic::{Diagnostic, Diagnostics, Warning};
+pub(crate) use self::diagnostic::{Diagnostic, Diagnostics, Warning};
 pub(crate) use self::document::{ObjectWithSource, parse_objects};
 pub(crate) use self::edit::{
     EditError, ObjectEdit, edit_document, edit_document_including_anchored_values, format_as_block_yaml,
@@ -43,8 +43,8 @@ pub(crate) use self::part::SLICED;
 pub(crate) use self::part::{
     DocumentRange, find_namespace_in_helm_release_header, has_only_blanks_comments_and_markers, split_documents,
 };
-pub use self::path::Path;
+pub(crate) use self::path::Path;
 pub(crate) use self::path::Segment;
 pub(crate) use self::skim::try_parse_only_identity_and_container_fields;
-pub use self::span::{Location, Position, Span};
+pub(crate) use self::span::{Location, Position, Span};
 pub(crate) use self::tree::DUPLICATE_KEY_MESSAGE;

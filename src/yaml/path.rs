@@ -6,7 +6,7 @@ use serde_json::Value;
 
 /// The path of a field in one of Plimsoll's objects, displayed as `spec.match.namespaces[0]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Path {
+pub(crate) struct Path {
     segments: Vec<Segment>,
 }
 
@@ -21,19 +21,19 @@ pub(crate) enum Segment {
 impl Path {
     /// Returns the path of a top-level field, such as `spec`.
     #[must_use]
-    pub fn root(key: &str) -> Self {
+    pub(crate) fn root(key: &str) -> Self {
         Self::default().key(key)
     }
 
     /// Returns the path of the field `key` in the mapping at this path.
     #[must_use]
-    pub fn key(&self, key: &str) -> Self {
+    pub(crate) fn key(&self, key: &str) -> Self {
         self.with_segment(Segment::Key(key.to_owned()))
     }
 
     /// Returns the path of the item `index`, from 0, in the list at this path.
     #[must_use]
-    pub fn index(&self, index: usize) -> Self {
+    pub(crate) fn index(&self, index: usize) -> Self {
         self.with_segment(Segment::Index(index))
     }
 

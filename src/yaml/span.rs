@@ -5,31 +5,31 @@ use std::sync::Arc;
 
 /// A position in a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Position {
+pub(crate) struct Position {
     /// The line number, from 1.
-    pub line: usize,
+    pub(crate) line: usize,
     /// The column in characters, from 1.
-    pub column: usize,
+    pub(crate) column: usize,
     /// The byte offset from the start of the file, from 0.
-    pub byte: usize,
+    pub(crate) byte: usize,
 }
 
 /// A range of text in a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Span {
+pub(crate) struct Span {
     /// The position of the first character.
-    pub start: Position,
+    pub(crate) start: Position,
     /// The position after the last character.
-    pub end: Position,
+    pub(crate) end: Position,
 }
 
 /// A span together with the name of its file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Location {
+pub(crate) struct Location {
     /// The file name as the user gave it.
-    pub file: Arc<str>,
+    pub(crate) file: Arc<str>,
     /// The range of text in the file.
-    pub span: Span,
+    pub(crate) span: Span,
 }
 
 impl Position {

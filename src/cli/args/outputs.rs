@@ -201,7 +201,7 @@ impl Outputs {
             if output.is_short {
                 return ShortText(&difference.build_report_of_new_or_worse_findings()).write_text(page);
             }
-            difference.write_with_options(output.difference_format(), gate, &self.options, page)
+            difference.write(output.difference_format(), gate, &self.options, page)
         })
     }
 
@@ -249,7 +249,7 @@ impl OutputTarget {
         if self.is_short {
             ShortText(findings.saved).write_text(page)
         } else {
-            findings.write_with_options(self.format, options, page)
+            findings.write(self.format, options, page)
         }
     }
 }

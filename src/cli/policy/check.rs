@@ -30,11 +30,7 @@ impl PolicyCheckCommand {
             self.files.iter().map(|file| text_file::read_text_file_without_yaml_notes(file, POLICY_FILE_DESCRIPTION));
         let files = files.collect::<Result<Vec<_>, _>>()?;
         let mut check = PolicyCheck { files: files.len(), errors: Vec::new(), warnings: Vec::new() };
-        match Policies::validate_policy_files_against_install_defaults(
-            self.defaults.to_defaults_if_any_flag_given().as_ref(),
-            &files,
-            Timestamp::now(),
-        ) {
+        match Policies::check(self.defaults.to_defaults_if_any_flag_given().as_ref(), &files, Timestamp::now()) {
             Ok(warnings) => check.warnings = warnings.iter().map(ToString::to_string).collect(),
             Err(errors) => check.errors = errors.0.iter().map(ToString::to_string).collect(),
         }

@@ -19,7 +19,7 @@ use kube::config::{AuthInfo, Config};
 
 use self::client::ApiServerEndpoint;
 use self::credentials::KubeCredentialSource;
-pub use self::error::ConnectionError;
+pub(crate) use self::error::ConnectionError;
 use self::kubeconfig::SelectedCluster;
 
 /// The options that choose a cluster and a user. The defaults are kubectl's.

@@ -73,7 +73,7 @@ impl ClusterLookups {
 
     /// Serves look-ups of ResourceQuotas from the cache of the watch `quotas`, instead of from the API server.
     #[must_use]
-    pub fn with_quotas(mut self, quotas: Arc<QuotaWatch>) -> Self {
+    pub(crate) fn with_quotas(mut self, quotas: Arc<QuotaWatch>) -> Self {
         self.quotas = Some(quotas);
         self
     }

@@ -9,7 +9,7 @@ use crate::rules::{self, Finding, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FAC
 use crate::workload::Workload;
 
 /// The annotation that lists the rule ids to ignore, separated by commas or line breaks, or `*` for all rules.
-pub const IGNORE: &str = "plimsoll.dev/ignore";
+pub(crate) const IGNORE: &str = "plimsoll.dev/ignore";
 /// The annotation that gives the reason for ignoring. It is separate from [`IGNORE`], so that earlier releases can
 /// still parse that list.
 pub(crate) const IGNORE_REASON: &str = "plimsoll.dev/ignore-reason";
@@ -79,7 +79,7 @@ fn build_unused_ignore_finding(ignored_rule_id: &str, workload: &Workload) -> Fi
 }
 
 /// Lists the items of the ignore annotation that are not rule ids. A typo would otherwise suppress nothing, silently.
-pub fn unknown_words(object: &Value) -> impl Iterator<Item = &str> {
+pub(crate) fn unknown_words(object: &Value) -> impl Iterator<Item = &str> {
     read_ignored_rule_ids(object).filter(|word| !is_ignorable_rule_id(word))
 }
 

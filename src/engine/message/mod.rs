@@ -19,7 +19,7 @@ use crate::workload::{FactName, Needs};
 const MAX_TOTAL_WARNING_LENGTH: usize = 4096;
 
 /// A finding, or a group of unknown facts, as it is reported to the user.
-pub enum ReportedFinding<'f> {
+pub(crate) enum ReportedFinding<'f> {
     /// The message for all unknown facts that need the same missing input.
     Unseen(String),
     /// Any other finding.
@@ -28,7 +28,7 @@ pub enum ReportedFinding<'f> {
 
 /// Groups findings for reporting and keeps their order. Unknown facts that need the same missing input are merged.
 #[must_use]
-pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> {
+pub(crate) fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> {
     let mut needed: Vec<&Needs> = Vec::new();
     let mut reported = Vec::new();
     for finding in findings {

@@ -259,8 +259,8 @@ mod tests {
     #[test]
     fn keeps_quoted_path_inside_a_longer_word() {
         let mut finding = build_finding(UNKNOWN_FACT.into(), "/purpose is read-only")
-            .quoting(Some("/purpose".to_owned()))
             .fix(Fix::display("mount (/purpose), or annotate it with `plimsoll.dev/purpose: cache`"));
+        finding.quoted = Some("/purpose".to_owned());
         redactor_for(&Value::Null).redact_finding(&mut finding);
         assert_eq!(
             message_and_fix(&finding),

@@ -54,7 +54,7 @@ impl Maker {
 
     /// Returns the value of the metrics label `maker`.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Controller => "controller",
             Self::Operator => "operator",

@@ -16,21 +16,21 @@ const VIA_CONFIG_MAP: &str = "configmap";
 
 /// An owned directive in a ConfigMap.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Line {
+pub(crate) struct Line {
     /// The key in the ConfigMap's `data` whose text ends with this line.
-    pub key: String,
+    pub(crate) key: String,
     /// The directive's name, such as `maxmemory`.
-    pub name: String,
+    pub(crate) name: String,
     /// The directive's value, such as `768mb`.
-    pub value: String,
+    pub(crate) value: String,
     /// The memory limit and the formula from which the value was computed; `None` if the value is not derived.
-    pub derived: Option<Derived>,
+    pub(crate) derived: Option<Derived>,
 }
 
 impl Line {
     /// Returns the line as an [`OwnedValue`] for the rules. `container` names the Redis container that reads the line.
     #[must_use]
-    pub fn owned_by(&self, container: &str) -> OwnedValue {
+    pub(crate) fn owned_by(&self, container: &str) -> OwnedValue {
         self.to_mark_entry().to_owned_value(&Key::directive(container, &self.name))
     }
 
@@ -63,7 +63,7 @@ pub(crate) fn list_lines_in_mark(config_map: &Value) -> Vec<Line> {
 
 /// Lists the owned lines of a ConfigMap: the lines that its mark records and that are still at the end of their files.
 #[must_use]
-pub fn lines(config_map: &Value) -> Vec<Line> {
+pub(crate) fn lines(config_map: &Value) -> Vec<Line> {
     let marked = list_lines_in_mark(config_map);
     let mut lines = marked.clone();
     lines.retain(|line| has_trailing_line(config_map, line, &marked));
@@ -77,7 +77,7 @@ fn has_trailing_line(config_map: &Value, line: &Line, lines_in_mark: &[Line]) ->
 }
 
 /// Removes the owned lines from a ConfigMap, together with the mark's entries.
-pub fn take_out_lines(config_map: &mut Value) {
+pub(crate) fn take_out_lines(config_map: &mut Value) {
     let (marked, lines) = (list_lines_in_mark(config_map), lines(config_map));
     for key in list_data_keys(&lines) {
         let Some(text) = read_data_text(config_map, key) else { continue };
@@ -94,7 +94,7 @@ pub fn take_out_lines(config_map: &mut Value) {
 
 /// Copies the owned lines of `stored` verbatim into `config_map`, which lacks them. A file gets its lines only if the
 /// rest of its text is the same in both ConfigMaps.
-pub fn keep_lines(config_map: &mut Value, stored: &Value) {
+pub(crate) fn keep_lines(config_map: &mut Value, stored: &Value) {
     let mut stored_without_lines = stored.clone();
     take_out_lines(&mut stored_without_lines);
     let lines = lines(stored);
@@ -126,7 +126,7 @@ pub fn keep_lines(config_map: &mut Value, stored: &Value) {
 ///
 /// # Errors
 /// Fails if the ConfigMap's `data` is not an object in which the key can be written.
-pub fn put_line(config_map: &mut Value, line: &Line) -> Result<(), TreeError> {
+pub(crate) fn put_line(config_map: &mut Value, line: &Line) -> Result<(), TreeError> {
     let owned_lines = lines(config_map);
     let mut old_text = read_data_text(config_map, &line.key).unwrap_or_default().to_owned();
     if !old_text.is_empty() && !old_text.ends_with('\n') {

@@ -2,7 +2,7 @@
 
 /// The part of a workload through which a directive is passed to the Redis server.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DeliveryPath {
+pub(crate) enum DeliveryPath {
     /// The container's `args`. The mark writes this path as `args`.
     Args,
     /// The commands that start the server in an inline script. The mark writes this path as `script`.
@@ -22,7 +22,7 @@ pub enum DeliveryPath {
 impl DeliveryPath {
     /// Parses the `via` field of an entry in the mark; `None` if the text names no variant of this type.
     #[must_use]
-    pub fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         if text == "args" {
             return Some(Self::Args);
         }
@@ -42,7 +42,7 @@ impl DeliveryPath {
 
     /// Returns the text for the `via` field of an entry in the mark.
     #[must_use]
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         match self {
             Self::Args => "args".to_owned(),
             Self::Script => "script".to_owned(),

@@ -19,16 +19,16 @@ const HELM_VALUE_NAMES: [(&str, &str); 4] = [
 
 /// The Helm values that reproduce a workload's owned values.
 #[derive(Debug, Clone, PartialEq)]
-pub struct ChartValues {
+pub(crate) struct ChartValues {
     /// The Helm values, grouped by the section that configures each container, such as `replica`.
-    pub values: Value,
+    pub(crate) values: Value,
     /// The owned fields that are not given as Helm values, as pairs of container name and field name.
-    pub left: Vec<(String, String)>,
+    pub(crate) left: Vec<(String, String)>,
 }
 
 /// Returns a workload's owned values as Helm values; `None` if nothing is owned or the chart is unknown.
 #[must_use]
-pub fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> {
+pub(crate) fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> {
     let owned_patch = extract_owned_lines(object)?;
     let mut helm_values = ChartValues { values: json!({}), left: Vec::new() };
     for field in ["containers", "initContainers"] {

@@ -8,7 +8,11 @@ use super::owned::{directives_with_same_delivery, entry_as_directive};
 
 /// Updates each owned directive in `pod` that was derived from a memory limit. `value_for_limit` gets the directive's key and
 /// that limit in bytes, and returns the new value, or `None` to keep the current value. Returns true if `pod` changed.
-pub fn follow_limits(pod: &mut Value, mark: &Mark, value_for_limit: &dyn Fn(&Key, u64) -> Option<String>) -> bool {
+pub(crate) fn follow_limits(
+    pod: &mut Value,
+    mark: &Mark,
+    value_for_limit: &dyn Fn(&Key, u64) -> Option<String>,
+) -> bool {
     let mut is_changed = false;
     for (key, entry) in &mark.entries {
         let (Some(delivered), Some(directive), Some(limit)) =

@@ -41,7 +41,7 @@ pub struct Key {
 impl Key {
     /// Returns the key for the directive `name` of the Redis server in `container`.
     #[must_use]
-    pub fn directive(container: &str, name: &str) -> Self {
+    pub(crate) fn directive(container: &str, name: &str) -> Self {
         Self { container: container.to_owned(), path: name.to_owned() }
     }
 
@@ -62,20 +62,20 @@ pub struct Entry {
     /// The user's value, if Plimsoll replaced one. For delivery by `args`, the image's default command, if Plimsoll
     /// wrote that command too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub was: Option<Value>,
+    pub(crate) was: Option<Value>,
     /// The memory limit from which the directive's value was computed, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub limit: Option<String>,
+    pub(crate) limit: Option<String>,
     /// The formula that computed the directive's value from the memory limit, such as `ratio:0.75`. A limit that comes
     /// from the default of a LimitRange has `limit-range`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub derive: Option<String>,
+    pub(crate) derive: Option<String>,
 }
 
 impl Mark {
     /// Returns the entries in the form that rules read.
     #[must_use]
-    pub fn owned_values(&self) -> OwnedValues {
+    pub(crate) fn owned_values(&self) -> OwnedValues {
         self.entries.iter().map(|(key, entry)| entry.to_owned_value(key)).collect()
     }
 
@@ -125,13 +125,13 @@ impl Entry {
     /// Returns an entry without a value, for a directive, request or limit that Plimsoll may write at a later rollout
     /// if no other source sets it then.
     #[must_use]
-    pub fn awaited() -> Self {
+    pub(crate) fn awaited() -> Self {
         Self { via: None, set: Value::Null, was: None, limit: None, derive: None }
     }
 
     /// Returns true if the entry is a delivered directive or is awaited, and false for a field that Plimsoll set.
     #[must_use]
-    pub fn is_directive(&self) -> bool {
+    pub(crate) fn is_directive(&self) -> bool {
         self.via.is_some() || self.set.is_null()
     }
 

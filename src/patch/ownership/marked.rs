@@ -75,6 +75,6 @@ pub fn still_owned(object: &Value) -> Mark {
 
 /// Returns the owned and the waiting values of an object in the form that rules read.
 #[must_use]
-pub fn owned_values(object: &Value) -> OwnedValues {
+pub(crate) fn owned_values(object: &Value) -> OwnedValues {
     ParsedMark::read(object).owned_values()
 }

@@ -18,7 +18,7 @@ use super::annotation::MarkContent;
 use super::digests::TemplateDigests;
 use super::earlier_revision::EarlierRevision;
 use super::mark::{Key, Mark};
-use super::marked::{MarkedObject, ParsedMark};
+use super::marked::MarkedObject;
 use crate::kubernetes::array_at;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::ExternalSetting;
@@ -183,23 +183,10 @@ impl Record {
 
     /// Returns the settings that the servers of `stored` read from other objects at the last rollout; `None` if there
     /// were none, or if the Pod template has since changed without Plimsoll.
-    #[must_use]
-    pub fn facts_of_stored(&self, stored: &Value) -> Option<&[ExternalSetting]> {
-        self.external_settings_at_last_rollout(ParsedMark::read(stored).with_object(stored))
-    }
-
-    /// Does the work of [`Self::facts_of_stored`] with a mark that is parsed already.
     pub(crate) fn external_settings_at_last_rollout(&self, stored: MarkedObject) -> Option<&[ExternalSetting]> {
         let newest = self.revisions.first().filter(|newest| !newest.external_settings.is_empty())?;
         (TemplateDigests::from_marked_object(stored).template == self.template_digest)
             .then_some(&newest.external_settings)
-    }
-
-    /// Lists the settings from other objects for each recorded revision that had the Pod spec of `object`.
-    pub fn facts_of_returned(&self, object: &Value) -> impl Iterator<Item = &[ExternalSetting]> {
-        self.external_settings_for_pod_digest(
-            TemplateDigests::from_marked_object(ParsedMark::read(object).with_object(object)).pod_spec,
-        )
     }
 
     fn external_settings_for_pod_digest(&self, pod_digest: String) -> impl Iterator<Item = &[ExternalSetting]> {
@@ -298,7 +285,7 @@ fn list_keys_of_nonzero_settings<'a>(settings: impl Iterator<Item = &'a External
 }
 
 /// Removes the record from an object whose mark can't be trusted, because any user may have written it.
-pub fn forget_record(object: &mut Value) {
+pub(crate) fn forget_record(object: &mut Value) {
     let mut content = MarkContent::read(object);
     if content.record.take().is_some() {
         content.write_to_object(object);
@@ -309,6 +296,7 @@ pub fn forget_record(object: &mut Value) {
 mod tests {
     use super::*;
     use crate::patch::ownership::mark::ANNOTATION;
+    use crate::patch::ownership::marked::ParsedMark;
     use crate::patch::ownership::still_owned;
 
     fn stateful_set(args: &[&str], checksum: &str) -> Value {
@@ -326,6 +314,17 @@ mod tests {
 
     fn facts(maxmemory: &str) -> Vec<ExternalSetting> {
         vec![ExternalSetting { container: "redis".into(), name: "maxmemory".into(), value: Some(maxmemory.into()) }]
+    }
+
+    impl Record {
+        fn facts_of_stored(&self, stored: &Value) -> Option<&[ExternalSetting]> {
+            self.external_settings_at_last_rollout(ParsedMark::read(stored).with_object(stored))
+        }
+
+        fn facts_of_returned(&self, object: &Value) -> impl Iterator<Item = &[ExternalSetting]> {
+            let digests = TemplateDigests::from_marked_object(ParsedMark::read(object).with_object(object));
+            self.external_settings_for_pod_digest(digests.pod_spec)
+        }
     }
 
     /// Returns `object` with the record of a rollout from `stored`, with `maxmemory` set in a ConfigMap.

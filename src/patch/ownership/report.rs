@@ -11,22 +11,22 @@ use crate::patch::{container_path, resource};
 
 /// A value that Plimsoll wrote, with the current state of its field.
 #[derive(Debug, Clone, PartialEq)]
-pub struct AppliedValue {
+pub(crate) struct AppliedValue {
     /// The container name and the path within the container.
-    pub key: Key,
+    pub(crate) key: Key,
     /// The entry in the mark.
-    pub entry: Entry,
+    pub(crate) entry: Entry,
     /// True if the object still has the value that Plimsoll wrote.
-    pub holds: bool,
+    pub(crate) holds: bool,
     /// The current value of the field; `None` for a directive, which is part of a command line, a variable or a file.
-    pub now: Option<Value>,
+    pub(crate) now: Option<Value>,
     /// The current memory limit of the container.
-    pub limit: Option<Value>,
+    pub(crate) limit: Option<Value>,
 }
 
 /// Lists the values in the mark of `object`, each with its current state.
 #[must_use]
-pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
+pub(crate) fn applied_values(object: &Value) -> Vec<AppliedValue> {
     let is_resource = find_operator_of_resource(&ObjectRef::of(object)).is_some();
     let mut values =
         if is_resource { list_values_applied_to_resource(object) } else { list_values_applied_to_template(object) };
@@ -85,7 +85,7 @@ pub(crate) fn min_memory_limit_of_components_using(resource: &Value, field: &Res
 impl AppliedValue {
     /// Returns the current memory limit, if the directive was derived from a different limit.
     #[must_use]
-    pub fn limit_changed(&self) -> Option<String> {
+    pub(crate) fn limit_changed(&self) -> Option<String> {
         let original_limit = Value::from(self.entry.limit.clone()?);
         let current_limit = self
             .limit

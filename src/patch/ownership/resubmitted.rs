@@ -15,16 +15,16 @@ use crate::patch::edit;
 
 /// A received object without its resubmitted values, which are owned in that object but not in the stored object.
 #[derive(Debug)]
-pub struct WithoutResubmitted {
+pub(crate) struct WithoutResubmitted {
     /// The object, with the user's original values restored.
-    pub object: Value,
+    pub(crate) object: Value,
     /// The keys of the removed values.
-    pub keys: Vec<Key>,
+    pub(crate) keys: Vec<Key>,
 }
 
 /// Removes the values that are owned in `received` but not in `stored`; `None` if there are none.
 #[must_use]
-pub fn take_out_resubmitted(received: &Value, stored: &Value) -> Option<WithoutResubmitted> {
+pub(crate) fn take_out_resubmitted(received: &Value, stored: &Value) -> Option<WithoutResubmitted> {
     remove_values_not_owned_in_stored(ParsedMark::read(received).with_object(received), &ParsedMark::read(stored))
 }
 

@@ -24,20 +24,20 @@ pub struct Rollout {
     /// The new object without the values that Plimsoll added. Owned values that replaced a user's value remain.
     pub object: Value,
     /// The entries that were owned in the stored object.
-    pub carried: Mark,
+    pub(crate) carried: Mark,
     /// The directives that were waiting in the stored object.
-    pub waiting: Mark,
+    pub(crate) waiting: Mark,
     /// The entries of the owned values that `object` currently has.
-    pub mark: Mark,
+    pub(crate) mark: Mark,
 }
 
 /// The received and the stored object of an admission request.
 #[derive(Debug, Clone, Copy)]
-pub struct ObjectStates<'a> {
+pub(crate) struct ObjectStates<'a> {
     /// The object in the request.
-    pub received: &'a Value,
+    pub(crate) received: &'a Value,
     /// The object before the update, or the received object if none is stored.
-    pub stored: &'a Value,
+    pub(crate) stored: &'a Value,
 }
 
 /// Starts a rollout by removing the values that Plimsoll added from a copy of `new`. `previously_owned` lists the
@@ -80,14 +80,14 @@ pub fn roll_out(new: &Value, previously_owned: Mark) -> Rollout {
 impl Rollout {
     /// Returns the values that were owned or waiting in the stored object, in the form that rules read.
     #[must_use]
-    pub fn owned_values(&self) -> OwnedValues {
+    pub(crate) fn owned_values(&self) -> OwnedValues {
         build_owned_values(&self.carried, &self.waiting)
     }
 
     /// Returns true if Plimsoll owned the memory limit of `container` in the stored object. A limit that the user set
     /// does not count.
     #[must_use]
-    pub fn had_limit(&self, container: &str) -> bool {
+    pub(crate) fn had_limit(&self, container: &str) -> bool {
         self.carried.entries.keys().any(|key| key.container == container && key.path == MEMORY_LIMIT_PATH)
     }
 
@@ -113,7 +113,7 @@ impl Rollout {
     /// Returns the mark to store: the owned values that the object has, and the directives that wait because `may_be_set_elsewhere`
     /// reports that another source may set them. Any other directive that was not added again is no longer owned.
     #[must_use]
-    pub fn mark_to_store(&self, may_be_set_elsewhere: &dyn Fn(&Key) -> bool) -> Mark {
+    pub(crate) fn mark_to_store(&self, may_be_set_elsewhere: &dyn Fn(&Key) -> bool) -> Mark {
         let mut mark = self.mark.clone();
         for (key, entry) in self.carried.entries.iter().chain(&self.waiting.entries) {
             let has_server = container_path::find_container_pointer(&self.object, &key.container).is_some();
@@ -126,7 +126,7 @@ impl Rollout {
 
     /// Restores the owned directive at `directive_key`, for a server whose effective configuration can't be read. `new_value`, if
     /// given, replaces the directive's old value.
-    pub fn restore(&mut self, states: &ObjectStates, directive_key: &Key, new_value: Option<&str>) {
+    pub(crate) fn restore(&mut self, states: &ObjectStates, directive_key: &Key, new_value: Option<&str>) {
         let Some(entry) = self.carried.entries.get(directive_key) else { return };
         let Some((delivered, directive)) =
             directives_with_same_delivery(&self.carried, directive_key).zip(entry_as_directive(directive_key, entry))

@@ -18,7 +18,7 @@ const MERGED_LISTS: [(&str, &str); 5] = [
 /// Returns a strategic merge patch with the owned values of `object`, plus its `apiVersion`, kind and name; `None` if
 /// nothing is owned.
 #[must_use]
-pub fn extract_owned_lines(object: &Value) -> Option<Value> {
+pub(crate) fn extract_owned_lines(object: &Value) -> Option<Value> {
     let without = take_out_resubmitted(object, &Value::Null)?.object;
     let spec = build_strategic_merge_patch("spec", &without["spec"], &object["spec"])?;
     // The patch omits the namespace, because manifests usually omit it too and Kustomize matches patches by namespace.

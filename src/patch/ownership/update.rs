@@ -14,7 +14,7 @@ use crate::patch::{container_path, edit};
 
 /// The kind of an update: with or without a change to the Pod template.
 #[derive(Debug)]
-pub enum Update {
+pub(crate) enum Update {
     /// The Pod template is unchanged. The value is the new object with the owned values restored, and gets no further
     /// patch.
     Unchanged(Value),
@@ -22,14 +22,13 @@ pub enum Update {
     Rollout(Rollout),
 }
 
-/// Classifies an update as a rollout or as leaving the Pod template unchanged. `stored` is the object before the
-/// update.
-#[must_use]
-pub fn update(stored: &Value, new: &Value) -> Update {
+#[cfg(test)]
+pub(crate) fn update(stored: &Value, new: &Value) -> Update {
     classify_update(ParsedMark::read(stored).with_object(stored), ParsedMark::read(new).with_object(new))
 }
 
-/// Classifies an update like [`update`], with marks that are already parsed.
+/// Classifies an update as a rollout or as leaving the Pod template unchanged. `stored` is the object before the
+/// update.
 pub(crate) fn classify_update(stored: MarkedObject, new: MarkedObject) -> Update {
     let copy = with_owned_values_restored(stored, new);
     if have_same_pod_template(&copy, stored.object) {

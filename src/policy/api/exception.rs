@@ -44,7 +44,6 @@ pub(crate) fn validate_and_parse_exception(object: &Value) -> Result<Exception, 
                 &raw.workload.name,
             ),
             rules: raw.rules.iter().map(|id| rules::resolve_rule_alias(id).to_owned()).collect(),
-            reason: raw.reason,
             expires,
             created: find_string_at(object, "/metadata/creationTimestamp")
                 .and_then(|text| text.parse::<Timestamp>().ok()),

@@ -46,7 +46,7 @@ impl Target {
 
     /// Creates the input for selecting a workload's policy; `object` is the manifest that the workload was read from.
     #[must_use]
-    pub fn workload(workload: &Workload, object: &Value) -> Self {
+    pub(crate) fn workload(workload: &Workload, object: &Value) -> Self {
         let known = (labels_of(object), workload.flavour, workload.topology);
         Self { namespace: workload.object.namespace.clone(), workload: Some(known) }
     }

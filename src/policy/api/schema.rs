@@ -18,7 +18,7 @@ use crate::purpose::Purpose;
 use crate::rules::{self, Existing, Ratio, Severity};
 
 /// The API group of `RedisPolicy` and `RedisPolicyException`.
-pub const GROUP: &str = "plimsoll.dev";
+pub(crate) const GROUP: &str = "plimsoll.dev";
 /// The `apiVersion` of `RedisPolicy` and `RedisPolicyException`.
 pub(crate) const API_VERSION: &str = "plimsoll.dev/v1alpha1";
 /// The Kubernetes `kind` of a policy object.
@@ -27,9 +27,9 @@ pub(crate) const POLICY: &str = "RedisPolicy";
 pub(crate) const EXCEPTION: &str = "RedisPolicyException";
 
 /// The number of days for which an exception is honoured if the policy sets no `exceptions.maxDays`.
-pub const EXCEPTION_DAYS: u16 = 90;
+pub(crate) const EXCEPTION_DAYS: u16 = 90;
 /// The largest value that a policy may set for `exceptions.maxDays`.
-pub const MAX_EXCEPTION_DAYS: u16 = 3650;
+pub(crate) const MAX_EXCEPTION_DAYS: u16 = 3650;
 
 /// What is wanted of the Redis workloads that this policy matches. The highest matching policy wins whole; where none
 /// matches, the profile holds that the webhook was started with.
@@ -153,7 +153,7 @@ pub(crate) enum Derive {
 /// How a derived maxmemory gets to the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum DeliveryMode {
+pub(crate) enum DeliveryMode {
     /// Where it takes effect: arguments, environment, the operator's field or an overlay of the configuration.
     Auto,
     /// In the mounted ConfigMap.
@@ -175,7 +175,7 @@ pub(crate) enum FixDestination {
 /// What happens where a Safe fix would replace a value that the user wrote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Replaces {
+pub(crate) enum Replaces {
     /// It is replaced.
     Mutate,
     /// The object is refused, with the fix shown: for manifests that a GitOps tool would put back.
@@ -185,7 +185,7 @@ pub enum Replaces {
 /// What happens to a request when one review fails by an internal error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum OnError {
+pub(crate) enum OnError {
     /// It passes, with a warning.
     Allow,
     /// It is refused.
@@ -195,7 +195,7 @@ pub enum OnError {
 /// What happens to a request whose object takes more memory or time than one review may.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum OnBudget {
+pub(crate) enum OnBudget {
     /// It passes unchecked, with a warning.
     Warn,
     /// It is refused, unless what is stored takes too much as well or the Pods stay as they are.

@@ -9,9 +9,9 @@ use crate::yaml::{Diagnostic, Diagnostics, ObjectWithSource, Path, parse_objects
 
 /// A value read from a YAML file, with the parsed document that gives diagnostics their lines and columns.
 #[derive(Debug)]
-pub struct Typed<T> {
+pub(crate) struct Typed<T> {
     /// The deserialized value.
-    pub value: T,
+    pub(crate) value: T,
     document: ObjectWithSource,
 }
 
@@ -20,7 +20,7 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
     ///
     /// # Errors
     /// Returns a diagnostic, with its source location, for every syntax or schema error.
-    pub fn read(file_name: &str, text: &str) -> Result<Self, Diagnostics> {
+    pub(crate) fn read(file_name: &str, text: &str) -> Result<Self, Diagnostics> {
         let mut documents = parse_objects(file_name, text);
         if !documents.errors.is_empty() {
             return Err(Diagnostics(documents.errors));
@@ -51,7 +51,7 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
 impl<T> Typed<T> {
     /// Returns `errors` sorted, each with the name of this YAML file and the line and column of its field.
     #[must_use]
-    pub fn with_spans(&self, errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
+    pub(crate) fn with_spans(&self, errors: Vec<Diagnostic>) -> Vec<Diagnostic> {
         self.document.add_spans_and_sort_diagnostics(errors)
     }
 }

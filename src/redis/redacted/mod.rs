@@ -18,37 +18,37 @@ pub(crate) use self::secret_names::{
     is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables,
 };
 pub(crate) use self::source_line::{ELLIPSIS, find_offset_of_trailing_yaml_key, find_password_free_prefix};
-pub use self::words::may_hold_secret;
+pub(crate) use self::words::may_hold_secret;
 pub(crate) use self::words::{HIDDEN, is_secret_directive};
 
 /// JSON in which everything that looks like a password is replaced. The structure is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
-pub struct Redacted(Value);
+pub(crate) struct Redacted(Value);
 
 impl Redacted {
     /// Redacts a Kubernetes object, or any part of an object.
     #[must_use]
-    pub fn object(object: &Value) -> Self {
+    pub(crate) fn object(object: &Value) -> Self {
         Self(object::redact_secrets_in_json(object))
     }
 
     /// Redacts a container's probe. Variables such as `$REDIS_PASSWORD` are kept, because they only refer to a
     /// password.
     #[must_use]
-    pub fn probe(declared: &Value) -> Self {
+    pub(crate) fn probe(declared: &Value) -> Self {
         Self(probe::redact_probe_passwords_and_header_values(declared))
     }
 
     /// Returns a reference to the redacted JSON.
     #[must_use]
-    pub fn value(&self) -> &Value {
+    pub(crate) fn value(&self) -> &Value {
         &self.0
     }
 
     /// Returns the redacted JSON.
     #[must_use]
-    pub fn into_value(self) -> Value {
+    pub(crate) fn into_value(self) -> Value {
         self.0
     }
 }

@@ -125,7 +125,7 @@ pub(super) fn option_value_may_be_secret(option: &str) -> bool {
 
 /// Returns true if the value at `path` in a container, such as `args.0`, may be a password.
 #[must_use]
-pub fn may_hold_secret(path: &str) -> bool {
+pub(crate) fn may_hold_secret(path: &str) -> bool {
     path.split('.').any(|field| FIELDS.contains(&field))
 }
 

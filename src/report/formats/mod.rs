@@ -29,7 +29,7 @@ use crate::report::GroupBy;
 
 /// How findings are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum FindingsFormat {
+pub(crate) enum FindingsFormat {
     /// For people at a terminal.
     Text,
     /// For programs: all there is; `plimsoll report` reads it.
@@ -88,33 +88,20 @@ impl FormatOptions {
 }
 
 /// The findings of a run, with all inputs that the output formats need.
-pub struct Findings<'a> {
+pub(crate) struct Findings<'a> {
     /// The report that the text format prints.
-    pub text: &'a dyn ToText,
+    pub(crate) text: &'a dyn ToText,
     /// The report from which every format other than text is made.
-    pub saved: &'a SavedReport,
+    pub(crate) saved: &'a SavedReport,
     /// The threshold at which a finding fails the run.
-    pub gate: Gate,
+    pub(crate) gate: Gate,
     /// One point for this report and for each earlier report, the oldest first; empty if there is no earlier report.
-    pub trend: &'a [TrendPoint],
+    pub(crate) trend: &'a [TrendPoint],
 }
 
 impl Findings<'_> {
-    /// Writes the findings in `format`.
-    ///
-    /// # Errors
-    /// Fails if writing to `page` fails.
-    pub fn write(&self, format: FindingsFormat, page: &mut Page<'_>) -> io::Result<()> {
-        self.write_with_options(format, &FormatOptions::default(), page)
-    }
-
     /// Writes the findings in `format`, with the given format options.
-    pub(crate) fn write_with_options(
-        &self,
-        format: FindingsFormat,
-        options: &FormatOptions,
-        page: &mut Page<'_>,
-    ) -> io::Result<()> {
+    pub(crate) fn write(&self, format: FindingsFormat, options: &FormatOptions, page: &mut Page<'_>) -> io::Result<()> {
         let forecast = &WebhookForecast::new(self.saved);
         match format {
             FindingsFormat::Text => self.text.write_text(page),
@@ -159,7 +146,7 @@ impl CombinedReport<'_> {
 
 /// How the difference of two reports is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum DifferenceFormat {
+pub(crate) enum DifferenceFormat {
     /// For people at a terminal.
     Text,
     /// For programs: all there is.
@@ -182,15 +169,7 @@ pub enum DifferenceFormat {
 
 impl Difference<'_> {
     /// Writes the difference in `format`. `gate` is the threshold at which a finding counts as a failure.
-    ///
-    /// # Errors
-    /// Fails if writing to `page` fails.
-    pub fn write(&self, format: DifferenceFormat, gate: Gate, page: &mut Page<'_>) -> io::Result<()> {
-        self.write_with_options(format, gate, &FormatOptions::default(), page)
-    }
-
-    /// Writes the difference in `format`, with the given format options.
-    pub(crate) fn write_with_options(
+    pub(crate) fn write(
         &self,
         format: DifferenceFormat,
         gate: Gate,

@@ -18,49 +18,49 @@ use crate::yaml::Location;
 /// A finding with its location and the policy's action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct SavedFinding {
+pub(crate) struct SavedFinding {
     /// The id of the finding's rule.
-    pub rule: String,
+    pub(crate) rule: String,
     /// The severity of the finding.
-    pub severity: Severity,
+    pub(crate) severity: Severity,
     /// The description of the problem, on one line.
-    pub message: String,
+    pub(crate) message: String,
     /// A hash that identifies the finding over time, even if its location changes.
-    pub fingerprint: String,
+    pub(crate) fingerprint: String,
     /// The container, volume or directive that the finding is about.
-    pub subject: String,
+    pub(crate) subject: String,
     /// The workload that the finding is about.
-    pub workload: ObjectRef,
+    pub(crate) workload: ObjectRef,
     /// The file that defines the workload, with the path as the user gave it.
-    pub workload_file: Option<String>,
+    pub(crate) workload_file: Option<String>,
     /// The line of `workload_file` on which the workload starts, counted from 1.
-    pub workload_line: Option<usize>,
+    pub(crate) workload_line: Option<usize>,
     /// The object that contains the offending value, such as the workload or a ConfigMap.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// The JSON pointer to the offending value in `object`.
-    pub at: Pointer,
+    pub(crate) at: Pointer,
     /// The position inside the value at `at`, if that value is a text such as a redis.conf.
-    pub inner: Option<Inner>,
+    pub(crate) inner: Option<Inner>,
     /// The finding's file, with the path as the user gave it; `None` for an object in a cluster.
-    pub file: Option<String>,
+    pub(crate) file: Option<String>,
     /// The line on which the finding starts, counted from 1.
-    pub line: Option<usize>,
+    pub(crate) line: Option<usize>,
     /// The column at which the finding starts, counted in characters from 1.
-    pub column: Option<usize>,
+    pub(crate) column: Option<usize>,
     /// The line on which the finding ends.
-    pub end_line: Option<usize>,
+    pub(crate) end_line: Option<usize>,
     /// The first column after the end of the finding.
-    pub end_column: Option<usize>,
+    pub(crate) end_column: Option<usize>,
     /// Other places that are relevant to the finding.
-    pub related: Vec<SavedRelated>,
+    pub(crate) related: Vec<SavedRelated>,
     /// For an unknown fact, the missing input that is needed to determine it.
-    pub needs: Option<String>,
+    pub(crate) needs: Option<String>,
     /// The fix for the finding; `None` if there is none.
-    pub fix: Option<SavedFix>,
+    pub(crate) fix: Option<SavedFix>,
     /// The action that the policy takes at admission.
-    pub action: Action,
+    pub(crate) action: Action,
     /// The annotation, baseline or other source that suppresses the finding; `None` if it counts for the exit code.
-    pub suppressed_by: Option<String>,
+    pub(crate) suppressed_by: Option<String>,
     /// The action that is compared with `--fail-on` in place of the webhook's action.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) counts_as: Option<Action>,
@@ -79,67 +79,67 @@ pub struct SavedFinding {
 
 /// A position inside a text value, such as a redis.conf in a `ConfigMap`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Inner {
+pub(crate) struct Inner {
     /// The line, counted from 1.
-    pub line: u32,
+    pub(crate) line: u32,
     /// The column, counted from 1.
-    pub column: Option<u32>,
+    pub(crate) column: Option<u32>,
 }
 
 /// Another place that is relevant to a finding.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SavedRelated {
+pub(crate) struct SavedRelated {
     /// The object that contains the place.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// The JSON pointer to the place in `object`.
-    pub at: Pointer,
+    pub(crate) at: Pointer,
     /// A short description of the value at the place.
-    pub label: String,
+    pub(crate) label: String,
     /// The file, with the path as the user gave it.
-    pub file: Option<String>,
+    pub(crate) file: Option<String>,
     /// The line, counted from 1.
-    pub line: Option<usize>,
+    pub(crate) line: Option<usize>,
     /// The column, counted in characters from 1.
-    pub column: Option<usize>,
+    pub(crate) column: Option<usize>,
 }
 
 /// The fix for a finding, as it appears in a saved report.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct SavedFix {
+pub(crate) struct SavedFix {
     /// The safety of the fix: safe, unsafe or for display only.
-    pub applicability: Applicability,
+    pub(crate) applicability: Applicability,
     /// The description of the fix, in the imperative.
-    pub description: String,
+    pub(crate) description: String,
     /// One JSON patch (RFC 6902) for each object that the fix changes.
-    pub patches: Value,
+    pub(crate) patches: Value,
     /// The fix as text edits; empty if the fix does more than replace single-line values.
-    pub edits: Vec<SavedEdit>,
+    pub(crate) edits: Vec<SavedEdit>,
     /// The reason why the API server refuses the fix; `None` if it accepts the fix or was not queried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub refused: Option<String>,
+    pub(crate) refused: Option<String>,
     /// True if the fix restarts running Pods.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub restarts: bool,
+    pub(crate) restarts: bool,
     /// The rank among the fixes that the API server accepts, from 1 for the safest; `None` if the server refuses the
     /// fix or was not queried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub order: Option<usize>,
+    pub(crate) order: Option<usize>,
 }
 
 /// A replacement of text within one line of a file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct SavedEdit {
+pub(crate) struct SavedEdit {
     /// The file, with the path as the user gave it.
-    pub file: String,
+    pub(crate) file: String,
     /// The line, counted from 1.
-    pub line: usize,
+    pub(crate) line: usize,
     /// The first column that is replaced, counted in characters from 1.
-    pub column: usize,
+    pub(crate) column: usize,
     /// The first column after the replaced text.
-    pub end_column: usize,
+    pub(crate) end_column: usize,
     /// The replacement text.
-    pub text: String,
+    pub(crate) text: String,
 }
 
 impl SavedFinding {
@@ -189,7 +189,7 @@ impl SavedFinding {
 
     /// Returns true if the finding is not suppressed, and so counts for the exit code.
     #[must_use]
-    pub fn counts(&self) -> bool {
+    pub(crate) fn counts(&self) -> bool {
         self.suppressed_by.is_none()
     }
 
@@ -212,19 +212,19 @@ impl SavedFinding {
 
     /// Returns true if the finding only reports that a fact could not be determined.
     #[must_use]
-    pub fn is_unknown(&self) -> bool {
+    pub(crate) fn is_unknown(&self) -> bool {
         self.rule == UNKNOWN_FACT
     }
 
     /// Returns true if the finding is about an exception itself, not about the workload that the exception covers.
     #[must_use]
-    pub fn is_of_exception(&self) -> bool {
+    pub(crate) fn is_of_exception(&self) -> bool {
         [EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED].contains(&self.rule.as_str())
     }
 
     /// Returns a line that describes the fix, its safety and the API server's answer to it; `None` if there is no fix.
     #[must_use]
-    pub fn advice(&self) -> Option<String> {
+    pub(crate) fn advice(&self) -> Option<String> {
         let fix = self.fix.as_ref()?;
         let effect = if fix.restarts { " (restarts its Pods)" } else { "" };
         let answer = match (&fix.refused, fix.order) {
@@ -250,14 +250,14 @@ impl SavedFinding {
     /// Returns the finding's file. An object in a cluster gets the path `namespace/kind/name`, because some programs
     /// require a path.
     #[must_use]
-    pub fn path(&self) -> String {
+    pub(crate) fn path(&self) -> String {
         self.file.clone().unwrap_or_else(|| build_synthetic_path(&self.object))
     }
 
     /// Formats the finding's location, such as `redis.yaml:12:5`. Without a file, returns the object and the JSON
     /// pointer.
     #[must_use]
-    pub fn place(&self) -> String {
+    pub(crate) fn place(&self) -> String {
         let mut place = match (&self.file, self.line, self.column) {
             (Some(file), Some(line), Some(column)) => return format!("{file}:{line}:{column}"),
             _ => format!("{} {}", self.object, self.at),

@@ -9,54 +9,54 @@ use crate::workload::{Container, Fact, LiveServer, Needs, Workload};
 /// A container that runs a Redis server. All amounts are in bytes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct SavedServer {
+pub(crate) struct SavedServer {
     /// The container's name.
-    pub container: String,
+    pub(crate) container: String,
     /// The memory request; `None` if none is declared.
-    pub request_bytes: Option<u64>,
+    pub(crate) request_bytes: Option<u64>,
     /// The effective memory limit; `None` if there is no limit or the limit is unknown.
-    pub limit_bytes: Option<u64>,
+    pub(crate) limit_bytes: Option<u64>,
     /// The effective maxmemory; `None` if there is no maxmemory or it is unknown.
-    pub maxmemory_bytes: Option<u64>,
+    pub(crate) maxmemory_bytes: Option<u64>,
     /// The place that sets maxmemory; `None` if maxmemory is not set.
-    pub maxmemory_origin: Option<SavedOrigin>,
+    pub(crate) maxmemory_origin: Option<SavedOrigin>,
     /// The memory that the server needs in addition to maxmemory at its peak; `None` without a maxmemory.
-    pub peak: Option<SavedPeak>,
+    pub(crate) peak: Option<SavedPeak>,
     /// The missing input that is needed to determine the limit or maxmemory; `None` if both are known.
-    pub needs: Option<String>,
+    pub(crate) needs: Option<String>,
 }
 
 /// The place in a Kubernetes object that sets a value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SavedOrigin {
+pub(crate) struct SavedOrigin {
     /// The object that sets the value.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// The JSON pointer to the value in `object`.
-    pub at: Pointer,
+    pub(crate) at: Pointer,
     /// The line inside the text at `at`, counted from 1.
-    pub line: Option<u32>,
+    pub(crate) line: Option<u32>,
 }
 
 /// The memory that a server needs in addition to its data when the data has reached maxmemory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct SavedPeak {
+pub(crate) struct SavedPeak {
     /// The memory that the server process and the allocator's waste always take.
-    pub overhead_bytes: u64,
+    pub(crate) overhead_bytes: u64,
     /// The most memory that copy-on-write takes during a snapshot, at `writes_per_second`.
-    pub fork_bytes: u64,
+    pub(crate) fork_bytes: u64,
     /// The output buffer of a lagging replica. A subscriber's buffer counts only as far as it exceeds the fork's memory
     /// and the replica's buffer together.
-    pub replica_buffer_bytes: u64,
+    pub(crate) replica_buffer_bytes: u64,
     /// The write rate that the estimate assumes.
-    pub writes_per_second: u32,
+    pub(crate) writes_per_second: u32,
     /// The duration of a snapshot that the estimate assumes, in seconds.
-    pub snapshot_seconds: u32,
+    pub(crate) snapshot_seconds: u32,
 }
 
 /// A rating of whether a server's memory limit covers its needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Headroom {
+pub(crate) enum Headroom {
     /// The server has no maxmemory, so its data may outgrow the limit, and then the server is killed.
     Unbounded,
     /// The server is killed before its data reaches maxmemory.
@@ -137,7 +137,7 @@ impl SavedServer {
     /// Returns the bytes by which the server's peak memory exceeds its limit; `None` if the peak fits, or if either is
     /// unknown.
     #[must_use]
-    pub fn missing_bytes(&self) -> Option<u64> {
+    pub(crate) fn missing_bytes(&self) -> Option<u64> {
         let (limit, maxmemory, peak) = (self.limit_bytes?, self.maxmemory_bytes?, self.peak?);
         let additional = peak.overhead_bytes.saturating_add(peak.fork_bytes).saturating_add(peak.replica_buffer_bytes);
         maxmemory.saturating_add(additional).checked_sub(limit).filter(|missing| *missing > 0)
@@ -145,7 +145,7 @@ impl SavedServer {
 
     /// Rates whether the server's memory limit covers its needs.
     #[must_use]
-    pub fn headroom(&self) -> Headroom {
+    pub(crate) fn headroom(&self) -> Headroom {
         if self.needs.is_some() {
             return Headroom::Unknown;
         }
@@ -163,7 +163,7 @@ impl SavedServer {
 impl Headroom {
     /// Returns true if the server is OOM-killed as soon as its data grows enough.
     #[must_use]
-    pub fn is_deadly(self) -> bool {
+    pub(crate) fn is_deadly(self) -> bool {
         matches!(self, Self::Unbounded | Self::Overfull)
     }
 }

@@ -23,18 +23,17 @@ use serde::{Deserialize, Serialize};
 
 pub(super) use self::audit::{OutgrowsMemory, RunningServer, SavedRisk};
 pub(crate) use self::finding::choose_fix_label;
-pub use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
+pub(crate) use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
 pub(crate) use self::gap::SUPPRESSED_BY_BASELINE;
-pub use self::memory::{Headroom, SavedOrigin, SavedPeak, SavedServer};
+pub(crate) use self::memory::{Headroom, SavedPeak, SavedServer};
 pub(crate) use self::narrow::WorkloadSelection;
-pub use self::read::ReadError;
 pub(crate) use self::rollout::SavedNamespace;
-pub use self::rollout::SavedRollout;
+pub(crate) use self::rollout::SavedRollout;
 pub(crate) use self::snapshot::SavedSnapshot;
 pub(crate) use self::undated::format_time;
-pub use self::unread::SavedUnread;
+pub(crate) use self::unread::SavedUnread;
 pub(crate) use self::unread::{UNREAD_REDIS, describe_unreadable_redis_inputs};
-pub use self::workload::SavedWorkload;
+pub(crate) use self::workload::SavedWorkload;
 
 use self::finding_list::list_saved_findings_fatal_first;
 use self::sections::Sections;
@@ -50,21 +49,21 @@ const VERSION: u32 = 1;
 /// The result of a `check` or `audit` run in serializable form, without the parsed models of the workloads.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct SavedReport {
+pub(crate) struct SavedReport {
     /// The version of the report's JSON format.
-    pub version: u32,
+    pub(crate) version: u32,
     /// The time at which the report was made, in whole seconds.
-    pub time: Timestamp,
+    pub(crate) time: Timestamp,
     /// The findings on workloads, then the findings on exceptions. For each workload the most severe finding comes
     /// first.
-    pub findings: Vec<SavedFinding>,
+    pub(crate) findings: Vec<SavedFinding>,
     /// The counts of objects, workloads and findings.
-    pub summary: SavedSummary,
+    pub(crate) summary: SavedSummary,
     /// All Redis workloads, including those without findings.
-    pub workloads: Vec<SavedWorkload>,
+    pub(crate) workloads: Vec<SavedWorkload>,
     /// The inputs that could not be read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unread: Vec<SavedUnread>,
+    pub(crate) unread: Vec<SavedUnread>,
     /// The number of entries at the start of `unread` that may contain Redis. These inputs fail the run.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) unread_redis: usize,
@@ -73,10 +72,10 @@ pub struct SavedReport {
     pub(crate) not_judged: Vec<SavedUnread>,
     /// For a cluster, the predicted next rollout of each workload if the policies are enforced.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub rollouts: Option<Vec<SavedRollout>>,
+    pub(crate) rollouts: Option<Vec<SavedRollout>>,
     /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub repairs: Vec<Repair>,
+    pub(crate) repairs: Vec<Repair>,
     #[serde(flatten)]
     pub(crate) sections: Sections,
     /// The threshold that `report diff` uses unless the user names one.
@@ -93,23 +92,23 @@ fn is_zero(count: &usize) -> bool {
 /// also as a finding of severity `info`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct SavedSummary {
+pub(crate) struct SavedSummary {
     /// The number of Redis workloads.
-    pub workloads: usize,
+    pub(crate) workloads: usize,
     /// The number of Kubernetes objects that were read.
-    pub objects: usize,
+    pub(crate) objects: usize,
     /// The number of findings of each severity.
-    pub by_severity: BySeverity,
+    pub(crate) by_severity: BySeverity,
     /// The number of findings of each rule that has any.
-    pub by_rule: BTreeMap<String, usize>,
+    pub(crate) by_rule: BTreeMap<String, usize>,
     /// The number of facts that could not be determined.
-    pub unknown: usize,
+    pub(crate) unknown: usize,
     /// The number of suppressed findings.
-    pub suppressed: usize,
+    pub(crate) suppressed: usize,
     /// The number of objects that may run Redis but are not judged, such as the resources of operators.
-    pub not_judged: usize,
+    pub(crate) not_judged: usize,
     /// The number of files, documents or kinds that could not be read.
-    pub unreadable: usize,
+    pub(crate) unreadable: usize,
 }
 
 impl SavedSummary {
@@ -135,15 +134,15 @@ pub(super) struct FindingsByWorkload<'a> {
 
 /// The number of findings of each severity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct BySeverity {
+pub(crate) struct BySeverity {
     /// The number of findings of severity `high`.
-    pub high: usize,
+    pub(crate) high: usize,
     /// The number of findings of severity `medium`.
-    pub medium: usize,
+    pub(crate) medium: usize,
     /// The number of findings of severity `low`.
-    pub low: usize,
+    pub(crate) low: usize,
     /// The number of findings of severity `info`.
-    pub info: usize,
+    pub(crate) info: usize,
 }
 
 impl SavedReport {
@@ -329,7 +328,7 @@ impl SavedReport {
     }
 
     /// Returns the findings that are not suppressed.
-    pub fn counted(&self) -> impl Iterator<Item = &SavedFinding> {
+    pub(crate) fn counted(&self) -> impl Iterator<Item = &SavedFinding> {
         self.findings.iter().filter(|finding| finding.counts())
     }
 }
@@ -373,7 +372,7 @@ impl BySeverity {
     }
 
     /// Adds 1 to the count for `severity`.
-    pub fn add(&mut self, severity: Severity) {
+    pub(crate) fn add(&mut self, severity: Severity) {
         match severity {
             Severity::High => self.high += 1,
             Severity::Medium => self.medium += 1,

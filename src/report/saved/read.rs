@@ -14,7 +14,7 @@ const NOT_A_REPORT_MESSAGE: &str = "is not a report of `plimsoll check` or `plim
 
 /// The error for a text that is not a saved report.
 #[derive(Debug, thiserror::Error)]
-pub enum ReadError {
+pub(crate) enum ReadError {
     /// The text is not a report, or is truncated.
     #[error("{}", describe_json_error(.0))]
     Other(#[from] serde_json::Error),
@@ -56,7 +56,7 @@ impl SavedReport {
     ///
     /// # Errors
     /// Fails if `text` is not a report, or has another format version.
-    pub fn read(text: &[u8]) -> Result<Self, ReadError> {
+    pub(crate) fn read(text: &[u8]) -> Result<Self, ReadError> {
         // PowerShell saves redirected output as UTF-16, or with a byte order mark, so other text is decoded first.
         if text.first() == Some(&b'{') && text.get(1) != Some(&0) && std::str::from_utf8(text).is_ok() {
             return Self::parse_utf8_json(text);

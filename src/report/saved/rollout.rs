@@ -9,18 +9,18 @@ use crate::report::RunReport;
 
 /// The predicted result of a workload's next rollout.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SavedRollout {
+pub(crate) struct SavedRollout {
     /// The workload.
-    pub workload: ObjectRef,
+    pub(crate) workload: ObjectRef,
     /// The result of the rollout: `denied`, `patched` or `unchanged`.
-    pub outcome: String,
+    pub(crate) outcome: String,
     /// The rules that deny the rollout.
-    pub denied: Vec<String>,
+    pub(crate) denied: Vec<String>,
     /// The rules whose fixes are applied.
-    pub patched: Vec<String>,
+    pub(crate) patched: Vec<String>,
     /// The memory request of each Pod after the rollout, if the Pod then fits on no node but did fit before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub exceeds_nodes_bytes: Option<u64>,
+    pub(crate) exceeds_nodes_bytes: Option<u64>,
 }
 
 /// The rules that the next rollout of a workload would fix if it were annotated `plimsoll.dev/adopt`.

@@ -15,13 +15,13 @@ pub(crate) fn describe_unreadable_redis_inputs(input_count: usize) -> Option<Str
 
 /// A file, a YAML document or a resource kind in a cluster that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SavedUnread {
+pub(crate) struct SavedUnread {
     /// The path of the file as it was given; `None` for a resource kind in a cluster.
-    pub file: Option<String>,
+    pub(crate) file: Option<String>,
     /// The line of the error in `file`, counted from 1; `None` if the error has no line.
-    pub line: Option<usize>,
+    pub(crate) line: Option<usize>,
     /// The reason why the input could not be read, on one line.
-    pub why: String,
+    pub(crate) why: String,
 }
 
 impl SavedUnread {
@@ -36,7 +36,7 @@ impl SavedUnread {
 
     /// Formats the file, the line and the reason as one human-readable line.
     #[must_use]
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let place = match (&self.file, self.line) {
             (Some(file), Some(line)) => format!("{file}:{line}: "),
             (Some(file), None) => format!("{file}: "),

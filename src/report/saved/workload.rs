@@ -20,25 +20,25 @@ const OTHER_SERVER_LABEL: &str = "plimsoll.dev/server";
 
 /// A Redis workload.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct SavedWorkload {
+pub(crate) struct SavedWorkload {
     /// The kind, namespace and name of the workload.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// The path of the workload's file as it was given; `None` for an object in a cluster.
-    pub file: Option<String>,
+    pub(crate) file: Option<String>,
     /// The line of `file` on which the workload starts, counted from 1.
-    pub line: Option<usize>,
+    pub(crate) line: Option<usize>,
     /// The labels of the workload.
-    pub labels: BTreeMap<String, String>,
+    pub(crate) labels: BTreeMap<String, String>,
     /// The topology: `standalone`, `replication`, `sentinel`, `cluster` or `unknown`.
-    pub topology: String,
+    pub(crate) topology: String,
     /// The value of `spec.replicas`, or 1 if that is unset; `None` for a `DaemonSet` or a bare Pod, or if it is
     /// unknown.
-    pub replicas: Option<u64>,
+    pub(crate) replicas: Option<u64>,
     /// The memory figures of each Redis server; empty if the workload runs only Sentinels.
-    pub servers: Vec<SavedServer>,
+    pub(crate) servers: Vec<SavedServer>,
     /// True if the audit queried running servers of this workload.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub asked: bool,
+    pub(crate) asked: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) purpose: Option<KnownPurpose>,
 }

@@ -5,21 +5,21 @@ use super::headroom::{Demand, Writes, memory_needed_without_fork};
 use super::ratio::Ratio;
 use super::resilient::{ForkBehavior, SMALLEST_LIMIT};
 use super::size;
-use crate::rules::remark::{ViolationRemark, format_reasons_and_costs};
+use crate::rules::remark::ViolationRemark;
 use crate::workload::{Container, Workload};
 
 /// A policy's settings for deriving maxmemory from the memory limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Derivation {
+pub(crate) struct Derivation {
     /// The share of the memory limit that maxmemory may take.
-    pub ratio: Ratio,
+    pub(crate) ratio: Ratio,
     /// True if Plimsoll may lower a maxmemory that the user has set above the ratio.
-    pub override_: bool,
+    pub(crate) override_: bool,
     pub(crate) method: DeriveMethod,
     /// The percentage of the limit that an operator's resource asks for. It replaces the policy's method.
     pub(crate) asked_percent: Option<u8>,
     /// The treatment of existing servers that run without a maxmemory set by Plimsoll.
-    pub existing: Existing,
+    pub(crate) existing: Existing,
 }
 
 /// The policy's `derive`. No method gives more than the ratio.
@@ -51,7 +51,7 @@ impl Derivation {
     /// Returns `limit x ratio` in bytes, rounded down to a whole MiB; `None` for a limit below 32 MiB, since `0mb`
     /// would be unlimited. Under `derive: resilient` the result also leaves enough memory for a fork.
     #[must_use]
-    pub fn maxmemory(&self, limit_bytes: u64) -> Option<u64> {
+    pub(crate) fn maxmemory(&self, limit_bytes: u64) -> Option<u64> {
         self.derive_maxmemory_from_limit(ForkBehavior::Maybe, limit_bytes)
     }
 
@@ -91,7 +91,7 @@ impl Derivation {
     /// Returns the maxmemory for `server` under a memory limit: [`Derivation::maxmemory`], lowered under `derive:
     /// headroom` until the server's estimated peak fits.
     #[must_use]
-    pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
+    pub(crate) fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
         let derived = self.derive_maxmemory_from_limit(ForkBehavior::for_server(workload, server), limit_bytes)?;
         let Some(writes) = self.headroom() else { return Some(derived) };
         let fitting = Demand::of(workload, server, writes).maxmemory(limit_bytes, self.ratio);
@@ -101,7 +101,7 @@ impl Derivation {
     /// Returns the smallest memory limit at which `maxmemory` is within the ratio and a full server fits (1.1 x
     /// maxmemory + 12 MiB, and a fork under `derive: resilient`). The result is in bytes, rounded up to a whole MiB.
     #[must_use]
-    pub fn limit_for(&self, maxmemory: u64) -> u64 {
+    pub(crate) fn limit_for(&self, maxmemory: u64) -> u64 {
         self.smallest_limit_for_maxmemory(ForkBehavior::Maybe, maxmemory)
     }
 
@@ -130,14 +130,14 @@ impl Derivation {
     /// Returns an example for users who have set no limit and no maxmemory: `with a limit of 1Gi maxmemory becomes
     /// 768mb`.
     #[must_use]
-    pub fn example(&self) -> String {
+    pub(crate) fn example(&self) -> String {
         self.example_for(1 << 30, "1Gi")
     }
 
     /// Returns a sentence such as `with a limit of 1Gi maxmemory becomes 768mb` for a memory limit, which is given both
     /// in bytes and as text.
     #[must_use]
-    pub fn example_for(&self, limit_bytes: u64, limit_text: &str) -> String {
+    pub(crate) fn example_for(&self, limit_bytes: u64, limit_text: &str) -> String {
         let maxmemory = self.maxmemory(limit_bytes).map_or_else(|| "a share of it".to_owned(), size::format_redis_size);
         format!("with a limit of {limit_text} maxmemory becomes {maxmemory}")
     }
@@ -145,7 +145,7 @@ impl Derivation {
     /// Parses a derivation as the mark stores it, such as `ratio:0.75` or `resilient:0.75`; `None` for `headroom`,
     /// which depends on more than the memory limit.
     #[must_use]
-    pub fn parse(name_in_mark: &str) -> Option<Self> {
+    pub(crate) fn parse(name_in_mark: &str) -> Option<Self> {
         let (method, ratio) = match name_in_mark.split_once(':')? {
             ("ratio", ratio) => (DeriveMethod::Ratio, ratio),
             (RESILIENT, ratio) => (DeriveMethod::Resilient, ratio),
@@ -158,7 +158,7 @@ impl Derivation {
     /// Returns the derivation as the mark stores it: `ratio:0.75`, `resilient:0.75`, or `headroom:0.75` followed by the
     /// writes per second and the seconds of a snapshot.
     #[must_use]
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         if let Some(share) = self.asked_share() {
             return format!("ratio:{share}");
         }
@@ -169,13 +169,6 @@ impl Derivation {
                 format!("headroom:{}:{}:{}", self.ratio, writes.per_second, writes.snapshot_seconds_for_mark())
             }
         }
-    }
-
-    /// Explains how `maxmemory` follows from the memory limit, as text for a message. `limit_text` is the limit as the
-    /// manifest spells it.
-    #[must_use]
-    pub fn sum(&self, workload: &Workload, server: &Container, maxmemory: u64, limit_text: &str) -> String {
-        format_reasons_and_costs(&self.explain_derived_maxmemory(workload, server, maxmemory, limit_text))
     }
 
     /// Returns the remarks that explain how `maxmemory` follows from the memory limit.

@@ -6,7 +6,7 @@ use serde::Deserialize;
 /// What becomes of a server that runs without a maxmemory set by Plimsoll, at a rollout that its user makes anyway.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub enum Existing {
+pub(crate) enum Existing {
     /// A server without maxmemory gets none, and no request is raised.
     #[default]
     Keep,

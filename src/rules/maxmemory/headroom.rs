@@ -28,11 +28,11 @@ const HIGHEST_REPORTED_WRITE_RATE: u64 = 40_000;
 
 /// The write load that a policy expects while a snapshot runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Writes {
+pub(crate) struct Writes {
     /// The number of writes per second.
-    pub per_second: u32,
+    pub(crate) per_second: u32,
     /// The duration of a snapshot in seconds; 0 to estimate it from maxmemory and the CPU limit.
-    pub snapshot_seconds: u32,
+    pub(crate) snapshot_seconds: u32,
 }
 
 impl Default for Writes {
@@ -54,7 +54,7 @@ impl Writes {
 
 /// The inputs for estimating how much memory a server needs in addition to its data set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Demand {
+pub(crate) struct Demand {
     /// The write load during a snapshot; `None` if the server never forks.
     snapshots: Option<Writes>,
     speed: SaveLoadSpeed,
@@ -66,14 +66,14 @@ pub struct Demand {
 
 /// The memory that a server uses at its peak in addition to its data set, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Peak {
+pub(crate) struct Peak {
     /// The memory of the server process itself and the allocator's waste, which are always present.
-    pub overhead: u64,
+    pub(crate) overhead: u64,
     /// The memory that copy-on-write takes while a snapshot runs.
-    pub fork: u64,
+    pub(crate) fork: u64,
     /// The output buffer of a lagging replica. If a subscriber's buffer exceeds that plus `fork`, this is the
     /// subscriber's buffer minus `fork`.
-    pub replica_buffer: u64,
+    pub(crate) replica_buffer: u64,
 }
 
 /// The writes per second above which a snapshot takes a full server over its memory limit. `Display` writes a whole
@@ -84,7 +84,7 @@ pub(crate) struct SafeWriteRate(pub(crate) u64);
 impl Demand {
     /// Returns the memory demand of `server` under a write load. For an unknown setting, the worse case is assumed.
     #[must_use]
-    pub fn of(workload: &Workload, server: &Container, writes: Writes) -> Self {
+    pub(crate) fn of(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let config = server.config.as_ref();
         let persists = config.and_then(|config| config.persistence.value()) != Some(&Persistence::None);
         let demand = if workload.topology != Topology::Standalone
@@ -144,14 +144,14 @@ impl Demand {
 
     /// Returns the estimated peak memory use of a server with this `maxmemory`, in bytes.
     #[must_use]
-    pub fn peak(&self, maxmemory: u64) -> u64 {
+    pub(crate) fn peak(&self, maxmemory: u64) -> u64 {
         let Peak { overhead, fork, replica_buffer } = self.parts(maxmemory);
         maxmemory.saturating_add(overhead).saturating_add(fork).saturating_add(replica_buffer)
     }
 
     /// Returns the amounts by which a server's peak memory use exceeds `maxmemory`: overhead, fork and output buffer.
     #[must_use]
-    pub fn parts(&self, maxmemory: u64) -> Peak {
+    pub(crate) fn parts(&self, maxmemory: u64) -> Peak {
         let fork = self.copy_on_write_bytes(maxmemory);
         // A full sync needs the fork and the replica's buffer at once. A slow client counts as a separate event, so its
         // buffer is not added to them.
@@ -173,7 +173,7 @@ impl Demand {
     /// Returns the largest maxmemory whose peak fits `limit` with a safety margin, rounded down to a whole MiB. The
     /// result is never above `ratio`, and never below 45% of the limit unless `ratio` is lower.
     #[must_use]
-    pub fn maxmemory(&self, limit: u64, ratio: Ratio) -> u64 {
+    pub(crate) fn maxmemory(&self, limit: u64, ratio: Ratio) -> u64 {
         let mut high = ratio.of(limit) / MIB;
         let mut low = (multiply_by_fraction(limit, SAFE_MAXMEMORY_PERCENT, 100) / MIB).min(high);
         while low < high {

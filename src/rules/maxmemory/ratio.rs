@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// cannot change a result by a MiB.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "f64", into = "f64")]
-pub struct Ratio {
+pub(crate) struct Ratio {
     millionths: u32,
 }
 
@@ -18,11 +18,11 @@ impl Ratio {
     const ONE: u32 = 1_000_000;
 
     /// The commonly recommended ratio, 0.75.
-    pub const GUIDE: Self = Self { millionths: 750_000 };
+    pub(crate) const GUIDE: Self = Self { millionths: 750_000 };
 
     /// Returns `bytes` multiplied by this ratio, rounded down.
     #[must_use]
-    pub fn of(self, bytes: u64) -> u64 {
+    pub(crate) fn of(self, bytes: u64) -> u64 {
         let share = u128::from(bytes) * u128::from(self.millionths) / u128::from(Self::ONE);
         u64::try_from(share).unwrap_or(u64::MAX)
     }
@@ -37,7 +37,7 @@ impl Ratio {
 /// The error for a ratio that is not above 0 and at most 1.
 #[derive(Debug, PartialEq, thiserror::Error)]
 #[error("a ratio must be above 0 and at most 1, found {0}; the default is 0.75")]
-pub struct RatioError(f64);
+pub(crate) struct RatioError(f64);
 
 impl TryFrom<f64> for Ratio {
     type Error = RatioError;

@@ -18,7 +18,7 @@ use crate::workload::{RenderingFacts, Workload};
 
 /// The context of a rule: one workload with the objects around it. The type is `pub` because
 /// [`Check`](crate::rules::Check) uses it, but it is not exported.
-pub struct Scene<'a> {
+pub(crate) struct Scene<'a> {
     context: &'a Context<'a>,
     workload: &'a Workload,
     object: &'a Value,

@@ -29,17 +29,17 @@ pub struct Config {
     /// a default.
     pub persistence: Fact<Persistence>,
     /// True if persistence is configured explicitly: the append-only file is on, or a `save` directive is present.
-    pub persistence_chosen: bool,
+    pub(crate) persistence_chosen: bool,
     /// The places of the configuration files that come from Kubernetes objects such as ConfigMaps, in loading order.
     /// Later files override earlier files.
     pub files: Vec<Place>,
     /// The hard limit of a replica's output buffer in bytes, or 0 for no limit; `None` if unknown.
-    pub replica_buffer_bytes: Option<u64>,
+    pub(crate) replica_buffer_bytes: Option<u64>,
     /// The errors that redis-server finds in the configuration, each with its place.
     pub problems: Vec<ConfigProblem>,
     /// The missing input, if part of the configuration could not be read. No fix that depends on the effective
     /// configuration is applied then.
-    pub unseen: Option<Needs>,
+    pub(crate) unseen: Option<Needs>,
     /// The master's host, if the image's start script makes the server a replica through environment variables such as
     /// `REDIS_MASTER_HOST`; otherwise `None`.
     pub(crate) master_from_environment: Option<String>,
@@ -138,7 +138,7 @@ impl Config {
 
     /// The directives that are certainly set, as `CONFIG GET` writes their values. Passwords are left out.
     #[must_use]
-    pub fn settings(&self) -> BTreeMap<String, String> {
+    pub(crate) fn settings(&self) -> BTreeMap<String, String> {
         self.directives.list_known_settings_without_passwords()
     }
 
@@ -199,13 +199,13 @@ impl Persistence {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigProblem {
     /// The place of the redis.conf line or server argument that has the problem.
-    pub place: Place,
+    pub(crate) place: Place,
     /// The name of the offending directive, if the problem concerns one.
-    pub directive: Option<String>,
+    pub(crate) directive: Option<String>,
     /// True if the server does not recognise the directive, whose name may then be arbitrary text.
-    pub is_unknown: bool,
+    pub(crate) is_unknown: bool,
     /// The description of the problem, which never contains a secret value.
-    pub message: String,
+    pub(crate) message: String,
     /// True if every server version that the image may contain rejects the line. Otherwise the problem counts as an
     /// unknown fact.
     pub certain: bool,
@@ -216,7 +216,7 @@ impl ConfigProblem {
     /// version has; `None` if it quotes no such text. Everything else in the message is a name or number defined by
     /// Redis.
     #[must_use]
-    pub fn quoted(&self) -> Option<String> {
+    pub(crate) fn quoted(&self) -> Option<String> {
         self.directive.clone().filter(|name| self.is_unknown && !crate::redis::is_directive(name))
     }
 }

@@ -72,17 +72,17 @@ const FLAVOURS: [&dyn FlavourFacts; 6] = [
 
 /// The family of images or charts that a workload belongs to, such as Bitnami's or the official images.
 #[derive(Clone, Copy)]
-pub struct Flavour(&'static dyn FlavourFacts);
+pub(crate) struct Flavour(&'static dyn FlavourFacts);
 
 impl Flavour {
     /// Lists all flavours.
-    pub fn all() -> impl Iterator<Item = Self> {
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
         FLAVOURS.into_iter().map(Self)
     }
 
     /// Returns the flavour with this name; `None` if there is none.
     #[must_use]
-    pub fn named(name: &str) -> Option<Self> {
+    pub(crate) fn named(name: &str) -> Option<Self> {
         Self::all().find(|flavour| flavour.name() == name)
     }
 
@@ -95,20 +95,20 @@ impl Flavour {
 
     /// Returns the flavour's name in the model's JSON and in policies.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         self.0.name()
     }
 
     /// Returns a one-sentence description of the flavour.
     #[must_use]
-    pub fn summary(self) -> &'static str {
+    pub(crate) fn summary(self) -> &'static str {
         self.0.one_sentence_description()
     }
 
     /// Returns the section of the Helm values, such as `master`, that configures a container of the workload `object`;
     /// `None` unless a known chart with such a section rendered the workload.
     #[must_use]
-    pub fn values_section(self, object: &Value, container_name: &str) -> Option<&'static str> {
+    pub(crate) fn values_section(self, object: &Value, container_name: &str) -> Option<&'static str> {
         charts::find_values_section_name_if_chart_takes_custom_probes(object, container_name)
     }
 }

@@ -61,7 +61,7 @@ impl<'a> CustomResourceOwner<'a> {
 
 /// Returns true if an object is a custom resource from which an operator creates Redis workloads.
 #[must_use]
-pub fn is_operators(name: &ObjectRef, object: &Value) -> bool {
+pub(crate) fn is_operators(name: &ObjectRef, object: &Value) -> bool {
     is_redis_operator_kind(name.group(), &name.kind) || kubeblocks::is_kubeblocks_redis_resource(name, object)
 }
 

@@ -11,16 +11,16 @@ const MAX_MODES: usize = 8;
 
 /// The size, access modes and storage class of a PersistentVolumeClaim or claim template.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Claim {
+pub(crate) struct Claim {
     /// The object that declares the claim: the claim itself, or the workload that has its template.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     /// The claim's size: the requested storage, or a bound claim's capacity if that is larger; `None` if neither is a
     /// valid quantity. The JSON pointer in the `Amount` is a path within the object that declares the claim.
-    pub storage: Option<Amount>,
+    pub(crate) storage: Option<Amount>,
     /// The access modes as written: `ReadWriteOnce`, `ReadWriteOncePod`, `ReadWriteMany` or `ReadOnlyMany`.
-    pub access_modes: Vec<String>,
+    pub(crate) access_modes: Vec<String>,
     /// The name of the storage class; `None` for the cluster's default.
-    pub storage_class: Option<String>,
+    pub(crate) storage_class: Option<String>,
 }
 
 impl Claim {
@@ -60,7 +60,7 @@ impl Claim {
 
     /// Returns true if only one node, or only one Pod, may write to the claim at a time.
     #[must_use]
-    pub fn is_exclusive(&self) -> bool {
+    pub(crate) fn is_exclusive(&self) -> bool {
         let has_mode = |mode: &str| self.access_modes.iter().any(|written| written == mode);
         (has_mode("ReadWriteOnce") || has_mode("ReadWriteOncePod")) && !has_mode("ReadWriteMany")
     }

@@ -10,7 +10,7 @@ use crate::workload::start::Startup;
 
 /// The reason why a server can't write to its data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Obstacle {
+pub(crate) enum Obstacle {
     /// The server's data directory is on a read-only mount.
     ReadOnlyMount,
     /// The data directory is in the container's root file system, which is read-only. Some runtimes still mount a

@@ -105,7 +105,7 @@ fn list_pointer_and_volume_name_of_writable_mounts<'a>(
 impl Workload {
     /// Returns true if a workload's Pods mount the named claim, either through a volume or through a claim template.
     #[must_use]
-    pub fn mounts_claim(object: &Value, claim: &str) -> bool {
+    pub(crate) fn mounts_claim(object: &Value, claim: &str) -> bool {
         let pod = if text_at(object, "/kind") == "Pod" { "" } else { "/spec/template" };
         let volumes = array_at(object, &format!("{pod}/spec/volumes"));
         let set = text_at(object, "/metadata/name");

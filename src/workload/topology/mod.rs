@@ -6,11 +6,11 @@ pub(crate) mod read;
 mod replica;
 mod watch;
 
-pub use self::watch::{Peer, Ties, find_ties};
+pub(crate) use self::watch::{Peer, Ties, find_ties};
 
 /// The way in which the Redis servers of one installation are arranged: standalone, replication, Sentinel or Cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Topology {
+pub(crate) enum Topology {
     /// One server, or several independent servers, run without replication.
     Standalone,
     /// Replicas follow a master, without Sentinels to fail over.
@@ -35,7 +35,7 @@ impl Topology {
 
     /// Returns the topology's name as `inspect -o json` prints it, such as `standalone` or `sentinel`.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Standalone => "standalone",
             Self::Replication => "replication",
@@ -48,7 +48,7 @@ impl Topology {
 
 /// The strategy by which a Deployment replaces its Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Strategy {
+pub(crate) enum Strategy {
     /// The Deployment deletes all old Pods before it starts new ones.
     Recreate,
     /// The Deployment replaces its Pods gradually, so old and new Pods overlap. This is the default.
@@ -63,22 +63,22 @@ pub enum Strategy {
 pub struct Sentinels {
     /// The number of Sentinels: replicas times Sentinel containers. `None` if the number of Pods is unknown, as for a
     /// bare Pod, a DaemonSet or an invalid `spec.replicas`.
-    pub count: Option<u64>,
+    pub(crate) count: Option<u64>,
     /// The quorum in the `sentinel monitor` line of the first monitored master, with the place where it is written.
     pub quorum: Fact<Setting<u64>>,
     /// The monitored masters that the Sentinels' configuration names explicitly.
-    pub masters: Vec<WatchedMaster>,
+    pub(crate) masters: Vec<WatchedMaster>,
 }
 
 /// A master that Sentinels watch.
 #[derive(Debug, Clone)]
-pub struct WatchedMaster {
+pub(crate) struct WatchedMaster {
     /// The master's name in `sentinel monitor`.
-    pub name: String,
+    pub(crate) name: String,
     /// The master's host name or IP address, as written in `sentinel monitor`.
-    pub host: String,
+    pub(crate) host: String,
     /// The number of Sentinels that have to agree that the master is down.
-    pub quorum: Setting<u64>,
+    pub(crate) quorum: Setting<u64>,
     /// The number of Sentinels outside this workload that the configuration lists for this master.
     pub(crate) other_sentinels_in_config: u64,
     /// The number of Sentinels in other workloads that monitor this master; `None` if such a workload's Pod count is
@@ -90,7 +90,7 @@ impl Sentinels {
     /// Returns the number of Sentinels known to monitor `master`; `None` if a Pod count is unknown. More may exist
     /// elsewhere, or be created later.
     #[must_use]
-    pub fn known_for(&self, master: &WatchedMaster) -> Option<u64> {
+    pub(crate) fn known_for(&self, master: &WatchedMaster) -> Option<u64> {
         // The other Sentinels that the configuration lists may be the same as the Sentinels found in other workloads,
         // so the larger of these two counts is used, not their sum.
         Some(self.count?.saturating_add(master.other_sentinels_in_config.max(master.sentinels_in_other_workloads?)))
@@ -98,7 +98,7 @@ impl Sentinels {
 
     /// Returns the smallest number of Sentinels known to monitor any one master; `None` if a Pod count is unknown.
     #[must_use]
-    pub fn known(&self) -> Option<u64> {
+    pub(crate) fn known(&self) -> Option<u64> {
         if self.masters.is_empty() {
             return self.count;
         }

@@ -62,7 +62,6 @@ fn write_stage_introduction(page: &mut Page<'_>, stage: &TrialStage) -> io::Resu
             write_heading(page, &format!("1. You install an ordinary Redis ({settings})"))?;
             write_paragraph(page, "A Warning is what kubectl and helm print. A diff is what the webhook changes.")
         }
-        TrialStage::Production => write_heading(page, "The same release under a stricter profile"),
         TrialStage::Edited => write_heading(page, "2. You make a typo in its ConfigMap: maxmemory-policy volatile-lur"),
         TrialStage::Applied => write_heading(page, "3. You repair the line: maxmemory-policy volatile-lru"),
         TrialStage::AppliedAgain => write_heading(page, "4. You apply everything again, as the next deployment does"),

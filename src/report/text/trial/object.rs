@@ -29,7 +29,7 @@ pub(super) fn write_apply_result(page: &mut Page<'_>, object: &TriedObject) -> i
         write_labelled_message(page, WARNING_STYLE, "Warning:", warning)?;
     }
     if let Some(remark) = object.remark {
-        write_wrapped(page, INDENT, DIM, &describe_remark(remark))?;
+        write_wrapped(page, INDENT, DIM, describe_remark(remark))?;
     }
     if let Some(denial) = &object.denial {
         write_denial(page, denial)?;
@@ -42,7 +42,6 @@ pub(super) fn write_apply_result(page: &mut Page<'_>, object: &TriedObject) -> i
 
 fn describe_result(result: &ApplyResult) -> (Style, String) {
     let (stored, effect) = match result {
-        ApplyResult::Edited => return (SUCCESS_STYLE, "in your manifest:".to_owned()),
         ApplyResult::KeptAway(why) => return (SUCCESS_STYLE, format!("not sent: {why}")),
         ApplyResult::Refused => return (ERROR_STYLE, "refused".to_owned()),
         ApplyResult::Stored(stored, effect) => (stored, effect),
@@ -59,27 +58,14 @@ fn describe_result(result: &ApplyResult) -> (Style, String) {
     }
 }
 
-fn describe_remark(remark: Remark) -> String {
-    let (warnings, changes) = match remark {
-        Remark::FixNotStored => {
-            return "(refused as a whole: what the webhook changed is not stored either)".to_owned();
-        }
+fn describe_remark(remark: Remark) -> &'static str {
+    match remark {
+        Remark::FixNotStored => "(refused as a whole: what the webhook changed is not stored either)",
         Remark::ChangesStored => {
-            return "(the manifest says what it said before; the webhook knows its own changes by its annotation and makes \
-                    them again, so what is stored stays the same and no Pod restarts)"
-                .to_owned();
-        }
-        Remark::Repeated { warnings, changes } => (warnings, changes),
-    };
-    let mut parts = Vec::new();
-    for (number, noun) in [(warnings, "warning"), (changes, "change")] {
-        match number {
-            0 => {}
-            1 => parts.push(format!("1 {noun}")),
-            more => parts.push(format!("{more} {noun}s")),
+            "(the manifest says what it said before; the webhook knows its own changes by its annotation and makes \
+             them again, so what is stored stays the same and no Pod restarts)"
         }
     }
-    format!("({} as above)", parts.join(" and "))
 }
 
 /// Writes a denial as kubectl prints it.

@@ -24,19 +24,19 @@ const MIN_SENTINELS: u64 = 3;
 
 /// The Sentinels of other workloads that monitor a workload's servers, or monitor the same master as its own Sentinels.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Ties {
+pub(crate) struct Ties {
     /// The other workload whose Sentinels monitor this workload's servers; `None` if none is known.
-    pub watched_by: Option<ObjectRef>,
+    pub(crate) watched_by: Option<ObjectRef>,
     /// For each master name, the number of Sentinels in other workloads that monitor that master too, if there are any.
     /// The number is `None` if such a workload has an unknown Pod count, or if undetected Sentinels may exist.
-    pub fellows: Vec<(String, Option<u64>)>,
+    pub(crate) fellows: Vec<(String, Option<u64>)>,
     /// True if other Sentinels may monitor a master whose name can't be read.
-    pub has_unseen_fellows: bool,
+    pub(crate) has_unseen_fellows: bool,
 }
 
 impl Workload {
     /// Updates the model's topology and Sentinel counts with the Sentinels that run in other workloads.
-    pub fn tie(&mut self, ties: &Ties) {
+    pub(crate) fn tie(&mut self, ties: &Ties) {
         if let Some(watcher) = &ties.watched_by
             && self.topology != Topology::Cluster
         {
@@ -64,7 +64,7 @@ impl Workload {
     /// Returns this model with the facts about other workloads' Sentinels (which monitor it, and how many share its
     /// masters) copied from an earlier model of the same workload.
     #[must_use]
-    pub fn tied_as(mut self, earlier: &Self) -> Self {
+    pub(crate) fn tied_as(mut self, earlier: &Self) -> Self {
         let masters = earlier.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
         self.tie(&Ties {
             watched_by: earlier.watched_by.clone(),
@@ -77,7 +77,7 @@ impl Workload {
     /// Returns the summary of this workload's servers and Sentinels from which [`find_ties`] works out which Sentinels
     /// monitor which servers.
     #[must_use]
-    pub fn peer(&self) -> Peer {
+    pub(crate) fn peer(&self) -> Peer {
         let sentinels_in_pod = self.containers.iter().filter(|container| container.role == Role::Sentinel).count();
         let sentinels = self.sentinels.as_ref();
         let quorums = sentinels.iter().flat_map(|sentinels| &sentinels.masters).map(|master| master.quorum.value);
@@ -113,9 +113,9 @@ fn raise_sentinel_count_above_quorum(sentinel_count: u64, quorum: u64) -> u64 {
 /// The summary of a workload's servers and Sentinels, from which [`find_ties`] works out which Sentinels monitor which
 /// servers.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Peer {
+pub(crate) struct Peer {
     /// The kind, namespace and name of the workload.
-    pub object: ObjectRef,
+    pub(crate) object: ObjectRef,
     template: Pointer,
     governing_service: Option<String>,
     has_servers: bool,
@@ -144,7 +144,7 @@ struct MasterKey<'a> {
 /// `answers_to(server, sentinels, host)` returns true if `host`, which the workload `sentinels` monitors, resolves to
 /// the workload `server`; the first such server is used. `is_same_application` returns true if two workloads belong to
 /// one application, judging by their names.
-pub fn find_ties(
+pub(crate) fn find_ties(
     peers: &[Peer],
     answers_to: impl Fn(usize, usize, &str) -> bool,
     is_same_application: impl Fn(usize, usize) -> bool,
@@ -329,7 +329,7 @@ impl Peer {
     /// Returns true if `host`, resolved in `namespace`, is a Pod of this workload or a Service that selects its Pods.
     /// `object` is the workload's manifest.
     #[must_use]
-    pub fn answers_to(&self, object: &Value, host: &str, namespace: &str, inventory: &dyn Inventory) -> bool {
+    pub(crate) fn answers_to(&self, object: &Value, host: &str, namespace: &str, inventory: &dyn Inventory) -> bool {
         let parts: Vec<&str> = host.trim_end_matches('.').split('.').collect();
         match parts.as_slice() {
             [service, rest @ ..]
