@@ -24,9 +24,8 @@ use super::waiting::ServerAwaitingLimit;
 use super::withheld::WithheldRiskyFix;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file_unless_too_large};
-use crate::patch::stages::stage_of_finding;
+use crate::patch::stages::is_missing_limit;
 use crate::policy::Policies;
-use crate::rules::Stage;
 use crate::yaml::Diagnostic;
 
 /// The result of fixing a set of manifests.
@@ -95,7 +94,7 @@ impl FixRunOutcome {
     pub(crate) fn drop_servers_that_got_a_limit(&mut self) {
         for applied in &self.applied {
             let finding = &applied.fixable.finding;
-            if stage_of_finding(finding) == Some(Stage::Limit) {
+            if is_missing_limit(finding) {
                 self.waiting.retain(|server| {
                     server.workload != finding.workload
                         || server.server != finding.subject

@@ -15,10 +15,10 @@ use super::waiting::ServerAwaitingLimit;
 use super::withheld::{FileFixRisk, WithheldRiskyFix};
 use crate::engine::FixTrust;
 use crate::kubernetes::to_printable_line;
-use crate::patch::stages::stage_of_finding;
+use crate::patch::stages::is_missing_limit;
 use crate::report::{Page, format_count_with_noun};
 use crate::rules::maxmemory::size;
-use crate::rules::{Edit, FixSideEffect, MAXMEMORY_POLICY, Stage};
+use crate::rules::{Edit, FixSideEffect, MAXMEMORY_POLICY};
 
 const BOLD: Style = Style::new().bold();
 
@@ -125,7 +125,7 @@ fn sets_memory_limit(applied: &AppliedFileFix) -> bool {
 }
 
 fn sets_memory_limit_or_maxmemory(applied: &AppliedFileFix) -> bool {
-    stage_of_finding(&applied.fixable.finding) == Some(Stage::Limit)
+    is_missing_limit(&applied.fixable.finding)
         || applied
             .chosen
             .edits

@@ -33,6 +33,11 @@ pub(crate) fn group_by_stage<T>(
     stages.into_iter().filter(|fixes| !fixes.is_empty())
 }
 
+/// Returns true if the finding's fix sets a first memory limit. Its stage also has fixes that set none.
+pub(crate) fn is_missing_limit(finding: &Finding) -> bool {
+    finding.rule == "memory-limit-missing"
+}
+
 pub(crate) fn stage_of_finding(finding: &Finding) -> Option<Stage> {
     rules::entry(&finding.rule)?.info.stage
 }
