@@ -112,7 +112,10 @@ pub(super) fn flag_sentinels_restarting_with_servers(verdicts: &mut [EditVerdict
     }
     let mut joint_restarts = Vec::new();
     for (index, sentinels) in restarted.iter().filter(|(_, workload)| workload.sentinels.is_some()) {
-        if let Some((_, servers)) = restarted.iter().find(|(_, servers)| may_sentinels_monitor(sentinels, servers)) {
+        let monitored = restarted.iter().filter(|(_, servers)| may_sentinels_monitor(sentinels, servers));
+        // Name the servers that these Sentinels are known to watch, if there are any.
+        let named = monitored.min_by_key(|(_, servers)| servers.watched_by.as_ref() != Some(&sentinels.object));
+        if let Some((_, servers)) = named {
             joint_restarts.push((*index, Danger::RestartsWithServers(servers.object.clone())));
         }
     }
