@@ -34,7 +34,9 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
     messages.extend(describe_overriding_maxmemory(policies, policy, review));
     messages.extend(describe_bounds_lost_with_config_map(review));
     messages.extend(describe_new_server_without_limit(review, judged));
-    if messages.is_empty() && !review.new.is_empty() && warns_of_missing_maxmemory(review, judged) {
+    // Under `warn` the Pods of a new workload are not looked up, so their being unknown is no sign of data.
+    let skipped_pods = policies.effective_mode_of_policy(policy) == Mode::Warn && review.prior.may_have_unknown_pods;
+    if messages.is_empty() && !review.new.is_empty() && !skipped_pods && warns_of_missing_maxmemory(review, judged) {
         messages.extend(describe_unbounded_data(review));
         messages.extend(describe_adoption_before_rollout(policies, policy, review));
     }
