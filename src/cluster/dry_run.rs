@@ -92,7 +92,9 @@ fn build_dry_run_params() -> PatchParams {
 fn format_api_error_without_field_values(status: &Status) -> String {
     let causes = status.details.as_ref().map(|details| details.causes.as_slice()).unwrap_or_default();
     if status.code != 422 || causes.is_empty() {
-        return status.message.lines().next().unwrap_or_default().to_owned();
+        // The first line of Plimsoll's own denial, a 403, names only the object.
+        let line_count = if status.code == 403 { 2 } else { 1 };
+        return status.message.lines().take(line_count).collect::<Vec<_>>().join(" ");
     }
     causes.iter().map(format_status_cause_without_field_value).collect::<Vec<_>>().join("; ")
 }
@@ -137,6 +139,8 @@ mod tests {
         let policy = json!([{"message": "Policy 'a' denied request: no room"}]);
         assert_eq!(format_status(422, "", policy), "Policy 'a' denied request: no room");
         assert_eq!(format_status(403, "exceeded quota: team", json!([])), "exceeded quota: team");
+        let denial = "Plimsoll refused Pod a.\nauth-missing: no password\n  Fix: add one";
+        assert_eq!(format_status(403, denial, json!([])), "Plimsoll refused Pod a. auth-missing: no password");
     }
 
     #[tokio::test]
