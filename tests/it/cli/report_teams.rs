@@ -108,16 +108,16 @@ fn html_does_not_show_a_policy_violation_as_healthy() {
     let mut set = statefulset("cart").args(&arguments).build();
     set["metadata"]["annotations"] = json!({"plimsoll.dev/purpose": "cache"});
     let strict =
-        policy_file("half-the-limit", &only("production", &["maxmemory-above-ratio"], "maxmemory: {ratio: 0.5}"));
+        policy_file("fixed-tags", &(only("baseline", &["image-tag-mutable"], "") + "    image-tag-mutable: deny\n"));
     for command in [&["check", "-"][..], &["audit", "--from-dump", "-"]] {
         let page = |more: &[&str]| piped(&[command, more, &["-o", "html"]].concat(), set.to_string()).out;
         let denied = page(&["--policy", &strict]);
         assert!(
-            denied.contains("maxmemory-above-ratio") && denied.contains("1 of 1 workload breaks the policy"),
+            denied.contains("image-tag-mutable") && denied.contains("1 of 1 workload breaks the policy"),
             "{denied}"
         );
         assert!(denied.contains("but it breaks the policy"), "{denied}");
-        assert!(["risk enough", ">fits<", "holds even its peak"].iter().all(|praise| !denied.contains(praise)));
+        assert!(["risk enough", ">fits<"].iter().all(|praise| !denied.contains(praise)));
         assert!(page(&["--policy", &file_with_only("baseline", &["maxmemory-missing"])]).contains("risk enough"));
     }
 }

@@ -126,7 +126,8 @@ fn the_summary_counts_what_fix_repairs_beside_test_data() {
     assert!(out.contains("`plimsoll fix .` repairs 2 findings."), "{out}");
     let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."])).out;
     assert!(fixed.contains("Fixed 2 findings"), "{fixed}");
-    assert!(repository.check(".").out.contains("`plimsoll fix . --unsafe --diff` shows"));
+    let out = repository.check(".").out;
+    assert!(out.contains("fix (unsafe)") && !out.contains("` repairs "), "{out}");
 }
 
 #[test]

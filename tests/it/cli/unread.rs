@@ -102,12 +102,11 @@ fn typo_that_hides_a_redis_workload_is_reported_and_fails() {
 }
 
 #[test]
-fn helm_templates_and_unrelated_files_never_fail() {
+fn templates_of_redis_fail_and_unrelated_files_do_not() {
     let template = cart().replace("replicas: 1", "replicas: {{ .Values.replicas }}");
     let set = template.split_once("---\n").unwrap().1;
     let patch = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: redis}\nspec: {replicas: 2}\n";
     for (name, bytes) in [
-        ("set.yaml", set.as_bytes()),
         ("patch.yaml", patch.as_bytes()),
         ("compose.yaml", b"services:\n  redis:\n    image: redis\n\tports: [6379\n"),
         ("values.yaml", b"redis: {kind: StatefulSet}\nredis: {image: redis}\n"),
@@ -117,6 +116,7 @@ fn helm_templates_and_unrelated_files_never_fail() {
     ] {
         exits(&check_beside_sound(name, bytes, &["--strict"]), 0);
     }
+    exits(&check_beside_sound("set.yaml", set, &[]), 1);
     exits(&check_beside_sound("templates/set.yaml", set.replace(".Values.replicas", "$count"), &[]), 1);
     let web = "apiVersion: apps/v1\nkind: Deployment\nspec: {image: nginx\n";
     exits(&check_beside_sound("web.yaml", web, &[]), 0);

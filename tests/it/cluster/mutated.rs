@@ -82,8 +82,8 @@ fn fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors() {
     let Some(cluster) = with_controllers("fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors") else {
         return;
     };
-    // All rules, unlike the other tests here.
-    let webhook = Webhook::start(cluster, "mutated", TestSettings::profile("production"));
+    // All rules, unlike the other tests here. `production` would deny most of what is to be replaced.
+    let mut webhook = Webhook::start(cluster, "mutated", TestSettings::profile("baseline"));
     let (with, without) = (webhook.namespace("mutated"), cluster.namespace("mutated-without"));
     let mut stored = Vec::new();
     for object in own_releases().iter().flat_map(crate::support::releases::Release::objects) {
@@ -106,9 +106,10 @@ fn fuzzed_valid_workloads_are_admitted_or_denied_without_webhook_errors() {
         for object in &mut stored {
             object["spec"]["replicas"] = json!(0);
         }
-        // What production denies is not there to be replaced.
+        // What is denied is not there to be replaced.
         cluster.kubectl(&["create", "--validate=ignore", "-n", namespace, "-f", "-"], &list(&stored));
     }
+    webhook.restart(TestSettings::profile("production"), &with);
     for (verb, objects) in [("create", created), ("replace", replaced)] {
         let (passes, _) = try_out(cluster, (verb, &without), &objects);
         let (passes_with, said) = try_out(cluster, (verb, &with), &objects);

@@ -47,7 +47,6 @@ fn commands_quoted_in_messages_run_without_error() {
             ("{0}", "maxmemory-missing"),
             ("PATH", "."),
             ("FILE", "out.json"),
-            ("{newest}", NEWEST_RULESET),
             ("--apply", "--apply --yes"), // There is no terminal to ask at.
             ("generate values", "generate values -"),
         ] {

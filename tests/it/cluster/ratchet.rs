@@ -114,7 +114,11 @@ fn an_undone_rollout_is_warned_of_and_not_denied() {
     });
     denied(cluster, &namespace, &release("901mb").set(), &[]);
     let undone = cluster.kubectl(&["rollout", "undo", "statefulset/cart", "-n", &namespace], "");
-    assert!(undone.ok && undone.stderr.contains("as before: cart: maxmemory-above-ratio"), "{}", undone.stderr);
+    assert!(
+        undone.ok && undone.stderr.contains("as before: cart: storage-ephemeral, maxmemory-above-ratio"),
+        "{}",
+        undone.stderr
+    );
     let stored = cluster.get("statefulset", &namespace, "cart");
     assert_eq!(stored["spec"]["template"]["spec"]["containers"][0]["args"], json!(["--maxmemory", "900mb"]));
 }

@@ -92,9 +92,10 @@ fn overridden_edit_prints_an_opt_out_command_that_restores_user_values() {
     let manifest = set(&[], "256Mi", "1Gi");
     apply_by(cluster, "client-side", &namespace, &manifest);
     let mut told = String::new();
-    for (args, words) in
-        [(json!(["--save", ""]), "stays: maxmemory 768mb"), (json!(["--maxmemory", "0"]), "0 is unlimited")]
-    {
+    for (args, words) in [
+        (json!(["--save", ""]), "stays: maxmemory 768mb"),
+        (json!(["--maxmemory", "0"]), "Plimsoll changed cart: maxmemory 768mb"),
+    ] {
         let patch =
             json!([{"op": "replace", "path": "/spec/template/spec/containers/0/args", "value": args}]).to_string();
         told = cluster.kubectl(&["patch", "sts", "cart", "-n", &namespace, "--type=json", "-p", &patch], "").stderr;
