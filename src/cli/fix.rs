@@ -29,7 +29,7 @@ use crate::policy::{Policies, Ruleset};
 use crate::report::Page;
 use crate::report::RunSettings;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, GivenMemory, Stage};
+use crate::rules::{self, GivenMemory};
 use crate::yaml;
 
 #[derive(Debug, Args)]
@@ -148,8 +148,7 @@ impl FixCommand {
     fn resolve_selected_rule_ids(&self) -> Result<Vec<String>, CliError> {
         let mut ids: Vec<String> =
             self.rule.iter().map(|id| resolve_fixable_rule_id(id, self.suggested)).collect::<Result<_, _>>()?;
-        let has_limit =
-            ids.iter().filter_map(|id| rules::entry(id)).any(|entry| entry.info.stage == Some(Stage::Limit));
+        let has_limit = ids.iter().filter_map(|id| rules::entry(id)).any(|entry| entry.info.with_first_limit.is_some());
         if has_limit && self.suggested && self.memory.is_some() {
             let maxmemory_rules = rules::entries().filter(|entry| entry.info.adds_directive == Some(MAXMEMORY));
             ids.extend(maxmemory_rules.map(|entry| entry.info.id.to_owned()));

@@ -13,10 +13,9 @@ use super::selection::FixSelection;
 use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::manifests::ManifestWorkload;
-use crate::patch::stages::stage_of_finding;
+use crate::patch::stages::is_missing_limit;
 use crate::report::Page;
 use crate::rules;
-use crate::rules::Stage;
 use crate::rules::lines::AdviceSnippet;
 use crate::yaml::format_as_block_yaml;
 
@@ -89,7 +88,7 @@ impl UnfixedFinding {
             waits_for_server_rollout: false,
             needs_planned_stop: false,
             is_in_values: chosen.is_some_and(|chosen| !chosen.values.is_empty()),
-            lacks_limit: stage_of_finding(finding) == Some(Stage::Limit),
+            lacks_limit: is_missing_limit(finding),
             objects: chosen.iter().flat_map(|chosen| list_objects_created_by_edits(&chosen.edits)).cloned().collect(),
         }
     }
@@ -130,9 +129,7 @@ impl UnfixedFinding {
             Danger::Harm { message, is_refused: true, .. } if !selection.should_apply_suggestion_for(fixable) => {
                 (format!("{message}; leave it, since the finding does not fail `check`"), false)
             }
-            Danger::NewFinding(_)
-                if selection.memory.is_some() && stage_of_finding(&fixable.finding) == Some(Stage::Limit) =>
-            {
+            Danger::NewFinding(_) if selection.memory.is_some() && is_missing_limit(&fixable.finding) => {
                 (format!("{danger}, or pass a larger size to --memory"), false)
             }
             // The eviction policy gets no follow-up command of its own. It is added to the command that writes the

@@ -14,11 +14,11 @@ use super::verdict::{EditVerdict, RolloutEffect, judge_changed_workloads};
 use crate::change::RandomFieldDetector;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::manifests::{DocumentId, ManifestSet};
-use crate::patch::stages::stage_of_finding;
+use crate::patch::stages::is_missing_limit;
 use crate::policy::{MemorySize, Policies};
 use crate::report::Page;
+use crate::rules::GivenMemory;
 use crate::rules::maxmemory::first_limit::FirstLimit;
-use crate::rules::{GivenMemory, Stage};
 use crate::yaml::Diagnostic;
 
 const HEADING: &str = "These commands write what waits. Deploy the earlier changes. Then, for each workload, take its \
@@ -234,7 +234,7 @@ impl SimulatedRun {
         let finding = &applied.fixable.finding;
         self.run.needs_new_flag = true;
         self.run.rules.insert(finding.rule.to_string());
-        self.sets_limit |= stage_of_finding(finding) == Some(Stage::Limit);
+        self.sets_limit |= is_missing_limit(finding);
         for verdict in verdicts.iter().filter(|verdict| verdict.owner == applied.owner) {
             if self.run.effects.insert(verdict.effect.clone()) {
                 self.dangers.extend(verdict.dangers.iter().cloned());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::selection::FixSelection;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, ManifestWorkload};
-use crate::patch::stages::stage_of_finding;
+use crate::patch::stages::{is_missing_limit, stage_of_finding};
 use crate::policy::Policies;
 use crate::rules::{self, Applicability, Finding, Fix, GivenMemory, Stage};
 
@@ -47,7 +47,7 @@ pub(crate) fn find_servers_awaiting_memory_limit<'a>(
                 list_memory_findings_needing_manual_fix(&workload, policies),
                 list_memory_findings_needing_manual_fix(&workload, &with_size),
             );
-            for limit in manual.iter().filter(|finding| stage_of_finding(finding) == Some(Stage::Limit)) {
+            for limit in manual.iter().filter(|finding| is_missing_limit(finding)) {
                 let of_server = manual
                     .iter()
                     .filter(|finding| finding.subject == limit.subject && selection.includes_finding(finding));

@@ -35,7 +35,7 @@ pub(crate) fn group_by_stage<T>(
 
 /// Returns true if the finding's fix sets a first memory limit. Its stage also has fixes that set none.
 pub(crate) fn is_missing_limit(finding: &Finding) -> bool {
-    finding.rule == "memory-limit-missing"
+    rules::entry(&finding.rule).is_some_and(|entry| entry.info.with_first_limit.is_some())
 }
 
 pub(crate) fn stage_of_finding(finding: &Finding) -> Option<Stage> {

@@ -106,10 +106,10 @@ pub(crate) use self::memory::replica_smaller_than_master::{REPLICA_SIZE_RULE, ru
 pub use self::notice::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, NOTICES, Notice};
 pub(crate) use self::notice::{IGNORE_UNUSED, UNKNOWN_FACT, notice};
 pub(crate) use self::precaution::Precaution;
-#[doc(hidden)]
-pub use self::registry::Entry;
 #[cfg(test)]
 pub(crate) use self::profile::{ProfileAction, ProfileSetting, Profiles};
+#[doc(hidden)]
+pub use self::registry::Entry;
 pub(crate) use self::remark::ViolationRemark;
 pub(crate) use self::remedy::{AdviceOption, Decision, Suggestion, format_advice_options};
 pub(crate) use self::resource_fix::ResourceFix;
