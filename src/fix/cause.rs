@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use crate::kubernetes::ObjectRef;
+use crate::policy::Ruleset;
 use crate::yaml::{Diagnostic, EditError};
 
 /// The reason why a file is not edited. The message is printed after the file's name.
@@ -13,9 +14,9 @@ pub(super) enum FileRefusal {
     ChangedMeanwhile,
     #[error("its encoding can't be kept; save it as UTF-8")]
     Encoding,
-    #[error("it is not a regular file; pipe it into `plimsoll fix -`")]
+    #[error("it is not a regular file; pipe it into `{}`", format_stream_command())]
     NotRegular,
-    #[error("it is a template of a Helm chart; use `plimsoll fix -` as a post-renderer")]
+    #[error("it is a template of a Helm chart; use `{}` as a post-renderer", format_stream_command())]
     Template,
     #[error("SOPS has encrypted it, and its MAC covers the plain values too")]
     Encrypted,
@@ -49,7 +50,7 @@ impl FileRefusal {
             Self::Encrypted => "make the changes with `sops edit`",
             Self::Signed => "change its source, and sign it again",
             Self::GeneratedHeader | Self::GeneratedAttribute => {
-                "change its source, or pipe it through `plimsoll fix -`"
+                &format!("change its source, or pipe it through `{}`", format_stream_command())
             }
             Self::MergeKey => "put it first in its mapping, or write its values out",
             Self::Edit(EditError::SharedByAnchor { .. }) => "write it out there, or make the change by hand",
@@ -58,4 +59,8 @@ impl FileRefusal {
         };
         refusal.with_help(help)
     }
+}
+
+pub(super) fn format_stream_command() -> String {
+    format!("plimsoll fix - --ruleset {}", Ruleset::CURRENT)
 }

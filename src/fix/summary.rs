@@ -6,6 +6,7 @@ use std::io;
 
 use anstyle::Style;
 
+use super::cause::format_stream_command;
 use super::left::{write_unfixed_by_workload, write_unfixed_grouped_by_advice};
 use super::measure::MemoryUsageCheck;
 use super::plan::AppliedFileFix;
@@ -169,7 +170,7 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
             "deploy the raised limit, and then run `plimsoll adopt`, which needs no value in the chart. One more \
              rollout makes its maxmemory permanent"
         } else {
-            "change their values or patches, or pipe the rendering through `plimsoll fix -`"
+            &format!("change their values or patches, or pipe the rendering through `{}`", format_stream_command())
         };
         page.write_wrapped(&format!("Charts and overlays have {count} left to fix: {advice}."), 0)?;
     }

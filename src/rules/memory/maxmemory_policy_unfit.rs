@@ -149,8 +149,7 @@ fn suggest_allkeys_lru() -> Fix {
 }
 
 fn advise_declaring_purpose(inferred: &KnownPurpose) -> Fix {
-    let declare = AdviceStep::Purpose(inferred.value)
-        .suggest_with_note(format!("it is {}", inferred.describe_as_purpose_with_evidence()));
+    let declare = AdviceStep::Purpose(inferred.value).suggest_with_note(format!("it is a {inferred}"));
     Fix::manual_from_options(vec![declare.into(), AdviceOption::from_decision_text("use another profile")])
 }
 
