@@ -9,7 +9,6 @@ use super::manifests::Release;
 use crate::support::command::root;
 use crate::support::control_plane::{shared, shared_with_helm};
 use crate::support::repository::{REDIS, Repository, answer};
-use crate::support::settings::NEWEST_RULESET;
 
 /// Lists the arguments of the quoted commands. One that has none only names the command, as `plimsoll serve` does.
 fn list_commands() -> BTreeSet<String> {
@@ -54,9 +53,6 @@ fn commands_quoted_in_messages_run_without_error() {
         }
         if line == "exception create" {
             line += " sts/cart -n shop --rule maxmemory-missing --for 7d --reason test";
-        }
-        if line == "fix -" {
-            line = format!("{line} --ruleset {NEWEST_RULESET}");
         }
         let repository = Repository::new(&[("cart.yaml", &manifest)]).committed();
         let mut plimsoll = repository.command(env!("CARGO_BIN_EXE_plimsoll"));

@@ -5,11 +5,10 @@ use std::process::Command;
 
 use serde_json::json;
 
-use crate::support::command::root;
+use crate::support::command::{piped, root};
 use crate::support::control_plane::programs::{pinned, run};
 use crate::support::control_plane::{CHART, ControlPlane, shared};
 use crate::support::left_out::left_out;
-use crate::support::settings::NEWEST_RULESET;
 
 /// Returns a command for the Helm of a pinned package, with `plimsoll` on its PATH and a home of its own.
 fn helm(cluster: &ControlPlane, programs: &Path, home: &Path) -> Command {
@@ -19,7 +18,8 @@ fn helm(cluster: &ControlPlane, programs: &Path, home: &Path) -> Command {
     command
 }
 
-/// Installs the chart, upgrades it, and asserts that the stored workload is fixed and did not change again.
+/// Installs the chart, and upgrades it without and with the option that `fix -` prints. The stored workload is fixed, and
+/// does not change again.
 fn installs_fixed(test: &str, package: &str, plugin: Option<&str>, options: &[&str]) {
     let Some(programs) = pinned(&[package]).into_iter().find_map(|(_, folder)| folder) else {
         return left_out(test, &format!("{package} is absent; run `make programs`"));
@@ -29,12 +29,22 @@ fn installs_fixed(test: &str, package: &str, plugin: Option<&str>, options: &[&s
     if let Some(plugin) = plugin {
         run(helm(cluster, &programs, home.path()).args(["plugin", "install"]).arg(root().join(plugin)), "").done();
     }
-    for verb in ["install", "upgrade"] {
+    let deploy = |verb: &str, more: &[&str]| {
         let mut command = helm(cluster, &programs, home.path());
-        command.args([verb, "cache", CHART, "-n", &namespace, "--post-renderer", "plimsoll"]).args(options);
-        command.arg(format!("--post-renderer-args=--ruleset={NEWEST_RULESET}"));
-        run(&mut command, "").done();
-    }
+        command.args([verb, "cache", CHART, "-n", &namespace, "--post-renderer", "plimsoll"]).args(options).args(more);
+        run(&mut command, "")
+    };
+    let count_revisions = || {
+        let mut history = helm(cluster, &programs, home.path());
+        run(history.args(["history", "cache", "-n", &namespace]), "").done().lines().count() - 1
+    };
+    let printed = piped(&["fix", "-"], "").err;
+    let step = printed.split('`').find(|part| part.starts_with("--post-renderer-args")).unwrap();
+    deploy("install", &[step]).done();
+    assert!(!deploy("upgrade", &[]).ok, "an upgrade without the ruleset has to stop");
+    assert_eq!(count_revisions(), 1);
+    deploy("upgrade", &[step]).done();
+    assert_eq!(count_revisions(), 2);
     let stored = cluster.get("statefulset", &namespace, "cache");
     let redis = &stored["spec"]["template"]["spec"]["containers"][0];
     assert_eq!(redis["args"], json!(["/etc/redis/redis.conf", "--maxmemory", "768mb"]));

@@ -18,11 +18,14 @@ fn crd_schemas_accept_shipped_policies_and_reject_invalid_objects() {
     let good = "{priority: 5, match: {namespaceSelector: {matchExpressions: [{key: team, operator: Exists}]}}, ruleset: '0.1', \
                 rules: {too-few-sentinels: off, memory-limit-missing: {action: mutate, otherwise: deny, params: {default: 512Mi}}}}";
     dry_run(cluster, &policy("good", good)).done();
+    for pin in ["0.2", "latest", ""] {
+        dry_run(cluster, &policy("pinned", &format!("{{ruleset: '{pin}'}}"))).done();
+    }
     for (spec, words) in [
         ("{maxmemory: {ratio: 1.5}}", "spec.maxmemory.ratio in body should be less than or equal to 1"),
         ("{maxmemory: {ratio: 0}}", "spec.maxmemory.ratio in body should be greater than 0"),
         ("{mode: strict}", r#"Unsupported value: "strict": supported values: "observe", "warn", "enforce""#),
-        ("{ruleset: latest}", "an upgrade would start to deny"),
+        ("{ruleset: v0.12}", "write a number"),
         ("{maxmemori: {ratio: 0.5}}", r#"unknown field "spec.maxmemori""#),
         ("{exceptions: {maxDays: 0}}", "spec.exceptions.maxDays in body should be greater than or equal to 1"),
         (
