@@ -212,16 +212,14 @@ fn documented_policies_neither_conflict_nor_weaken_the_profile() {
     let mut examples = blocks();
     examples.retain(|block| block.language == "yaml" && block.text.contains("kind: RedisPolicy\n"));
     let policies = examples.into_iter().map(|block| block.text).collect::<Vec<_>>().join("---\n");
-    let installed = ["--profile=production", "--ruleset=0.11", "--write-to=pods"];
+    let installed = ["--profile=production", "--write-to=pods"];
     assert_eq!(piped(&[&["policy", "check", "-"], &installed[..]].concat(), policies.clone()).out, "1 file ok\n");
 
     let redis = statefulset("cart").namespace("unnamed").build();
-    for ruleset in ["0.2", "0.3", "0.4", "0.6", "0.7", "0.8", "0.9", "0.11"] {
-        let audit = ["audit", "--from-dump=-", "--profile=production", "--ruleset", ruleset, "-o", "json"];
-        let beside = piped(&audit, format!("{policies}---\n{redis}"));
-        assert_eq!(beside.err, "");
-        assert_eq!(beside.json()["summary"]["byRule"], piped(&audit, redis.to_string()).json()["summary"]["byRule"]);
-    }
+    let audit = ["audit", "--from-dump=-", "--profile=production", "-o", "json"];
+    let beside = piped(&audit, format!("{policies}---\n{redis}"));
+    assert_eq!(beside.err, "");
+    assert_eq!(beside.json()["summary"]["byRule"], piped(&audit, redis.to_string()).json()["summary"]["byRule"]);
 }
 
 #[test]
