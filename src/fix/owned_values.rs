@@ -21,7 +21,7 @@ pub(crate) struct OwnedValuesForHelm {
 /// workload.
 pub(crate) fn convert_owned_values_to_helm_values(workload: &Workload, object: &Value) -> Option<OwnedValuesForHelm> {
     let release = ChartRelease::recognise_from_workload(object, &workload.servers().next()?.name)?;
-    let chart_fields = chart_values(workload, object);
+    let chart_fields = chart_values(object);
     let mut owned = OwnedValuesForHelm { values: json!({}), shared_keys: Vec::new(), without_chart_key: Vec::new() };
     let mut edits = Vec::new();
     for applied in applied_values(object).iter().filter(|applied| applied.holds) {

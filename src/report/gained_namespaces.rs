@@ -17,6 +17,7 @@ pub(super) struct GainedNamespaces<'a> {
 }
 
 impl<'a> GainedNamespaces<'a> {
+    #[expect(clippy::iter_over_hash_type, reason = "the loops only fill maps")]
     pub(super) fn new(old: &'a SavedReport, new: &'a SavedReport) -> Self {
         let (before, after) = (count_occurrences(list_workloads(old)), count_occurrences(list_workloads(new)));
         // A file that several overlays share is listed once for each, and only some of them may gain a namespace.

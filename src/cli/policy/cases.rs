@@ -128,7 +128,7 @@ impl PolicyTestCase {
         for expected in &self.expected {
             match workloads.iter().find(|object| expected.refers_to(&ObjectRef::of(object))) {
                 Some(object) => {
-                    mismatches.extend(expected.list_mismatches(&self.simulate_admission_of(policies, object)))
+                    mismatches.extend(expected.list_mismatches(&self.simulate_admission_of(policies, object)));
                 }
                 None => mismatches
                     .push(format!("{}: is not a Redis workload among the manifests", expected.format_workload_name())),

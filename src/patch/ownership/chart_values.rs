@@ -7,7 +7,7 @@ use super::takeover::extract_owned_lines;
 use crate::kubernetes::{Pointer, array_at};
 use crate::patch::container_path;
 use crate::redis::Redacted;
-use crate::workload::Workload;
+use crate::workload::find_values_section;
 
 /// The container fields that a chart copies whole from its values, each with the name of its Helm value.
 const HELM_VALUE_NAMES: [(&str, &str); 4] = [
@@ -28,14 +28,14 @@ pub(crate) struct ChartValues {
 
 /// Returns a workload's owned values as Helm values; `None` if nothing is owned or the chart is unknown.
 #[must_use]
-pub(crate) fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> {
+pub(crate) fn chart_values(object: &Value) -> Option<ChartValues> {
     let owned_patch = extract_owned_lines(object)?;
     let mut helm_values = ChartValues { values: json!({}), left: Vec::new() };
     for field in ["containers", "initContainers"] {
         for container in array_at(&owned_patch, &format!("/spec/template/spec/{field}")) {
             let Some(fields) = container.as_object().filter(|fields| fields.len() > 1) else { continue };
             let name = container["name"].as_str().unwrap_or_default();
-            let section = workload.flavour.values_section(object, name)?;
+            let section = find_values_section(object, name)?;
             helm_values.add_container_fields(
                 section,
                 &container_path::find_container_pointer(object, name)?,
@@ -75,7 +75,6 @@ impl ChartValues {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kubernetes::Snapshot;
 
     fn stateful_set(labels: &Value) -> Value {
         let mark = json!({"v": 1, "redis/resources.requests.memory": {"set": "1Gi", "was": "256Mi"},
@@ -93,7 +92,7 @@ mod tests {
 
     fn values(labels: &Value) -> Option<ChartValues> {
         let object = stateful_set(labels);
-        chart_values(&Workload::read(&object, &Snapshot::new())?, &object)
+        chart_values(&object)
     }
 
     #[test]

@@ -240,6 +240,7 @@ pub(crate) struct RawException {
     pub(crate) rules: Vec<String>,
     /// Why, for those who read it later.
     #[schemars(length(min = 1))]
+    #[expect(dead_code, reason = "the schema demands it, and only people read it")]
     pub(crate) reason: String,
     /// The day or the time, in UTC, from which it no longer holds, such as 2027-03-01.
     #[schemars(length(max = 32), extend("x-kubernetes-validations" = [

@@ -86,10 +86,7 @@ impl ChartRelease {
 
 /// Returns the section of the Helm values, such as `master`, that accepts a container's resources and complete probes
 /// (`customLivenessProbe`); `None` if the chart is unknown or has no such section.
-pub(super) fn find_values_section_name_if_chart_takes_custom_probes(
-    object: &Value,
-    container_name: &str,
-) -> Option<&'static str> {
+pub(crate) fn find_values_section(object: &Value, container_name: &str) -> Option<&'static str> {
     let release = ChartRelease::recognise_from_workload(object, container_name)
         .filter(|release| release.chart.takes_whole_probes)?;
     release.values_section_of_server_or_sentinel(container_name == "sentinel")?.resources.strip_suffix(".resources")

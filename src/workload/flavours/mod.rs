@@ -49,7 +49,6 @@ pub(crate) use self::official::{
 };
 pub(crate) use self::plain::runs_stack_or_sclorg_start_script as runs_server_script;
 use self::variable::FlagsVariable;
-use super::charts;
 use super::role::Role;
 use super::start::Startup;
 use super::start::entrypoint::ContainerProcess;
@@ -103,13 +102,6 @@ impl Flavour {
     #[must_use]
     pub(crate) fn summary(self) -> &'static str {
         self.0.one_sentence_description()
-    }
-
-    /// Returns the section of the Helm values, such as `master`, that configures a container of the workload `object`;
-    /// `None` unless a known chart with such a section rendered the workload.
-    #[must_use]
-    pub(crate) fn values_section(self, object: &Value, container_name: &str) -> Option<&'static str> {
-        charts::find_values_section_name_if_chart_takes_custom_probes(object, container_name)
     }
 }
 
