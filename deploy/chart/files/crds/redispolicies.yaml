@@ -53,7 +53,7 @@ spec:
             type: object
             properties:
               extends:
-                description: "The shipped profile that this policy starts from. What is written here goes over it, rule by rule. Unset: the installation's if that names ruleset 0.4 or later and is not cache, and otherwise baseline. baseline: For everybody: it kills nothing that works. production: For data sets that must survive. cache: For caches whose loss is acceptable. resilient: As production, with `derive: resilient`. bounded: As resilient, but it refuses only a server that can't work or can't be bounded."
+                description: "The shipped profile that this policy starts from. What is written here goes over it, rule by rule. Unset: the installation's profile, or baseline if that is cache. baseline: For everybody: it kills nothing that works. production: For data sets that must survive. cache: For caches whose loss is acceptable. resilient: As production, with `derive: resilient`. bounded: As resilient, but it refuses only a server that can't work or can't be bounded."
                 type: string
                 enum:
                 - baseline
@@ -221,16 +221,14 @@ spec:
                     - raise
                     - atRollout
               ruleset:
-                description: "The version of Plimsoll, such as 0.1, whose rules this policy was written for: newer rules only audit, so that an upgrade never starts to deny. Unset: the installation's if that is 0.4 or later. Otherwise rules after 0.1 warn at most, unless `rules` names them."
+                description: "The version, such as 0.12, to which the rules are pinned: a newer rule only warns. Unset: the installation's."
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:
-                - rule: self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')
-                  message: >-
-                    write a number such as 0.11; with latest, an upgrade would start to deny
-                    workloads
+                - rule: self.matches('^([0-9]{1,4}[.][0-9]{1,4}|latest)?$')
+                  message: write a number, such as 0.12, or latest
               purpose:
-                description: "The purpose of the servers, from ruleset 0.4 on. A workload's annotation `plimsoll.dev/purpose` can only make it stricter. cache: It evicts keys when it is full, and may be empty after a restart. store: It holds sessions, locks or data. It refuses writes when it is full, and drops nothing. queue: It holds jobs. It refuses writes when it is full, and keeps its jobs through a restart."
+                description: "The purpose of the servers. A workload's annotation `plimsoll.dev/purpose` can only make it stricter. cache: It evicts keys when it is full, and may be empty after a restart. store: It holds sessions, locks or data. It refuses writes when it is full, and drops nothing. queue: It holds jobs. It refuses writes when it is full, and keeps its jobs through a restart."
                 type: string
                 enum:
                 - cache
@@ -244,7 +242,7 @@ spec:
                 - configmap
                 - deny
               writeTo:
-                description: "Where the fixes of a workload are written: into the `workload`, or into its `pods`, which Argo CD does not take for drift. Unset: the installation's if that names ruleset 0.4 or later, and otherwise `workload`. workload: Into its Pod template. pods: Into an annotation of its Pod template, and from there into each Pod that is created."
+                description: "Where the fixes of a workload are written: into the `workload`, or into its `pods`, which Argo CD does not take for drift. Unset: the installation's. workload: Into its Pod template. pods: Into an annotation of its Pod template, and from there into each Pod that is created."
                 type: string
                 enum:
                 - workload
