@@ -16,9 +16,8 @@ use serde_json::value::RawValue;
 
 use super::decode::envelope_error::EnvelopeError;
 use super::decode::unquoted;
-use crate::engine::{FIXED_RULES_ANNOTATION, Verdict};
+use crate::engine::Verdict;
 use crate::kubernetes::parse_json_without_managed_fields;
-use crate::rules::RuleId;
 
 const API_VERSION: &str = "admission.k8s.io/v1";
 const KIND: &str = "AdmissionReview";
@@ -243,11 +242,6 @@ fn serialize_admission_response(
         None if !verdict.patch.is_empty() => Some(STANDARD.encode(serde_json::to_vec(&verdict.patch)?)),
         _ => None,
     };
-    let mut audit_annotations = verdict.audit_annotations.clone();
-    if !verdict.fixed.is_empty() {
-        let ids: Vec<&str> = verdict.fixed.iter().map(RuleId::as_str).collect();
-        audit_annotations.insert(FIXED_RULES_ANNOTATION.to_owned(), ids.join(","));
-    }
     let response = Response {
         uid,
         allowed: denial_status.is_none(),
@@ -255,7 +249,7 @@ fn serialize_admission_response(
         patch_type: patch.is_some().then_some("JSONPatch"),
         patch,
         warnings: &verdict.warnings,
-        audit_annotations,
+        audit_annotations: verdict.audit_annotations_with_fixes(),
     };
     serde_json::to_vec(&ReviewAnswer { api_version: API_VERSION, kind: KIND, response })
 }

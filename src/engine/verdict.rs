@@ -79,6 +79,18 @@ pub struct Verdict {
     pub made_by: Option<Maker>,
 }
 
+impl Verdict {
+    /// Returns the annotations for the API server's audit log, with the rules whose fixes the patch has.
+    pub(crate) fn audit_annotations_with_fixes(&self) -> BTreeMap<String, String> {
+        let mut annotations = self.audit_annotations.clone();
+        if !self.fixed.is_empty() {
+            let ids: Vec<&str> = self.fixed.iter().map(RuleId::as_str).collect();
+            annotations.insert(FIXED_RULES_ANNOTATION.to_owned(), ids.join(","));
+        }
+        annotations
+    }
+}
+
 /// A finding with the action that the policy takes on it.
 #[derive(Debug, Clone)]
 pub struct Judged {

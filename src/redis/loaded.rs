@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use super::memory::Bytes;
-use super::refused_line::RefusalKind;
 use super::server::Server;
 use super::versions::find_value_kind_of_directive;
 use super::word::Word;
@@ -267,6 +266,15 @@ impl Loaded {
         let applied = self.last("maxmemory-policy")?;
         Some((applied.words.first()?.text()?.to_ascii_lowercase(), &applied.origin))
     }
+}
+
+/// What is known of a refused line besides the server's error.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RefusalKind {
+    /// The tag's release is not listed, but its value is a typo, or is wrong throughout a superseded release line.
+    WrongValue,
+    /// A listed release after the tag's accepts the line.
+    NeedsUpgrade,
 }
 
 #[cfg(test)]

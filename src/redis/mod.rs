@@ -53,6 +53,7 @@ pub(crate) use self::image::{
 };
 pub(crate) use self::line::split_line;
 pub(crate) use self::load::load;
+pub(crate) use self::loaded::RefusalKind;
 pub(crate) use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
@@ -67,7 +68,6 @@ pub(crate) use self::redacted::{
 };
 pub(crate) use self::redacted::{Redacted, may_hold_secret};
 pub(crate) use self::refused::has_placeholder;
-pub(crate) use self::refused_line::RefusalKind;
 pub(crate) use self::rights::{AclDenial, RedisClientTask, find_reason_acl_denies_task_to_user};
 pub use self::server::Server;
 pub(crate) use self::server::TagVersion;

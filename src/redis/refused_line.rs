@@ -4,21 +4,12 @@
 
 use super::accept::{AcceptedDirective, DirectiveCheckResult, TargetServer};
 use super::kind::ValueKind;
-use super::loaded::ProblemKind;
+use super::loaded::{ProblemKind, RefusalKind};
 use super::malformed::looks_like_directive_name_or_enum_value;
 use super::near_miss::find_misspelt_choice;
 use super::refused::DirectiveError;
 use super::value::parse_integer_without_plus_or_leading_zero;
 use super::versions::find_version_table_rows_of_directive;
-
-/// What is known of a refused line besides the server's error.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum RefusalKind {
-    /// The tag's release is not listed, but its value is a typo, or is wrong throughout a superseded release line.
-    WrongValue,
-    /// A listed release after the tag's accepts the line.
-    NeedsUpgrade,
-}
 
 impl TargetServer<'_> {
     /// Returns the kinds of the refusal in `answer`, and makes its error certain or more exact where possible.
