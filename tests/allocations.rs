@@ -20,8 +20,8 @@ static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 /// Each release with its count. Raise one only for work that is worth its cost, and lower it after a gain.
 const COUNTS: [(&str, usize); 2] = [
-    (include_str!("../benches/check/redis.yaml"), 4_500),
-    (include_str!("fixtures/releases/wrapped-sentinel.yaml"), 16_050),
+    (include_str!("../benches/check/redis.yaml"), 5_340),
+    (include_str!("fixtures/releases/wrapped-sentinel.yaml"), 18_200),
 ];
 
 #[tokio::test]

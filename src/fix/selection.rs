@@ -201,13 +201,13 @@ mod tests {
     use crate::manifests::ManifestSet;
     use crate::policy::{Action, Policies};
 
-    const QUEUE: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: jobs, namespace: shop, annotations: \
-        {plimsoll.dev/purpose: queue}}, spec: {template: {spec: {containers: [{name: redis, image: 'redis:8.2.9', \
+    const STORE: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: jobs, namespace: shop, annotations: \
+        {plimsoll.dev/purpose: store}}, spec: {template: {spec: {containers: [{name: redis, image: 'redis:8.2.9', \
         resources: {limits: {memory: 1Gi, cpu: 200m}}}]}}}}";
 
     fn find_fixable_finding(rule: &str, least: FixTrust) -> Option<FixableFinding> {
         let policies = Policies::profile("resilient").unwrap();
-        let set = ManifestSet::from_text("jobs.yaml", QUEUE, None);
+        let set = ManifestSet::from_text("jobs.yaml", STORE, None);
         set.redis_workloads()[0]
             .list_fixable_findings(&policies, least)
             .into_iter()

@@ -135,6 +135,9 @@ fn a_rule_lists_only_the_kinds_that_it_declares() {
         fixture.findings_with_inventory(&*entry.build(None).unwrap(), &recorder);
         for lookup in recorder.list_lookups_worth_fetching() {
             let kind = lookup.kind().filter(|kind| kind.role == KindRole::Neighbour && kind.listed);
+            // The engine lists the autoscalers itself before it raises a request.
+            let kind =
+                kind.filter(|kind| kind.name != "VerticalPodAutoscaler" || entry.info.stage != Some(Stage::Request));
             assert!(kind.is_none_or(|kind| entry.info.needs.contains(&kind.name)), "{}: {lookup:?}", entry.info.id);
         }
     }

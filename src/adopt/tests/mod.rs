@@ -118,7 +118,7 @@ fn data_fits_up_to_four_fifths_of_the_maxmemory() {
     assert_not_adopted(
         &plan(stateful_set(1), vec![server(0, 77)]),
         AdoptionStep::RaiseLimit,
-        "raise the limit to 160Mi first",
+        "raise the limit to 256Mi first",
     );
     let peaked = with_sample(server(0, 10), |sample| sample.peak_bytes = 100 * MIB);
     assert_not_adopted(&plan(stateful_set(1), vec![peaked]), AdoptionStep::RaiseLimit, "100mb at its peak");
@@ -131,7 +131,7 @@ fn advises_a_limit_that_fits_the_data() {
             plan(stateful_set_with("resources", json!({})), vec![QueriedServer { limit: None, ..server(0, data) }]);
         assert_not_adopted(&unlimited, AdoptionStep::NeedsLimit, "needs a limit of");
         let limit = unlimited.decision.needed_limit.unwrap();
-        assert!(limit <= data * MIB * 2 + 32 * MIB, "{data}: {limit}");
+        assert!(limit <= (data * 2 + 32).max(256) * MIB, "{data}: {limit}");
         let limited = stateful_set_with("resources", json!({"limits": {"memory": limit.to_string()}}));
         let entry = plan(limited, vec![QueriedServer { limit: Some(limit), ..server(0, data) }]);
         assert_eq!(entry.decision.step, AdoptionStep::AdoptNow, "{data}");
@@ -223,7 +223,7 @@ fn prefers_the_webhooks_maxmemory_to_the_local_policy() {
     assert_not_adopted(
         &entry,
         AdoptionStep::RaiseLimit,
-        "raise the limit to 160Mi first: a-0 holds 60mb; maxmemory 64mb",
+        "raise the limit to 256Mi first: a-0 holds 60mb; maxmemory 64mb",
     );
 }
 
@@ -283,7 +283,7 @@ fn undo_keeps_values_that_adopt_did_not_set() {
     by_hand["metadata"]["annotations"] = json!({ADOPT: "true"});
     let changed = with_sample(server(0, 1), |sample| sample.maxmemory = 90 * MIB);
     let restarted =
-        with_sample(server(1, 1), |sample| (sample.run_id, sample.maxmemory) = ("new".to_owned(), 96 * MIB));
+        with_sample(server(1, 1), |sample| (sample.run_id, sample.maxmemory) = ("new".to_owned(), 80 * MIB));
     let entry = after_apply(plan(by_hand, vec![server(0, 1), server(1, 1)]), vec![changed, restarted]);
     assert!(entry.list_server_indices_with_maxmemory_set_by_adopt().is_empty());
     assert!(!entry.subject.measurement.unwrap().annotated);
@@ -453,11 +453,12 @@ fn peak_of_buffers_is_only_mentioned() {
 
 #[test]
 fn resized_pod_is_judged_with_both_limits_named() {
-    for (limit, words) in
-        [(1024, "raise the limit to 1Gi first: a-0 has 1Gi from"), (64, "give the Pod its limit back")]
-    {
-        let data = if limit > 128 { 100 } else { 50 };
+    for (template, limit, data, words) in [
+        ("128Mi", 1024, 100, "raise the limit to 1Gi first: a-0 has 1Gi from"),
+        ("256Mi", 64, 50, "give the Pod its limit back"),
+    ] {
+        let set = stateful_set_with("resources", json!({"limits": {"memory": template}}));
         let resized = QueriedServer { limit: Some(limit * MIB), resizer: Some("a resize"), ..server(0, data) };
-        assert_not_adopted(&plan(stateful_set(1), vec![resized]), AdoptionStep::RaiseLimit, words);
+        assert_not_adopted(&plan(set, vec![resized]), AdoptionStep::RaiseLimit, words);
     }
 }

@@ -72,8 +72,9 @@ fn diff_distinguishes_unseen_gone_and_suppressed_from_fixed() {
     let before = save("before", unbounded("a").build());
     let hidden = save("hidden", statefulset("a").args(&["/conf/redis.conf"]).build());
     assert_eq!(diff(&before, &hidden).0, expected(&[("unseen", "a")]));
+    let here = save("here", unbounded("a").namespace("a").build());
     let elsewhere = save("elsewhere", bounded("a").namespace("b").build());
-    assert!(diff(&before, &elsewhere).0.contains(&("gone".to_owned(), "a".to_owned())));
+    assert!(diff(&here, &elsewhere).0.contains(&("gone".to_owned(), "a".to_owned())));
     let mut ignored = unbounded("a").build();
     ignored["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "maxmemory-missing"});
     let ignored = save("ignored", ignored);

@@ -74,7 +74,8 @@ fn a_custom_rule_denies_with_its_message() {
         None,
     );
     let denial = verdict.denial.unwrap();
-    assert_eq!(denial, "custom/payments/no-lru-on-ledger: this namespace evicts nothing, cache has allkeys-lru");
+    let message = "custom/payments/no-lru-on-ledger: this namespace evicts nothing, cache has allkeys-lru";
+    assert_eq!(denial.lines().nth(1), Some(message));
     assert!(verdict.audit_annotations["findings"].contains("custom/payments/no-lru-on-ledger=deny"));
     let compliant = json!(["redis-server", "--maxmemory", "700mb", "--maxmemory-policy", "noeviction"]);
     assert_eq!(
@@ -175,7 +176,7 @@ fn a_scale_may_be_denied_but_never_to_zero() {
             Some("scale"),
         )
     };
-    assert_eq!(scale(2).denial.as_deref(), Some("custom/payments/three: three at least"));
+    assert_eq!(scale(2).denial.unwrap().lines().nth(1), Some("custom/payments/three: three at least"));
     assert_eq!(scale(4).denial, None);
     assert_eq!(scale(0).denial, None);
 }

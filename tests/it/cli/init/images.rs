@@ -84,7 +84,7 @@ fn image_alias_reaches_the_webhook_through_helm_values() {
         let tried = repository.plimsoll(&format!("try redis.yaml --no-config --policy policy.yaml {option}")).out;
         assert!(tried.contains("768mb"), "{tried}");
         let audited = piped(&["audit", "--from-dump", "-"], format!("{rendered}\n---\n{PAGES}"));
-        assert!(audited.err.contains(&format!("--image-like '{COPY}=redis'")), "{}", audited.err);
+        assert!(audited.out.contains("maxmemory-missing") && audited.err.is_empty(), "{}{}", audited.out, audited.err);
     }
 }
 

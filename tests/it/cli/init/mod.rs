@@ -111,7 +111,7 @@ fn wrong_arguments_write_nothing() {
         ("--purpose cart=store --purpose shop/cart=cache", "two purposes"),
         ("--purpose store --purpose cache", "only one may have no name"),
         ("--purpose mail=cache", "is a queue, declared by"),
-        ("--ruleset 9.9", "write a number, such as"),
+        ("--ruleset v1", "write a number, such as"),
         ("absent", "absent: there is no such"),
         ("redis.yaml", "is a file"),
     ] {
