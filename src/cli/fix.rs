@@ -253,7 +253,7 @@ fn explain_ruleset_of_stream() -> String {
         "`fix -` needs `--ruleset {ruleset}` on its command line, because another version may write other values, \
          and a changed value restarts a server.\n\
          If its output is deployed, first compare the new output with `helm get manifest RELEASE`, \
-         and each maxmemory with the server's `used_memory`.\n\
+         and each maxmemory with the server's `used_memory`. Write a value that disappears into your own files.\n\
          For Helm, the option is `--post-renderer-args=--ruleset={ruleset}`."
     )
 }

@@ -33,7 +33,7 @@ pub(crate) struct PolicyArgs {
     policy: Vec<PathBuf>,
     /// Pin the rules to a version, such as 0.12; without it, the newest apply.
     ///
-    /// A RedisPolicy inherits the profile, the ruleset and --write-to unless it names its own.
+    /// A RedisPolicy inherits the profile, the ruleset and --write-to unless it names its own. `fix -` needs the newest number here.
     #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION")]
     #[serde(skip_serializing_if = "Option::is_none")]
     ruleset: Option<Ruleset>,
@@ -121,7 +121,8 @@ impl From<ModeArg> for policy::Mode {
 impl PolicyArgs {
     /// Formats the options that choose the rules, for a suggested command. Each option starts with a space.
     pub(crate) fn format_as_cli_options(&self) -> String {
-        let mut options = Vec::from_iter(self.ruleset.map(|ruleset| format!(" --ruleset {ruleset}")));
+        let mut options =
+            Vec::from_iter(self.ruleset.map(|pin| format!(" --ruleset {}", Ruleset::in_force(Some(pin)))));
         if self.profile != "baseline" {
             options.push(format!(" --profile {}", quote_for_shell(&self.profile)));
         }
