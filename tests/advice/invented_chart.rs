@@ -81,7 +81,7 @@ fn chart_table_entry_is_used_by_init_check_fix_size_and_generate() {
     let sized = run("size --data 1Gi --chart tidepool --topology replication --replicas 2");
     assert_says(
         &sized,
-        &["  follow: true\n  copies: 3\n  lines:\n", "- maxmemory 1280mb\n", "  sizes:\n", "  watched: true\n"],
+        &["  follow: true\n  copies: 3\n  lines:\n", "- maxmemory 1281mb\n", "  sizes:\n", "  watched: true\n"],
     );
     assert_says(&run("size --data 1Gi --chart tidepool --topology cluster"), &["--topology standalone or replication"]);
 

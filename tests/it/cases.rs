@@ -105,7 +105,8 @@ fn first_limit_is_withheld_if_maxmemory_is_unknown() {
     let (object, _) = case("baseline", "limit-onto-unknown-maxmemory");
     let (stored, warnings) = created("baseline", "limit-onto-unknown-maxmemory");
     assert_eq!(container(&stored)["resources"], container(&object)["resources"]);
-    assert!(warnings.iter().any(|warning| warning.starts_with("Plimsoll: memory-limit-missing: ")), "{warnings:#?}");
+    assert!(warnings[0].starts_with("Plimsoll: cart gets no memory limit and no maxmemory"), "{warnings:#?}");
+    assert!(warnings[1].starts_with("memory-limit-missing: "), "{warnings:#?}");
 }
 
 #[test]

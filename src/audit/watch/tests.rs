@@ -204,12 +204,18 @@ fn judges_only_the_affected_workloads_again() {
     // A master looks up the other workloads to find its replicas.
     assert_eq!(
         changed_reports("ConfigMap", "sessions", Presence::Changed),
-        ["deployment-sessions", "statefulset-prices-master"]
+        ["deployment-sessions", "statefulset-cart", "statefulset-prices-master"]
     );
     // The Sentinels now monitor another server. The advice for a replica's password names the Sentinels' clients.
     assert_eq!(
         changed_reports("ConfigMap", "watchers", Presence::Changed),
-        ["deployment-sessions", "statefulset-prices-master", "statefulset-prices-replica", "statefulset-watchers"]
+        [
+            "deployment-sessions",
+            "statefulset-cart",
+            "statefulset-prices-master",
+            "statefulset-prices-replica",
+            "statefulset-watchers"
+        ]
     );
     assert!(changed_reports("RedisPolicy", "gold", Presence::Gone).len() > 4);
 }

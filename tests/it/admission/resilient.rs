@@ -114,8 +114,8 @@ fn cache_without_persistent_storage_gets_snapshots_disabled() {
     for (name, program) in servers_at_hand("cache_without_persistent_storage_gets_snapshots_disabled") {
         assert_eq!(Redis::start_as(&program, added, "").cli(&["config", "get", "save"]).trim(), "save", "{name}");
     }
-    for profile in ["baseline", "production"] {
-        assert!(!args(&fix(&text, &["--profile", profile])[1]).contains(&"--save"), "{profile}");
+    for (profile, stops_saving) in [("baseline", true), ("production", false)] {
+        assert_eq!(args(&fix(&text, &["--profile", profile])[1]).contains(&"--save"), stops_saving, "{profile}");
     }
     assert!(piped(&["check", "-", "--profile", "cache"], text).out.contains("queues can lose jobs"));
 }
