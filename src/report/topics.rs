@@ -42,7 +42,7 @@ const ABOUT_RULESETS: &str = "## Rulesets\n\
     A number below 0.11 acts as 0.11.\n\n\
     An upgrade restarts no Redis and refuses no unchanged one. It may refuse a new workload, so run \
     `plimsoll audit -A` with the new binary first.\n\n\
-    `plimsoll fix -` needs the number of the newest ruleset on its command line, because a change of its output \
+    `fix -` needs the number of the newest ruleset on its command line, because a change of its output \
     restarts servers (docs/rulesets.md).";
 
 /// A Markdown page of `plimsoll explain` about profiles or rulesets.

@@ -23,9 +23,9 @@ fn every_rule_has_an_explain_page_and_a_list_entry() {
 }
 
 #[test]
-fn a_page_names_the_action_of_every_profile_under_the_newest_ruleset() {
+fn a_page_names_the_action_of_every_profile() {
     let page = plimsoll(&["explain", "auth-missing"]).out;
-    let actions = "under the newest ruleset: baseline warn, production deny, cache warn, resilient deny, bounded warn";
+    let actions = "actions: baseline warn, production deny, cache warn, resilient deny, bounded warn";
     assert!(page.contains(&format!("{actions}\n\n## What it checks\n")), "{page}");
 }
 

@@ -109,13 +109,13 @@ fn templates_of_redis_fail_and_unrelated_files_do_not() {
     for (name, bytes) in [
         ("patch.yaml", patch.as_bytes()),
         ("compose.yaml", b"services:\n  redis:\n    image: redis\n\tports: [6379\n"),
-        ("values.yaml", b"redis: {kind: StatefulSet}\nredis: {image: redis}\n"),
         ("mkdocs.yml", b"emoji: !!python/name:material.twemoji\n? [a]\n: b\n"),
         ("tsconfig.json", b"// redis\n{\n  \"a\": 1,,\n}"),
         ("binary.json", b"\x89PNG\0\0redis"),
     ] {
         exits(&check_beside_sound(name, bytes, &["--strict"]), 0);
     }
+    exits(&check_beside_sound("values.yaml", "redis: {kind: StatefulSet}\nredis: {image: redis}\n", &[]), 1);
     exits(&check_beside_sound("set.yaml", set, &[]), 1);
     exits(&check_beside_sound("templates/set.yaml", set.replace(".Values.replicas", "$count"), &[]), 1);
     let web = "apiVersion: apps/v1\nkind: Deployment\nspec: {image: nginx\n";
