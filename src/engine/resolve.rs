@@ -26,7 +26,7 @@ use crate::workload::{ModelCache, Surroundings};
 /// The next step of a [`Resolution`].
 #[derive(Debug)]
 pub enum Step {
-    /// The caller must perform these look-ups, which may run concurrently, and [record](Resolution::record) the
+    /// The caller must perform these look-ups, which may run concurrently, and record the
     /// results.
     LookUp(Vec<Lookup>),
     /// The request is decided.

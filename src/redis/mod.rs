@@ -1,5 +1,5 @@
 //! Parses redis.conf, command lines and memory sizes as each version of each server does. This module uses nothing of
-//! Kubernetes but image names, and does no I/O: files come through [`Files`].
+//! Kubernetes but image names, and does no I/O: files come through `Files`.
 //!
 //! The tests compare the parser with `tests/data/redis-conf/`, the recorded answers of real servers to 692
 //! configurations.

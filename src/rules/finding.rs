@@ -80,7 +80,7 @@ pub struct Finding {
     /// The relative distance of the checked value from the allowed value: 0.5 means 50% too much or too little. It is 0
     /// if the rule measures no value.
     pub gap: f64,
-    /// For an [`UNKNOWN_FACT`](super::UNKNOWN_FACT) notice, the missing input that would make the fact known.
+    /// For an `unknown-fact` notice, the missing input that would make the fact known.
     pub needs: Option<Needs>,
     /// The fact of the model that is unknown, if any.
     pub(crate) fact: Option<FactName>,

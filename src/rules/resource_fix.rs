@@ -4,8 +4,7 @@ use super::context::Context;
 use super::violation::Violation;
 use crate::workload::{Container, Workload};
 
-/// A finding on a component of an operator's custom resource, with the context needed to describe its fix. The type is
-/// `pub` because [`Check`](crate::rules::Check) mentions it, but it is not exported.
+/// A finding on a component of an operator's custom resource, with the context needed to describe its fix.
 pub(crate) struct ResourceFix<'a> {
     pub(crate) context: &'a Context<'a>,
     pub(crate) workload: &'a Workload,

@@ -57,7 +57,7 @@ pub struct Workload {
     /// The replies of the running servers; empty unless they were queried.
     pub(crate) live: Vec<LiveServer>,
     /// True if the review ended or ran out of budget while this model was built: see
-    /// [`Reading::is_cut_short`](super::Reading::is_cut_short).
+    /// `Reading::is_cut_short`.
     pub is_cut_short: bool,
 }
 

@@ -59,7 +59,7 @@ impl Workload {
         }
     }
 
-    /// Returns the result of [`Workload::view`] as a JSON value.
+    /// Returns the result of `Workload::view` as a JSON value.
     #[must_use]
     pub fn to_json(&self) -> Value {
         serde_json::to_value(self.view()).unwrap_or_default()

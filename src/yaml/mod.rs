@@ -1,7 +1,7 @@
 //! Reads the YAML and JSON of policies, test cases and manifests.
 //!
 //! `split_documents` splits a file into documents, `parse_document` parses a document into objects, and `find_spans`
-//! locates fields in the source text. A [`Diagnostic`] describes an error and its location. Spans are computed on
+//! locates fields in the source text. A `Diagnostic` describes an error and its location. Spans are computed on
 //! demand, and never stored.
 
 mod build;

@@ -16,8 +16,7 @@ use crate::rules::info::Door;
 use crate::rules::maxmemory::headroom::Writes;
 use crate::workload::{RenderingFacts, Workload};
 
-/// The context of a rule: one workload with the objects around it. The type is `pub` because
-/// [`Check`](crate::rules::Check) uses it, but it is not exported.
+/// The context of a rule: one workload with the objects around it.
 pub(crate) struct Scene<'a> {
     context: &'a Context<'a>,
     workload: &'a Workload,
