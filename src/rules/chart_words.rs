@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::chart_fix::ChartFix;
-use super::info::Door;
+use super::door::Door;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::step::{AdviceClause, AdviceStep, format_value_as_yaml};
 use crate::kubernetes::{Place, Pointer};

@@ -1,8 +1,8 @@
 //! The inputs of a rule besides the workload: the door, whether the servers may already have data, the values that
 //! Plimsoll owns, and the policy's formula for maxmemory.
 
-use super::finding::Applicability;
-use super::info::Door;
+use super::applicability::Applicability;
+use super::door::Door;
 use super::maxmemory::derivation::Derivation;
 use super::maxmemory::size;
 use crate::workload::{Container, Workload};

@@ -1,8 +1,10 @@
 //! Builds the fixes that set a directive on a server, each with its delivery, its applicability and its description.
 
+use super::applicability::Applicability;
 use super::context::Context;
 use super::cost::FixSideEffect;
-use super::finding::{Applicability, Derived, Edit, Fix};
+use super::finding::{Edit, Fix};
+use super::maxmemory::derived::Derived;
 use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks};
 use super::step::AdviceStep;
 use crate::workload::{Container, Delivery, Fact, format_assuming_that_phrase};
@@ -131,9 +133,10 @@ fn is_directive_set(server: &Container, directive: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use crate::kubernetes::Snapshot;
+    use crate::rules::applicability::Applicability;
     use crate::rules::context::{Context, Lifecycle, OwnedValue, OwnedValues};
-    use crate::rules::finding::{Applicability, Edit, Fix};
-    use crate::rules::info::Door;
+    use crate::rules::door::Door;
+    use crate::rules::finding::{Edit, Fix};
     use crate::rules::maxmemory::derivation::Derivation;
     use crate::rules::remark::{ReasonStyle, format_advice_with_remarks};
     use crate::workload::Workload;

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
+use super::applicability::Applicability;
+use super::maxmemory::derived::Derived;
 use super::remark::ViolationRemark;
 use super::remedy::{AdviceOption, format_advice_options};
 use super::rule_id::RuleId;
@@ -167,31 +169,6 @@ pub(crate) struct Related {
     pub(crate) place: Place,
     /// A short description of the field at `place`, such as `the limit`.
     pub(crate) label: String,
-}
-
-/// The safety level of a fix, which decides whether the fix may be applied automatically.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Applicability {
-    /// The webhook may apply the fix. Such a fix changes only what its rule is about, and never endangers existing
-    /// data.
-    Safe,
-    /// The fix may evict data, restart Pods or cost money, so it is applied only if the user asks for it.
-    Unsafe,
-    /// The fix is only shown; the user has to make the change by hand.
-    Display,
-}
-
-impl Applicability {
-    /// Returns the applicability's lowercase name, as used in every output format.
-    #[must_use]
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Safe => "safe",
-            Self::Unsafe => "unsafe",
-            Self::Display => "display",
-        }
-    }
 }
 
 /// A change that resolves a finding: a description, and the edits if it can be applied automatically.
@@ -366,13 +343,4 @@ pub enum Edit {
         /// The memory limit and the formula that the value was derived from, to be recorded in the mark.
         derived: Option<Derived>,
     },
-}
-
-/// The memory limit and the formula from which the value of a directive was derived.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Derived {
-    /// The memory limit as the manifest writes it, such as `1Gi`.
-    pub(crate) limit: String,
-    /// The name of the formula, as the mark records it: `ratio:0.75`.
-    pub(crate) by: String,
 }

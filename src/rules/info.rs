@@ -6,12 +6,13 @@ use std::sync::Arc;
 
 use super::before::ChangeHarm;
 use super::chart_fix::{ChartTopic, TranslateToHelmValues};
+use super::configured::ConfiguredRule;
+use super::door::Door;
 use super::fault::OutageCause;
 use super::finding::Severity;
 use super::harm::Harm;
 use super::input::RequiredRuleInput;
 use super::profile::{AUDIT, Profiles};
-use super::rule::ConfiguredRule;
 use super::same_cause::SameCause;
 use crate::operators::OperatorFeature;
 
@@ -247,17 +248,6 @@ impl FixSafety {
     pub fn is_ever_safe(self) -> bool {
         matches!(self, Self::Safe | Self::SafeOnCreate)
     }
-}
-
-/// The entry point through which a workload is checked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Door {
-    /// An admission request that the API server sends to the webhook.
-    Admission,
-    /// Manifests in files, which are checked without being applied.
-    Files,
-    /// The objects that are stored in a cluster, as the audit reads them.
-    Cluster,
 }
 
 /// The strongest action that a policy may take on a finding. The variants go from weakest to strongest.

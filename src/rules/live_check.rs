@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use super::applicability::Applicability;
 use super::context::Context;
-use super::finding::{Applicability, Edit, Fix, Severity};
-use super::info::Door;
+use super::door::Door;
+use super::finding::{Edit, Fix, Severity};
 use super::maxmemory::first_limit::{FirstLimit, maxmemory_with_headroom};
 use super::maxmemory::headroom::memory_needed_without_fork;
 use super::maxmemory::reserved::ReservedMemory;

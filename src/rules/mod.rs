@@ -5,6 +5,7 @@
 //! `mod.rs`. Rules read the model and the `Scene`. They have no access to policies, the code of the doors or the
 //! network.
 
+mod applicability;
 mod before;
 mod changes;
 mod chart_fix;
@@ -12,10 +13,12 @@ mod chart_values;
 mod chart_words;
 mod clients;
 mod configuration;
+mod configured;
 mod context;
 mod cost;
 mod cpu;
 mod directive;
+mod door;
 mod dragonfly;
 mod example;
 mod existing_data;
@@ -69,32 +72,38 @@ mod withheld;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
+#[doc(hidden)]
+pub use self::applicability::Applicability;
 pub(crate) use self::before::{ChangeHarm, ServicesInOtherReleases, WorkloadBeforeChange};
 pub(crate) use self::chart_fix::{ChartFix, HelmAdvice};
 pub(crate) use self::chart_values::ChartKeys;
+pub(crate) use self::configured::ConfiguredRule;
 pub(crate) use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub(crate) use self::cost::{FixSideEffect, MAXMEMORY_POLICY};
 pub(crate) use self::directive::DirectiveValue;
 pub(crate) use self::directive::{SAVE, has_data_directory_on_no_volume};
+#[doc(hidden)]
+pub use self::door::Door;
 pub(crate) use self::example::expand_example_to_statefulset;
 pub(crate) use self::existing_data::{has_no_maxmemory, may_load_data_at_startup};
 pub(crate) use self::fault::OutageCause;
 pub(crate) use self::finding::ALSO_HERE;
 pub use self::finding::Finding;
 #[doc(hidden)]
-pub use self::finding::{Applicability, Severity};
-pub(crate) use self::finding::{Derived, Edit, Fix, Identity};
+pub use self::finding::Severity;
+pub(crate) use self::finding::{Edit, Fix, Identity};
 pub(crate) use self::gap::is_made_worse;
 pub(crate) use self::harm::Harm;
-#[doc(hidden)]
-pub use self::info::{Door, RuleInfo, Strongest};
 pub(crate) use self::info::{Doors, FixSafety, Stage};
 pub(crate) use self::info::{GivenMemory, SettingGroup};
+#[doc(hidden)]
+pub use self::info::{RuleInfo, Strongest};
 pub(crate) use self::live::describe_refused_writes;
 pub(crate) use self::live_check::describe_what_fills_server;
 pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
 pub(crate) use self::maxmemory::derivation::Derivation;
 pub(crate) use self::maxmemory::derivation::DeriveMethod;
+pub(crate) use self::maxmemory::derived::Derived;
 pub(crate) use self::maxmemory::existing::Existing;
 pub(crate) use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub(crate) use self::maxmemory::ratio::Ratio;
@@ -113,7 +122,6 @@ pub use self::registry::Entry;
 pub(crate) use self::remark::ViolationRemark;
 pub(crate) use self::remedy::{AdviceOption, Decision, Suggestion, format_advice_options};
 pub(crate) use self::resource_fix::ResourceFix;
-pub(crate) use self::rule::ConfiguredRule;
 pub(crate) use self::rule_id::RuleId;
 pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{

@@ -6,8 +6,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::chart_fix::{ChartFix, HelmAdvice};
+use super::configured::ConfiguredRule;
 use super::info::RuleInfo;
-use super::rule::{ConfiguredRule, ModelRule, SceneRule, SceneRuleAdapter};
+use super::rule::{ModelRule, SceneRule, SceneRuleAdapter};
 
 /// The error for invalid rule parameters. Its message names the invalid parameter and what the rule accepts.
 #[derive(Debug, thiserror::Error)]

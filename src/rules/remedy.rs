@@ -1,7 +1,7 @@
 //! The options that a rule advises for a finding, as data: suggestions with edits, and decisions for the user.
 
 use super::context::{Context, Lifecycle};
-use super::info::Door;
+use super::door::Door;
 use super::precaution::Precaution;
 use super::step::{AdviceStep, format_steps_as_sentence, resources_field_name};
 use crate::kubernetes::ObjectRef;

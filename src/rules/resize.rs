@@ -1,7 +1,8 @@
 //! The edits of `fix --workload … --memory …` for a server that has a lower memory limit.
 
+use super::applicability::Applicability;
 use super::directive::DirectiveValue;
-use super::finding::{Applicability, Fix};
+use super::finding::Fix;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::scene::Scene;
 use super::step::AdviceStep;

@@ -7,8 +7,9 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::configured::ConfiguredRule;
 use super::context::Context;
-use super::finding::Fix;
+use super::finding::{Fix, Identity};
 use super::info::RuleInfo;
 use super::resource_fix::ResourceFix;
 use super::scene::Scene;
@@ -65,7 +66,7 @@ pub(crate) trait ModelRule:
 
     /// Returns a finding of this rule on an object to which no workload refers.
     fn finding_on_object(object: &ObjectRef, subject: &str, at: Place, message: String) -> Violation {
-        Violation::for_rule(&Self::INFO, object, subject, at, message.into())
+        violation_of_rule(&Self::INFO, object, subject, at, message.into())
     }
 }
 
@@ -83,6 +84,18 @@ pub(crate) trait SceneRule:
     }
 }
 
+/// Returns a violation with the rule's severity.
+fn violation_of_rule(
+    rule: &RuleInfo,
+    object: &ObjectRef,
+    subject: &str,
+    at: Place,
+    message: ViolationMessage,
+) -> Violation {
+    let identity = Identity { rule: rule.id.into(), workload: object.clone(), subject: subject.to_owned() };
+    Violation::new(identity, rule.severity, at, message)
+}
+
 pub(super) fn new_violation(
     rule: &RuleInfo,
     workload: &Workload,
@@ -90,24 +103,11 @@ pub(super) fn new_violation(
     at: Place,
     message: ViolationMessage,
 ) -> Violation {
-    let mut violation = Violation::for_rule(rule, &workload.object, subject, at, message);
+    let mut violation = violation_of_rule(rule, &workload.object, subject, at, message);
     if violation.container.is_none() && workload.containers.iter().any(|container| container.name == subject) {
         violation.container = Some(subject.to_owned());
     }
     violation
-}
-
-/// A rule of either kind that has its parameters and is ready for the engine to run.
-pub(crate) trait ConfiguredRule: Debug + Send + Sync {
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>);
-
-    /// Adds the findings on a new object to which no workload refers yet, as [`ModelRule::check_object_without_workload`] does.
-    fn check_object_without_workload(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
-
-    /// Describes a fix in terms of an operator's custom resource, as [`ModelRule::describe_fix_for_custom_resource`] does.
-    fn describe_fix_for_custom_resource(&self, _fix: &ResourceFix) -> Option<String> {
-        None
-    }
 }
 
 /// Returns true if the rule applies to the workload. A Dragonfly workload gets only the rules of the group `dragonfly`,

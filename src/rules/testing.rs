@@ -5,13 +5,15 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use super::applicability::Applicability;
 use super::before::WorkloadBeforeChange;
+use super::configured::ConfiguredRule;
 use super::context::{Context, Lifecycle};
+use super::door::Door;
 use super::example::expand_example_to_statefulset;
-use super::finding::{Applicability, Finding};
-use super::info::Door;
+use super::finding::Finding;
 use super::maxmemory::derivation::Derivation;
-use super::rule::{ConfiguredRule, Described, SceneRule, SceneRuleAdapter};
+use super::rule::{Described, SceneRule, SceneRuleAdapter};
 use super::scene::Scene;
 use super::violation::Violation;
 use crate::kubernetes::{

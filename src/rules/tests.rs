@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::finding::Applicability;
+use super::applicability::Applicability;
 use super::info::{FixSafety, Stage};
 use super::testing::{Fixture, read_example};
 use super::{all, entries};

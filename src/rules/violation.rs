@@ -5,8 +5,8 @@ use std::ops::{Deref, DerefMut};
 
 use super::context::Context;
 use super::cost::FixSideEffect;
+use super::door::Door;
 use super::finding::{Finding, Fix, Identity, Severity};
-use super::info::{Door, RuleInfo};
 use super::lines::AdviceSnippet;
 use super::precaution::Precaution;
 use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks, format_message_with_remarks};
@@ -123,18 +123,6 @@ impl Violation {
     pub(crate) fn new(identity: Identity, severity: Severity, at: Place, message: ViolationMessage) -> Self {
         let finding = Finding::new(identity, severity, at, message.text);
         Self { container: message.container, container_prefix: message.container_prefix, ..Self::from(finding) }
-    }
-
-    /// Returns a violation of a rule, with the rule's severity.
-    pub(super) fn for_rule(
-        rule: &RuleInfo,
-        object: &ObjectRef,
-        subject: &str,
-        at: Place,
-        message: ViolationMessage,
-    ) -> Self {
-        let identity = Identity { rule: rule.id.into(), workload: object.clone(), subject: subject.to_owned() };
-        Self::new(identity, rule.severity, at, message)
     }
 
     pub(crate) fn with_fix(mut self, fix: impl Into<Fix>) -> Self {

@@ -2,9 +2,9 @@
 //! and the advice against them. Several rules share this analysis.
 
 use super::context::Lifecycle;
+use super::door::Door;
 use super::finding::Fix;
 use super::gap::fraction_of;
-use super::info::Door;
 use super::maxmemory::buffers::BufferBound;
 use super::maxmemory::disk::SaveLoadSpeed;
 use super::maxmemory::headroom::{Demand, SafeWriteRate, Writes, measure_write_rate, memory_needed_without_fork};

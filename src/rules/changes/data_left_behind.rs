@@ -2,8 +2,9 @@
 
 use crate::kubernetes::{Place, Pointer, may_be_same_namespace};
 use crate::rules::before::ChangeHarm;
+use crate::rules::door::Door;
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::info::{Door, Doors, FixSafety, Strongest};
+use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;

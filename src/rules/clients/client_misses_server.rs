@@ -3,9 +3,10 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, ConfigMapOrSecretKeys, Kind, Place, Seen, array_at, json, text_at};
+use crate::rules::door::Door;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
-use crate::rules::info::{Door, Doors, FixSafety};
+use crate::rules::info::{Doors, FixSafety};
 use crate::rules::lines;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;

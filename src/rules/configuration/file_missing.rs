@@ -4,10 +4,11 @@ use serde_json::Value;
 
 use crate::kubernetes::{Snapshot, array_at, text_at};
 use crate::rules::context::Lifecycle;
+use crate::rules::door::Door;
 use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
-use crate::rules::info::{Door, FixSafety};
+use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;

@@ -2,9 +2,10 @@
 
 use crate::redis::Product;
 use crate::rules::before::ChangeHarm;
+use crate::rules::door::Door;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
-use crate::rules::info::{Door, Doors, FixSafety};
+use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;

@@ -4,9 +4,10 @@ use serde_json::Value;
 
 use crate::kubernetes::{Pointer, array_at, join_command_and_args_in_lowercase, text_at};
 use crate::redis::has_placeholder;
+use crate::rules::door::Door;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
-use crate::rules::info::{Door, Doors, FixSafety};
+use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;

@@ -3,7 +3,8 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::rules::finding::{Applicability, Fix, Severity};
+use crate::rules::applicability::Applicability;
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::parameters::CpuParam;

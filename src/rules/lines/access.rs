@@ -8,7 +8,7 @@ use super::block::{
 use super::login::{CLI_PASSWORD, choose_password_secret_name, find_password_value_from};
 use super::parts::{build_ingress_rules, build_password_secret_key_ref, format_create_password_secret_command};
 use crate::kubernetes::{ObjectRef, iter_strings_at, quote_for_shell};
-use crate::rules::info::Door;
+use crate::rules::door::Door;
 use crate::rules::scene::{EnvValue, Scene, StartupRole};
 use crate::shell::{base_name, is_server_or_sentinel_program_name};
 use crate::workload::{Container, Topology, parse_tag_version_numbers};

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::rules::info::Door;
+use crate::rules::door::Door;
 use crate::rules::scene::{Scene, has_persistence_disabled};
 use crate::workload::{Container, HelmValueEdit};
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod buffers;
 pub(crate) mod derivation;
+pub(crate) mod derived;
 pub(crate) mod disk;
 pub(crate) mod existing;
 pub(crate) mod first_limit;

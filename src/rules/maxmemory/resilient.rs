@@ -3,9 +3,9 @@
 //!
 //! The constants are fitted to runs of real servers in memory cgroups (`docs/size.md`).
 
+use super::derived::Derived;
 use super::size;
 use crate::redis::{REPLICA_BUFFER, SUBSCRIBER_BUFFER};
-use crate::rules::finding::Derived;
 use crate::workload::{Container, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;

@@ -4,9 +4,10 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::maxmemory_missing::MaxmemoryMissing;
+use crate::rules::applicability::Applicability;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Applicability, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};

@@ -5,9 +5,10 @@ use crate::kubernetes::capacity::{
 };
 use crate::kubernetes::{Place, Quantity};
 use crate::rules::before::ChangeHarm;
+use crate::rules::door::Door;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
-use crate::rules::info::{Door, Doors, FixSafety};
+use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::first_limit::SMALLEST_FIRST_LIMIT;
 use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
 use crate::rules::maxmemory::size;

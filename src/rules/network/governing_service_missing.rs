@@ -2,8 +2,9 @@
 
 use crate::kubernetes::Pointer;
 use crate::rules::context::Context;
+use crate::rules::door::Door;
 use crate::rules::finding::Severity;
-use crate::rules::info::{Door, Doors, FixSafety};
+use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;

@@ -79,7 +79,7 @@ const TLS_SUBJECT: &str = "spec.TLS";
 
 impl SceneRule for OperatorFieldIgnored {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for finding in scene.violations_from_operator_notes(&Self::INFO, NoteKind::Ignored) {
+        for finding in scene.violations_from_operator_notes(Self::INFO.id, Self::INFO.severity, NoteKind::Ignored) {
             if finding.subject == TLS_SUBJECT {
                 findings.push(finding.with_severity(Severity::High));
             } else {

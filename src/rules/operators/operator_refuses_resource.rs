@@ -70,7 +70,7 @@ rule! {
 
 impl SceneRule for OperatorRefusesResource {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        findings.extend(scene.violations_from_operator_notes(&Self::INFO, NoteKind::Refused));
+        findings.extend(scene.violations_from_operator_notes(Self::INFO.id, Self::INFO.severity, NoteKind::Refused));
     }
 }
 

@@ -1,8 +1,9 @@
 //! The rule that reports a server or Sentinel without a readiness probe.
 
 use crate::kubernetes::array_at;
+use crate::rules::applicability::Applicability;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::finding::{Applicability, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;

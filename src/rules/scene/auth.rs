@@ -150,7 +150,7 @@ mod tests {
     use super::Tristate::{No, Unknown, Yes};
     use super::{Auth, Port};
     use crate::rules::context::{Context, Lifecycle};
-    use crate::rules::info::Door;
+    use crate::rules::door::Door;
     use crate::rules::maxmemory::derivation::Derivation;
     use crate::rules::scene::Scene;
     use crate::rules::testing::{Fixture, with_file};

@@ -12,7 +12,7 @@ use crate::operators::Component;
 use crate::purpose::{KnownPurpose, RepositoryEvidence};
 use crate::rules::before::WorkloadBeforeChange;
 use crate::rules::context::Context;
-use crate::rules::info::Door;
+use crate::rules::door::Door;
 use crate::rules::maxmemory::headroom::Writes;
 use crate::workload::{RenderingFacts, Workload};
 

@@ -6,7 +6,7 @@ use super::lists::Scene;
 use crate::kubernetes::{
     ConfigMapOrSecretKeys, Lookup, ObjectRef, Place, Pointer, array_at, json, string_in_map, text_at,
 };
-use crate::rules::info::Door;
+use crate::rules::door::Door;
 
 /// A file that is mounted from a ConfigMap or a Secret.
 pub(crate) struct MountedFile<'a> {

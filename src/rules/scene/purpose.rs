@@ -12,9 +12,9 @@ use crate::purpose::{
     infer_purpose_from_server_labels,
 };
 use crate::rules::cost::MAXMEMORY_POLICY;
+use crate::rules::door::Door;
 use crate::rules::existing_data::has_no_maxmemory;
 use crate::rules::finding::Fix;
-use crate::rules::info::Door;
 use crate::workload::{Container, Setting};
 
 const HIDDEN_CLIENT: &str = "a client in another namespace";

@@ -3,8 +3,7 @@
 use super::lists::Scene;
 use crate::kubernetes::Place;
 use crate::operators::{NoteKind, OperatorFeature, find_operator_of_resource};
-use crate::rules::finding::{Fix, Identity};
-use crate::rules::info::RuleInfo;
+use crate::rules::finding::{Fix, Identity, Severity};
 use crate::rules::violation::Violation;
 
 impl Scene<'_> {
@@ -38,14 +37,19 @@ impl Scene<'_> {
 
     /// Converts the component's operator notes of the given `kind` into violations of `rule`, placed on the custom
     /// resource.
-    pub(crate) fn violations_from_operator_notes(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Violation> {
+    pub(crate) fn violations_from_operator_notes(
+        &self,
+        rule: &'static str,
+        severity: Severity,
+        kind: NoteKind,
+    ) -> Vec<Violation> {
         let Some(component) = self.component else { return Vec::new() };
         let mut findings = Vec::new();
         for note in component.notes.iter().filter(|note| note.kind == kind) {
             let resource = &component.resource;
-            let identity = Identity { rule: rule.id.into(), workload: resource.clone(), subject: note.subject.clone() };
+            let identity = Identity { rule: rule.into(), workload: resource.clone(), subject: note.subject.clone() };
             let at = Place::new(resource.clone(), note.at.clone());
-            let finding = Violation::new(identity, rule.severity, at, note.message.clone().into());
+            let finding = Violation::new(identity, severity, at, note.message.clone().into());
             findings.push(finding.with_fix(Fix::display(&note.advice)));
         }
         findings

@@ -8,7 +8,7 @@ use super::scripts::CommandScope;
 use super::service_names::strip_product_and_role_suffixes;
 use crate::kubernetes::{Kind, ObjectRef, array_at, scalar_to_string, text_at};
 use crate::redis::has_placeholder;
-use crate::rules::info::Door;
+use crate::rules::door::Door;
 
 /// Substrings of the label keys that controllers add to Pods.
 const CONTROLLER_LABEL_FRAGMENTS: [&str; 5] =

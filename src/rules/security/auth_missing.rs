@@ -1,8 +1,9 @@
 //! The rule `auth-missing`: a server accepts clients without a password.
 
 use crate::redis::is_official_image;
+use crate::rules::door::Door;
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::info::{Door, FixSafety};
+use crate::rules::info::FixSafety;
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::lines;
 use crate::rules::profile::{DENY, Profiles, WARN};

@@ -3,9 +3,10 @@
 use crate::kubernetes::json;
 use crate::purpose::Purpose;
 use crate::redis::{EMPTY_WORD, Server};
+use crate::rules::applicability::Applicability;
 use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
-use crate::rules::finding::{Applicability, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
 use crate::rules::registry::rule;

@@ -1,9 +1,10 @@
 //! Reports a Redis Cluster that has too few masters to agree on a failover.
 
 use crate::kubernetes::Pointer;
+use crate::rules::door::Door;
 use crate::rules::finding::Severity;
 use crate::rules::gap::fraction_of;
-use crate::rules::info::{Door, Doors, FixSafety, Strongest};
+use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;

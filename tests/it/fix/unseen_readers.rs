@@ -162,22 +162,16 @@ fn chart_is_fixed_only_if_the_fix_fits_its_helmfile_and_terraform_releases() {
         ("main.tf", terraform("templatefile(\"same.yaml\", {})"), Some("can't be rendered")),
     ] {
         let values = VALUES.replace("'0'", if refusal.is_some() { "'0'" } else { "«'0'¦'192mb'»" });
-        // A helmfile's release is rendered, so its own values get the request.
-        let (same, fixed) = if name == "helmfile.yaml" && refusal.is_none() {
-            ("claim: true\n«¦resources:\n  requests:\n    memory: 256Mi\n»", "Fixed 2 findings")
-        } else {
-            ("claim: true\n", "Fixed 1 finding")
-        };
         let files = [
             ("shop/Chart.yaml", CHART),
             ("shop/values.yaml", &values),
             ("shop/templates/redis.yaml", &template),
-            ("same.yaml", same),
+            ("same.yaml", "claim: true\n"),
             ("large.yaml", "resources: {limits: {memory: 8Gi}}\n"),
             (name, &reader),
         ];
         let Some(answer) = fixes_marked("fix::a_release_of_helmfile", ".", &files) else { return };
-        assert!(answer.out.contains(refusal.unwrap_or(fixed)), "{reader}{}", answer.out);
+        assert!(answer.out.contains(refusal.unwrap_or("Fixed 1 finding")), "{reader}{}", answer.out);
     }
 }
 

@@ -7,10 +7,12 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, ObjectRef, Place, Pointer, json};
+use crate::rules::applicability::Applicability;
 use crate::rules::context::Context;
 use crate::rules::cost::FixSideEffect;
-use crate::rules::finding::{Applicability, Fix, Severity};
-use crate::rules::info::{Door, FixSafety, Stage};
+use crate::rules::door::Door;
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
