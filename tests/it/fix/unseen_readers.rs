@@ -146,7 +146,12 @@ fn fixed_chart_renders_correctly_with_another_limit_and_a_claim() {
 
 #[test]
 fn chart_is_fixed_only_if_the_fix_fits_its_helmfile_and_terraform_releases() {
-    let helmfile = |values: &str| format!("releases:\n  - {{name: shop, chart: ./shop, values: [{values}]}}\n");
+    // Its post-renderer keeps the release from being rendered.
+    let helmfile = |values: &str| {
+        format!(
+            "helmDefaults: {{postRenderer: ./render.sh}}\nreleases:\n  - {{name: shop, chart: ./shop, values: [{values}]}}\n"
+        )
+    };
     let terraform = |values: &str| {
         format!(
             "resource \"helm_release\" \"shop\" {{\n  name = \"shop\"\n  chart = \"./shop\"\n  values = [{values}]\n}}\n"
