@@ -125,7 +125,7 @@ impl FixCommand {
         let run_settings = settings.run_settings_with_their_sources(&policies);
         let stdin = read_stdin_if_requested(&input)?;
         let ComputedFixes { mut outcome, has_unread } = if let Some(bytes) = &stdin {
-            if !self.arguments.names_current_ruleset() {
+            if !self.diff && !self.arguments.names_current_ruleset() {
                 return Err(CliError::Usage(explain_ruleset_of_stream()));
             }
             fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?

@@ -141,6 +141,7 @@ fn generators_write_the_number_of_latest_and_no_pin_by_default() {
 #[test]
 fn a_stream_is_fixed_only_if_the_command_line_has_the_newest_number() {
     assert_eq!(fix_stream(&[], REDIS).code, 0);
+    assert_ne!(piped(&["fix", "-", "--diff"], REDIS).code, 2, "nobody deploys a diff");
     let step = format!("`--ruleset {NEWEST_RULESET}`");
     for options in [&[][..], &["--ruleset=0.11"], &["--ruleset=latest"], &["--ruleset="], &["--ruleset=9.9"]] {
         let stopped = piped(&[&["fix", "-"], options].concat(), REDIS);
