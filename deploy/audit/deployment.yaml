@@ -23,8 +23,9 @@ spec:
         - name: plimsoll
           image: plimsoll:0.12.0
           args:
-            # The RedisPolicy objects of the cluster hold, and where none matches the profile baseline.
+            # The RedisPolicy objects of the cluster hold, and where none matches the profile bounded.
             - audit
+            - --exceptions-in=plimsoll-system
             - --watch
             - --all-namespaces
             - "--metrics-listen=[::]:8080"

@@ -7,9 +7,8 @@ mode: observe
 # observe or warn, and nothing in them is refused while no replica answers.
 enforceLabel: ""
 # The profile for workloads that no RedisPolicy matches: baseline, bounded, production, resilient or cache.
-# bounded suits a new installation.
-profile: baseline
-# The memory limit of a new server that names no memory, such as 512Mi. Without it, bounded refuses such a server.
+profile: bounded
+# The memory limit of a new server that names no memory, or none. With "", bounded and resilient give 512Mi, and the others none.
 defaultMemory: ""
 # Pins the rules to a version, such as "0.12", so that a newer rule only warns. Without a pin, the newest rules apply.
 ruleset: ""
@@ -21,7 +20,7 @@ writeTo: workload
 images: []
 # RedisPolicyExceptions in the release's namespace count under the profile and under every policy (docs/policies.md).
 exceptions:
-  enabled: false
+  enabled: true
 # A MutatingAdmissionPolicy that gives such Pods their maxmemory and request while no webhook answers (docs/reference/plans.md).
 # Needs Kubernetes 1.36, or 1.34 with the feature gate.
 planPolicy:

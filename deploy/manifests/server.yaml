@@ -56,8 +56,9 @@ spec:
         - name: plimsoll
           image: plimsoll:0.12.0
           args:
-            # The RedisPolicy objects of the cluster hold, and where none matches the profile baseline.
+            # The RedisPolicy objects of the cluster hold, and where none matches the profile bounded.
             - serve
+            - --exceptions-in=plimsoll-system
             # Readiness ends first; Services need some seconds to notice.
             - --shutdown-delay=5
             - --log-format=json

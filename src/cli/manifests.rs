@@ -14,7 +14,7 @@ use super::args::policies::ModeArg;
 use super::args::text_file;
 use super::failure::CliError;
 use crate::kubernetes::{is_dns_label, text_at};
-use crate::policy::{EnforceLabel, ImageAlias, MemorySize, PROFILE_NAMES, Policies, Ruleset};
+use crate::policy::{DefaultMemory, EnforceLabel, ImageAlias, PROFILE_NAMES, Ruleset};
 
 const NAMESPACE: &str = include_str!("../../deploy/manifests/namespace.yaml");
 const RBAC: &str = include_str!("../../deploy/manifests/rbac.yaml");
@@ -71,7 +71,7 @@ pub(crate) struct InstallationArgs {
     /// The namespace to install into. The webhook never sees it.
     #[arg(short, long, value_name = "NAMESPACE", default_value = DEFAULT_NAMESPACE, value_parser = parse_namespace)]
     namespace: String,
-    /// The profile for workloads that no RedisPolicy matches; without it baseline.
+    /// The profile for workloads that no RedisPolicy matches; without it bounded.
     #[arg(long, value_name = "NAME", value_parser = PROFILE_NAMES)]
     profile: Option<String>,
     /// Pin the rules to this version; `latest` is written as its number. Without it, the newest rules apply.
@@ -80,9 +80,9 @@ pub(crate) struct InstallationArgs {
     /// Where the profile writes its fixes; without it, into the workload.
     #[arg(long, value_name = "PLACE", value_parser = ["workload", "pods"])]
     write_to: Option<String>,
-    /// The memory limit of a new server that names no memory, such as 512Mi.
+    /// The memory limit of a new server that names no memory, or `none`; without it, 512Mi under bounded and resilient.
     #[arg(long, value_name = "SIZE")]
-    default_memory: Option<MemorySize>,
+    default_memory: Option<DefaultMemory>,
     /// A private image and the public one that it is a copy of, as in registry.example.com/redis=redis; may be repeated.
     #[arg(long, value_name = "IMAGE=PUBLIC", value_delimiter = ',', hide_short_help = true)]
     image_like: Vec<ImageAlias>,
@@ -173,23 +173,12 @@ impl ManifestsCommand {
 impl InstallationArgs {
     /// Returns the continuous audit's objects, in the order in which to apply them.
     pub(crate) fn build_audit_objects(&self) -> Result<Vec<Value>, CliError> {
-        let mut objects = self.build_objects_from_yaml(&[AUDIT_RBAC, AUDIT])?;
-        for object in &mut objects {
-            for argument in array_items_mut(object, &format!("{CONTAINER}/args")) {
-                if has_prefix(argument, "--lease-namespace=") {
-                    *argument = json!(format!("--lease-namespace={}", self.namespace));
-                }
-            }
-        }
-        Ok(objects)
+        self.build_objects_from_yaml(&[AUDIT_RBAC, AUDIT])
     }
 
     /// Returns the Namespace and the objects in the YAML `manifests`, with the installation options applied.
     fn build_objects_from_yaml(&self, manifests: &[&str]) -> Result<Vec<Value>, CliError> {
         warn_of_unknown_rulesets(self.ruleset);
-        // An invalid profile fails here, rather than later when the Pods start.
-        Policies::profile(self.profile.as_deref().unwrap_or("baseline"))
-            .map_err(|error| CliError::Usage(error.to_string()))?;
         let mut objects = self.build_namespace_if_needed()?;
         for manifest in manifests {
             for mut object in parse_builtin_manifest(manifest)? {
@@ -219,6 +208,13 @@ impl InstallationArgs {
         }
         for subject in array_items_mut(object, "/subjects") {
             subject["namespace"] = json!(self.namespace);
+        }
+        for argument in array_items_mut(object, &format!("{CONTAINER}/args")) {
+            if let Some(flag) =
+                ["--exceptions-in=", "--lease-namespace="].iter().find(|flag| has_prefix(argument, flag))
+            {
+                *argument = json!(format!("{flag}{}", self.namespace));
+            }
         }
     }
 

@@ -42,7 +42,7 @@ pub(crate) struct SizeCommand {
     /// The use of the server: cache, queue or store. It chooses the persistence and the eviction policy.
     #[arg(long, value_name = "PURPOSE")]
     purpose: Option<Purpose>,
-    /// The profile that the sizes are for [default: that of plimsoll.toml, else production; without persistence cache].
+    /// The profile that the sizes are for [default: that of plimsoll.toml, else bounded].
     #[arg(long, value_name = "NAME", value_enum)]
     profile: Option<SizingProfile>,
     /// Room for growth on top of that, in percent [default: 25].
@@ -114,7 +114,7 @@ impl SizeCommand {
             return Err(CliError::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
         }
         let settings = self.settings.read_settings_file_if_applicable();
-        let profile = self.choose_profile(settings.as_ref())?;
+        let profile = self.choose_profile(settings.as_ref())?.unwrap_or_default();
         let given = self.collect_sizing_options(profile);
         let load = Load::validate_and_fill_defaults(given.fill_unset_fields_from_measured(self.measure_server_load()?))
             .map_err(|error| CliError::Usage(error.to_string()))?;
@@ -162,7 +162,7 @@ impl SizeCommand {
         }
     }
 
-    fn collect_sizing_options(&self, profile: Option<SizingProfile>) -> LoadInput {
+    fn collect_sizing_options(&self, profile: SizingProfile) -> LoadInput {
         LoadInput {
             data_bytes: self.data,
             purpose: self.purpose,
@@ -197,13 +197,12 @@ impl SizeCommand {
     }
 }
 
-/// Returns the floors of a first limit, which apply with a plimsoll.toml or under the profile of `init`.
-fn find_floors(profile: Option<SizingProfile>, settings: Option<&Settings>) -> Option<FirstLimit> {
-    let Some(Settings { file, .. }) = settings else {
-        return (profile == Some(SizingProfile::Bounded)).then(FirstLimit::default);
-    };
-    let default_memory = file.default_memory.map(MemorySize::bytes);
-    Some(FirstLimit { default_memory, ..FirstLimit::default() })
+/// Returns the floors of a first limit, which apply with a plimsoll.toml or under a profile with a default memory.
+fn find_floors(profile: SizingProfile, settings: Option<&Settings>) -> Option<FirstLimit> {
+    let of_profile = profile.reserves_for_full_fork_and_limits_buffers().then_some(MemorySize::DEFAULT);
+    let named = settings.and_then(|settings| settings.file.default_memory);
+    let default_memory = named.map_or(of_profile, |named| named.0).map(MemorySize::bytes);
+    (settings.is_some() || default_memory.is_some()).then_some(FirstLimit { default_memory, ..FirstLimit::default() })
 }
 
 fn print_document_with_comments(document: &CommentedDocument) -> Result<(), CliError> {

@@ -51,7 +51,7 @@ pub(crate) struct FollowUpRuns(BTreeMap<ObjectRef, FollowUpRun>);
 
 /// Returns the limit for a server whose data was not measured. The printed check says when to choose another.
 fn propose_first_limit(policies: &Policies) -> u64 {
-    let default_memory = policies.installation_defaults().default_memory.map(MemorySize::bytes);
+    let default_memory = policies.installation_defaults().default_memory_in_force().map(MemorySize::bytes);
     FirstLimit { default_memory, ..FirstLimit::default() }.bytes()
 }
 

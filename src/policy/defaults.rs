@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::api::images::ImageAlias;
 use super::api::schema::FixDestination;
-use super::memory_size::MemorySize;
+use super::memory_size::{DefaultMemory, MemorySize};
+use super::profiles::{DEFAULT_PROFILE, default_memory_of_profile};
 use super::ruleset::Ruleset;
 use crate::yaml::{Diagnostic, Path};
 
@@ -27,15 +28,15 @@ pub(crate) struct InstallationDefaults {
     /// The namespace whose exceptions every policy honours; `None` if each policy honours only the namespaces that it
     /// lists.
     pub(crate) exceptions_namespace: Option<String>,
-    /// The memory limit that a new server gets, under every policy, if it sets no memory; `None` if the installation
-    /// gives none.
-    pub(crate) default_memory: Option<MemorySize>,
+    /// The memory limit that a new server gets, under every policy, if it sets no memory; `None` if each policy has that
+    /// of the profile that it extends.
+    pub(crate) default_memory: Option<DefaultMemory>,
 }
 
 impl Default for InstallationDefaults {
     fn default() -> Self {
         Self {
-            profile: BASELINE.to_owned(),
+            profile: DEFAULT_PROFILE.to_owned(),
             ruleset: None,
             write_to: FixDestination::Workload,
             images: Vec::new(),
@@ -59,9 +60,16 @@ impl InstallationDefaults {
         Ruleset::in_force(self.ruleset)
     }
 
-    /// Returns true if both give the same answers, however each names its ruleset.
+    /// Returns the default memory of workloads that no policy matches.
+    pub(crate) fn default_memory_in_force(&self) -> Option<MemorySize> {
+        self.default_memory.map_or(default_memory_of_profile(&self.profile), |named| named.0)
+    }
+
+    /// Returns true if both give the same answers, however each names its ruleset and its default memory.
     pub(crate) fn acts_as(&self, other: &Self) -> bool {
-        self.ruleset_in_force() == other.ruleset_in_force() && *self == Self { ruleset: self.ruleset, ..other.clone() }
+        self.ruleset_in_force() == other.ruleset_in_force()
+            && self.default_memory_in_force() == other.default_memory_in_force()
+            && *self == Self { ruleset: self.ruleset, default_memory: self.default_memory, ..other.clone() }
     }
 
     /// Formats these settings as command-line flags, such as `--profile baseline`.

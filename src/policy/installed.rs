@@ -7,7 +7,8 @@ use super::action::Mode;
 use super::api::matching::Labels;
 use super::defaults::InstallationDefaults;
 use super::enforce_label::EnforceLabel;
-use super::profiles::PROFILE_NAMES;
+use super::memory_size::DefaultMemory;
+use super::profiles::{PROFILE_NAMES, default_memory_of_profile};
 use super::reach::list_plimsoll_webhooks;
 use crate::kubernetes::{ObjectRef, array_at, is_dns_label, text_at};
 
@@ -43,8 +44,13 @@ impl InstalledWebhookSettings {
         }
         let mut installed =
             Self { defaults: InstallationDefaults::default(), mode: Mode::Enforce, enforce_label: None };
-        if let Some(profile) = read_first_flag_value_or_env_value(container, "profile") {
+        let is_old = is_release_before_0_12(text_at(container, "/image"));
+        if let Some(profile) = read_first_flag_value_or_env_value(container, "profile").or(is_old.then_some("baseline"))
+        {
             PROFILE_NAMES.into_iter().find(|name| *name == profile)?.clone_into(&mut installed.defaults.profile);
+        }
+        if is_old && default_memory_of_profile(&installed.defaults.profile).is_some() {
+            installed.defaults.default_memory = Some(DefaultMemory(None));
         }
         if let Some(ruleset) = read_first_flag_value_or_env_value(container, "ruleset") {
             installed.defaults.ruleset = Some(ruleset.parse().ok()?);
@@ -83,6 +89,14 @@ impl InstalledWebhookSettings {
     }
 }
 
+/// Returns true if the image's tag names a release whose webhook has `baseline` and no default memory without flags.
+fn is_release_before_0_12(image: &str) -> bool {
+    let name = image.split_once('@').map_or(image, |(name, _)| name);
+    let Some((_, tag)) = name.rsplit_once(':') else { return false };
+    let minor = tag.trim_start_matches('v').strip_prefix("0.").and_then(|rest| rest.split('.').next());
+    minor.and_then(|minor| minor.parse::<u32>().ok()).is_some_and(|minor| minor < 12)
+}
+
 fn list_command_and_args(container: &Value) -> impl Iterator<Item = &str> {
     array_at(container, "/command").iter().chain(array_at(container, "/args")).filter_map(Value::as_str)
 }
@@ -113,4 +127,33 @@ fn read_flag_values_or_else_env_value<'a>(container: &'a Value, flag_name: &str)
 
 fn parse_enum_variant<T: DeserializeOwned>(name: &str) -> Option<T> {
     serde_json::from_value(name.into()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn read(image: &str, flags: &[&str]) -> (String, Option<String>) {
+        let container = json!({"image": image, "command": ["plimsoll", "serve"], "args": flags});
+        let deployment = json!({"spec": {"template": {"spec": {"containers": [container]}}}});
+        let defaults = InstalledWebhookSettings::read_from_deployment(&deployment).unwrap().defaults;
+        (defaults.profile.clone(), defaults.default_memory_in_force().map(|size| size.to_string()))
+    }
+
+    #[test]
+    fn unnamed_settings_are_those_of_the_installed_release() {
+        for (image, flags, profile, memory) in [
+            ("plimsoll:0.12.0", &[][..], "bounded", Some("512Mi")),
+            ("example.com:5000/plimsoll@sha256:0123", &[], "bounded", Some("512Mi")),
+            ("plimsoll:0.12.0", &["--default-memory=none"], "bounded", None),
+            ("plimsoll:0.12.0", &["--profile=baseline"], "baseline", None),
+            ("plimsoll:0.11.0", &[], "baseline", None),
+            ("example.com:5000/plimsoll:v0.9.0@sha256:0123", &["--profile=bounded"], "bounded", None),
+            ("plimsoll:0.11.0", &["--profile=bounded", "--default-memory=1Gi"], "bounded", Some("1Gi")),
+        ] {
+            assert_eq!(read(image, flags), (profile.to_owned(), memory.map(str::to_owned)), "{image} {flags:?}");
+        }
+    }
 }

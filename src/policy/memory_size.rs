@@ -15,6 +15,9 @@ const RANGE: RangeInclusive<u64> = (32 << 20)..=(64 << 40);
 pub(crate) struct MemorySize(u64);
 
 impl MemorySize {
+    /// The default memory of the profiles `bounded` and `resilient`.
+    pub(crate) const DEFAULT: Self = Self(512 << 20);
+
     pub(crate) fn bytes(self) -> u64 {
         self.0
     }
@@ -38,7 +41,28 @@ impl fmt::Display for MemorySize {
     }
 }
 
-impl serde::Serialize for MemorySize {
+/// The setting `default-memory`: a size, or `none`. If it is not named, the profile decides.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct DefaultMemory(pub(crate) Option<MemorySize>);
+
+impl FromStr for DefaultMemory {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if text == "none" { Ok(Self(None)) } else { text.parse().map(Some).map(Self) }
+    }
+}
+
+impl fmt::Display for DefaultMemory {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Some(size) => size.fmt(formatter),
+            None => formatter.write_str("none"),
+        }
+    }
+}
+
+impl serde::Serialize for DefaultMemory {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
@@ -54,5 +78,14 @@ mod tests {
         for wrong in ["512", "512m", "512mb", "16Mi", "", "-1Gi"] {
             assert!(wrong.parse::<MemorySize>().is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn only_the_default_memory_may_be_none() {
+        for text in ["none", "1Gi"] {
+            assert_eq!(text.parse::<DefaultMemory>().unwrap().to_string(), text);
+        }
+        assert!("none".parse::<MemorySize>().is_err());
+        assert!("".parse::<DefaultMemory>().is_err());
     }
 }

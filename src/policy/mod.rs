@@ -44,9 +44,10 @@ pub(crate) use self::exception::Exception;
 pub(crate) use self::exception_state::report_expired_expiring_and_unused_exceptions;
 pub(crate) use self::ignored::IgnoredRule;
 pub(crate) use self::installed::InstalledWebhookSettings;
-pub(crate) use self::memory_size::MemorySize;
+pub(crate) use self::memory_size::{DefaultMemory, MemorySize};
 pub(crate) use self::model::Policy;
 pub(crate) use self::model::RuleSetting;
+pub(crate) use self::profiles::DEFAULT_PROFILE;
 #[doc(hidden)]
 pub use self::profiles::PROFILE_NAMES;
 pub(crate) use self::purposes::{PurposeDeclaration, RepositoryPurposes, ServiceAddress};

@@ -37,8 +37,8 @@ pub struct Policy {
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
     pub(crate) on_recovery: OnRecovery,
-    /// The memory limit (`--default-memory`) for a new Redis server that sets no memory; `None` if Plimsoll was
-    /// installed without such a default.
+    /// The memory limit for a new Redis server that sets no memory: that of `--default-memory`, or else of the profile
+    /// that this policy extends.
     pub(crate) default_memory: Option<MemorySize>,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
     /// The pin; `None` if the policy has none.

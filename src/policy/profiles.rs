@@ -1,6 +1,11 @@
 //! The shipped profiles. The head of each file is written by hand. `make bless` generates the part below the marker
 //! comment from the action that each rule declares for the profile.
 
+use super::memory_size::MemorySize;
+
+/// The profile that applies unless a setting names another.
+pub(crate) const DEFAULT_PROFILE: &str = "bounded";
+
 pub(crate) const PROFILES: [(&str, &str); 5] = [
     ("baseline", include_str!("../../policies/baseline.yaml")),
     ("production", include_str!("../../policies/production.yaml")),
@@ -11,6 +16,11 @@ pub(crate) const PROFILES: [(&str, &str); 5] = [
 
 /// The names of all shipped profiles.
 pub const PROFILE_NAMES: [&str; 5] = ["baseline", "production", "cache", "resilient", "bounded"];
+
+/// Returns the memory limit that a profile gives a new server that names none, unless `--default-memory` is given.
+pub(super) fn default_memory_of_profile(profile: &str) -> Option<MemorySize> {
+    matches!(profile, "bounded" | "resilient").then_some(MemorySize::DEFAULT)
+}
 
 #[cfg(test)]
 mod tests {

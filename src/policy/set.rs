@@ -14,6 +14,7 @@ use super::defaults::InstallationDefaults;
 use super::enforce_label::EnforceLabel;
 use super::exception::Exception;
 use super::ignored::IgnoredRule;
+use super::memory_size::DefaultMemory;
 use super::model::Policy;
 use super::purposes::{PurposeDeclaration, RepositoryPurposes};
 use super::ruleset::Ruleset;
@@ -30,6 +31,8 @@ pub struct Policies {
     pub(crate) ranked: Arc<[Policy]>,
     /// The profile for workloads that no policy matches.
     fallback: Arc<Policy>,
+    /// The setting that replaces the default memory of every profile, if it is named.
+    default_memory: Option<DefaultMemory>,
     pub(crate) exceptions: Arc<[Exception]>,
     pub(crate) ignored: Arc<[IgnoredRule]>,
     pub(crate) repository: Option<Arc<RepositoryPurposes>>,
@@ -67,7 +70,7 @@ impl Policies {
             write_to: self.fallback.write_to,
             images: self.fallback.images.clone(),
             exceptions_namespace: self.fallback.exceptions.namespaces.first().cloned(),
-            default_memory: self.fallback.default_memory,
+            default_memory: self.default_memory,
         }
     }
 
@@ -110,6 +113,7 @@ impl Policies {
         Self {
             ranked: Arc::default(),
             fallback: Arc::new(fallback),
+            default_memory: None,
             exceptions: Arc::default(),
             ignored: Arc::default(),
             repository: None,
@@ -131,7 +135,9 @@ impl Policies {
         policies.sort_by_key(|policy| std::cmp::Reverse(policy.priority));
         for policy in &mut policies {
             policy.exceptions.namespaces.extend_from_slice(&self.fallback.exceptions.namespaces);
-            policy.default_memory = self.fallback.default_memory;
+            if let Some(DefaultMemory(size)) = self.default_memory {
+                policy.default_memory = size;
+            }
         }
         self.ranked = policies.into();
         self.exceptions = exceptions.into();
@@ -150,7 +156,8 @@ impl Policies {
         fallback.write_to = defaults.write_to;
         fallback.images.clone_from(&defaults.images);
         fallback.exceptions.namespaces = Vec::from_iter(defaults.exceptions_namespace.clone());
-        fallback.default_memory = defaults.default_memory;
+        fallback.default_memory = defaults.default_memory_in_force();
+        self.default_memory = defaults.default_memory;
         self
     }
 

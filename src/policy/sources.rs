@@ -32,7 +32,7 @@ impl Policies {
     }
 
     /// Parses policies and exceptions from `files`, which are pairs of a file name and YAML text with any number of
-    /// documents. `baseline` applies to workloads that no policy matches.
+    /// documents. `bounded` applies to workloads that no policy matches.
     ///
     /// One of the files may be the webhook's Deployment as JSON. Its settings, such as the profile, then apply as they
     /// do in its cluster.

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use super::page::format_count_with_noun;
 use crate::kubernetes::ObjectRef;
-use crate::rules;
 
 /// The maximum number of workloads that are listed by name for one rule.
 const MAX_WORKLOADS_PER_LINE: usize = 30;
@@ -28,24 +27,6 @@ pub(super) fn describe_denied_creation_total(refusals: &[DeniedCreation], worklo
         format_count_with_noun(workload_count, "workload"),
         refusals.len()
     )
-}
-
-/// Returns a sentence that suggests the profile `bounded`; `None` unless that profile only warns of a rule that now
-/// denies a workload.
-pub(super) fn suggest_bounded_profile(refusals: &[DeniedCreation]) -> Option<String> {
-    let only_warns_in_bounded = |rule: &String| rules::entry(rule).is_some_and(|entry| !entry.info.is_essential);
-    if !refusals.iter().flat_map(|refusal| &refusal.rules).any(only_warns_in_bounded) {
-        return None;
-    }
-    let still_denied = match refusals.iter().filter(|refusal| !refusal.rules.iter().all(only_warns_in_bounded)).count()
-    {
-        0 => "none of them".to_owned(),
-        count => format!("at most {count} of them"),
-    };
-    Some(format!(
-        "The profile bounded is the step between: it writes the values of resilient, only warns of a missing password or \
-         volume, and would refuse {still_denied}. Try `--profile bounded --default-memory 512Mi`."
-    ))
 }
 
 /// Returns one line for each rule with the workloads that the rule denies, the most common rule first.

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::template_owner::TemplateOwner;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
-use crate::policy::{PROFILE_NAMES, Policy};
+use crate::policy::{DEFAULT_PROFILE, PROFILE_NAMES, Policy};
 use crate::rules::maxmemory::size;
 
 /// The command, apart from the size.
@@ -20,8 +20,8 @@ pub(crate) struct ResizeCommand {
 
 impl ResizeCommand {
     pub(crate) fn new(workload: &ObjectRef, policy: &Policy) -> Self {
-        let is_profile = PROFILE_NAMES.contains(&policy.name.as_str());
-        let settings = if is_profile { format!(" --profile {}", policy.name) } else { String::new() };
+        let is_other_profile = policy.name != DEFAULT_PROFILE && PROFILE_NAMES.contains(&policy.name.as_str());
+        let settings = if is_other_profile { format!(" --profile {}", policy.name) } else { String::new() };
         let name = format!("{}/{}", workload.namespace, workload.name);
         Self { workloads: [quote_for_shell(name.trim_start_matches('/'))].into(), names_release: false, settings }
     }

@@ -73,15 +73,6 @@ impl RunSettings {
         self.policies.is_empty() && self.profile == "baseline"
     }
 
-    /// Returns the line that names the recommended settings; `None` if the user has chosen any.
-    pub(crate) fn advise_better_defaults(&self) -> Option<&'static str> {
-        let is_default = self.profile_from.is_none()
-            && self.profile == "baseline"
-            && self.ruleset_from.is_none()
-            && self.policies.is_empty();
-        is_default.then_some("These defaults admit unbounded servers. `plimsoll init` chooses the profile bounded.")
-    }
-
     /// Returns the line `Judged by …` that a command prints about these settings.
     pub(crate) fn describe_as_sentence(&self) -> String {
         let options = self.forecast_options.as_ref();
@@ -144,7 +135,7 @@ impl SavedGate {
         }
     }
 
-    /// Converts this to a `Gate`. A report that saved no gate gets the default, severity `low`.
+    /// Converts this to a `Gate`. A report that saved no gate was judged by the threshold `low`.
     pub(crate) fn to_gate(self) -> Gate {
         self.fail_on.map_or(Gate::Severity(self.threshold.unwrap_or(Severity::Low)), Gate::Action)
     }
@@ -172,10 +163,10 @@ mod tests {
 
     #[test]
     fn describes_the_origin_of_a_profile_but_ignores_it_in_comparisons() {
-        let default = RunSettings::new(&Policies::profile("baseline").unwrap());
+        let default = RunSettings::new(&Policies::profile("bounded").unwrap());
         let named = RunSettings { profile_from: Some("a.toml".to_owned()), ..default.clone() };
-        assert_eq!(default.describe_profile_and_policies(), "profile baseline and ruleset 0.12 by default");
-        assert_eq!(named.describe_profile_and_policies(), "profile baseline from a.toml, and ruleset 0.12 by default");
+        assert_eq!(default.describe_profile_and_policies(), "profile bounded and ruleset 0.12 by default");
+        assert_eq!(named.describe_profile_and_policies(), "profile bounded from a.toml, and ruleset 0.12 by default");
         assert_eq!(named.describe_difference_from(&default), None);
     }
 }

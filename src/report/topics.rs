@@ -8,7 +8,7 @@ use crate::rules::{self, Severity};
 const PROFILES: [(&str, &str); 5] = [
     (
         "baseline",
-        "The default. It fixes what is safe to fix, refuses only what can't work, and warns of other risks. A limit of 1Gi \
+        "It fixes what is safe to fix, refuses only what can't work, and warns of other risks. It admits servers without a limit. A limit of 1Gi \
          gets a maxmemory of 768mb.",
     ),
     (
@@ -27,7 +27,7 @@ const PROFILES: [(&str, &str); 5] = [
     ),
     (
         "bounded",
-        "For a first installation, and the choice of `init`. It has the values and findings of resilient, but refuses only a \
+        "The default. It has the values and findings of resilient, but refuses only a \
          server that can't work or can't be bounded, and a governing Service with a cluster IP where Pods' names are used. \
          It never refuses a server that is created again over its own claim.",
     ),

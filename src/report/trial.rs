@@ -18,8 +18,6 @@ pub(crate) struct Trial {
 /// A `plimsoll try` run, with the settings that its text output mentions.
 pub(crate) struct TrialWithSettings<'a> {
     pub(crate) trial: &'a Trial,
-    /// The line that names better settings, for a run on the defaults.
-    pub(crate) advice: Option<&'a str>,
     /// The options that make a suggested command use the same rules as this run. Each starts with a space.
     pub(crate) options: &'a str,
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::load::{Load, PersistenceKind, TopologyKind, command_line_spelling_of};
+use super::load::{Load, PersistenceKind, SizingProfile, TopologyKind, command_line_spelling_of};
 use super::sizes::{
     RecommendedSizes, SENTINEL_CPU_REQUEST, format_byte_quantity, round_up_memory_limit, sentinel_resources,
     worst_case_data_copies_on_disk,
@@ -67,7 +67,7 @@ pub(crate) fn format_sizes_as_json(sizes: &RecommendedSizes) -> Value {
         "snapshotWritesPerSecond": sizes.max_snapshot_write_rate.map(SafeWriteRate::capped_for_reporting),
         "loadSeconds": sizes.load_seconds,
         "terminationGracePeriodSeconds": sizes.grace_seconds,
-        "profile": load.given_or_inferred_profile(),
+        "profile": load.profile,
         "purpose": load.purpose,
         "directives": sizes.list_redis_directives().into_iter().collect::<Value>(),
         "notes": list_sizing_notes(sizes),
@@ -104,7 +104,7 @@ fn list_peak_memory_summands_with_reasons(sizes: &RecommendedSizes) -> Vec<(&'st
         ("maxmemory", sizes.maxmemory, format!("{share} + {}% to grow; {floor}", load.growth_percent)),
         ("+ overhead", beside.overhead, "10% for the allocator, 12Mi for the server".to_owned()),
     ];
-    if load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers() {
+    if load.profile.reserves_for_full_fork_and_limits_buffers() {
         let reason = if beside.fork > 0 { "a fork that copies every page" } else { "fragmentation and buffers" };
         terms.push(("+ reserve", beside.fork + beside.replica_buffer, format!("resilient's room for {reason}")));
         terms.push(("= peak", sizes.peak, String::new()));
@@ -194,7 +194,7 @@ pub(super) fn list_sizing_notes(sizes: &RecommendedSizes) -> Vec<String> {
     let mut notes = load.notes.clone();
     notes
         .extend(sizes.max_snapshot_write_rate.map(|write_rate| format!("At these sizes {write_rate} on each server.")));
-    if load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers() {
+    if load.profile.reserves_for_full_fork_and_limits_buffers() {
         notes.push(format!(
             "These sizes need `client-output-buffer-limit {}`.",
             sizes.format_output_buffer_limits_if_resilient()
@@ -218,8 +218,7 @@ pub(super) fn list_sizing_notes(sizes: &RecommendedSizes) -> Vec<String> {
         );
     }
     if load.persistence == PersistenceKind::None && load.purpose != Some(Purpose::Cache) {
-        notes
-            .push("Without persistence the data is lost at a restart; the profile production reports that.".to_owned());
+        notes.push("Without persistence the data is lost at a restart.".to_owned());
     }
     if load.purpose == Some(Purpose::Queue) {
         notes.push("Give --data the longest backlog: a full queue stops its workers too.".to_owned());
@@ -230,7 +229,10 @@ pub(super) fn list_sizing_notes(sizes: &RecommendedSizes) -> Vec<String> {
 
 pub(super) fn describe_passed_check(sizes: &RecommendedSizes) -> String {
     let load = &sizes.load;
-    let check = format!("plimsoll check --profile {}", command_line_spelling_of(&load.given_or_inferred_profile()));
+    let mut check = "plimsoll check".to_owned();
+    if load.profile != SizingProfile::default() {
+        check = format!("{check} --profile {}", command_line_spelling_of(&load.profile));
+    }
     match load.purpose {
         Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check}`."),
         None => format!("These sizes pass `{check}`."),

@@ -1,6 +1,6 @@
 //! Estimates the load of a running Redis server from its `INFO` output.
 
-use super::load::{LoadInput, PersistenceKind, TopologyKind};
+use super::load::{LoadInput, PersistenceKind, SizingProfile, TopologyKind};
 use crate::rules::maxmemory::disk::SaveLoadSpeed;
 use crate::rules::maxmemory::headroom::{measure_write_rate, memory_needed_without_fork};
 use crate::rules::maxmemory::reserved::ReservedMemory;
@@ -68,7 +68,7 @@ pub(crate) fn estimate_load_from_info(answers: &Answers, fallback_shards: Option
         data_bytes: Some(data.saturating_mul(masters.into())),
         growth_percent: None,
         purpose: None,
-        profile: None,
+        profile: SizingProfile::default(),
         writes_per_second: measure_write_rate(info).map(total_over_masters),
         commands_per_second: estimate_commands_per_second(info).map(total_over_masters),
         // A measured snapshot time is used only if it is over twice the estimate, because the next disk may be slower.

@@ -39,7 +39,7 @@ pub(crate) enum TopologyKind {
     Cluster,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum SizingProfile {
     /// The usual sizes.
@@ -48,14 +48,15 @@ pub(crate) enum SizingProfile {
     Production,
     /// A cache, unless --purpose names another use.
     Cache,
-    /// Room for a fork that copies every page, and limits on output buffers.
+    /// Room for a fork that copies every page, limits on output buffers, and at least the default memory.
     Resilient,
-    /// As resilient, with a limit of at least 256Mi.
+    /// As resilient.
+    #[default]
     Bounded,
 }
 
 impl SizingProfile {
-    pub(super) fn reserves_for_full_fork_and_limits_buffers(self) -> bool {
+    pub(crate) fn reserves_for_full_fork_and_limits_buffers(self) -> bool {
         matches!(self, Self::Resilient | Self::Bounded)
     }
 }
@@ -71,7 +72,7 @@ pub(crate) struct LoadInput {
     /// The size of the data set over all shards, in bytes.
     pub(crate) data_bytes: Option<u64>,
     pub(crate) purpose: Option<Purpose>,
-    pub(crate) profile: Option<SizingProfile>,
+    pub(crate) profile: SizingProfile,
     pub(crate) growth_percent: Option<u16>,
     pub(crate) writes_per_second: Option<u32>,
     pub(crate) commands_per_second: Option<u32>,
@@ -114,7 +115,7 @@ impl LoadInput {
 
     fn given_purpose_or_cache_from_profile(&self) -> Option<Purpose> {
         match (self.purpose, self.profile) {
-            (None, Some(SizingProfile::Cache)) => Some(Purpose::Cache),
+            (None, SizingProfile::Cache) => Some(Purpose::Cache),
             (purpose, _) => purpose,
         }
     }
@@ -140,7 +141,7 @@ pub(crate) struct Load {
     /// The size of the data set over all shards, in bytes.
     pub(super) data_bytes: u64,
     pub(super) purpose: Option<Purpose>,
-    profile: Option<SizingProfile>,
+    pub(super) profile: SizingProfile,
     pub(super) growth_percent: u16,
     /// The write rate of one master.
     pub(super) writes: Writes,
@@ -173,7 +174,9 @@ pub(crate) enum LoadError {
     UnsuitableEvictionPolicy(Purpose),
     #[error("--persistence: a queue keeps its jobs in an append-only file; write aof or both")]
     UnsuitablePersistence,
-    #[error("this profile refuses a master with replicas and no persistence; add --persistence rdb")]
+    #[error(
+        "a master without persistence comes back empty, and wipes its replicas; add --persistence rdb, or --profile cache"
+    )]
     MasterWithoutPersistence,
 }
 
@@ -210,22 +213,12 @@ impl Load {
     pub(super) fn pod_count(&self) -> u64 {
         u64::from(self.shards) * (1 + u64::from(self.replicas))
     }
-
-    /// Returns the profile that the user gave, or else a profile that the load can pass: `production` requires
-    /// persistence, and `cache` requires eviction.
-    pub(super) fn given_or_inferred_profile(&self) -> SizingProfile {
-        self.profile.unwrap_or(match self.persistence {
-            PersistenceKind::None if self.policy == "noeviction" => SizingProfile::Baseline,
-            PersistenceKind::None => SizingProfile::Cache,
-            _ => SizingProfile::Production,
-        })
-    }
 }
 
 fn choose_persistence(input: &LoadInput, topology: TopologyKind) -> Result<PersistenceKind, LoadError> {
     let purpose = input.given_purpose_or_cache_from_profile();
     let must_persist =
-        matches!(input.profile, Some(SizingProfile::Production | SizingProfile::Resilient | SizingProfile::Bounded))
+        matches!(input.profile, SizingProfile::Production | SizingProfile::Resilient | SizingProfile::Bounded)
             && matches!(topology, TopologyKind::Replication | TopologyKind::Sentinel);
     match (input.persistence, purpose) {
         (Some(persistence), Some(purpose)) if !is_persistence_suitable(purpose, persistence) => {

@@ -76,7 +76,7 @@ impl RecommendedSizes {
         let mut beside = demand.parts(maxmemory);
         let mut peak = demand.peak(maxmemory);
         let mut needed = demand.smallest_limit_for_maxmemory(maxmemory, Ratio::GUIDE);
-        if load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers() {
+        if load.profile.reserves_for_full_fork_and_limits_buffers() {
             let forks = if beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
             peak = u64::try_from(forks.smallest_limit_for_maxmemory(maxmemory)).unwrap_or(peak);
             needed = peak;
@@ -149,7 +149,7 @@ impl RecommendedSizes {
     pub(super) fn format_output_buffer_limits_if_resilient(&self) -> String {
         let mut limits = Vec::new();
         for (class, buffer) in [("replica", OutputBufferClass::Replica), ("pubsub", OutputBufferClass::Subscriber)] {
-            if self.load.given_or_inferred_profile().reserves_for_full_fork_and_limits_buffers()
+            if self.load.profile.reserves_for_full_fork_and_limits_buffers()
                 && buffer.needs_directive_under_limit(self.limit)
             {
                 limits.push(format!("{class} {}", buffer.format_directive_value(self.limit)));

@@ -110,7 +110,7 @@ fn a_replica_in_another_workload_gets_room_for_its_master() {
 #[test]
 fn a_small_limit_gets_the_whole_command_and_the_cost_of_its_restart() {
     let entry = plan_under(&policies("bounded"), &super::stateful_set(1), server(0, 60));
-    assert_eq!(resize_command(&entry), "plimsoll fix . --workload shop/a --memory 256Mi --profile bounded");
+    assert_eq!(resize_command(&entry), "plimsoll fix . --workload shop/a --memory 512Mi");
     assert!(entry.describe_restart().unwrap().contains("its data is lost"));
 }
 

@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::diagnostics::warn_of_unknown_rulesets;
 use super::policies::WriteToArg;
-use crate::policy::{InstallationDefaults, MemorySize, PROFILE_NAMES, Ruleset};
+use crate::policy::{DefaultMemory, InstallationDefaults, PROFILE_NAMES, Ruleset};
 
 /// The settings of the webhook that the policies are for.
 #[derive(Debug, Args)]
@@ -18,9 +18,9 @@ pub(crate) struct DefaultsArgs {
     /// Where that installation writes its fixes.
     #[arg(long, value_name = "PLACE", value_enum)]
     write_to: Option<WriteToArg>,
-    /// The memory limit that this installation gives a new server that names no memory.
+    /// The memory limit that this installation gives a new server that names no memory, or `none`.
     #[arg(long, value_name = "SIZE")]
-    default_memory: Option<MemorySize>,
+    default_memory: Option<DefaultMemory>,
 }
 
 impl DefaultsArgs {

@@ -9,11 +9,13 @@ use crate::policy::Action;
 use crate::report::Gate;
 use crate::rules::Severity;
 
+const DEFAULT_THRESHOLD: SeverityArg = SeverityArg::Medium;
+
 /// Which findings fail a run.
 #[derive(Debug, Args)]
 pub(crate) struct GateArgs {
     /// The lowest severity that makes the exit code 11 (info), 12 (low), 13 (medium) or 14 (high).
-    #[arg(long, value_name = "LEVEL", value_enum, default_value_t = SeverityArg::Low)]
+    #[arg(long, value_name = "LEVEL", value_enum, default_value_t = DEFAULT_THRESHOLD)]
     threshold: SeverityArg,
     /// Make the exit code follow what admission does, whatever the severity.
     #[arg(long, value_name = "ACTION", value_enum, conflicts_with = "threshold")]
@@ -21,9 +23,9 @@ pub(crate) struct GateArgs {
 }
 
 impl GateArgs {
-    /// Returns the failure threshold that `check` uses without flags: the one in plimsoll.toml, or else `low`.
+    /// Returns the failure threshold that `check` uses without flags: the one in plimsoll.toml, or else `medium`.
     pub(crate) fn threshold_from_settings_file(settings: &Settings) -> Gate {
-        Self { threshold: settings.file.threshold.unwrap_or(SeverityArg::Low), fail_on: settings.file.fail_on }
+        Self { threshold: settings.file.threshold.unwrap_or(DEFAULT_THRESHOLD), fail_on: settings.file.fail_on }
             .failure_threshold()
     }
 

@@ -12,10 +12,9 @@ use super::settings::{ExplicitArguments, Settings};
 use super::text_file::{self, POLICY_FILE_DESCRIPTION};
 use crate::cli::failure::CliError;
 use crate::kubernetes::{is_dns_label, quote_for_shell};
-use crate::policy::{self, EnforceLabel, ImageAlias, InstallationDefaults, MemorySize, Policies, Ruleset};
-
-/// The profile that `init` chooses.
-pub(crate) const RECOMMENDED_PROFILE: &str = "bounded";
+use crate::policy::{
+    self, DEFAULT_PROFILE, DefaultMemory, EnforceLabel, ImageAlias, InstallationDefaults, Policies, Ruleset,
+};
 
 /// Which policies hold. The flag wins over its environment variable.
 #[derive(Debug, Clone, Args, Serialize)]
@@ -24,7 +23,7 @@ pub(crate) struct PolicyArgs {
     /// The built-in profile to check against: baseline, bounded, production, resilient or cache.
     ///
     /// `serve` uses it where no RedisPolicy of the cluster matches.
-    #[arg(long, env = "PLIMSOLL_PROFILE", value_name = "NAME", default_value = "baseline")]
+    #[arg(long, env = "PLIMSOLL_PROFILE", value_name = "NAME", default_value = DEFAULT_PROFILE)]
     profile: String,
     /// A file with RedisPolicy objects to use (docs/policies.md); may be repeated.
     ///
@@ -43,12 +42,13 @@ pub(crate) struct PolicyArgs {
     #[arg(long, env = "PLIMSOLL_WRITE_TO", value_name = "PLACE", value_enum)]
     #[serde(skip_serializing_if = "Option::is_none")]
     write_to: Option<WriteToArg>,
-    /// The memory limit of a new server that names no memory, such as 512Mi.
+    /// The memory limit of a new server that names no memory, such as 1Gi, or `none`.
     ///
-    /// It counts under every policy. A LimitRange comes first, and a server over existing data gets no default.
+    /// Without it, bounded and resilient give 512Mi, and the other profiles none. If given, it counts under every policy.
+    /// A LimitRange comes first, and a server over existing data gets no default.
     #[arg(long, env = "PLIMSOLL_DEFAULT_MEMORY", value_name = "SIZE")]
     #[serde(skip_serializing_if = "Option::is_none")]
-    default_memory: Option<MemorySize>,
+    default_memory: Option<DefaultMemory>,
     /// A private image and the public one that it is a copy of, as in registry.example.com/redis=redis; may be repeated.
     #[arg(long, env = "PLIMSOLL_IMAGE_LIKE", value_name = "IMAGE=PUBLIC", value_delimiter = ',')]
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -123,7 +123,7 @@ impl PolicyArgs {
     pub(crate) fn format_as_cli_options(&self) -> String {
         let mut options =
             Vec::from_iter(self.ruleset.map(|pin| format!(" --ruleset {}", Ruleset::in_force(Some(pin)))));
-        if self.profile != "baseline" {
+        if self.profile != DEFAULT_PROFILE {
             options.push(format!(" --profile {}", quote_for_shell(&self.profile)));
         }
         if matches!(self.write_to, Some(WriteToArg::Pods)) {
@@ -138,12 +138,12 @@ impl PolicyArgs {
         options.concat()
     }
 
-    /// Formats the options that choose the rules, plus `--profile baseline` and `--no-config` if given, which override
-    /// plimsoll.toml.
+    /// Formats the options that choose the rules, plus the default profile and `--no-config` if given, which override
+    /// plimsoll.toml and the installed webhook.
     pub(crate) fn format_as_cli_options_with_file_overrides(&self, given: &ExplicitArguments) -> String {
         let mut options = self.format_as_cli_options();
-        if self.profile == "baseline" && given.contains("profile") {
-            options.push_str(" --profile baseline");
+        if self.profile == DEFAULT_PROFILE && given.contains("profile") {
+            options = format!("{options} --profile {DEFAULT_PROFILE}");
         }
         if given.contains("no_config") {
             options.push_str(" --no-config");
@@ -169,13 +169,7 @@ impl PolicyArgs {
         Ok(merged)
     }
 
-    /// Returns these flags with the profile and the ruleset that `init` chooses, unless the user has given others.
-    pub(crate) fn with_defaults_of_init(&self, given: &ExplicitArguments) -> Self {
-        let profile = if given.contains("profile") { &self.profile } else { RECOMMENDED_PROFILE };
-        Self { profile: profile.to_owned(), ruleset: self.ruleset.or(Some(Ruleset::CURRENT)), ..self.clone() }
-    }
-
-    /// Describes the chosen policies for messages, such as `profile baseline`.
+    /// Describes the chosen policies for messages, such as `profile bounded`.
     pub(crate) fn describe_policy_source(&self) -> String {
         let files: Vec<String> = self.policy.iter().map(|path| path.display().to_string()).collect();
         let mut name =

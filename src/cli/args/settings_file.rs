@@ -14,7 +14,9 @@ use super::text_file;
 use crate::cli::failure::CliError;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Capabilities, Excludes, PathBoundary, UserChartValues, normalize_path_lexically};
-use crate::policy::{IgnoredRule, ImageAlias, InstallationDefaults, MemorySize, Policies, PurposeDeclaration, Ruleset};
+use crate::policy::{
+    DefaultMemory, IgnoredRule, ImageAlias, InstallationDefaults, Policies, PurposeDeclaration, Ruleset,
+};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
 use crate::yaml::Position;
@@ -27,7 +29,7 @@ pub(crate) struct SettingsFile {
     pub(crate) profile: Option<String>,
     pub(crate) policy: Vec<PathBuf>,
     pub(crate) ruleset: Option<Ruleset>,
-    pub(crate) default_memory: Option<MemorySize>,
+    pub(crate) default_memory: Option<DefaultMemory>,
     pub(crate) threshold: Option<SeverityArg>,
     pub(crate) fail_on: Option<FailOn>,
     pub(crate) strict: bool,
@@ -308,7 +310,7 @@ fn parse_toml<T: DeserializeOwned>(text: &str) -> Result<T, SpannedSettingsError
     })
 }
 
-fn parse_default_memory(written: Option<Spanned<String>>) -> Result<Option<MemorySize>, SpannedSettingsError> {
+fn parse_default_memory(written: Option<Spanned<String>>) -> Result<Option<DefaultMemory>, SpannedSettingsError> {
     let Some(written) = written else { return Ok(None) };
     match written.get_ref().parse() {
         Ok(size) => Ok(Some(size)),

@@ -5,16 +5,18 @@ use std::path::{Path, PathBuf};
 use regex::Regex;
 
 use super::new_file::NewFile;
-use super::questions::OFFERED_MEMORY;
 use super::questions::print_indented;
 use crate::cli::args::diagnostics::warn_of_unknown_rulesets;
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;
 use crate::manifests::{PathBoundary, find_all_as_plain_files, quote_toml_string, read_file_unless_too_large};
-use crate::policy::Ruleset;
+use crate::policy::{DEFAULT_PROFILE, Ruleset};
 use crate::report::format_count_with_noun;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
+
+const WRITE_TO_PODS: &str =
+    "\n# Argo CD takes a patched workload for drift, which this avoids (docs/tools.md).\nwriteTo: pods\n";
 
 const APPLICATION_KIND: &str = r#"(?m)^[^#\n]*\bkind["']?: *["']?Application(Set)?\b"#;
 
@@ -24,40 +26,30 @@ pub(super) fn write_helm_values(file: &NewFile, settings: &Settings, repository_
     warn_of_unknown_rulesets(settings.file.ruleset);
     let ruleset = settings.file.ruleset.map(|pin| Ruleset::in_force(Some(pin)).to_string());
     let application = find_argo_application_file(settings, repository_root);
-    let write_to = if application.is_some() { "pods" } else { "workload" };
-    let default_memory = match settings.file.default_memory {
-        Some(size) => format!("defaultMemory: {size}"),
-        None => format!("# defaultMemory: {OFFERED_MEMORY}"),
-    };
+    let mut shared = vec![format!("ruleset: \"{}\"", ruleset.as_deref().unwrap_or_default())];
+    if profile != DEFAULT_PROFILE {
+        shared.push(format!("profile: {profile}"));
+    }
+    shared.extend(settings.file.default_memory.map(|size| format!("defaultMemory: {size}")));
+    let write_to = if application.is_some() { WRITE_TO_PODS } else { "" };
     let text = format!(
         "\
-# Values for Plimsoll's Helm chart.
-
-# observe only logs, and enforce acts in all namespaces. `plimsoll audit -A` forecasts what it would refuse.
-mode: observe
-# To enforce one namespace at a time, keep observe, set this value, and give each namespace the label.
-# enforceLabel: plimsoll.dev/mode=enforce
+# Values for Plimsoll's Helm chart. They leave the mode alone: upgrade with --reset-then-reuse-values to keep it.
 
 # Keep these as in plimsoll.toml, so that the webhook and `plimsoll check` agree.
-ruleset: \"{}\"
-profile: {profile}
-{default_memory}
-
-# workload or pods. Argo CD takes a patched workload for drift, which pods avoids (docs/tools.md).
-writeTo: {write_to}
-
-# Whoever may write in Plimsoll's namespace can lift a denial, with the command that it prints.
-exceptions:
-  enabled: true
 {}
+{write_to}{}
 # The webhook does not read plimsoll.toml. Purposes reach it as the annotation plimsoll.dev/purpose,
 # which `plimsoll fix` writes into your manifests (with --unsafe where that restarts Pods).
 ",
-        ruleset.as_deref().unwrap_or_default(),
+        shared.join("\n"),
         format_images_section(settings)
     );
     let ruleset = ruleset.map_or("no ruleset".to_owned(), |ruleset| format!("ruleset {ruleset}"));
-    let mut summary = format!("mode observe, {ruleset}, profile {profile}, writeTo {write_to}");
+    let mut summary = format!("{ruleset}, profile {profile}");
+    if application.is_some() {
+        summary.push_str(", writeTo pods");
+    }
     if !settings.file.images.is_empty() {
         summary = format!("{summary}, {}", format_count_with_noun(settings.file.images.len(), "image"));
     }

@@ -24,9 +24,8 @@ use self::gate::{ComparisonCoverage, PathExclusions};
 use self::images::PrivateImages;
 use self::new_file::NewFile;
 use self::questions::{Prompter, print_indented, print_paragraph};
-use self::servers::{DiscoveredServer, PurposeFlag, describe_profile_memory_cost, scan_repository};
+use self::servers::{DiscoveredServer, PurposeFlag, scan_repository};
 use super::args::diagnostics::warn_of_unknown_rulesets;
-use super::args::policies::RECOMMENDED_PROFILE;
 use super::args::project::ProjectArgs;
 use super::args::settings::{SETTINGS_FILE_NAME, Settings};
 use super::args::text_file;
@@ -34,7 +33,7 @@ use super::failure::CliError;
 use super::output::print_to_stdout;
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{find_repository_root, parent_folder};
-use crate::policy::{ImageAlias, MemorySize, PROFILE_NAMES, Ruleset};
+use crate::policy::{DEFAULT_PROFILE, DefaultMemory, ImageAlias, PROFILE_NAMES, Ruleset};
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -52,9 +51,9 @@ pub(crate) struct InitCommand {
     /// baseline, bounded (the default), production, resilient or cache.
     #[arg(long, value_name = "NAME", value_parser = PROFILE_NAMES, hide_possible_values = true)]
     profile: Option<String>,
-    /// The memory limit of a new server that names none; 512Mi by default.
+    /// The memory limit of a new server that names none, or `none`; by default 512Mi under bounded and resilient.
     #[arg(long, value_name = "SIZE")]
-    default_memory: Option<MemorySize>,
+    default_memory: Option<DefaultMemory>,
     /// Declare a cache, queue or store, as in jobs/redis=queue.
     ///
     /// It may be repeated. A purpose alone is for each server whose purpose is neither declared nor inferred.
@@ -167,7 +166,7 @@ impl InitCommand {
             "profile"
         } else if self.ruleset.is_some() && self.ruleset != stored.ruleset {
             "ruleset"
-        } else if self.default_memory.is_some() && self.default_memory != stored.default_memory {
+        } else if self.default_memory.is_some_and(|named| named.0 != stored.default_memory_in_force()) {
             "default-memory"
         } else if !self.purpose.is_empty() {
             "purpose"
@@ -207,19 +206,7 @@ impl InitCommand {
         print_to_stdout(|page| survey.write_server_list(page))?;
         let images = PrivateImages::ask_to_confirm_guesses(&self.image_like, &survey.guessed_aliases, &mut questions)?;
         questions.ask_purposes(&mut survey.servers)?;
-        let offered = self.profile.as_deref().unwrap_or(RECOMMENDED_PROFILE);
-        if [RECOMMENDED_PROFILE, "resilient"].contains(&offered) {
-            print_paragraph("")?;
-            print_paragraph(&describe_profile_memory_cost(offered, &survey.servers))?;
-        }
-        let profile = match &self.profile {
-            Some(profile) => profile.as_str(),
-            None => questions.ask_profile(RECOMMENDED_PROFILE)?,
-        };
-        let default_memory = match self.default_memory {
-            Some(size) => Some(size),
-            None => questions.ask_default_memory()?,
-        };
+        let (profile, default_memory) = (self.profile.as_deref().unwrap_or(DEFAULT_PROFILE), self.default_memory);
         print_paragraph("")?;
         let shared = settings_text::WebhookSettings { ruleset, profile, default_memory };
         let text = settings_text::format_plimsoll_toml(

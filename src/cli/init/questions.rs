@@ -6,22 +6,11 @@ use super::servers::DiscoveredServer;
 use crate::cli::failure::CliError;
 use crate::cli::output::{print_bytes, print_to_stdout};
 use crate::kubernetes::to_printable_line;
-use crate::policy::{MemorySize, PROFILE_NAMES};
-
-/// The value of `default-memory` unless the user chooses another.
-pub(super) const OFFERED_MEMORY: &str = "512Mi";
 
 const PURPOSES: &str = "
 A cache evicts keys when it is full. A store (sessions, locks, data) drops
 nothing. A queue drops nothing, and must keep its jobs through a restart.
 Enter leaves a purpose undeclared; Ctrl-D skips all remaining questions.
-";
-
-const PROFILES: &str = "  baseline    repairs what is safe, and mostly warns of the rest
-  bounded     bounds every new server's memory, or refuses it; warns of the rest
-  production  also refuses what risks data, or leaves a server open
-  resilient   refuses like production, and reserves memory like bounded
-  cache       makes servers evict keys, unless they are known to need them
 ";
 
 /// Asks the user questions on the terminal, or returns the defaults if the run is not interactive.
@@ -56,28 +45,6 @@ impl Prompter {
                 self.ask_choice(&question, &["cache", "queue", "store"])?.and_then(|choice| choice.parse().ok());
         }
         Ok(())
-    }
-
-    pub(super) fn ask_profile(&mut self, default: &'static str) -> Result<&'static str, CliError> {
-        if self.is_interactive {
-            print_bytes(PROFILES.as_bytes())?;
-        }
-        Ok(self.ask_choice(&format!("Which profile? [{default}]"), &PROFILE_NAMES)?.unwrap_or(default))
-    }
-
-    pub(super) fn ask_default_memory(&mut self) -> Result<Option<MemorySize>, CliError> {
-        let question =
-            format!("Which memory limit does a new server get if it names none: a size, or `none`? [{OFFERED_MEMORY}]");
-        while let Some(answer) = self.ask_and_read_line(&question)? {
-            if answer.eq_ignore_ascii_case("none") {
-                return Ok(None);
-            }
-            match answer.parse() {
-                Ok(size) => return Ok(Some(size)),
-                Err(advice) => print_paragraph(&format!("That is no limit: {advice}. Or press Enter."))?,
-            }
-        }
-        Ok(OFFERED_MEMORY.parse().ok())
     }
 
     /// Asks until the answer is one of `choices`; `None` if the answer is empty. Abbreviations are not accepted,

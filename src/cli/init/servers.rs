@@ -13,11 +13,7 @@ use crate::manifests::{
 use crate::policy::{ImageAlias, Policies};
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::report::{Page, format_count_with_noun};
-use crate::rules::maxmemory::size;
-use crate::rules::{Derivation, DeriveMethod};
-use crate::workload::{Workload, guess_public_image_behind_private_copy, split_repository_and_tag};
-
-const EXAMPLE_LIMIT: u64 = 1 << 30;
+use crate::workload::{guess_public_image_behind_private_copy, split_repository_and_tag};
 
 /// The Redis servers, charts and images that `init` found in the repository.
 pub(super) struct RepositoryScan {
@@ -46,15 +42,6 @@ pub(super) struct DiscoveredServer {
     pub(super) detected_purpose: Option<KnownPurpose>,
     /// The purpose that the user gave to `init`, with `--purpose` or at the prompt.
     pub(super) chosen_purpose: Option<Purpose>,
-    maxmemory_estimate: Option<MaxmemoryEstimate>,
-}
-
-/// A memory limit and the maxmemory derived from it, by default and under the `resilient` profile, all in bytes.
-struct MaxmemoryEstimate {
-    limit: u64,
-    limit_text: String,
-    usual: u64,
-    resilient: u64,
 }
 
 /// The value of `--purpose`.
@@ -195,7 +182,6 @@ impl DiscoveredServer {
             needs_file: object.namespace.is_empty(),
             detected_purpose: manifest.find_purpose(policies),
             chosen_purpose: None,
-            maxmemory_estimate: MaxmemoryEstimate::for_workload(&manifest.workload),
         }
     }
 
@@ -236,53 +222,6 @@ impl fmt::Display for DiscoveredServer {
         }
         formatter.write_str(&self.namespaced_name())?;
         if self.needs_file { write!(formatter, " in {}", self.file) } else { Ok(()) }
-    }
-}
-
-/// Explains how much maxmemory `profile` gives up by reserving memory as `resilient` does. The figures are for the
-/// server with the highest memory limit, or for an example if no server has a limit.
-pub(super) fn describe_profile_memory_cost(profile: &str, servers: &[DiscoveredServer]) -> String {
-    let gain = format!("The profile {profile} leaves room for snapshots and slow clients, which costs memory");
-    let sized =
-        servers.iter().filter_map(|server| Some((server.namespaced_name(), server.maxmemory_estimate.as_ref()?)));
-    let largest = sized.max_by_key(|(_, capacity)| capacity.limit);
-    let example = MaxmemoryEstimate::from_memory_limit(EXAMPLE_LIMIT, "1Gi".to_owned(), |derivation| {
-        derivation.maxmemory(EXAMPLE_LIMIT)
-    });
-    let Some((name, capacity)) =
-        largest.or(example.as_ref().map(|capacity| ("a server that saves".to_owned(), capacity)))
-    else {
-        return format!("{gain}.");
-    };
-    format!(
-        "{gain}: with a limit of {}, {name} may hold {} of data instead of {}.",
-        capacity.limit_text,
-        size::format_redis_size(capacity.resilient),
-        size::format_redis_size(capacity.usual)
-    )
-}
-
-impl MaxmemoryEstimate {
-    fn for_workload(workload: &Workload) -> Option<Self> {
-        let server = workload.servers().next()?;
-        let limit = server.memory.limit_bytes()?;
-        Self::from_memory_limit(limit, server.memory.limit_text()?, |derivation| {
-            derivation.maxmemory_for(workload, server, limit)
-        })
-    }
-
-    fn from_memory_limit(
-        limit: u64,
-        limit_text: String,
-        derive_maxmemory: impl Fn(Derivation) -> Option<u64>,
-    ) -> Option<Self> {
-        let usual = Derivation::default();
-        Some(Self {
-            limit,
-            limit_text,
-            usual: derive_maxmemory(usual)?,
-            resilient: derive_maxmemory(Derivation { method: DeriveMethod::Resilient, ..usual })?,
-        })
     }
 }
 

@@ -5,18 +5,17 @@ use std::path::Path;
 use super::charts::ChartPairing;
 use super::gate::PathExclusions;
 use super::images::PrivateImages;
-use super::questions::OFFERED_MEMORY;
 use super::servers::DiscoveredServer;
 use crate::kubernetes::to_printable_line;
 use crate::manifests::{SettingsChartEntry, quote_toml_string};
-use crate::policy::{MemorySize, Ruleset};
+use crate::policy::{DEFAULT_PROFILE, DefaultMemory, Ruleset};
 use crate::purpose::Purpose;
 
 /// The settings that plimsoll.toml shares with the webhook.
 pub(super) struct WebhookSettings<'a> {
     pub(super) ruleset: Ruleset,
     pub(super) profile: &'a str,
-    pub(super) default_memory: Option<MemorySize>,
+    pub(super) default_memory: Option<DefaultMemory>,
 }
 
 pub(super) fn format_plimsoll_toml(
@@ -28,21 +27,15 @@ pub(super) fn format_plimsoll_toml(
     servers: &[DiscoveredServer],
 ) -> String {
     let WebhookSettings { ruleset, profile, default_memory } = settings;
-    let default_memory = match default_memory {
-        Some(size) => format!("default-memory = \"{size}\""),
-        None => format!("# default-memory = \"{OFFERED_MEMORY}\""),
-    };
-    let mut sections = vec![
-        format!(
-            "# The rules in force. An upgrade of Plimsoll enforces no new ones until you raise this.\nruleset = \"{ruleset}\""
-        ),
-        format!(
-            "# baseline, bounded, production, resilient or cache. `plimsoll explain profiles` compares them.\nprofile = \"{profile}\""
-        ),
-        format!("# The memory limit of a new server that names none.\n{default_memory}"),
-        "# The lowest severity that fails `plimsoll check`: info, low, medium or high.\nthreshold = \"medium\""
-            .to_owned(),
-    ];
+    let mut sections = vec![format!(
+        "# The rules in force. An upgrade of Plimsoll enforces no new ones until you raise this.\nruleset = \"{ruleset}\""
+    )];
+    if *profile != DEFAULT_PROFILE {
+        sections.push(format!("# `plimsoll explain profiles` compares the profiles.\nprofile = \"{profile}\""));
+    }
+    if let Some(size) = default_memory {
+        sections.push(format!("# The memory limit of a new server that names none.\ndefault-memory = \"{size}\""));
+    }
     if !chart_folders.is_empty() {
         let folders: Vec<String> =
             chart_folders.iter().map(|folder| quote_toml_string(&folder.to_string_lossy())).collect();

@@ -13,7 +13,7 @@ use crate::cli::args::outputs::DifferenceOutputArgs;
 use crate::cli::args::settings::ExplicitArguments;
 use crate::cli::args::threshold::exit_code_for_severity;
 use crate::cli::failure::CliError;
-use crate::report::{Difference, SavedGate};
+use crate::report::Difference;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -46,11 +46,7 @@ impl DiffReportsCommand {
         let difference = Difference::new(old, new);
         let saved = new.diff_gate;
         let is_given = self.given.contains("threshold") || self.given.contains("fail_on");
-        let gate = if is_given {
-            self.gate.failure_threshold()
-        } else {
-            saved.map_or(self.gate.failure_threshold(), SavedGate::to_gate)
-        };
+        let gate = if is_given { self.gate.failure_threshold() } else { saved.unwrap_or_default().to_gate() };
         // The text output already begins with these warnings, so they are printed separately only for other formats.
         if !outputs.prints_full_text_to_stdout() {
             new.list_comparability_warnings(old).into_iter().for_each(print_note);

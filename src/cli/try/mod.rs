@@ -39,11 +39,7 @@ impl TryCommand {
     pub(crate) fn run(self) -> Result<ExitCode, CliError> {
         let is_demo = !self.input.has_path_arguments();
         let settings = if is_demo { self.input.settings_without_file() } else { self.input.load_settings()? };
-        let policy_args = if is_demo {
-            self.policies.with_defaults_of_init(&settings.given)
-        } else {
-            self.policies.with_defaults_from_settings(&settings)?
-        };
+        let policy_args = self.policies.with_defaults_from_settings(&settings)?;
         let policies = policy_args.load_policies()?;
         let run_settings = settings.run_settings_with_their_sources(&policies);
         let policies_name =
@@ -65,11 +61,7 @@ impl TryCommand {
             }
         });
         let options = policy_args.format_as_cli_options_with_file_overrides(&settings.given);
-        print_text(&TrialWithSettings {
-            trial: &trial,
-            advice: run_settings.advise_better_defaults(),
-            options: &options,
-        })?;
+        print_text(&TrialWithSettings { trial: &trial, options: &options })?;
         match tried {
             Ok(true) => Ok(ExitCode::SUCCESS),
             Ok(false) => Ok(ExitCode::from(EXIT_NO_OBJECTS)),

@@ -14,7 +14,7 @@ use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{quote_for_shell, string_in_map};
-use crate::policy::{Action, Policies};
+use crate::policy::{Action, DEFAULT_PROFILE, Policies};
 use crate::purpose::PURPOSE;
 use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
 
@@ -162,7 +162,7 @@ fn format_command_to_show_findings(policies: &Policies, review: &Review, will_be
         "plimsoll check PATH".to_owned()
     };
     let defaults = policies.installation_defaults();
-    if defaults.profile != "baseline" {
+    if defaults.profile != DEFAULT_PROFILE {
         command = format!("{command} --profile {}", defaults.profile);
     }
     command

@@ -15,7 +15,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::action::Action;
 use crate::policy::custom_rules::{self};
 use crate::policy::model::{FindingActions, Policy, RuleSetting};
-use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
+use crate::policy::profiles::{PROFILE_NAMES, PROFILES, default_memory_of_profile};
 use crate::rules::{self, Derivation, DeriveMethod, RuleInfo, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, format_did_you_mean_or_choices};
 
@@ -44,7 +44,8 @@ fn read_profile(name: &str) -> Result<Policy, Diagnostics> {
         Some(Policy::new_without_rules(name)),
         &mut diagnostics,
     );
-    policy.ok_or_else(|| Diagnostics(document.add_spans_and_sort_diagnostics(diagnostics)))
+    let policy = policy.ok_or_else(|| Diagnostics(document.add_spans_and_sort_diagnostics(diagnostics)))?;
+    Ok(Policy { default_memory: default_memory_of_profile(name), ..policy })
 }
 
 /// Returns an error if `policy` has the same name or priority as one of `loaded_policies`.
@@ -116,7 +117,7 @@ fn build_policy_from_spec_on_top_of_profile(
         on_error: spec.on_error.unwrap_or(base.on_error),
         on_budget: spec.on_budget.unwrap_or(base.on_budget),
         on_recovery: spec.on_recovery.unwrap_or(base.on_recovery),
-        default_memory: None,
+        default_memory: base.default_memory,
         rules: base.rules,
         ruleset: None,
         custom: Vec::new(),

@@ -1,5 +1,5 @@
 //! Decides whether `report diff` reuses the threshold of a stored report. A pipeline whose reports name no ruleset, or
-//! one below 0.6, relies on the default threshold of `report diff`.
+//! one below 0.6, relies on the threshold `low`.
 
 use super::sections::Sections;
 use crate::report::settings::SavedGate;

@@ -123,10 +123,8 @@ pub(in crate::report) fn list_undercount_warnings(
     unknown_fact_count: usize,
 ) -> Vec<&'static str> {
     let mut caveats = Vec::new();
-    if settings.and_then(RunSettings::advise_better_defaults).is_some() {
-        caveats.push("These settings miss some servers that can lose data.");
-    } else if settings.is_some_and(RunSettings::can_miss_data_loss_risks) {
-        caveats.push("These settings miss some servers that can lose data: check or audit with --profile bounded.");
+    if settings.is_some_and(RunSettings::can_miss_data_loss_risks) {
+        caveats.push("The profile baseline misses some servers that can lose data.");
     }
     if unknown_fact_count > 0 {
         caveats.push("Some facts are unknown, so more workloads may lose data or be refused.");

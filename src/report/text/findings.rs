@@ -390,11 +390,7 @@ impl Page<'_> {
     }
 
     pub(crate) fn write_run_settings(&mut self, settings: &RunSettings) -> io::Result<()> {
-        self.write_wrapped(&settings.describe_as_sentence(), 0)?;
-        match settings.advise_better_defaults() {
-            Some(advice) => self.write_wrapped(advice, 0),
-            None => Ok(()),
-        }
+        self.write_wrapped(&settings.describe_as_sentence(), 0)
     }
 
     fn write_summary(&mut self, text: &ReportText) -> io::Result<()> {

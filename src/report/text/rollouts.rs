@@ -10,7 +10,6 @@ use crate::report::RunReport;
 use crate::report::page::{BOLD, Page, format_count_with_noun};
 use crate::report::refusals::{
     DeniedCreation, RECREATION_RISK, describe_denied_creation_total, describe_denied_creations_by_rule,
-    suggest_bounded_profile,
 };
 use crate::report::rollout::REQUEST_LOWERED_MESSAGE;
 use crate::rules::maxmemory::size;
@@ -133,9 +132,6 @@ impl Page<'_> {
         }
         if !refusals.is_empty() {
             self.write_wrapped(RECREATION_RISK, 2)?;
-        }
-        if let Some(offer) = suggest_bounded_profile(refusals) {
-            self.write_wrapped(&offer, 2)?;
         }
         writeln!(self.out)
     }

@@ -113,10 +113,10 @@ fn default_memory_applies_on_create_and_survives_changes_of_the_flag() {
     assert_answer(&created, true, &["the default limit 512Mi holds 238mb of data"]);
 
     // Neither a lower default nor its removal takes memory from the server.
-    for (step, option) in [None, Some("--default-memory=128Mi"), Some("--mode=enforce")].into_iter().enumerate() {
+    for (step, option) in [None, Some("--default-memory=128Mi"), Some("--default-memory=none")].into_iter().enumerate()
+    {
         if let Some(option) = option {
-            webhook
-                .restart(Serve::from(TestSettings { default_memory: None, ..SETTINGS }).flags(&[option]), &namespace);
+            webhook.restart(Serve::from(SETTINGS).flags(&[option]), &namespace);
         }
         manifest[0]["spec"]["template"]["metadata"]["annotations"] = json!({"step": step.to_string()});
         send(cluster, Tool::ClientSide, &namespace, &manifest).done();
@@ -154,7 +154,7 @@ fn default_memory_is_not_applied_with_a_limit_range_or_existing_data() {
 #[test]
 fn a_new_claim_that_binds_at_once_lifts_no_refusal() {
     let Some(cluster) = with_controllers("the profile bounded") else { return };
-    let webhook = Webhook::start(cluster, "no-default", TestSettings { default_memory: None, ..SETTINGS });
+    let webhook = Webhook::start(cluster, "no-default", SETTINGS.without_default_memory());
     let namespace = webhook.namespace("bound-at-once");
     cluster.create(&namespace, &claim());
     cluster.bind_claim(&namespace, "votes");

@@ -119,8 +119,7 @@ fn lines_of_a_denial_cover_the_request_of_the_whole_pod() {
 #[test]
 fn denial_of_a_chart_names_the_subchart_and_the_default() {
     let Some(cluster) = with_controllers("denial_of_a_chart_names_the_subchart_and_the_default") else { return };
-    let webhook =
-        Webhook::start(cluster, "unsized", TestSettings { default_memory: None, ..TestSettings::recommended() });
+    let webhook = Webhook::start(cluster, "unsized", TestSettings::recommended().without_default_memory());
     let team = Team { cluster: webhook.cluster, namespace: webhook.namespace("second-day-subchart") };
     let denial =
         team.refuses(&second_day("aliased-subchart"), "Helm values, where the key may stand below a subchart's name");

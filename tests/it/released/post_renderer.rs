@@ -16,7 +16,7 @@ fn output_is_as_recorded() {
     for release in RELEASES.into_iter().skip_while(|release| *release != RELEASE_0_3) {
         manifests.extend(files_in(&file_of(release, "manifests")).iter().map(read));
     }
-    let answer = fix_stream(&["--no-config", "--profile", "bounded"], manifests.join("---\n"));
+    let answer = fix_stream(&["--no-config"], manifests.join("---\n"));
     assert_eq!(answer.code, 0, "{}", answer.err);
     let is_released = RELEASED_RULESETS.contains(&NEWEST_RULESET);
     if !is_released && std::env::var_os("PLIMSOLL_BLESS").is_some() {

@@ -23,28 +23,37 @@ pub(crate) const LAW_SETTINGS: [TestSettings; 4] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct TestSettings {
     pub(crate) profile: &'static str,
+    /// The value of `--default-memory`, such as `none`; `None` leaves it to the profile.
     pub(crate) default_memory: Option<&'static str>,
     /// The only rules that are on; `None` for the whole profile.
     pub(crate) rules: Option<&'static [&'static str]>,
 }
 
 impl TestSettings {
-    /// What `plimsoll init` writes.
+    /// What applies without a setting.
     pub(crate) const fn recommended() -> Self {
-        Self { default_memory: Some("512Mi"), ..Self::profile("bounded") }
+        Self::profile("bounded")
     }
 
     pub(crate) const fn profile(profile: &'static str) -> Self {
         Self { profile, default_memory: None, rules: None }
     }
 
+    pub(crate) const fn without_default_memory(self) -> Self {
+        Self { default_memory: Some("none"), ..self }
+    }
+
+    fn named_profile(self) -> Option<&'static str> {
+        (self.profile != Self::recommended().profile).then_some(self.profile)
+    }
+
     pub(crate) const fn with_only(self, rules: &'static [&'static str]) -> Self {
         Self { rules: Some(rules), ..self }
     }
 
-    /// Returns these settings as flags. Only a policy can choose rules.
+    /// Returns these settings as flags, of which the defaults need none. Only a policy can choose rules.
     pub(crate) fn flags(self) -> Vec<String> {
-        let mut flags = vec![format!("--profile={}", self.profile)];
+        let mut flags = Vec::from_iter(self.named_profile().map(|name| format!("--profile={name}")));
         flags.extend(self.default_memory.map(|size| format!("--default-memory={size}")));
         flags
     }
@@ -52,7 +61,7 @@ impl TestSettings {
     /// Returns the same as lines of plimsoll.toml.
     pub(crate) fn toml(self) -> String {
         let memory = self.default_memory.map(|size| format!("default-memory = \"{size}\"\n")).unwrap_or_default();
-        format!("profile = \"{}\"\n{memory}", self.profile)
+        self.named_profile().map(|name| format!("profile = \"{name}\"\n")).unwrap_or_default() + &memory
     }
 
     /// Returns a RedisPolicy that has these settings beside the fields of `spec`.

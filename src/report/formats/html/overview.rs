@@ -8,9 +8,7 @@ use super::row::WorkloadRow;
 use super::workload::render_with_inline_code;
 use crate::report::combined::SummarisedReport;
 use crate::report::page::format_count_with_noun;
-use crate::report::refusals::{
-    RECREATION_RISK, describe_denied_creation_total, describe_denied_creations_by_rule, suggest_bounded_profile,
-};
+use crate::report::refusals::{RECREATION_RISK, describe_denied_creation_total, describe_denied_creations_by_rule};
 use crate::report::saved::{
     BySeverity, Headroom, SavedFinding, SavedReport, describe_unreadable_redis_inputs, format_time,
 };
@@ -144,7 +142,6 @@ fn render_denied_creations(report: &SavedReport) -> Markup {
         p { strong { (describe_denied_creation_total(refusals, report.workloads.len())) } " with the policies enforced." }
         ul.facts.refusals { @for line in describe_denied_creations_by_rule(refusals) { li { bdi { (line) } } } }
         @if !refusals.is_empty() { p.facts.refusals { (render_with_inline_code(RECREATION_RISK)) } }
-        @if let Some(offer) = suggest_bounded_profile(refusals) { p.refusals { (render_with_inline_code(&offer)) } }
     }
 }
 

@@ -37,9 +37,6 @@ fn write_event(page: &mut Page<'_>, trial_text: &TrialWithSettings, event: &Tria
         TrialEvent::NotReviewed(kinds) => write_counts_of_unreviewed_kinds(page, kinds),
         TrialEvent::Counted(counts) => write_counts(page, *counts),
         TrialEvent::Ended { tried, reviews, took } => {
-            if let Some(advice) = trial_text.advice {
-                write_paragraph(page, advice)?;
-            }
             write_next_steps_and_duration(page, *tried, trial_text.options, *reviews, *took)
         }
     }
@@ -104,7 +101,6 @@ fn write_next_steps_and_duration(
     let check = format!("plimsoll check PATH...{check_options}");
     let steps: &[(&str, &str)] = match input {
         TrialInput::Release => &[
-            ("plimsoll init", "writes the recommended settings for the other commands"),
             ("plimsoll audit -A", "the servers at risk in your cluster; only reads"),
             ("plimsoll try PATH...", "yours: files, folders, helm template … | plimsoll try -"),
             ("plimsoll check PATH...", "every finding with its line, and an exit code for CI"),
