@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-/// The profile that `plimsoll init` writes. `policy.yaml` has it for the benchmarks that run in process.
+/// The default profile, named for the sake of older builds. `policy.yaml` has it for the benchmarks that run in process.
 const PROFILE: &str = "--profile=bounded";
 /// Two builds that are compared run under the same ruleset, so that they do the same work.
 const COMPARED: &[&str] = &[PROFILE, "--ruleset=0.11"];

@@ -362,12 +362,9 @@ fn the_index_lists_all_commands() {
 }
 
 #[test]
-fn documented_chart_values_are_those_of_init() {
+fn init_points_users_of_terraform_to_its_page() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("main.tf"), "resource \"kubernetes_manifest\" \"redis\" {}\n").unwrap();
     let printed = output(&format!("plimsoll init --webhook -y {}", folder.path().display()));
     assert!(printed.contains("docs/tools.md#terraform"), "{printed}");
-    let written = fs::read_to_string(folder.path().join("plimsoll-values.yaml")).unwrap();
-    let parse = |text: &str| serde_saphyr::from_str::<Value>(text).unwrap();
-    assert_eq!(parse(&written), parse(&crate::support::chart::read_documented_chart_values()));
 }

@@ -40,7 +40,7 @@ fn policy_impact_evaluates_a_new_policy_against_cluster_workloads() {
         plimsoll(cluster, &[&["policy", "impact", &strict, "--against", "cluster", "-n", &namespace], more].concat())
     };
     let answer = run(&["-o", "json"]);
-    assert_eq!((answer.code, answer.err.as_str()), (0, "plimsoll: using --profile baseline (the defaults)\n"));
+    assert_eq!((answer.code, answer.err.as_str()), (0, "plimsoll: using --profile bounded (the defaults)\n"));
     let impact = answer.json();
     conforms(&impact, "impact.schema.json");
     assert_eq!(impact["old"], "the policies of the cluster");

@@ -73,6 +73,6 @@ fn forecast_names_the_workloads_that_need_lines() {
         cluster.kubectl(&["apply", "--server-side", manager, "-n", &namespace, "-f", "-"], &manifest).done();
     }
     let kubeconfig = format!("--kubeconfig={}", cluster.kubeconfig().display());
-    let report = plimsoll(&["audit", "-n", &namespace, &kubeconfig, "--profile=bounded"]).out;
+    let report = plimsoll(&["audit", "-n", &namespace, &kubeconfig]).out;
     assert!(report.contains("#terraform): Deployment terraform-before/cart\n"), "{report}");
 }

@@ -86,7 +86,7 @@ fn assert_commands_know_the_installation(cluster: &ControlPlane) {
     assert!(!audit.stderr.contains("other settings"), "{}", audit.stderr);
     for command in ["audit", "adopt"] {
         let ran = plimsoll(cluster, &[command, "-n", "observed", "--profile=cache"]);
-        assert!(ran.stderr.contains("use `--profile baseline --write-to pods`"), "{}", ran.stderr);
+        assert!(ran.stderr.contains("use `--profile baseline --write-to pods --exceptions-in "), "{}", ran.stderr);
     }
     let impact = ["policy", "impact", "baseline", "--against=cluster", "-n", "pilot"];
     assert!(plimsoll(cluster, &impact).done().contains("2 workloads: as before"));
@@ -105,11 +105,13 @@ fn an_upgraded_chart_enforces_one_namespace_at_a_time() {
     let release = ChartRelease::usual(cluster, helm);
     let upgraded = upgrade_from_release(node, &release);
 
-    release.set(&format!("mode=observe,enforceLabel={LABEL},writeTo=pods"));
-    assert_helm_test_proves(&release, "ok, mode enforce");
+    release.set(&format!("mode=observe,enforceLabel={LABEL},writeTo=pods,profile=baseline"));
+    assert_helm_test_proves(&release, "unbounded, mode enforce");
     let namespaces = ["pilot", "observed"].map(|name| cluster.namespace(name));
     cluster.kubectl(&["label", "namespace", "pilot", LABEL], "").done();
-    assert!(plimsoll(cluster, &["self-test", "-n", "pilot", "--wait=60"]).done().starts_with("ok, mode enforce"));
+    assert!(
+        plimsoll(cluster, &["self-test", "-n", "pilot", "--wait=60"]).done().starts_with("unbounded, mode enforce")
+    );
     for (namespace, maxmemory) in namespaces.iter().zip(["201326592", "0"]) {
         cluster.apply(namespace, REDIS);
         assert_eq!(node.config_get(namespace, REDIS_POD, "maxmemory"), maxmemory);

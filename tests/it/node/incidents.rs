@@ -131,7 +131,7 @@ fn fleet_audit_lists_crashing_servers_first() {
     let events =
         node.cluster.kubectl(&["get", "events", "-n", "shop", "--field-selector", "reason=Killing"], "").done();
     assert!(events.contains("failed liveness probe"), "{events}");
-    let orders = plimsoll(&node, &["audit", "orders", "-n", "shop", "--live", "--details"]);
+    let orders = plimsoll(&node, &["audit", "orders", "-n", "shop", "--live", "--details", "--profile=baseline"]);
     assert!(
         orders.contains("and the request to 256Mi (orders-0 holds about 144Mi; 224Mi more to schedule)"),
         "{orders}"

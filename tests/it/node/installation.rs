@@ -248,9 +248,9 @@ fn chart_takes_over_a_running_installation_without_downtime() {
     let kubeconfig = node.cluster.kubeconfig();
     let mut self_test = node.cluster.place.command(env!("CARGO_BIN_EXE_plimsoll"));
     run(self_test.args(["self-test", "--mode=enforce", "--wait=60", "--kubeconfig"]).arg(kubeconfig), "").done();
-    let redis = Redis::start(node, "before", MAXMEMORY);
+    let redis = Redis::start(node, "before", BOUNDED_MAXMEMORY);
 
-    let takeover = create_during(&node.cluster, "takeover", "96mb", || {
+    let takeover = create_during(&node.cluster, "takeover", "55mb", || {
         release.take_over();
         renew(&release);
     });

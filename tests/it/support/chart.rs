@@ -49,12 +49,10 @@ impl<'a> ChartRelease<'a> {
         run(self.cluster.command(self.helm, &[verb, self.name, "-n", self.namespace]).args(more), "")
     }
 
-    /// Installs the chart with the values that the manual shows.
+    /// Installs the chart as the manual does, with its defaults.
     #[track_caller]
     pub(crate) fn install_as_documented(&self) {
-        let values = self.cluster.folder().join("documented-values.yaml");
-        fs::write(&values, read_documented_chart_values()).unwrap();
-        self.run("install", &[CHART, "--create-namespace", "-f", values.to_str().unwrap()]).done();
+        self.run("install", &[CHART, "--create-namespace"]).done();
     }
 
     /// Changes some values and keeps the others.
@@ -69,11 +67,6 @@ impl<'a> ChartRelease<'a> {
         let more: &[&str] = if self.helm == "helm4" { &["--server-side=false"] } else { &[] };
         run_documented(self.cluster, self.helm, "docs/reference/installation.md", "--take-ownership --set", more);
     }
-}
-
-pub(crate) fn read_documented_chart_values() -> String {
-    let page = fs::read_to_string(root().join("docs/install.md")).unwrap();
-    page.split("```").find_map(|block| block.strip_prefix("yaml\n")).unwrap().to_owned()
 }
 
 /// Runs the first command of a page that has `part`, with `program` for its first word.

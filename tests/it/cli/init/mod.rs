@@ -52,12 +52,7 @@ fn purposes(repository: &Repository, arguments: &str) -> Vec<String> {
 fn defaults_pin_the_newest_ruleset_and_declare_no_purpose() {
     let repository = three_servers();
     init(&repository, "");
-    assert_eq!(
-        settings(&repository),
-        format!("ruleset = '{NEWEST_RULESET}'\nprofile = 'bounded'\ndefault-memory = '512Mi'\nthreshold = 'medium'")
-            .parse()
-            .unwrap()
-    );
+    assert_eq!(settings(&repository), format!("ruleset = '{NEWEST_RULESET}'").parse().unwrap());
     assert_eq!(fs::read_dir(repository.root()).unwrap().count(), 3, "nothing else is written");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "", ""]);
 
@@ -84,21 +79,6 @@ fn partial_check_does_not_warn_of_purposes_declared_for_other_folders() {
     assert!(!repository.check("b").err.contains("shop/cart"));
     repository.write("a/redis.yaml", "");
     assert!(repository.check(".").err.contains("shop/cart"));
-}
-
-#[test]
-fn maxmemory_printed_by_init_matches_fix() {
-    for (limit, saves) in [("3Gi", "'60 1'"), ("700Mi", "''")] {
-        let manifest = REDIS.replace(", --maxmemory, 192mb", "").replace("256Mi", limit).replace("''", saves);
-        let repository = Repository::new(&[("redis.yaml", &manifest)]);
-        let out = init(&repository, "").out;
-        let sizes: Vec<&str> = out.split([' ', '.']).filter(|word| word.ends_with("mb")).collect();
-        assert!(out.contains(limit) && sizes.len() == 2, "{out}");
-        for (size, options) in sizes.iter().zip(["", "--profile production"]) {
-            let diff = repository.plimsoll(&format!("fix . --unsafe --diff {options}")).out;
-            assert!(diff.contains(size), "{size}: {diff}");
-        }
-    }
 }
 
 #[test]
@@ -160,10 +140,7 @@ fn an_empty_folder_gets_settings_that_check_reads() {
     let repository = Repository::new(&[]);
     fs::remove_dir(repository.root().join(".git")).unwrap();
     let out = init(&repository, "--webhook --workflow").out;
-    assert!(
-        out.starts_with("Found no Redis in the files here.\n\n") && out.contains("481mb of data instead of 768mb"),
-        "{out}"
-    );
+    assert!(out.starts_with("Found no Redis in the files here.\n\n"), "{out}");
     repository.write("redis.yaml", REDIS);
     let checked = repository.check(". --all");
     assert!(checked.out.contains("152mb") && checked.err.is_empty(), "{}{}", checked.out, checked.err);

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{NEWEST_RULESET, VALUES, WORKFLOW, init, read, three_servers};
 use crate::support::chart::{CHART, helms};
@@ -35,16 +35,31 @@ fn webhook_options(rendered: &str) -> String {
 fn the_values_agree_with_existing_settings() {
     for helm in helms("the_values_agree_with_existing_settings") {
         for (settings, options) in [
-            ("", "--profile=baseline"),
+            ("", "--profile=bounded"),
             ("ruleset = 0.11\nprofile = 'cache'", "--profile=cache --ruleset=0.11"),
-            ("ruleset = 'latest'", &format!("--profile=baseline --ruleset={NEWEST_RULESET}")),
-            ("ruleset = '0.5'", "--profile=baseline --ruleset=0.11"),
-            ("ruleset = '9.9'", &format!("--profile=baseline --ruleset={NEWEST_RULESET}")),
+            ("ruleset = 'latest'", &format!("--profile=bounded --ruleset={NEWEST_RULESET}")),
+            ("ruleset = '0.5'", "--profile=bounded --ruleset=0.11"),
+            ("ruleset = '9.9'", &format!("--profile=bounded --ruleset={NEWEST_RULESET}")),
         ] {
             let repository = Repository::new(&[("plimsoll.toml", settings)]);
             init(&repository, "--webhook");
             assert_eq!(webhook_options(&render(helm, &repository)), options);
         }
+    }
+}
+
+#[test]
+fn the_values_hold_only_the_pin_and_what_was_named() {
+    for (options, named) in [
+        ("", json!({})),
+        ("--profile bounded --default-memory none", json!({"defaultMemory": "none"})),
+        ("--profile cache --default-memory 1Gi", json!({"profile": "cache", "defaultMemory": "1Gi"})),
+    ] {
+        let repository = three_servers();
+        init(&repository, &format!("--webhook {options}"));
+        let mut values = documents(&read(&repository, VALUES)).remove(0);
+        assert_eq!(values.as_object_mut().unwrap().remove("ruleset"), Some(json!(NEWEST_RULESET)));
+        assert_eq!(values, named);
     }
 }
 
@@ -68,16 +83,16 @@ fn the_audit_agrees_with_the_webhook_that_the_values_install() {
 #[test]
 fn write_to_is_pods_only_with_argo_cd_applications() {
     for (file, text, write_to) in [
-        ("argo/a.json", r#"{"apiVersion": "argoproj.io/v1alpha1", "kind": "ApplicationSet"}"#, "pods"),
-        ("chart/templates/a.yaml", &format!("{{{{ range .Values.apps }}}}\n{APPLICATION}{{{{ end }}}}"), "pods"),
-        ("a.yaml", &APPLICATION.replace("Application", "Rollout"), "workload"),
-        ("a.yaml", &APPLICATION.replace("argoproj.io", "app.k8s.io"), "workload"),
-        ("a.yaml", &format!("# {}", APPLICATION.replace('\n', "\n# ")), "workload"),
+        ("argo/a.json", r#"{"apiVersion": "argoproj.io/v1alpha1", "kind": "ApplicationSet"}"#, Some("pods")),
+        ("chart/templates/a.yaml", &format!("{{{{ range .Values.apps }}}}\n{APPLICATION}{{{{ end }}}}"), Some("pods")),
+        ("a.yaml", &APPLICATION.replace("Application", "Rollout"), None),
+        ("a.yaml", &APPLICATION.replace("argoproj.io", "app.k8s.io"), None),
+        ("a.yaml", &format!("# {}", APPLICATION.replace('\n', "\n# ")), None),
     ] {
         let chart = ("chart/Chart.yaml", "{apiVersion: v2, name: apps, version: 1.0.0}");
         let repository = Repository::new(&[("k8s/redis.yaml", REDIS), chart, (file, text)]);
         init(&repository, "k8s --webhook");
-        assert_eq!(documents(&read(&repository, &format!("k8s/{VALUES}")))[0]["writeTo"], write_to, "{text}");
+        assert_eq!(documents(&read(&repository, &format!("k8s/{VALUES}")))[0]["writeTo"].as_str(), write_to, "{text}");
     }
 }
 

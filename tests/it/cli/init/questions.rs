@@ -1,6 +1,6 @@
 //! The questions, on a real pseudo-terminal.
 
-use super::{SERVERS, purposes, settings, three_servers};
+use super::{SERVERS, purposes, three_servers};
 use crate::support::repository::{REDIS, Repository};
 use crate::support::terminal::at_terminal;
 
@@ -21,13 +21,9 @@ fn answer(repository: &Repository, options: &str, keys: &[u8]) -> String {
 #[test]
 fn invalid_answer_repeats_the_prompt() {
     let repository = three_servers();
-    let screen = answer(&repository, "", b" Store \nq\n\xff\ncache\nprod\nproduction\n512\n512Mi\n");
+    let screen = answer(&repository, "", b" Store \nq\n\xff\ncache\n");
     assert_eq!(screen.matches("What is web/pages?").count(), 3, "{screen}");
-    assert!(screen.find("1944mb").unwrap() < screen.find("Which profile?").unwrap(), "{screen}");
     assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", "cache by settings"]);
-    assert_eq!(settings(&repository)["profile"].as_str(), Some("production"));
-    assert_eq!(screen.matches("Which memory limit").count(), 2, "{screen}");
-    assert_eq!(settings(&repository)["default-memory"].as_str(), Some("512Mi"));
 }
 
 #[test]
@@ -36,7 +32,6 @@ fn the_end_of_input_keeps_the_answers() {
         let repository = three_servers();
         answer(&repository, "", keys.as_bytes());
         assert_eq!(purposes(&repository, "."), ["queue by labels", "store by settings", ""]);
-        assert_eq!(settings(&repository)["profile"].as_str(), Some("bounded"));
     }
 }
 
@@ -52,9 +47,9 @@ fn empty_answer_does_not_declare_the_guessed_purpose() {
 
 #[test]
 fn flags_replace_the_questions() {
-    for options in ["--yes", "--purpose store --profile baseline"] {
+    for options in ["--yes", "--purpose store"] {
         let screen = answer(&three_servers(), options, b"\x04");
-        assert!(!screen.contains("What is") && !screen.contains("Which profile"), "{screen}");
+        assert!(!screen.contains("What is"), "{screen}");
     }
 }
 

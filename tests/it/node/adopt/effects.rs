@@ -111,7 +111,7 @@ fn adopt_has_only_the_effects_listed_in_its_plan() {
     a_grown_server_gets_its_bound_back(&fleet);
     an_undo_lasts_after_a_failover(&fleet);
     let locked = fleet.adopt_one("locked", &["--live-secrets"]);
-    says(&locked, 0, " plimsoll adopt sts/locked -n fleet --live-secrets --apply --now\n");
+    says(&locked, 0, " plimsoll adopt sts/locked -n fleet --live-secrets --profile baseline --apply --now\n");
 }
 
 fn eviction_waits_for_its_own_consent(fleet: &Fleet) {

@@ -32,7 +32,6 @@ fn fix_restarts_each_server_once_and_loses_no_write() {
         assert_eq!(runs.len() - shop.names.len(), restarts, "restarts after {command}: {printed}");
         printed
     };
-    run_and_deploy("plimsoll init", 0);
     run_and_deploy("plimsoll fix . --workload baskets", 0);
     let printed = run_and_deploy("plimsoll fix . --suggested", 0);
 

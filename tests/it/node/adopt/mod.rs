@@ -181,6 +181,8 @@ impl Fleet {
     fn plimsoll(&self, arguments: &[&str]) -> Ran {
         let cluster = &self.node.cluster;
         let mut command = cluster.place.command(env!("CARGO_BIN_EXE_plimsoll"));
+        // The webhook is a process here, so no Deployment tells the commands its profile.
+        command.env("PLIMSOLL_PROFILE", BASELINE.profile);
         let ran =
             run(command.args(arguments).env("KUBECONFIG", cluster.kubeconfig()).env("HOME", cluster.folder()), "");
         assert!(!ran.stdout.contains(PASSWORD) && !ran.stderr.contains(PASSWORD));

@@ -156,15 +156,11 @@ impl<'a> Shop<'a> {
         self.addresses.insert(name, address);
     }
 
-    /// Installs the chart with the values that `init` writes, and enforces.
+    /// Installs the chart with its defaults, and enforces.
     pub(super) fn install_plimsoll(&self) {
         let cluster = &self.node.cluster;
-        self.shell("plimsoll init --webhook").done();
-        let values = self.repository.join("plimsoll-values.yaml");
         let release = ChartRelease::usual(cluster, "helm");
-        release
-            .run("install", &[CHART, "--create-namespace", "-f", values.to_str().unwrap(), "--set", "mode=enforce"])
-            .done();
+        release.run("install", &[CHART, "--create-namespace", "--set", "mode=enforce"]).done();
         await_replicas(&release);
         // Other tests keep the processors busy, and a Pod passes unchanged if its webhook is late.
         for kind in CONFIGURATIONS {

@@ -109,7 +109,7 @@ fn full(site: &Site) {
     site.ask("cart", &format!("{LOGIN} config set maxmemory 20mb")).unwrap();
     fill(760);
     let step = site.await_reason("full")["nextSteps"][0].take();
-    let resize = "plimsoll fix . --workload full/cart --memory 256Mi";
+    let resize = "plimsoll fix . --workload full/cart --memory 512Mi";
     assert!(step["command"].as_str().unwrap().starts_with(resize), "{step}");
 }
 

@@ -6,7 +6,7 @@ use super::Rehearsal;
 use super::files::{Files, Shape, pod_of};
 use super::site::{Pod, Site};
 
-const FIX: &str = "plimsoll fix repository --suggested --no-config --profile bounded";
+const FIX: &str = "plimsoll fix repository --suggested --no-config";
 const PASSWORD: &str = "rehearsed";
 /// The number of large keys beside those of the application. They take about 50 MB.
 const BALLAST: usize = 3000;
