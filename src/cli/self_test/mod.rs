@@ -1,5 +1,5 @@
-//! `plimsoll self-test`: uses dry runs to check that the API server reaches the webhook, and to find the webhook's
-//! mode.
+//! `plimsoll self-test`: uses dry runs to check that the API server reaches the webhook, to find the webhook's
+//! mode, and to see whether it bounds a new Redis.
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -107,13 +107,40 @@ async fn verify_webhook_mode(
              labels and is not excluded, and that no RedisPolicy changes its mode or its rules on maxmemory",
             expected_mode.name()
         ))),
-        _ => Ok(format!("ok, mode {}: {evidence}", mode.name())),
+        _ if mode == Mode::Enforce => describe_enforcement(client, namespace, &evidence).await,
+        _ => Ok(format!(
+            "ok, mode {}: {evidence}\nIt stays unbounded, since only mode enforce bounds a Redis.",
+            mode.name()
+        )),
     }
+}
+
+/// Tries a Redis that names no memory too, since some profiles admit that one unbounded. The user has then chosen such
+/// a profile, so the test does not fail.
+async fn describe_enforcement(client: &Client, namespace: &str, evidence: &str) -> Result<String, CliError> {
+    let lines: Vec<&str> = REDIS.lines().filter(|line| !line.trim_start().starts_with("resources:")).collect();
+    let redis = create_redis_as_dry_run(client, namespace, &lines.join("\n")).await?;
+    let outcome = match redis.find_maxmemory_argument() {
+        Some(maxmemory) => format!("is bounded too, with --maxmemory {maxmemory}"),
+        None if redis.status.is_success() => {
+            return Ok(format!(
+                "unbounded, mode enforce: {evidence}\nBut a Redis that names no memory was admitted without maxmemory. The \
+                 profile bounded gives it one."
+            ));
+        }
+        None if redis.status.is_client_error() => "is refused".to_owned(),
+        None => return Err(CliError::Run(format!("the dry run of a Redis failed: {}", redis.error_message()))),
+    };
+    Ok(format!("ok, mode enforce: {evidence}\nA Redis that names no memory {outcome}."))
+}
+
+async fn create_redis_as_dry_run(client: &Client, namespace: &str, manifest: &str) -> Result<DryRunResponse, CliError> {
+    create_as_dry_run(client, &format!("/apis/apps/v1/namespaces/{namespace}/statefulsets"), manifest).await
 }
 
 /// Returns the mode in which the webhook acts in a namespace, with the evidence.
 async fn detect_webhook_mode_with_evidence(client: &Client, namespace: &str) -> Result<(Mode, String), CliError> {
-    let redis = create_as_dry_run(client, &format!("/apis/apps/v1/namespaces/{namespace}/statefulsets"), REDIS).await?;
+    let redis = create_redis_as_dry_run(client, namespace, REDIS).await?;
     if !redis.status.is_success() {
         return Err(CliError::Run(format!("the dry run of a Redis was refused: {}", redis.error_message())));
     }
