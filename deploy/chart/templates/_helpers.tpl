@@ -122,7 +122,9 @@ securityContext:
 {{- range .Values.images }}
 - {{ printf "--image-like=%s=%s" .match .like | quote }}
 {{- end }}
-{{- if dig "enabled" false (default dict .Values.exceptions) }}
+{{- /* The option may be given only once. */}}
+{{- $isNamed := contains "--exceptions-in" (toJson (list .Values.extraArgs .Values.audit.extraArgs)) }}
+{{- if and (dig "enabled" false (default dict .Values.exceptions)) (not $isNamed) }}
 - --exceptions-in={{ .Release.Namespace }}
 {{- end }}
 {{- end -}}

@@ -153,6 +153,15 @@ fn the_templates_render_with_the_released_defaults() {
                 assert!(rendered.unwrap().contains("kind: Deployment"), "{helm}: {name}.yaml over {installed}");
             }
         }
+        // The copy now has the defaults of 0.11.0. Only an upgrade that reuses them keeps them.
+        for (chart, profile) in [(chart.to_str().unwrap(), "baseline"), (CHART, "bounded")] {
+            let rendered = render(helm, chart, &json!({"mode": "enforce"})).unwrap();
+            assert!(rendered.contains(&format!("- --profile={profile}\n")), "{helm}: {rendered}");
+            assert_eq!(rendered.contains("--exceptions-in=guard"), profile == "bounded", "{helm}");
+            assert!(!rendered.contains("--default-memory"), "{helm}");
+        }
+        let own = render(helm, CHART, &json!({"extraArgs": ["--exceptions-in=security"]})).unwrap();
+        assert_eq!(own.matches("- --exceptions-in").count() + own.matches("- \"--exceptions-in").count(), 1, "{helm}");
     }
 }
 

@@ -84,6 +84,8 @@ fn the_chart_and_generate_manifests_give_the_same_objects() {
             let plain = generate("manifests", &["--mode=warn", "--enforce-label", label]);
             assert_same(render(helm, &format!("{COMMON},mode=warn,enforceLabel={label}")), &plain);
         }
+        let plain = generate("manifests", &["--mode=observe", "--default-memory=none"]);
+        assert_same(render(helm, &format!("{COMMON},defaultMemory=none")), &plain);
         let quiet = generate("manifests", &["--mode=observe", "--no-events"]);
         assert!(!quiet.contains("events.k8s.io"), "{quiet}");
         assert_same(render(helm, &format!("{COMMON},events.enabled=false")), &quiet);
@@ -146,18 +148,21 @@ fn the_newest_ruleset_needs_no_quotes() {
 }
 
 #[test]
-fn notes_print_an_audit_command_with_the_installed_settings() {
-    const TEST: &str = "notes_print_an_audit_command_with_the_installed_settings";
+fn notes_print_the_next_step_without_settings() {
+    const TEST: &str = "notes_print_the_next_step_without_settings";
     let Some(cluster) = exclusive(TEST) else { return };
     for helm in helms(TEST) {
-        for label in ["--set=enforceLabel=", "--set=enforceLabel=a=b"] {
-            let values = "--set=profile=resilient,writeTo=pods,crds.install=false";
-            let options = [CHART, "--dry-run=client", values, "--set-json=ruleset=0.11", label];
-            let notes = ChartRelease::usual(&cluster, helm).run("install", &options).done();
-            assert!(
-                notes.contains("  plimsoll audit -A --profile=resilient --ruleset=0.11 --write-to=pods\n"),
-                "{helm}"
-            );
+        for (values, steps) in [
+            ("mode=observe", &["  plimsoll audit -A\n", "--set mode=enforce", "`plimsoll adopt`"][..]),
+            ("enforceLabel=a=b", &["  plimsoll audit -A\n", "NAMESPACE a=b", "  plimsoll adopt -n NAMESPACE --live"]),
+            ("mode=enforce", &["  plimsoll adopt -A --live-secrets --apply --now\n", "plimsoll.dev/mode=off"]),
+        ] {
+            let values = format!("--set={values},profile=resilient,crds.install=false");
+            let printed =
+                ChartRelease::usual(&cluster, helm).run("install", &[CHART, "--dry-run=client", &values]).done();
+            let notes = printed.split_once("\nNOTES:").unwrap().1;
+            let places: Vec<_> = steps.iter().map(|step| notes.find(step)).collect();
+            assert!(places[0].is_some() && places.is_sorted() && !notes.contains("--profile"), "{helm}: {notes}");
         }
     }
 }
