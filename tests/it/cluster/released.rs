@@ -5,11 +5,12 @@ use serde_json::{Value, json};
 use super::continuous::{audit, cluster, events, install, reports};
 use super::plimsoll;
 use crate::released::stored::{mark_of, own_objects};
-use crate::released::{RELEASE_0_2, file_of, read, read_json};
+use crate::released::{RELEASE_0_2, RELEASE_0_11, file_of, read, read_json};
 use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
 use crate::support::operators::install_definitions;
 use crate::support::releases::documents;
-use crate::support::webhook;
+use crate::support::settings::TestSettings;
+use crate::support::webhook::{self, Serve, Webhook};
 
 /// Creates an object in a namespace, whatever its own says, and returns it as it is stored.
 fn create(cluster: &ControlPlane, namespace: &str, object: &Value) -> Value {
@@ -23,10 +24,19 @@ fn moved(object: &Value, namespace: &str) -> Value {
     object
 }
 
+#[track_caller]
+fn deploy(cluster: &ControlPlane, verb: &[&str], manifest: &Value) {
+    wait_until("an update without a conflict with the controller", PATIENCE, || {
+        let ran = cluster.kubectl(&[verb, &["-f", "-"]].concat(), &manifest.to_string());
+        assert!(!ran.stderr.contains("denied the request"), "{}", ran.stderr);
+        if ran.ok { Ok(()) } else { Err(ran.stderr) }
+    });
+}
+
 /// The API server adds its defaults here, which the tests in memory lack.
 #[test]
 fn a_workload_replaced_by_its_manifest_keeps_its_spec() {
-    let Some(webhook) = webhook::baseline("a_workload_replaced_by_its_manifest_keeps_its_spec") else { return };
+    let Some(webhook) = webhook::recommended("a_workload_replaced_by_its_manifest_keeps_its_spec") else { return };
     let (cluster, namespace) = (webhook.cluster, webhook.cluster.namespace("released-workloads"));
     let mut workloads = own_objects();
     workloads.retain(|stored| stored.title.ends_with("--updated.json") && stored.object["apiVersion"] == "apps/v1");
@@ -42,14 +52,57 @@ fn a_workload_replaced_by_its_manifest_keeps_its_spec() {
         let manifest = moved(&stored.read_manifests().workload, &namespace);
         let (kind, name) = (manifest["kind"].as_str().unwrap(), manifest["metadata"]["name"].as_str().unwrap());
         let before = cluster.get(kind, &namespace, name);
-        wait_until("an update without a conflict with the controller", PATIENCE, || {
-            let ran = cluster.kubectl(&["replace", "-f", "-"], &manifest.to_string());
-            if ran.ok { Ok(()) } else { Err(ran.stderr) }
-        });
+        deploy(cluster, &["replace"], &manifest);
         let after = cluster.get(kind, &namespace, name);
         assert_eq!(after["spec"], before["spec"], "{}", stored.title);
         assert_eq!(mark_of(&after), mark_of(&before), "{}", stored.title);
     }
+}
+
+/// An upgrade with `--reuse-values` keeps the old chart's defaults, and any other moves to today's.
+#[test]
+fn an_upgrade_from_the_old_defaults_restarts_nothing() {
+    let Some(cluster) = webhook::with_controllers("an_upgrade_from_the_old_defaults_restarts_nothing") else { return };
+    let namespace = cluster.namespace("released-defaults");
+    let stored = read_json(file_of(RELEASE_0_11, "old-defaults.json"));
+    let mut workloads: Vec<Value> =
+        stored["items"].as_array().unwrap().iter().map(|object| create(cluster, &namespace, object)).collect();
+    workloads.retain(|object| object["apiVersion"] == "apps/v1");
+    let manifests = documents(&read(file_of(RELEASE_0_11, "manifests/old-defaults.yaml")));
+    let manifests = json!({"apiVersion": "v1", "kind": "List",
+        "items": manifests.iter().map(|manifest| moved(manifest, &namespace)).collect::<Vec<_>>()});
+    let assert_deploys_restart_nothing = || {
+        for verb in [&["apply", "--server-side", "--force-conflicts"][..], &["apply"], &["replace"]] {
+            deploy(cluster, verb, &manifests);
+            for before in &workloads {
+                let name = before["metadata"]["name"].as_str().unwrap();
+                let after = cluster.get(before["kind"].as_str().unwrap(), &namespace, name);
+                assert_eq!(after["spec"], before["spec"], "{name} after {verb:?}");
+            }
+        }
+    };
+    let reused = Serve::from(TestSettings::profile("baseline")).flags(&["--ruleset=0.2"]);
+    let mut webhook = Webhook::start(cluster, "released-defaults", reused);
+    webhook.cover(&namespace);
+    assert_deploys_restart_nothing();
+    webhook.restart(TestSettings::recommended(), &namespace);
+    assert_deploys_restart_nothing();
+
+    // As new servers, none of them would be admitted as it runs.
+    let fresh = webhook.namespace("released-defaults-new");
+    let mut compared = 0;
+    for manifest in manifests["items"].as_array().unwrap() {
+        let ran = cluster.kubectl(&["create", "-f", "-", "-o", "json"], &moved(manifest, &fresh).to_string());
+        let new: Value = serde_json::from_str(&ran.stdout).unwrap_or_default();
+        assert!(ran.ok || ran.stderr.contains("denied the request"), "{}", ran.stderr);
+        let is_same =
+            |old: &&Value| old["kind"] == manifest["kind"] && old["metadata"]["name"] == manifest["metadata"]["name"];
+        if let Some(old) = workloads.iter().find(is_same) {
+            assert_ne!(new["spec"]["template"], old["spec"]["template"]);
+            compared += 1;
+        }
+    }
+    assert_eq!(compared, 6);
 }
 
 /// Returns a recorded report for another instance of its workload, as the audit would apply it.
