@@ -1,6 +1,8 @@
-//! Runs the steps of the README beside three running servers.
+//! Runs the steps of the README beside running servers, with only the image and the mode set.
 
 use std::sync::PoisonError;
+
+use serde_json::json;
 
 use super::printed::follow;
 use super::shop::Shop;
@@ -10,11 +12,12 @@ use crate::node::{BUSY, Node};
 use crate::support::chart::CHART;
 use crate::support::command::root;
 use crate::support::left_out::left_out;
+use crate::support::statefulset::{headless_service, statefulset};
 
-fn list_commands_from_init_to_adopt() -> Vec<String> {
+fn list_commands_from_audit_to_adopt() -> Vec<String> {
     let mut commands = Vec::new();
     for block in
-        blocks_of(&root().join("README.md")).iter().skip_while(|block| !block.text.starts_with("plimsoll init"))
+        blocks_of(&root().join("README.md")).iter().skip_while(|block| !block.text.starts_with("plimsoll audit"))
     {
         commands.extend(block.text.lines().map(str::to_owned));
         if block.text.starts_with("plimsoll adopt") {
@@ -24,11 +27,22 @@ fn list_commands_from_init_to_adopt() -> Vec<String> {
     commands
 }
 
+fn assert_new_server_is_bounded(shop: &Shop) {
+    let server = statefulset("fresh").args(&["--protected-mode", "no"]).container("resources", json!({})).build();
+    shop.deploy_elsewhere("fresh", &[headless_service("fresh"), server]);
+    let pod = shop.node.cluster.get("pod", "fresh", "fresh-0");
+    assert_eq!(pod["spec"]["containers"][0]["resources"]["limits"]["memory"], "512Mi");
+    let answer = shop.shell(&format!("redis-cli -h {} config get maxmemory", pod["status"]["podIP"])).done();
+    let maxmemory: u64 = answer.lines().last().unwrap().parse().unwrap();
+    assert!((1..512 << 20).contains(&maxmemory), "{answer}");
+    shop.shell("kubectl delete statefulset fresh -n fresh --cascade=foreground").done();
+}
+
 #[test]
-fn steps_of_the_readme_bound_running_servers() {
+fn steps_of_the_readme_bound_new_and_running_servers() {
     let mut programs = match find_programs() {
         Ok(programs) => programs,
-        Err(why) => return left_out("steps_of_the_readme_bound_running_servers", &format!("no node ({why})")),
+        Err(why) => return left_out("steps_of_the_readme_bound_new_and_running_servers", &format!("no node ({why})")),
     };
     programs.retain(|program| !program.ends_with("redis_exporter"));
     let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
@@ -36,7 +50,8 @@ fn steps_of_the_readme_bound_running_servers() {
     let shop = Shop::open(&node, &["pages", "orders", "jobs", "baskets"]);
     let before = shop.await_servers();
     shop.shell("mkdir ../empty").done();
-    for command in list_commands_from_init_to_adopt() {
+    for command in list_commands_from_audit_to_adopt() {
+        assert!(!command.contains(" -f ") && !command.contains("profile"), "{command}");
         // This answers the question that a terminal would show.
         let consent = if command.contains("--apply") { " --yes" } else { "" };
         let ran = shop.shell(&format!("cd ../empty; CHART='{CHART}' IMAGE=plimsoll; {command}{consent}"));
@@ -70,6 +85,7 @@ fn steps_of_the_readme_bound_running_servers() {
     let summary = shop.shell("cd ../empty; plimsoll adopt -A").done();
     assert!(summary.ends_with("4 workloads: 4 bounded.\n"), "{summary}");
 
+    assert_new_server_is_bounded(&shop);
     super::operators::assert_resources_are_bounded(&shop);
     super::kills::assert_short_startup_probe_waits_for_the_load(&shop);
     super::kills::assert_audit_suspects_large_replies(&shop);
