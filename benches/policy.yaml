@@ -1,4 +1,4 @@
-# The settings that `plimsoll init` writes, for the benchmarks that run in process.
+# The default settings, for the benchmarks that run in process.
 apiVersion: plimsoll.dev/v1alpha1
 kind: RedisPolicy
 metadata: {name: benchmarks}

@@ -48,7 +48,7 @@ pub(crate) use self::failure::CliError;
 
 /// Keeps Redis on Kubernetes from running out of memory.
 ///
-/// Start with `plimsoll init --webhook` in your repository, and then `plimsoll audit -A`.
+/// Start with `plimsoll audit -A` for a cluster, or with `plimsoll check .` for your files.
 #[derive(Debug, Parser)]
 #[command(name = "plimsoll", version, propagate_version = true, max_term_width = 100)]
 struct Plimsoll {

@@ -7,6 +7,12 @@ use crate::rules::{self, Severity};
 
 const PROFILES: [(&str, &str); 5] = [
     (
+        "bounded",
+        "The default. It gives each new server a memory limit and a maxmemory, with room for a save under heavy writes: a \
+         limit of 1Gi gets 481mb. It refuses only a server that can't work or can't be bounded, and a governing Service with \
+         a cluster IP where Pods' names are used. It never refuses a server that is created again over its own claim.",
+    ),
+    (
         "baseline",
         "It fixes what is safe to fix, refuses only what can't work, and warns of other risks. It admits servers without a limit. A limit of 1Gi \
          gets a maxmemory of 768mb.",
@@ -24,12 +30,6 @@ const PROFILES: [(&str, &str); 5] = [
         "resilient",
         "Like production, with room for a save under heavy writes and for slow readers. That costs memory: where the \
          server saves, a limit of 1Gi gets a maxmemory of 481mb.",
-    ),
-    (
-        "bounded",
-        "The default. It has the values and findings of resilient, but refuses only a \
-         server that can't work or can't be bounded, and a governing Service with a cluster IP where Pods' names are used. \
-         It never refuses a server that is created again over its own claim.",
     ),
 ];
 

@@ -10,12 +10,12 @@ struct CommandGroup {
 }
 
 const GROUPS: [CommandGroup; 4] = [
+    CommandGroup { heading: "Your cluster", common: &["audit", "adopt", "report"], others: &[] },
     CommandGroup {
         heading: "Your files",
-        common: &["init", "check", "fix", "size", "explain"],
+        common: &["check", "fix", "init", "size", "explain"],
         others: &["inspect", "rules"],
     },
-    CommandGroup { heading: "Your cluster", common: &["audit", "adopt", "report"], others: &[] },
     CommandGroup {
         heading: "The webhook",
         common: &["try", "policy", "exception", "why"],

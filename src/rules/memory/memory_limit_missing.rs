@@ -83,9 +83,9 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `default`: the limit for a server that has no request either, such as `512Mi`. Where it is unset, a new server gets the
-    /// installation's `--default-memory`, and keeps that limit if the option changes. Without either, the fix is manual.
-    /// A server with a smaller request gets this limit too.
+    /// `default`: the limit for a server that has no request either, such as `1Gi`. Where it is unset, a new server gets the
+    /// installation's `--default-memory`, which is 512Mi under `bounded` and `resilient`, and keeps that limit if the option
+    /// changes. Without either, the fix is manual. A server with a smaller request gets this limit too.
     ///
     /// ## Fix safety
     /// The fix sets the limit to the request, or else to `default`. It never sets less than the server's own maxmemory requires,

@@ -1,4 +1,4 @@
-//! What the README says about the webhook, under the settings of `init`.
+//! What the README says about the webhook, under the default settings.
 
 use std::fs;
 

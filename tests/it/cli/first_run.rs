@@ -4,7 +4,7 @@ use crate::support::command::plimsoll;
 use crate::support::repository::Repository;
 use crate::support::statefulset::statefulset;
 
-const AUDIT: &str = "audit -A --from-dump tests/fixtures/readme/cluster.yaml --profile bounded";
+const AUDIT: &str = "audit -A --from-dump tests/fixtures/readme/cluster.yaml";
 
 fn audit(options: &str) -> String {
     plimsoll(&format!("{AUDIT} {options}").split_whitespace().collect::<Vec<_>>()).out
@@ -25,23 +25,19 @@ fn first_screen_of_an_audit_names_the_worst_server_and_its_step() {
 }
 
 #[test]
-fn run_on_the_defaults_points_to_init_once() {
+fn run_without_settings_is_judged_by_bounded_and_needs_no_init() {
     let repository = Repository::new(&[("redis.yaml", &statefulset("cart").build().to_string())]);
-    for expected in [1, 0] {
-        for command in ["check .", "fix . --diff", "audit --from-dump redis.yaml", "try redis.yaml"] {
-            let answer = repository.plimsoll(command);
-            let said = answer.out + &answer.err;
-            assert_eq!(said.matches("`plimsoll init`").count(), expected, "{command}: {said}");
-        }
-        repository.plimsoll("init");
+    for command in ["check .", "fix . --new --diff", "audit --from-dump redis.yaml", "try redis.yaml"] {
+        let answer = repository.plimsoll(command);
+        let said = answer.out + &answer.err;
+        assert!(said.contains("profile bounded") && !said.contains("plimsoll init"), "{command}: {said}");
     }
 }
 
 #[test]
-fn low_findings_fail_no_check_after_init() {
+fn low_findings_fail_no_check() {
     let release = include_str!("../../../src/cli/try/release.yaml");
     let repository = Repository::new(&[("redis.yaml", release)]);
-    repository.plimsoll("init");
     repository.plimsoll("fix . --new --memory 1Gi");
     let checked = repository.check(".");
     assert_eq!((checked.code, repository.check(". --threshold low").code), (0, 12), "{}", checked.out);

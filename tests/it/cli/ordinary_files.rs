@@ -100,7 +100,7 @@ fn advice_has_a_placeholder_for_a_guessed_release_name() {
     let files = [("redis/Chart.yaml", CHART), ("redis/templates/server.yaml", &template)];
     let Some(repository) = Repository::with_tools("advice_has_a_placeholder", &files) else { return };
     for (options, is_guessed) in [("", true), ("--release-name cache", false)] {
-        let said = repository.check(&format!("redis --all --profile bounded {options}")).out;
+        let said = repository.check(&format!("redis --all {options}")).out;
         assert_eq!(said.contains("`RELEASE-client: "), is_guessed, "{said}");
     }
 }

@@ -17,9 +17,9 @@ fn action_of(rule: &str, answer: &Answer) -> Option<String> {
 #[test]
 fn minor_audit_findings_are_collapsed_unless_requested_or_failing() {
     let policy = file_with_only("baseline", &["cpu-request-low"]);
-    let folded = piped(&["check", "-", "--policy", &policy, "--threshold", "medium"], OPEN).out;
+    let folded = piped(&["check", "-", "--policy", &policy], OPEN).out;
     assert!(folded.contains("cpu-request-low (1)") && !folded.contains("has no CPU request"), "{folded}");
-    let all = piped(&["check", "-", "--policy", &policy, "--threshold", "medium", "--all"], OPEN).out;
+    let all = piped(&["check", "-", "--policy", &policy, "--all"], OPEN).out;
     let failing = piped(&["check", "-", "--policy", &policy], OPEN).out;
     assert!(all.contains("has no CPU request") && failing.contains("has no CPU request"), "{all}{failing}");
 }

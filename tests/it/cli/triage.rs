@@ -310,7 +310,7 @@ fn an_adopted_server_is_bounded_in_the_text_the_totals_and_the_page() {
     objects.push(replacement);
     objects[0]["metadata"]["annotations"] =
         json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": measured.to_string()});
-    let show = |format: &str| audit(&objects, &["--profile", "bounded", "-o", format]);
+    let show = |format: &str| audit(&objects, &["-o", format]);
 
     for (format, state) in [("text", "Bounded; the next rollout makes that permanent"), ("html", "bounded now")] {
         let out = show(format).out;
@@ -388,9 +388,7 @@ fn adopted_server_is_judged_by_its_pods_limit_and_its_deployer() {
         json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": record.to_string()});
     adopted["metadata"]["labels"] = json!({"argocd.argoproj.io/instance": "shop"});
     let mut pod = pod_of(&set("cart"), 0, running());
-    let text = |pod: &Value, more: &[&str]| {
-        audit(&[adopted.clone(), pod.clone()], &[&["--profile=bounded"], more].concat()).out
-    };
+    let text = |pod: &Value, more: &[&str]| audit(&[adopted.clone(), pod.clone()], more).out;
     let waiting = text(&pod, &[]);
     assert!(waiting.contains("commit maxmemory 481mb") && !waiting.contains("kubectl rollout"), "{waiting}");
     assert!(text(&pod, &["-o=html"]).contains("Roll out the memory cap of 1 workload"));
@@ -404,14 +402,12 @@ fn adopted_server_is_judged_by_its_pods_limit_and_its_deployer() {
     );
 }
 
-const README_SETTINGS: [&str; 2] = ["--profile=bounded", "--default-memory=512Mi"];
-
 #[test]
 fn a_maxmemory_above_the_ratio_counts_as_running_out_of_memory() {
     let tight = set("cart").limit("512Mi").args(&["--maxmemory", "440mb"]);
     let objects = with_pod(&tight, running());
     assert_eq!(triage(&objects)["risks"][0]["risk"], "will-die");
-    let text = audit(&objects, &README_SETTINGS).out;
+    let text = audit(&objects, &[]).out;
     assert!(text.contains("write `maxmemory 238mb` if its data fits"), "{text}");
 }
 
@@ -421,16 +417,16 @@ fn a_workload_whose_config_map_is_gone_ranks_first() {
     let pruned = set("zone").args(&["/etc/redis/redis.conf"]).volume("config", "/etc/redis", source);
     let mut objects = [with_pod(&set("cart"), running()), with_pod(&pruned, running())].concat();
     objects[2]["metadata"]["uid"] = json!("1");
-    assert!(!audit(&objects, &README_SETTINGS).out.contains("does not exist, so"), "no ConfigMap was saved");
+    assert!(!audit(&objects, &[]).out.contains("does not exist, so"), "no ConfigMap was saved");
     objects.push(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "new", "namespace": "shop"}}));
-    let text = audit(&objects, &README_SETTINGS).out;
+    let text = audit(&objects, &[]).out;
     assert!(text.contains("ConfigMap old does not exist, so its next Pod can't start"), "{text}");
     assert!(text.contains("PruneLast=true") && text.find("zone").unwrap() < text.find("cart").unwrap(), "{text}");
 }
 
 #[test]
 fn a_dump_without_limit_ranges_forecasts_no_refusal_for_a_missing_limit() {
-    let text = audit(&[set("cart").container("resources", json!({})).build()], &README_SETTINGS).out;
+    let text = audit(&[set("cart").container("resources", json!({})).build()], &[]).out;
     assert!(text.contains("0 would be refused if created today"), "{text}");
 }
 
@@ -456,6 +452,6 @@ fn the_printed_fix_may_download_the_chart_of_an_application() {
     adopted["metadata"]["annotations"] =
         json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": record.to_string()});
     adopted["metadata"]["labels"] = json!({"argocd.argoproj.io/instance": "shop", "helm.sh/chart": "cart-1.0.0"});
-    let text = audit(&[adopted, pod_of(&set("cart"), 0, running())], &README_SETTINGS).out;
+    let text = audit(&[adopted, pod_of(&set("cart"), 0, running())], &[]).out;
     assert!(text.lines().any(|line| line.contains("plimsoll fix") && line.contains("--allow-download")), "{text}");
 }

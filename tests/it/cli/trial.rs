@@ -74,7 +74,7 @@ fn demo_follows_the_flags() {
 
 #[test]
 fn warnings_are_spent_by_severity() {
-    let text = tries(&["tests/fixtures/deployed/plain.yaml", "--profile", "bounded"], "").text;
+    let text = tries(&["tests/fixtures/deployed/plain.yaml"], "").text;
     assert!(text.contains("Warning: maxmemory-policy-missing") && !text.contains("Warning: cpu-request-low"), "{text}");
 }
 

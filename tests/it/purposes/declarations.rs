@@ -25,7 +25,7 @@ fn strictest_declared_purpose_wins() {
 
 #[test]
 fn cost_of_a_maxmemory_suggests_no_cache_to_a_queue_or_store() {
-    let command = "try - --profile bounded";
+    let command = "try -";
     let unknown = run(command, &[server("")]).out;
     assert!(unknown.contains("purpose=cache"), "{unknown}");
     for workload in [declared("queue", server("")), declared("store", server("")), labelled("airflow", server(""))] {

@@ -91,8 +91,7 @@ fn good_cases_have_no_findings_of_medium_severity_or_above() {
         let on: Vec<&str> =
             plimsoll::rules::all().iter().map(|rule| rule.id).filter(|id| *id != "image-gone").collect();
         let policy = crate::support::policy::file_with_only("baseline", &on);
-        let answer =
-            plimsoll(&["check", "--policy", &policy, "--threshold", "medium", "--require-workloads", "--strict", path]);
+        let answer = plimsoll(&["check", "--policy", &policy, "--require-workloads", "--strict", path]);
         assert_eq!(answer.code, 0, "{}: {}{}", case.name, answer.out, answer.err);
     }
 }

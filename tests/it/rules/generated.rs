@@ -86,7 +86,7 @@ fn index() -> String {
     let mut text = "# Rules\n\nThese pages are written from the rules themselves. `plimsoll explain RULE` prints one, and says \
                     how to silence the rule.\n\n\
                     The table gives each profile's [action](../glossary.md#action) for findings of the severity named.\n\
-                    `plimsoll init` sets up the profile `bounded`. \
+                    The default profile is `bounded`. \
                     \"mutate, else deny\" means that the webhook fixes the problem where that is safe,\nand otherwise \
                     refuses the workload.\n\n\
                     | rule | severity | baseline | production | cache | resilient | bounded | what is wrong |\n\

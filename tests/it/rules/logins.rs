@@ -37,7 +37,7 @@ fn a_client_without_the_password_fails_a_run() {
     let ignores: Vec<String> =
         ignores.map(|rule| format!("[[ignore]]\nrule = {rule}\nreason = \"another test\"\n")).collect();
     repository.write("plimsoll.toml", &ignores.concat());
-    assert_eq!(repository.check(". --threshold medium").code, 13);
+    assert_eq!(repository.check(".").code, 13);
 }
 
 #[test]
