@@ -27,6 +27,11 @@ pub(super) fn namespace_with(profile: &str, neighbours: &[Value]) -> Namespace {
     }
 }
 
+fn without_default_memory(neighbours: &[Value]) -> Namespace {
+    let policies = TestSettings::recommended().without_default_memory().policies();
+    Namespace { policies, ..namespace_with("bounded", neighbours) }
+}
+
 pub(super) fn list_denied(verdict: &Verdict) -> Vec<&str> {
     let denied = verdict.judged.iter().filter(|judged| judged.action == Action::Deny);
     denied.map(|judged| judged.finding.rule.as_str()).collect()
@@ -85,15 +90,38 @@ fn bounded_profile_denies_only_unbounded_memory_or_invalid_config() {
     for (change, denied) in [
         ("{}", &[][..]),
         ("args: [--appendonly, 'yes']", &[]),
-        ("resources: null", &["maxmemory-missing", "memory-limit-missing"]),
+        ("resources: null", &[]),
         ("args: [--maxmemory, 1gb]", &["maxmemory-above-ratio"]),
         ("args: [--maxmemory, 1Gi]", &["config-not-accepted"]),
     ] {
         let verdict = namespace_with("bounded", &[]).apply(&with_server(change), None).1;
         assert_eq!(list_denied(&verdict), denied, "{change}");
     }
+    let verdict = without_default_memory(&[]).apply(&with_server("resources: null"), None).1;
+    assert_eq!(list_denied(&verdict), ["maxmemory-missing", "memory-limit-missing"]);
     let warnings = namespace_with("bounded", &[]).apply(&with_server("{}"), None).1.warnings.concat();
     assert!(warnings.contains("auth-missing") && warnings.contains("storage-ephemeral"), "{warnings}");
+}
+
+#[test]
+fn default_memory_is_that_of_the_extended_profile_unless_it_is_named() {
+    for (profile, named, limit) in [
+        ("bounded", None, Some("512Mi")),
+        ("resilient", None, Some("512Mi")),
+        ("production", None, None),
+        ("baseline", None, None),
+        ("cache", None, None),
+        ("resilient", Some("none"), None),
+        ("baseline", Some("1Gi"), Some("1Gi")),
+    ] {
+        let settings = TestSettings { default_memory: named, ..TestSettings::profile(profile) };
+        for policies in [settings.policies(), settings.policies_with(json!({}))] {
+            let mut namespace = Namespace { policies, ..Namespace::new(settings) };
+            let stored = namespace.apply(&with_server("resources: null"), None).0;
+            let limits = &stored["spec"]["template"]["spec"]["containers"][0]["resources"]["limits"];
+            assert_eq!(limits["memory"].as_str(), limit, "{settings:?}");
+        }
+    }
 }
 
 #[test]
@@ -116,14 +144,14 @@ fn bounded_profile_only_warns_for_a_workload_on_an_existing_or_restored_pvc() {
         (&on_claim, claim("data", "spec: {dataSource: {kind: VolumeSnapshot, name: monday}}")),
         (&on_claim, claim("data", "spec: {volumeName: pvc-0b1c}")),
     ] {
-        let verdict = namespace_with("bounded", std::slice::from_ref(&claim)).apply(workload, None).1;
+        let verdict = without_default_memory(std::slice::from_ref(&claim)).apply(workload, None).1;
         assert_eq!(verdict.denial, None, "{claim}");
         assert!(verdict.warnings.concat().contains("only warnings"), "{:?}", verdict.warnings);
         assert!(namespace_with("resilient", &[claim]).apply(workload, None).1.denial.is_some());
     }
     // Many storage classes bind a claim that no Pod has used.
     let bound = claim("data", "{metadata: {creationTimestamp: '2026-01-01T00:00:00Z'}, status: {phase: Bound}}");
-    let verdict = namespace_with("bounded", &[bound]).apply(&on_claim, None).1;
+    let verdict = without_default_memory(&[bound]).apply(&on_claim, None).1;
     assert_eq!(list_denied(&verdict), ["maxmemory-missing", "memory-limit-missing"]);
 }
 

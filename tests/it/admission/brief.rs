@@ -131,6 +131,7 @@ fn default_limit_raised_for_a_large_maxmemory_names_the_whole_request() {
 #[test]
 fn missing_limit_denial_has_one_cause_and_a_working_exception_command() {
     let (mut namespace, pages) = fixture("pages");
+    namespace.policies = TestSettings::recommended().without_default_memory().policies();
     let denial = ask(&mut namespace, &with_server(&pages, "resources: null"), None).denial;
     let lines: Vec<&str> = denial.lines().filter(|line| !line.starts_with(' ')).collect();
     let ["Plimsoll refused Deployment pages.", cause, offer] = lines[..] else { panic!("{denial}") };

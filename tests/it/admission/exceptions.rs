@@ -84,8 +84,7 @@ fn only_the_highest_priority_matching_policy_applies() {
     let verdict = namespace(POLICY, now).apply(&silver, None).1;
     assert!(verdict.denial.is_none() && !warns_of(&verdict, "maxmemory-above-ratio"), "lax only audits");
     silver["metadata"]["namespace"] = json!("other");
-    let verdict = namespace(POLICY, now).apply(&silver, None).1;
-    assert!(verdict.denial.is_none() && warns_of(&verdict, "maxmemory-above-ratio"), "none matches: baseline warns");
+    assert!(denial(POLICY, now, &silver).unwrap().contains("maxmemory-above-ratio"), "none matches: bounded denies");
     let policies = policies(POLICY, now);
     assert_eq!(policies.names().collect::<Vec<_>>(), ["strict", "lax"]);
     assert_eq!(policies.of(&Target::namespace("shop")).name, "lax", "of a namespace alone no label is known");
@@ -221,7 +220,7 @@ fn namespace_selector_matches_once_namespace_labels_are_supplied() {
     let text = "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: gold}, spec: {match: {namespaceSelector: {matchLabels: {team: x}}}}}";
     let policies = policies(text, "2027-01-02T00:00:00Z");
     assert!(policies.needs_namespaces());
-    assert_eq!(policies.of(&Target::namespace("shop")).name, "baseline");
+    assert_eq!(policies.of(&Target::namespace("shop")).name, "bounded");
     let labels = labels_of(&json!({"metadata": {"labels": {"team": "x"}}}));
     let policies = policies.with_namespaces([("shop".to_owned(), labels)].into());
     assert_eq!(policies.of(&Target::namespace("shop")).name, "gold");

@@ -393,7 +393,8 @@ fn taking_over_values_in_another_order_causes_no_restart() {
 
 #[test]
 fn size_offers_the_buffers_in_place_of_a_larger_limit() {
-    let size = |data: &str| piped(&["size", "--data", data, "--topology", "replication"], "").out;
+    let size =
+        |data: &str| piped(&["size", "--data", data, "--topology", "replication", "--profile", "production"], "").out;
     let offer = "A limit of 152Mi is enough with `client-output-buffer-limit replica 38mb 0 0` and \
                  `client-output-buffer-limit pubsub 15mb 3840kb 60`";
     assert!(size("51Mi").contains(offer), "{}", size("51Mi"));

@@ -71,7 +71,7 @@ fn only_yes_or_a_public_image_confirms_a_guess() {
 #[test]
 fn image_alias_reaches_the_webhook_through_helm_values() {
     let repository = pages();
-    init(&repository, &format!("--webhook --profile baseline --image-like {COPY}=redis"));
+    init(&repository, &format!("--webhook --image-like {COPY}=redis"));
     repository.write(
         "policy.yaml",
         "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: all}, spec: {}}",
@@ -82,7 +82,7 @@ fn image_alias_reaches_the_webhook_through_helm_values() {
         let args = deployment["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
         let option = args.iter().filter_map(Value::as_str).find(|word| word.starts_with("--image-like")).unwrap();
         let tried = repository.plimsoll(&format!("try redis.yaml --no-config --policy policy.yaml {option}")).out;
-        assert!(tried.contains("768mb"), "{tried}");
+        assert!(tried.contains("632mb"), "{tried}");
         let audited = piped(&["audit", "--from-dump", "-"], format!("{rendered}\n---\n{PAGES}"));
         assert!(audited.out.contains("maxmemory-missing") && audited.err.is_empty(), "{}{}", audited.out, audited.err);
     }
