@@ -18,8 +18,8 @@ use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, StuckPod, WorkloadQuery}
 use crate::manifests::{ManifestWorkload, ProgressItem, map_in_parallel};
 use crate::policy::Policies;
 use crate::report::{TemplateOwner, describe_amounts};
-use crate::rules::Measurement;
 use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{Measurement, advise_annotation};
 use crate::workload::{Container, Role};
 
 /// The plan of one `adopt` run: each workload with Redis servers, its next step, and the changes made so far.
@@ -331,10 +331,17 @@ impl WorkloadAdoptionPlan {
         let mut edits = Vec::new();
         for (container, bytes) in &self.decision.maxmemory_by_container {
             edits.push(match self.subject.first_limits.get(container) {
-                Some(limit) => format!("give container {container} {}", describe_amounts(Some(*limit), *bytes)),
+                Some(limit) => format!("give container {container} {}", describe_amounts(Some(*limit), *bytes, None)),
                 None => self.subject.describe_how_to_set_maxmemory(container, *bytes),
             });
         }
+        edits.extend(self.advise_accepting_annotation());
         edits
+    }
+
+    /// Returns `None` if a commit of the measured values passes `check --before` as it is.
+    pub(super) fn advise_accepting_annotation(&self) -> Option<String> {
+        let value = self.subject.restart.as_ref()?.accepting_annotation.as_ref()?;
+        Some(format!("for `check --before`, {}", advise_annotation(value)))
     }
 }

@@ -141,7 +141,10 @@ impl WorkloadAdoptionPlan {
             Progress::AwaitsConsent => RemainingStep::new(message, Some(format!("{again} --allow-eviction"))),
             Progress::AwaitsLimit => self.build_step_to_raise_limit(adopt, all),
             Progress::ToConfigure if self.subject.resource.is_some() => RemainingStep::new(message, None),
-            Progress::ToConfigure => self.build_step_with_rollout(&message, None),
+            Progress::ToConfigure => RemainingStep {
+                values: Vec::from_iter(self.advise_accepting_annotation()),
+                ..self.build_step_with_rollout(&message, None)
+            },
             Progress::Skipped if retry.is_some() => {
                 RemainingStep::new(format!("{message}. Once that has changed, run:"), retry)
             }
@@ -168,11 +171,9 @@ impl WorkloadAdoptionPlan {
         if self.subject.restart.as_ref().is_some_and(|restart| restart.has_sentinels_of_unknown_master) {
             hints.push(Hint::SentinelOrder);
         }
-        RemainingStep {
-            hints,
-            values: self.list_values_for_limit(limit),
-            ..self.build_step_with_rollout(message, command)
-        }
+        let mut values = self.list_values_for_limit(limit);
+        values.extend(self.advise_accepting_annotation());
+        RemainingStep { hints, values, ..self.build_step_with_rollout(message, command) }
     }
 
     fn build_step_for_stuck_pod(&self, pod: &StuckPod, adopt: &AdoptCommand) -> RemainingStep {
@@ -219,7 +220,7 @@ impl WorkloadAdoptionPlan {
 
     fn describe_lasting_amounts(&self) -> String {
         let maxmemory = self.decision.maxmemory_by_container.values().copied().max();
-        describe_amounts(self.find_lasting_limit(), maxmemory.unwrap_or(0))
+        describe_amounts(self.find_lasting_limit(), maxmemory.unwrap_or(0), self.subject.restart.as_ref())
     }
 
     fn format_lasting_fix_command(&self) -> Option<String> {

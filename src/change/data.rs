@@ -8,18 +8,11 @@ use crate::rules::{
     self, BusProtectionCause, ChangeHarm, DataCompatibility, DurableVolume, PredictedDataOutcome, Scene, ServerChange,
     Severity, find_volume_shared_during_rollout,
 };
-use crate::workload::{Persistence, Topology};
+use crate::workload::Persistence;
 
 /// Sets `change.data` to the worst outcome for the data among the workload's servers.
 pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
-    // An operator's Sentinels watch only the servers of their own resource.
-    let is_alone = scene.custom_resource_kind().is_some()
-        && scene.workload().topology == Topology::Sentinel
-        && scene.count_own_servers() == Some(1);
-    let may_fail_over = change.kind == ChangeKind::Restarted
-        && !is_alone
-        && matches!(scene.workload().topology, Topology::Sentinel | Topology::Cluster)
-        && !(scene.can_fail_over_within_workload() && scene.find_cause_of_all_pods_stopping().is_some());
+    let may_fail_over = scene.may_fail_over_during_restart();
     for succession in scene.list_server_changes() {
         let mut reason = find_reason_data_may_not_load(scene, &succession).map(str::to_owned);
         let (outcome, location) = match &succession.data_outcome {
@@ -168,7 +161,7 @@ pub(super) fn worsen_outcome_for_finding(change: &mut RedisChange, harmful_findi
             }
             return;
         }
-        Some(ChangeHarm::NotLoaded) if !change.restarts => return,
+        Some(ChangeHarm::NotLoaded) if !change.restarts || harmful_finding.needs_consent => return,
         Some(ChangeHarm::NotLoaded) if is_certain => DataOutcome::NotLoaded,
         Some(ChangeHarm::NotLoaded | ChangeHarm::PartLost) => DataOutcome::AtRisk,
         _ => return,

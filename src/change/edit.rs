@@ -10,12 +10,15 @@ use super::differences::{
 use super::effect::WorkloadUpdate;
 use super::new_findings::drop_and_count_preexisting_findings;
 use super::secrets::list_changed_secrets;
-use crate::engine::{Judged, judge_manifest_change, with_pod_restart_change};
+use crate::engine::{Judged, extend_ignore_annotation, judge_manifest_change, with_pod_restart_change};
 use crate::kubernetes::{ObjectRef, list_differing_fields, strip_kustomize_hash_suffix};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
-use crate::report::RedisChange;
-use crate::rules::{Transition, WorkloadBeforeChange, find_volume_shared_during_rollout};
+use crate::report::{DataOutcome, RedisChange};
+use crate::rules::{
+    FIRST_BOUND_RULE, RESTART_RULE, Transition, WorkloadBeforeChange, find_volume_shared_during_rollout,
+    has_dormant_eviction_policy,
+};
 
 /// The result of `check --before` for one edited workload.
 pub(crate) struct JudgedEdit {
@@ -27,6 +30,15 @@ pub(crate) struct JudgedEdit {
     pub(crate) dissolves_cluster: bool,
     /// The objects that the edit changes: the workload itself, and related objects such as its ConfigMaps.
     pub(crate) objects: Vec<ObjectRef>,
+}
+
+impl JudgedEdit {
+    /// Returns the value of the ignore annotation that accepts the harms which need consent, and no others.
+    pub(crate) fn find_accepting_annotation(&self, edited: &ManifestWorkload) -> Option<String> {
+        let harms = self.harms.iter().filter(|harm| harm.needs_consent && harm.suppressed_by.is_none());
+        let rule_ids: Vec<&str> = harms.map(|harm| harm.finding.rule.as_str()).collect();
+        extend_ignore_annotation(edited.written_object(), &rule_ids)
+    }
 }
 
 /// Judges an edit of a workload as `check --before` would; `None` if the edit does not affect the workload.
@@ -49,7 +61,21 @@ pub(crate) fn predict_restart(workload: &ManifestWorkload, policies: &Policies) 
     let old = Value::clone(workload.written_object());
     let new = with_pod_restart_change(&old)?;
     let object = ChangedObject { name: workload.name().clone(), places: list_differing_fields(&old, &new), old, new };
-    Some(judge_update(build_workload_update(workload, workload, vec![object]), policies).change)
+    let mut change = judge_update(build_workload_update(workload, workload, vec![object]), policies).change;
+    if workload.find_purpose(policies).is_some_and(|purpose| purpose.is_declared_queue_or_store()) {
+        let starts_empty = change.data == Some(DataOutcome::Lost);
+        let mut rule_ids = Vec::from_iter(starts_empty.then_some(RESTART_RULE));
+        for server in workload.workload.servers() {
+            let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
+            let is_unbounded =
+                server.memory.most_bytes().is_none() && maxmemory.is_none_or(|setting| setting.value == 0);
+            if (is_unbounded && !starts_empty) || has_dormant_eviction_policy(server) {
+                rule_ids.push(FIRST_BOUND_RULE);
+            }
+        }
+        change.accepting_annotation = extend_ignore_annotation(workload.written_object(), &rule_ids);
+    }
+    Some(change)
 }
 
 fn judge_update(update: WorkloadUpdate, policies: &Policies) -> JudgedEdit {

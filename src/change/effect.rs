@@ -7,7 +7,7 @@ use super::data::{flag_risk_of_first_memory_limit, set_worst_data_outcome, worse
 use super::differences::{ChangedObject, build_scene_for_workload, context_for_read_only_scene};
 use super::pairing::is_different_object;
 use super::secrets::{ChangedSecret, SecretEffect};
-use crate::engine::{Judged, restarts_component};
+use crate::engine::{Judged, differ_only_in_owned_values, restarts_component};
 use crate::kubernetes::{ObjectRef, Pointer, json, string_in_map, text_at};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::report::{ChangeKind, DataOutcome, RedisChange};
@@ -41,6 +41,7 @@ pub(super) fn new_change_entry(workload: &ManifestWorkload, file: String, kind: 
         refused: false,
         data_reason: None,
         needs_measuring: false,
+        accepting_annotation: None,
         may_leave_no_master: false,
         has_sentinels_of_unknown_master: false,
         notes: Vec::new(),
@@ -93,13 +94,10 @@ impl WorkloadUpdate<'_> {
         let context = Context { old: Some(&old.workload), ..context_for_read_only_scene() };
         let scene = build_scene_for_workload(&context, new).with_state_before_change(Some(before));
         let removal = scene.find_removal_of_old_workload().filter(|_| scene.is_workload_updated_in_place());
-        let is_recreated = matches!(&removal, Some(removal) if removal.is_certain());
         let has_pods = [old, new].iter().all(|side| side.workload.replicas.value() != Some(&0));
-        let [old_start, new_start] =
-            [old, new].map(|side| side.object()["spec"]["ordinals"]["start"].as_u64().unwrap_or(0));
         let kind = if is_different_object(old, new) || self.relocation.is_some() {
             ChangeKind::Replaced
-        } else if has_pods && (is_recreated || old_start != new_start || self.triggers_rollout()) {
+        } else if scene.restarts_pods_in_place() {
             ChangeKind::Restarted
         } else {
             ChangeKind::Changed
@@ -161,6 +159,7 @@ impl WorkloadUpdate<'_> {
 
     fn has_new_pod_template(&self) -> bool {
         self.objects.iter().any(|object| object.name == *self.new.name() && changes_pod_template(self.new, object))
+            && !differ_only_in_owned_values(self.old.written_object(), self.new.written_object())
     }
 
     fn list_changed_startup_config_maps(&self) -> impl Iterator<Item = &ChangedObject> {

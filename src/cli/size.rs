@@ -12,10 +12,12 @@ use super::args::settings::{SETTINGS_FILE_NAME, Settings};
 use super::args::text_file;
 use super::failure::CliError;
 use super::output::{print_bytes, print_yaml_document};
+use crate::engine::set_ignore_annotation;
 use crate::kubernetes::is_dns_label;
 use crate::policy::{MemorySize, PROFILE_NAMES};
 use crate::purpose::Purpose;
 use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::{FIRST_BOUND_RULE, IGNORE, advise_annotation};
 use crate::sizing::{
     self, CommentedDocument, Load, LoadInput, PersistenceKind, RecommendedSizes, SizingProfile, TopologyKind,
 };
@@ -127,7 +129,14 @@ impl SizeCommand {
                 )?;
             }
             (None, Some(Output::Manifest)) => {
-                print_document_with_comments(&sizing::build_stateful_set_fragment(&sizes, &self.name))?;
+                let mut fragment = sizing::build_stateful_set_fragment(&sizes, &self.name);
+                if self.sizes_running_queue_or_store() {
+                    set_ignore_annotation(&mut fragment.body, FIRST_BOUND_RULE);
+                    let remark =
+                        format!("{IGNORE} lets a first limit pass `check --before`. Remove it after the deploy.");
+                    fragment.comments.push(remark);
+                }
+                print_document_with_comments(&fragment)?;
             }
             (None, Some(Output::Deploy)) => {
                 let advice =
@@ -141,7 +150,16 @@ impl SizeCommand {
             }
             (None, _) => print_bytes(sizing::format_sizes_as_text(&sizes).as_bytes())?,
         }
+        if self.sizes_running_queue_or_store() && !matches!(self.output, Some(Output::Manifest | Output::Json)) {
+            let advice = advise_annotation(FIRST_BOUND_RULE);
+            print_note(format!("if this is its first limit, `check --before` fails until you {advice}"));
+        }
         Ok(ExitCode::SUCCESS)
+    }
+
+    fn sizes_running_queue_or_store(&self) -> bool {
+        let is_measured = self.info.is_some() || self.live_address.is_some();
+        is_measured && self.purpose.is_some_and(|purpose| purpose != Purpose::Cache)
     }
 
     fn choose_profile(&self, settings: Option<&Settings>) -> Result<Option<SizingProfile>, CliError> {

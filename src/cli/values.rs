@@ -8,16 +8,23 @@ use serde_json::{Map, Value};
 use super::args::workload::{GivenWorkload, WorkloadArgs};
 use super::failure::CliError;
 use super::output::{print_bytes, print_yaml_document};
+use crate::engine::{extend_ignore_annotation, set_ignore_annotation};
 use crate::fix::{OwnedValuesForHelm, convert_owned_values_to_helm_values};
-use crate::kubernetes::Kind;
+use crate::kubernetes::{Kind, string_in_map};
 use crate::patch::ownership::{extract_owned_lines, still_owned};
 use crate::patch::resource_lines::{
     OmittedValue, extract_owned_resource_fields, find_last_option_offset, list_values_omitted_for_passwords,
 };
 use crate::patch::{MARK_ANNOTATION, Mark};
+use crate::purpose::{PURPOSE, Purpose};
 use crate::redis::contains_no_literal_password;
 use crate::report::MarkedWorkload;
-use crate::workload::SUBCHART_HINT;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{
+    FIRST_BOUND_RULE, IGNORE, RESTART_RULE, advise_annotation, find_evicting_maxmemory_policy, has_lasting_volume,
+    may_load_data_at_startup,
+};
+use crate::workload::{Persistence, SUBCHART_HINT, Topology};
 
 /// The exit code if no workload has a value that Plimsoll wrote.
 const EXIT_NO_OWNED_VALUES: u8 = 3;
@@ -118,9 +125,52 @@ fn print_yaml_comment(text: &str) -> Result<(), CliError> {
     print_bytes(format!("# {text}\n").as_bytes())
 }
 
+/// Returns the value of the ignore annotation with which a commit of the owned values passes `check --before`.
+fn find_accepting_annotation(given: &GivenWorkload) -> Option<String> {
+    let mut declared = ["/metadata/annotations", "/spec/template/metadata/annotations"]
+        .into_iter()
+        .filter_map(|at| string_in_map(&given.object, at, PURPOSE)?.parse::<Purpose>().ok());
+    if !declared.any(|purpose| purpose != Purpose::Cache) {
+        return None;
+    }
+    let owned = MarkedWorkload::read(&given.workload, &given.object).values;
+    let adds = |path: &str| owned.iter().any(|value| value.path.ends_with(path) && value.was.is_none());
+    let mut rule_ids = Vec::new();
+    for server in given.workload.servers() {
+        let saves = server.config.as_ref().and_then(|config| config.persistence.value()) != Some(&Persistence::None);
+        let keeps_files = saves && has_lasting_volume(server);
+        if !keeps_files && !matches!(given.workload.topology, Topology::Sentinel | Topology::Cluster) {
+            rule_ids.push(RESTART_RULE);
+        }
+        let is_first_limit = adds("limits.memory") && may_load_data_at_startup(&given.workload, server);
+        if adds(MAXMEMORY) && (is_first_limit || find_evicting_maxmemory_policy(server).is_some()) {
+            rule_ids.push(FIRST_BOUND_RULE);
+        }
+    }
+    extend_ignore_annotation(&given.object, &rule_ids)
+}
+
+/// Sets in `lines` each field that differs between `old` and `new`. A list is copied whole.
+fn copy_changed_fields(lines: &mut Value, old: &Value, new: &Value) {
+    let (Some(lines), Some(fields)) = (lines.as_object_mut(), new.as_object()) else { return };
+    for (key, value) in fields.iter().filter(|(key, value)| old[key] != **value) {
+        if value.is_object() {
+            copy_changed_fields(lines.entry(key).or_insert_with(|| Map::new().into()), &old[key], value);
+        } else {
+            lines.insert(key.clone(), value.clone());
+        }
+    }
+}
+
 /// Prints a workload's owned values as a patch. Returns the names of the values that are omitted to protect passwords.
 fn print_patch_and_list_omitted(given: &GivenWorkload, mut patch: Value) -> Result<Vec<String>, CliError> {
     let name = &given.workload.object;
+    let annotation = find_accepting_annotation(given);
+    if let Some(value) = &annotation {
+        let mut annotated = Value::clone(&given.object);
+        set_ignore_annotation(&mut annotated, value);
+        copy_changed_fields(&mut patch, &given.object, &annotated);
+    }
     let mut by_hand = remove_fields_with_passwords(&mut patch, &still_owned(&given.object));
     by_hand.extend(list_values_omitted_for_passwords(&given.object));
     // Kustomize replaces a custom resource's lists instead of merging them, so the output is not offered as a patch.
@@ -129,6 +179,9 @@ fn print_patch_and_list_omitted(given: &GivenWorkload, mut patch: Value) -> Resu
     } else {
         let target = format!("{{kind: {}, name: {}}}", name.kind, name.name);
         print_yaml_comment(&format!("{name}: lines for its manifest; in Kustomize a patch of target {target}"))?;
+    }
+    if annotation.is_some() {
+        print_yaml_comment(&format!("{IGNORE} lets this change pass `check --before`. Remove it after the deploy."))?;
     }
     print_yaml_document(&patch)?;
     by_hand.iter().try_for_each(|value| print_yaml_comment(&value.advice))?;
@@ -148,6 +201,9 @@ fn print_chart_values_and_list_omitted(given: &GivenWorkload) -> Result<Vec<Stri
     print_yaml_comment("The chart may put them in another place than the webhook did, which restarts the Pods once.")?;
     for key in shared_keys {
         print_yaml_comment(&format!("If your values set {key}, add this to its end: Helm does not merge it."))?;
+    }
+    if let Some(value) = find_accepting_annotation(given) {
+        print_yaml_comment(&format!("For `check --before`, {}.", advise_annotation(&value)))?;
     }
     print_yaml_document(&values)?;
     Ok(missing)

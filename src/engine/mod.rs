@@ -48,7 +48,7 @@ mod validate;
 mod verdict;
 
 pub(crate) use self::adoption::{PendingAdoption, takes_adopted_maxmemory};
-pub(crate) use self::changes::changed_paths;
+pub(crate) use self::changes::{changed_paths, differ_only_in_owned_values};
 pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
 pub(crate) use self::judge::assumptions::MessageWithAssumptions;
@@ -56,11 +56,11 @@ pub(crate) use self::judge::change::judge_manifest_change;
 #[doc(hidden)]
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{FixableFinding, find_fixable_finding_on_new_service, list_fixable_findings};
-pub(crate) use self::judge::ignore::{IGNORE, unknown_words};
 pub(crate) use self::judge::ignore::{
     IGNORE_REASON, ignore_item_matches_rule, is_ignorable_rule_id, read_ignore_reason, read_ignored_rule_ids,
     shorten_ignore_reason,
 };
+pub(crate) use self::judge::ignore::{extend_ignore_annotation, set_ignore_annotation, unknown_words};
 pub(crate) use self::judge::provenance::Provenance;
 pub(crate) use self::judge::resource::{
     ResourceComponent, deduplicate_unused_ignore_findings, is_from_live_server_query, judge_component,

@@ -113,6 +113,8 @@ pub struct Judged {
     pub(crate) assumed: Option<MessageWithAssumptions>,
     /// The short form of the finding's text; empty at admission.
     pub(crate) brief: BriefText,
+    /// True if the finding is about a change that may be right, but that the owner of the data must accept.
+    pub(crate) needs_consent: bool,
 }
 
 impl Judged {
@@ -127,6 +129,7 @@ impl Judged {
             counted_action: None,
             assumed: None,
             brief: BriefText::default(),
+            needs_consent: false,
         }
     }
 

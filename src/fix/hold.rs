@@ -48,7 +48,7 @@ impl PlannedFixes {
         }
     }
 
-    fn copy_manifests_without_fixes(&self, set: &ManifestSet) -> ManifestSet {
+    pub(super) fn copy_manifests_without_fixes(&self, set: &ManifestSet) -> ManifestSet {
         let mut original = set.clone_documents_and_origin();
         for (document, object) in &self.originals {
             original.replace_object_and_return_previous(*document, Arc::clone(object));

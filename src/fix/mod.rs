@@ -5,6 +5,7 @@
 //! | `selection` | chooses among the alternatives of a finding, by their trust |
 //! | `plan`, `round`, `apply` | applies the chosen alternatives to the objects in memory, fixes first |
 //! | `danger`, `hold` | judges the result as `check --before` does, and plans again without harmful changes |
+//! | `consent` | adds the annotation with which a released edit passes `check --before` |
 //! | `restart`, `measure` | detects a needless restart, and prints how to check memory use before a new limit |
 //! | `left`, `next_run` | lists the findings that stay unfixed, and the commands that write withheld changes |
 //! | `directive`, `words` | chooses where a directive is written, and finds its present value in a text |
@@ -25,6 +26,7 @@
 mod apply;
 mod cause;
 mod combine;
+mod consent;
 mod danger;
 mod diff;
 mod directive;

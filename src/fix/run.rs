@@ -146,6 +146,7 @@ pub(crate) fn fix_manifests(
     let (mut plan, mut refused, mut in_refused) = (PlannedFixes::default(), Vec::new(), Vec::new());
     let files = loop {
         plan.apply_harmless_fixes(set, policies, selection);
+        plan.annotate_accepted_risks(set, policies, selection);
         let (files, errors) = compute_edited_files(set, &plan, selection, stdin);
         if errors.is_empty() {
             break files;

@@ -42,6 +42,8 @@ pub(super) struct EditVerdict {
     pub(super) documents: Vec<DocumentId>,
     pub(super) effect: RolloutEffect,
     pub(super) dangers: Vec<Danger>,
+    /// The value of the ignore annotation with which the edit passes `check --before`; `None` if it needs none.
+    pub(super) accepting_annotation: Option<String>,
     /// The workload's model if the edit restarts its Pods; otherwise `None`.
     restarted: Option<Box<Workload>>,
 }
@@ -93,6 +95,7 @@ pub(super) fn judge_changed_workloads(
             },
             restarted: edit.change.restarts.then(|| new_workload.workload.clone()),
             dangers: list_dangers(&edited),
+            accepting_annotation: edit.find_accepting_annotation(new_workload),
             documents: edit
                 .objects
                 .iter()
@@ -154,7 +157,7 @@ impl EditedWorkload<'_> {
     /// Lists the dangers that a single edit can cause, apart from the restart and from new findings.
     pub(super) fn list_dangers_unrelated_to_restart(&self, selection: &FixSelection) -> Vec<Danger> {
         let mut dangers = Vec::new();
-        for judged in self.edit.harms.iter().filter(|harm| harm.suppressed_by.is_none()) {
+        for judged in self.edit.harms.iter().filter(|harm| harm.suppressed_by.is_none() && !harm.needs_consent) {
             let finding = &judged.finding;
             // A rejected update counts at any severity: the severity is lower if the files don't show how they are
             // deployed.

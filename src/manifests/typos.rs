@@ -5,8 +5,8 @@
 
 use serde_json::Value;
 
-use crate::engine::IGNORE;
 use crate::kubernetes::{Kind, ObjectRef, Pointer, array_at, json, text_at};
+use crate::rules::IGNORE;
 use crate::yaml::{describe_invisible_character, find_intended_name_if_misspelt};
 
 const POD_FIELDS: &str = "containers initContainers ephemeralContainers volumes affinity tolerations nodeSelector \

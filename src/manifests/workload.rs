@@ -19,13 +19,14 @@ use super::resource::{ComponentContext, is_owning_resource_in_inventory, read_re
 use super::set::{DocumentId, ManifestSet};
 use super::subchart::RenderedChart;
 use crate::engine::{
-    self, FixTrust, FixableFinding, IGNORE, IGNORE_REASON, Judged, LateStart, OwnerRelation, Provenance,
-    ResourceComponent, with_operator_settings_unknown,
+    self, FixTrust, FixableFinding, IGNORE_REASON, Judged, LateStart, OwnerRelation, Provenance, ResourceComponent,
+    with_operator_settings_unknown,
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
 use crate::operators::{Component, FieldNote};
 use crate::policy::{IgnoredRule, Policies, Target, labels_of};
 use crate::purpose::KnownPurpose;
+use crate::rules::IGNORE;
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 

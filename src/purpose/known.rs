@@ -113,6 +113,10 @@ impl KnownPurpose {
         self.value == Purpose::Queue && self.is_declared()
     }
 
+    pub(crate) fn is_declared_queue_or_store(&self) -> bool {
+        self.is_queue_or_store() && self.is_declared()
+    }
+
     /// Returns true for a cache that is declared, or inferred from the server's own labels. One client is not enough
     /// evidence, since the server may have other clients.
     pub(crate) fn is_cache_by_declaration_or_labels(&self) -> bool {

@@ -50,6 +50,10 @@ pub(crate) struct RedisChange {
     /// exceed.
     #[serde(skip)]
     pub(crate) needs_measuring: bool,
+    /// For a predicted rollout, the value of the ignore annotation with which a commit of measured values passes
+    /// `check --before`; `None` if it needs none.
+    #[serde(skip)]
+    pub(crate) accepting_annotation: Option<String>,
     /// True if the change restarts servers or Sentinels, and it is unknown which master the Sentinels watch.
     #[serde(skip)]
     pub(crate) may_leave_no_master: bool,

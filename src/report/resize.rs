@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::changes::RedisChange;
 use super::template_owner::TemplateOwner;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
 use crate::policy::{DEFAULT_PROFILE, PROFILE_NAMES, Policy};
+use crate::rules::IGNORE;
 use crate::rules::maxmemory::size;
 
 /// The command, apart from the size.
@@ -57,7 +59,11 @@ impl ResizeCommand {
 }
 
 /// Names the values that the command writes, for those who write them by hand.
-pub(crate) fn describe_amounts(limit: Option<u64>, maxmemory: u64) -> String {
+pub(crate) fn describe_amounts(limit: Option<u64>, maxmemory: u64, restart: Option<&RedisChange>) -> String {
     let limit = limit.map(|limit| format!(" with a memory limit and request of {}", Quantity::of_bytes(limit)));
-    format!("maxmemory {}{}", size::format_mb_rounded_up(maxmemory), limit.unwrap_or_default())
+    let annotation = restart.and_then(|restart| restart.accepting_annotation.as_ref());
+    let annotation =
+        annotation.map(|value| format!(" (and, for that deploy only, the annotation `{IGNORE}: {value}`)"));
+    let [limit, annotation] = [limit, annotation].map(Option::unwrap_or_default);
+    format!("maxmemory {}{limit}{annotation}", size::format_mb_rounded_up(maxmemory))
 }

@@ -91,12 +91,17 @@ pub(crate) fn has_no_maxmemory(server: &Container) -> bool {
 
 /// Returns false if the server is known to start empty: it is standalone, and has no volume that outlives the Pod.
 pub(crate) fn may_load_data_at_startup(workload: &Workload, server: &Container) -> bool {
+    has_lasting_volume(server) || workload.topology != Topology::Standalone
+}
+
+/// Returns false if the server is known to have no volume that outlives its Pod.
+pub(crate) fn has_lasting_volume(server: &Container) -> bool {
     let is_empty = match server.storage.as_ref().map(|storage| &storage.volume) {
         Some(Fact::Set(volume)) => matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory),
         Some(Fact::Unset) => true,
         Some(Fact::Unknown(_)) | None => false,
     };
-    !is_empty || workload.topology != Topology::Standalone
+    !is_empty
 }
 
 /// Returns true if the new value of a directive equals the old value, or is a higher maxmemory.

@@ -14,6 +14,7 @@ mod chart_words;
 mod clients;
 mod configuration;
 mod configured;
+mod consent;
 mod context;
 mod cost;
 mod cpu;
@@ -78,6 +79,7 @@ pub(crate) use self::before::{ChangeHarm, ServicesInOtherReleases, WorkloadBefor
 pub(crate) use self::chart_fix::{ChartFix, HelmAdvice};
 pub(crate) use self::chart_values::ChartKeys;
 pub(crate) use self::configured::ConfiguredRule;
+pub(crate) use self::consent::{FIRST_BOUND_RULE, IGNORE, RESTART_RULE, advise_annotation, has_dormant_eviction_policy};
 pub(crate) use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub(crate) use self::cost::{FixSideEffect, MAXMEMORY_POLICY};
 pub(crate) use self::directive::DirectiveValue;
@@ -85,7 +87,7 @@ pub(crate) use self::directive::{SAVE, has_data_directory_on_no_volume};
 #[doc(hidden)]
 pub use self::door::Door;
 pub(crate) use self::example::expand_example_to_statefulset;
-pub(crate) use self::existing_data::{has_no_maxmemory, may_load_data_at_startup};
+pub(crate) use self::existing_data::{has_lasting_volume, has_no_maxmemory, may_load_data_at_startup};
 pub(crate) use self::fault::OutageCause;
 pub(crate) use self::finding::ALSO_HERE;
 pub use self::finding::Finding;

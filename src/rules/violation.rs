@@ -31,6 +31,8 @@ pub(crate) struct Violation {
     pub(crate) is_waived: bool,
     /// True if only `check --before` can find this violation, although the rule also runs at admission.
     pub(crate) is_only_in_files: bool,
+    /// True if the change may be right, but risks the keys of a declared queue or store, so that its owner must accept it.
+    pub(crate) needs_consent: bool,
     /// The effect of the faulty redis.conf line on a server that loads it, if that is certain enough to deny the
     /// ConfigMap.
     pub(crate) when_loaded: Option<ConfigLoadEffect>,
@@ -292,6 +294,11 @@ impl Violation {
         self
     }
 
+    pub(crate) fn mark_as_needing_consent(mut self) -> Self {
+        self.needs_consent = true;
+        self.mark_as_found_only_in_files()
+    }
+
     /// Sets the gap, which measures how far the setting is from the nearest allowed value.
     pub(crate) fn with_gap_to_allowed_value(mut self, gap: f64) -> Self {
         self.finding.gap = gap;
@@ -375,6 +382,7 @@ impl From<Finding> for Violation {
             purpose_source: None,
             is_waived: false,
             is_only_in_files: false,
+            needs_consent: false,
             when_loaded: None,
             container: None,
             component: None,

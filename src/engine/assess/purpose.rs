@@ -12,7 +12,7 @@ use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
     self, Context, Edit, FixSideEffect, MAXMEMORY_POLICY, Scene, ViolationRemark, find_evicting_maxmemory_policy,
-    has_no_maxmemory,
+    has_dormant_eviction_policy,
 };
 use crate::workload::Container;
 
@@ -86,7 +86,7 @@ impl Assessor<'_, '_> {
 
 /// Returns true if a maxmemory would make a queue or store begin to evict keys.
 pub(crate) fn would_maxmemory_start_eviction(purpose: &KnownPurpose, server: &Container) -> bool {
-    purpose.is_queue_or_store() && has_no_maxmemory(server) && find_evicting_maxmemory_policy(server).is_some()
+    purpose.is_queue_or_store() && has_dormant_eviction_policy(server)
 }
 
 /// Adapts the costs of fixes to what the server is used for. A fix that makes a known application lose keys still

@@ -51,6 +51,7 @@ pub(crate) fn judge_manifest_change(
         // A harmful change also fails a run with `--fail-on`.
         let counted_action = (assessment.violation.severity >= Severity::Medium).then_some(Action::Deny);
         let assumed = MessageWithAssumptions::from_violation(&assessment.violation);
+        let needs_consent = assessment.violation.needs_consent;
         let exception = assessment.find_exception_title(policies);
         let mut judged = Judged::new(
             assessment.into_finding(),
@@ -63,7 +64,7 @@ pub(crate) fn judge_manifest_change(
             changed.resource,
         );
         changed.provenance.suppress_if_ignored(&mut judged);
-        findings.push(Judged { counted_action, assumed, ..judged });
+        findings.push(Judged { counted_action, assumed, needs_consent, ..judged });
     }
     findings
 }

@@ -4,12 +4,12 @@
 use serde_json::Value;
 
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Pointer, json, to_printable_line};
-use crate::rules::{self, Finding, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FACT};
+use crate::kubernetes::{ObjectRef, Pointer, json, to_printable_line};
+use crate::operators::find_operator_of_resource;
+use crate::patch::resource::exclude_annotation_from_pod_templates;
+use crate::rules::{self, Finding, IGNORE, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FACT};
 use crate::workload::Workload;
 
-/// The annotation that lists the rule ids to ignore, separated by commas or line breaks, or `*` for all rules.
-pub(crate) const IGNORE: &str = "plimsoll.dev/ignore";
 /// The annotation that gives the reason for ignoring. It is separate from [`IGNORE`], so that earlier releases can
 /// still parse that list.
 pub(crate) const IGNORE_REASON: &str = "plimsoll.dev/ignore-reason";
@@ -91,6 +91,27 @@ pub(crate) fn is_ignorable_rule_id(ignore_item: &str) -> bool {
         || rules::entry(ignore_item).is_some()
 }
 
+/// Returns the value of the ignore annotation of `object` with these rules added; `None` if it covers them already.
+pub(crate) fn extend_ignore_annotation(object: &Value, rule_ids: &[&str]) -> Option<String> {
+    let mut added = rule_ids.to_vec();
+    added.retain(|id| !is_ignored_by_annotation(object, id));
+    added.sort_unstable();
+    added.dedup();
+    if added.is_empty() {
+        return None;
+    }
+    let all: Vec<&str> = read_ignored_rule_ids(object).chain(added).collect();
+    Some(all.join(", "))
+}
+
+/// Sets the ignore annotation on a workload, and keeps it out of the Pod templates that an operator makes from it.
+pub(crate) fn set_ignore_annotation(object: &mut Value, value: &str) {
+    json_patch::merge(object, &serde_json::json!({"metadata": {"annotations": {IGNORE: value}}}));
+    if let Some(operator) = find_operator_of_resource(&ObjectRef::of(object)) {
+        exclude_annotation_from_pod_templates(operator, object, IGNORE);
+    }
+}
+
 /// Lists the items of the ignore annotation, with each alias resolved to its rule id.
 pub(crate) fn read_ignored_rule_ids(object: &Value) -> impl Iterator<Item = &str> {
     read_annotation(object, IGNORE)
@@ -98,4 +119,22 @@ pub(crate) fn read_ignored_rule_ids(object: &Value) -> impl Iterator<Item = &str
         .map(str::trim)
         .filter(|word| !word.is_empty())
         .map(rules::resolve_rule_alias)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn extends_the_annotation_only_by_the_rules_that_it_lacks() {
+        let extend = |listed: &str| {
+            let object = json!({"metadata": {"annotations": {IGNORE: listed}}});
+            extend_ignore_annotation(&object, &["data-left-behind", "data-left-behind"])
+        };
+        assert_eq!(extend("").as_deref(), Some("data-left-behind"));
+        assert_eq!(extend("auth-missing\n").as_deref(), Some("auth-missing, data-left-behind"));
+        assert_eq!([extend("*"), extend("data-left-behind")], [None, None]);
+    }
 }

@@ -5,7 +5,7 @@
 use serde_json::Value;
 
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::judge::ignore::{IGNORE, IGNORE_REASON};
+use crate::engine::judge::ignore::IGNORE_REASON;
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::prior::find_orphaned_workload;
 use crate::engine::resource::{ComponentModel, expand_components};
@@ -14,7 +14,7 @@ use crate::operators::{ResourceOperator, find_operator_of_resource};
 use crate::patch::resource::{exclude_annotation_from_pod_templates, read_annotation_if_copied_to_pods};
 use crate::policy::Mode;
 use crate::purpose::PURPOSE;
-use crate::rules::{ADOPT, MEASURED_ANNOTATION};
+use crate::rules::{ADOPT, IGNORE, MEASURED_ANNOTATION};
 
 /// Plimsoll's annotations that take effect without a Pod restart. The opt-out annotation is not among them, because a
 /// server loses the values that the operator has sent to it only when it restarts.

@@ -24,6 +24,7 @@ use crate::fix::plan::AppliedFileFix;
 use crate::fix::run::FixRunOutcome;
 use crate::fix::selection::FixSelection;
 use crate::fix::unwritten::UnwrittenReleaseFixes;
+use crate::kubernetes::ObjectRef;
 use crate::manifests::{HelmRelease, ManifestSet, Project};
 use crate::policy::Policies;
 use crate::rules::Edit;
@@ -58,7 +59,7 @@ pub(crate) fn fix_releases(
         search_edits_for_all_releases(&prover, &mut progress, rendered.keys().copied().collect());
     let Some(edited) = files.list_edited_files(&progress.drafts) else { return FixRunOutcome::default() };
     let mut outcome = FixRunOutcome { files: edited, added_memory: progress.added_memory, ..FixRunOutcome::default() };
-    let mut effects = BTreeMap::new();
+    let (mut effects, mut annotations) = (BTreeMap::new(), Vec::new());
     for (index, set) in progress
         .changed_renderings
         .iter()
@@ -67,6 +68,8 @@ pub(crate) fn fix_releases(
         for verdict in prover.judge_against_unedited_release(*index, set, |_| Vec::new()) {
             let effect = effects.entry((*index, set.document(verdict.owner).map(|owner| &owner.name))).or_insert(None);
             *effect = effect.take().max(Some(verdict.effect));
+            annotations
+                .extend(set.document(verdict.owner).map(|owner| owner.name.clone()).zip(verdict.accepting_annotation));
         }
     }
     let with_effect = |index: usize, applied: AppliedFileFix| {
@@ -89,8 +92,17 @@ pub(crate) fn fix_releases(
             .unwritten
             .extend(release.and_then(|release| report_unwritten_fixes(release, search, &progress, *index)));
     }
+    ask_to_annotate_releases(&mut outcome.applied, &annotations);
     replace_changed_renderings(&mut project.renderings, progress.changed_renderings, &rendered);
     outcome
+}
+
+fn ask_to_annotate_releases(fixes: &mut [AppliedFileFix], annotations: &[(ObjectRef, String)]) {
+    for (workload, value) in annotations {
+        if let Some(fix) = fixes.iter_mut().find(|fix| fix.fixable.finding.workload == *workload) {
+            fix.ask_to_annotate_release(value);
+        }
+    }
 }
 
 fn insert_after_fixes_of_same_file_and_workload(fixes: &mut Vec<AppliedFileFix>, applied: AppliedFileFix) {

@@ -82,6 +82,7 @@ impl OverlayFixes {
                 plan.originals.entry(server.document).or_insert(old);
             }
         }
+        plan.annotate_accepted_risks(set, policies, selection);
         plan.record_rollout_effects(set, policies, selection);
         let intended =
             if plan.originals.is_empty() { before.clone() } else { Rendering::from_manifests(set, policies) };

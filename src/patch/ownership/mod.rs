@@ -40,7 +40,7 @@ pub(crate) use self::resubmitted::{WithoutResubmitted, remove_values_not_owned_i
 pub use self::rollout::roll_out;
 pub(crate) use self::rollout::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, manifest_has_owned_value};
 pub(crate) use self::rollout::{ObjectStates, Rollout};
-pub(crate) use self::takeover::extract_owned_lines;
+pub(crate) use self::takeover::{extract_owned_lines, without_owned_values};
 pub(crate) use self::template::have_same_pod_template;
 pub(crate) use self::update::Update;
 #[cfg(test)]

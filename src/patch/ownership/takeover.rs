@@ -19,11 +19,16 @@ const MERGED_LISTS: [(&str, &str); 5] = [
 /// nothing is owned.
 #[must_use]
 pub(crate) fn extract_owned_lines(object: &Value) -> Option<Value> {
-    let without = take_out_resubmitted(object, &Value::Null)?.object;
+    let without = without_owned_values(object)?;
     let spec = build_strategic_merge_patch("spec", &without["spec"], &object["spec"])?;
     // The patch omits the namespace, because manifests usually omit it too and Kustomize matches patches by namespace.
     let metadata = json!({"name": object["metadata"]["name"]});
     Some(json!({"apiVersion": object["apiVersion"], "kind": object["kind"], "metadata": metadata, "spec": spec}))
+}
+
+/// Returns the object as its user wrote it; `None` if it has no owned values.
+pub(crate) fn without_owned_values(object: &Value) -> Option<Value> {
+    Some(take_out_resubmitted(object, &Value::Null)?.object)
 }
 
 /// Returns the strategic merge patch that turns `before` into `after`, two values of `field`; `None` if they are equal.

@@ -7,13 +7,12 @@ use anstyle::{AnsiColor, Style};
 
 use super::examples::expand_yaml_examples_in_page;
 use super::rules::describe_profile_action;
-use crate::engine::IGNORE;
 use crate::policy::Policies;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RulePage;
 use crate::report::topics::ExplainPage;
-use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Strongest};
+use crate::rules::{Doors, FixSafety, IGNORE, Notice, RuleInfo, Strongest};
 
 const HEADING: Style = Style::new().bold().underline();
 const CODE: Style = AnsiColor::Cyan.on_default();

@@ -96,7 +96,8 @@ fn build_step_to_replace_pods(
 fn build_step_without_rollout(workload: &TriagedWorkload, commands: &SuggestedCommandBuilder) -> AuditNextStep {
     let plan = &workload.assessment.memory_plan;
     if let Some((owner, maxmemory)) = plan.template_owner.as_ref().zip(plan.adopted_maxmemory.values().max()) {
-        let advice = owner.describe_lasting_step(&describe_amounts(plan.adopted_limit, *maxmemory));
+        let advice =
+            owner.describe_lasting_step(&describe_amounts(plan.adopted_limit, *maxmemory, plan.restart.as_deref()));
         let fix = plan.resize_command.as_ref().zip(plan.adopted_limit).map(|(resize, limit)| resize.format(limit));
         let (restart, command) = match owner {
             TemplateOwner::GitOps(_) => (plan.describe_restart(), fix.unwrap_or_default()),
@@ -187,7 +188,14 @@ fn build_step_to_add_memory(
 ) -> Option<AuditNextStep> {
     let plan = &workload.assessment.memory_plan;
     let by_hand = |limit: Option<u64>, maxmemory: u64| {
-        (format!("deploy {}{}", describe_amounts(limit, maxmemory), plan.describe_restart()), String::new())
+        (
+            format!(
+                "deploy {}{}",
+                describe_amounts(limit, maxmemory, plan.restart.as_deref()),
+                plan.describe_restart()
+            ),
+            String::new(),
+        )
     };
     let (how, command) = match (plan.more_memory?, &plan.resize_command) {
         (MoreMemory::Adopt { limit }, _) => {

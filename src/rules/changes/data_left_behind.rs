@@ -2,6 +2,7 @@
 
 use crate::kubernetes::{Place, Pointer, may_be_same_namespace};
 use crate::rules::before::ChangeHarm;
+use crate::rules::consent::{RESTART_RULE, advise_annotation};
 use crate::rules::door::Door;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Strongest};
@@ -10,7 +11,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{
     AllPodsStopCause, ClaimDeletion, DataLocation, DeletionCause, DurableVolume, PredictedDataOutcome, RemovalCause,
-    Scene, ServerChange, StartVariant,
+    Scene, ServerChange, StartVariant, find_volume_shared_during_rollout,
 };
 use crate::rules::transition::{DeployTool, Teardown};
 use crate::rules::violation::Violation;
@@ -28,6 +29,8 @@ rule! {
     /// - Helm, Flux, Argo CD or a StatefulSet's retention policy deletes a claim. This is medium if the deletion is not certain, and
     ///   low if the files name no tool.
     /// - All Pods of a Sentinel group or Cluster without files stop at once. This is high.
+    /// - A declared queue or store that keeps no files is restarted, and no replica can take over. This is high. It is medium if
+    ///   the server is removed or scaled to 0, or if a rolling update puts two servers on one folder.
     ///
     /// A server whose purpose is `cache` passes, and so does a replica of another workload. For an unknown image, only the claims
     /// are compared.
@@ -62,7 +65,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: keep the old location, or copy the data before the clients move. `docs/moving-data.md` has the steps.
+    /// Manual fix: keep the old location, or copy the data before the clients move. `docs/moving-data.md` has the steps. Before you
+    /// restart a queue without files, drain it, and accept the finding with the annotation `plimsoll.dev/ignore`.
     ///
     /// ## Sources
     /// Redis, "Redis persistence"; Kubernetes, "StatefulSets", "Stable storage".
@@ -82,7 +86,9 @@ rule! {
 impl SceneRule for DataLeftBehind {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for succession in scene.list_server_changes() {
-            findings.extend(check_server_keeps_data(scene, &succession));
+            findings.extend(
+                check_server_keeps_data(scene, &succession).or_else(|| check_restart_keeps_data(scene, &succession)),
+            );
         }
     }
 }
@@ -129,6 +135,46 @@ fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<V
         | PredictedDataOutcome::VolumeKept(_)
         | PredictedDataOutcome::SnapshotIgnored(_) => return None,
     })
+}
+
+/// Reports the keys that a declared queue or store loses only because its Pods stop.
+fn check_restart_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<Violation> {
+    let purpose = scene.purpose().filter(|purpose| purpose.is_declared_queue_or_store())?.value;
+    if scene.context().door != Door::Files || scene.scene_before_change()?.workload().replicas.value() == Some(&0) {
+        return None;
+    }
+    let restarts = scene.restarts_pods_in_place();
+    let (severity, message, advice) = match succession.data_outcome {
+        PredictedDataOutcome::NeverKept if scene.is_removed_or_scaled_to_zero() => (
+            Severity::Medium,
+            format!("this {purpose} keeps no files, so its data is lost when it stops"),
+            "first drain it, or save a copy with `redis-cli --rdb`",
+        ),
+        PredictedDataOutcome::NeverKept
+            if (restarts || !scene.is_workload_updated_in_place()) && !scene.may_fail_over_during_restart() =>
+        {
+            (
+                Severity::High,
+                format!("this {purpose} keeps no files, so its data is lost when this change restarts it"),
+                "first drain it, or move its data (docs/moving-data.md)",
+            )
+        }
+        PredictedDataOutcome::Loaded(_)
+            if restarts
+                && scene.find_removal_of_old_workload().is_none()
+                && find_volume_shared_during_rollout(scene.workload()).is_some() =>
+        {
+            (
+                Severity::Medium,
+                format!("the rolling update puts two servers on one folder, so this {purpose} can lose writes"),
+                "use the strategy Recreate",
+            )
+        }
+        _ => return None,
+    };
+    let when = if scene.is_workload_removed() { "in an earlier change, " } else { "" };
+    let advice = format!("{advice}; to accept the loss, {when}{}", advise_annotation(RESTART_RULE));
+    Some(build_finding(scene, succession, None, message, &advice).with_severity(severity).mark_as_needing_consent())
 }
 
 fn report_data_left_behind(

@@ -5,7 +5,9 @@ use crate::kubernetes::capacity::{
 };
 use crate::kubernetes::{Place, Quantity};
 use crate::rules::before::ChangeHarm;
+use crate::rules::consent::{FIRST_BOUND_RULE, advise_annotation};
 use crate::rules::door::Door;
+use crate::rules::existing_data::has_no_maxmemory;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
@@ -16,7 +18,7 @@ use crate::rules::measurement::Measurement;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartupRole};
+use crate::rules::scene::{PredictedDataOutcome, Scene, StartupRole, find_evicting_maxmemory_policy};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Memory, Needs, VolumeSource};
 
@@ -40,7 +42,8 @@ rule! {
     /// of them, it denies only the first change of the resource's limits.
     ///
     /// `check --before` also reports the first limit of a server that had no maxmemory, if that limit is below 256Mi or below the
-    /// old request. This is medium, because files don't show the size of the data.
+    /// old request. This is medium, because files don't show the size of the data. For a declared queue or store, it reports
+    /// such a first limit of any size, and a first maxmemory that puts an eviction policy into effect.
     ///
     /// ## Why it matters
     /// Loading ignores maxmemory. The server is killed (OOMKilled) before it answers, and again at every start, whatever its
@@ -97,7 +100,8 @@ rule! {
     /// no longer starts, raise the limit again and delete its Pod.
     ///
     /// Before a first limit, read `used_memory` with `INFO memory` on each server. If it fits, deploy a maxmemory that the limit
-    /// holds, and the limit after it. The finding is then gone.
+    /// holds, and the limit after it. The finding is then gone. To deploy both at once, accept the finding with the annotation
+    /// `plimsoll.dev/ignore`, which `fix` adds when you give `--memory` and `--workload`.
     ///
     /// If the limit is a LimitRange's default that has fallen, write the old limit into the manifest, or raise the default again.
     ///
@@ -119,8 +123,11 @@ rule! {
 impl SceneRule for MemoryLimitBelowData {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // A Pod that is resized in place does not restart, so it does not load its data again.
-        if scene.workload().object.kind != "Pod" {
-            findings.extend(scene.workload().servers().filter_map(|server| check_new_limit_fits_data(scene, server)));
+        if scene.workload().object.kind == "Pod" {
+            return;
+        }
+        for server in scene.workload().servers() {
+            findings.extend(check_new_limit_fits_data(scene, server).or_else(|| check_first_bound(scene, server)));
         }
     }
 }
@@ -219,6 +226,55 @@ fn check_newly_added_memory_limit(
     let finding =
         MemoryLimitBelowData::finding(scene.workload(), &server.name, locate_memory_limit(scene, server), message);
     Some(finding.with_fix(Fix::display(&advice)).with_severity(Severity::Medium).mark_as_found_only_in_files())
+}
+
+/// Reports the first limit of a declared queue or store, or a first maxmemory that makes it evict. A mark or an adoption
+/// in the files shows that the running server has the value already.
+fn check_first_bound(scene: &Scene, server: &Container) -> Option<Violation> {
+    let purpose = scene.purpose().filter(|purpose| purpose.is_declared_queue_or_store())?.value;
+    if scene.context().door != Door::Files {
+        return None;
+    }
+    let mut changes = scene.list_server_changes().into_iter();
+    let change = changes.find(|change| change.new.is_some_and(|new| new.name == server.name))?;
+    let adoption = Measurement::read_if_adopted(scene.scene_before_change()?.object());
+    let adopted_limit = adoption.as_ref().and_then(|adoption| adoption.limits.get(&server.name).copied());
+    let adopted_maxmemory = adoption.and_then(|adoption| adoption.highest_maxmemory_set(&server.name));
+    let owned = &scene.context().owned;
+
+    let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value()).map(|setting| setting.value);
+    let first_maxmemory = maxmemory.filter(|bytes| {
+        *bytes > 0
+            && has_no_maxmemory(change.old)
+            && !owned.contains(&server.name, size::MAXMEMORY)
+            && adopted_maxmemory.is_none_or(|adopted| adopted > *bytes)
+    });
+    let (message, step) = if let Some((bytes, policy)) = first_maxmemory.zip(find_evicting_maxmemory_policy(server)) {
+        let (bytes, policy) = (size::format_redis_size(bytes), &policy.value);
+        let message = format!("with its first maxmemory {bytes}, this {purpose} begins to evict keys under {policy}");
+        (message, format!("set `maxmemory-policy noeviction`; or check that its used_memory stays below {bytes}"))
+    } else {
+        let limit = Scene::find_newly_imposed_memory_limit(change.old, server)?;
+        let starts_empty =
+            matches!(change.data_outcome, PredictedDataOutcome::NeverKept) && !scene.may_fail_over_during_restart();
+        if starts_empty
+            || owned.contains(&server.name, "resources.limits.memory")
+            || adopted_limit.is_some_and(|adopted| adopted <= limit)
+        {
+            return None;
+        }
+        let fitting = maxmemory.filter(|bytes| *bytes > 0).unwrap_or(largest_maxmemory_for_limit(scene, server, limit));
+        let limit = size::format_quantity(limit);
+        let message = format!(
+            "this {purpose} gets its first memory limit {limit}; if its data is larger, it is killed at every start"
+        );
+        (message, format!("check that its used_memory is below {}", size::format_redis_size(fitting)))
+    };
+    let message = ViolationMessage::with_container_label(&server.name, message);
+    let advice = format!("{step}; then {}", advise_annotation(FIRST_BOUND_RULE));
+    let finding =
+        MemoryLimitBelowData::finding(scene.workload(), &server.name, locate_memory_limit(scene, server), message);
+    Some(finding.with_fix(Fix::display(&advice)).with_severity(Severity::Medium).mark_as_needing_consent())
 }
 
 /// Returns true if `check --before` would report `limit` as too small for a server that has no memory limit yet.

@@ -29,6 +29,31 @@ impl fmt::Display for AllPodsStopCause {
 }
 
 impl Scene<'_> {
+    /// Returns true if a change of the files replaces the running Pods of a workload that stays.
+    pub(crate) fn restarts_pods_in_place(&self) -> bool {
+        let (Some(before), Some(transition)) = (self.before, self.deployment_facts_of_change()) else { return false };
+        let has_pods = [before.workload, self.workload()].iter().all(|side| side.replicas.value() != Some(&0));
+        let [old_start, new_start] =
+            [before.object, self.object()].map(|side| side["spec"]["ordinals"]["start"].as_u64().unwrap_or(0));
+        let is_recreated = || self.find_removal_of_old_workload().is_some_and(|removal| removal.is_certain());
+        has_pods
+            && self.is_workload_updated_in_place()
+            && (transition.rolls_out || old_start != new_start || is_recreated())
+    }
+
+    /// Returns true if the Pods restart one by one, and a replica may take over from a master that keeps no files.
+    pub(crate) fn may_fail_over_during_restart(&self) -> bool {
+        let topology = self.workload().topology;
+        // An operator's Sentinels watch only the servers of their own resource.
+        let is_alone = self.custom_resource_kind().is_some()
+            && topology == Topology::Sentinel
+            && self.count_own_servers() == Some(1);
+        self.restarts_pods_in_place()
+            && !is_alone
+            && matches!(topology, Topology::Sentinel | Topology::Cluster)
+            && !(self.can_fail_over_within_workload() && self.find_cause_of_all_pods_stopping().is_some())
+    }
+
     /// Returns the reason why the change stops all Pods at once; `None` for a rolling restart or a single Pod.
     pub(crate) fn find_cause_of_all_pods_stopping(&self) -> Option<AllPodsStopCause> {
         let transition = self.deployment_facts_of_change()?;

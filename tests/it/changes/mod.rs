@@ -2,6 +2,7 @@
 
 mod api_server;
 mod clients;
+mod consent;
 mod data;
 mod deletions;
 mod deployers;

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::deployer::FLUX_GROUP;
 use super::fields::list_field_paths_of_argo_sources;
-use crate::engine::{self, IGNORE, IGNORE_REASON};
+use crate::engine::{self, IGNORE_REASON};
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::document::ManifestDocument;
@@ -17,6 +17,7 @@ use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 use crate::policy::IgnoredRule;
+use crate::rules::IGNORE;
 use crate::yaml::Diagnostic;
 
 pub(crate) const DEPLOYING_KINDS: [&str; 5] =

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use crate::engine::IGNORE;
 use crate::kubernetes::{NamedClient, string_in_map};
 use crate::manifests::boundary::PathBoundary;
 use crate::manifests::purposes::index_redis_clients;
@@ -17,6 +16,7 @@ use crate::manifests::render::trace::origin::layer_from_document;
 use crate::manifests::set::ManifestSet;
 use crate::policy::RepositoryPurposes;
 use crate::purpose::PURPOSE;
+use crate::rules::IGNORE;
 
 /// The facts of one checkout that can affect workloads in other manifest sets. They are stored as text, so that two
 /// checkouts can be compared.

@@ -1,0 +1,80 @@
+//! Accepts the risk of an edit that the user has released for a named server, so that it passes `check --before`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::plan::{AppliedFileFix, PlannedFixes};
+use super::selection::FixSelection;
+use super::verdict::judge_changed_workloads;
+use crate::change::RandomFieldDetector;
+use crate::engine::{extend_ignore_annotation, set_ignore_annotation};
+use crate::manifests::{DocumentId, ManifestSet};
+use crate::policy::Policies;
+use crate::rules::IGNORE;
+
+impl FixSelection {
+    /// Returns true if the user has named the servers, and has sized them or taken the printed steps.
+    pub(super) fn gives_consent(&self) -> bool {
+        self.edits_files && !self.workloads.is_empty() && (self.memory.is_some() || self.assumes_nothing_is_deployed())
+    }
+}
+
+impl PlannedFixes {
+    /// Adds the ignore annotation to each fixed workload that needs it.
+    pub(super) fn annotate_accepted_risks(
+        &mut self,
+        set: &mut ManifestSet,
+        policies: &Policies,
+        selection: &FixSelection,
+    ) {
+        if !selection.gives_consent() || self.applied.is_empty() {
+            return;
+        }
+        let original = self.copy_manifests_without_fixes(set);
+        let mut values: BTreeMap<DocumentId, String> = BTreeMap::new();
+        let random = RandomFieldDetector::default();
+        for verdict in judge_changed_workloads([&original, set], &random, policies, |_| Vec::new()) {
+            let is_fixed = self.applied.values().any(|applied| applied.owner == verdict.owner);
+            let (true, Some(value), Some(document)) =
+                (is_fixed, verdict.accepting_annotation, set.document(verdict.owner))
+            else {
+                continue;
+            };
+            // The components of one resource share its annotation.
+            let mut object = Value::clone(document.load_object());
+            let Some(value) = extend_ignore_annotation(&object, &Vec::from_iter(value.split(", "))) else { continue };
+            set_ignore_annotation(&mut object, &value);
+            if let Some(old) = set.replace_object_and_return_previous(verdict.owner, Arc::new(object)) {
+                self.originals.entry(verdict.owner).or_insert(old);
+            }
+            values.insert(verdict.owner, value);
+        }
+        for (owner, value) in values {
+            if let Some(applied) = self.applied.values_mut().find(|applied| applied.owner == owner) {
+                applied.add_note(format!(
+                    "the annotation `{IGNORE}: {value}` lets this pass `check --before`. Remove it after the deploy, or it \
+                     accepts later changes too"
+                ));
+            }
+        }
+    }
+}
+
+impl AppliedFileFix {
+    /// Names the annotation for a chart. It goes on the release, since a chart's common annotations would restart Pods.
+    pub(super) fn ask_to_annotate_release(&mut self, value: &str) {
+        self.add_note(format!(
+            "so that this passes `check --before`, annotate the workload or its release with `{IGNORE}: {value}` and a \
+             `{IGNORE}-reason`, or add an `[[ignore]]` to plimsoll.toml. Remove that after the deploy"
+        ));
+    }
+
+    fn add_note(&mut self, note: String) {
+        self.note = Some(match self.note.take() {
+            Some(earlier) => format!("{earlier}. Also, {note}"),
+            None => note,
+        });
+    }
+}
