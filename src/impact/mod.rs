@@ -20,7 +20,10 @@ pub(crate) use self::creation::measure_memory_requests_added_at_creation;
 pub(crate) use self::memory::{MemoryQuota, NamespaceMemoryImpact, QuotaRemainder, WorkloadUnderBothPolicies};
 pub(crate) use self::namespace_modes::NamespaceMode;
 pub(crate) use self::policies::{NO_POLICY, NamedPolicies};
-pub(crate) use self::rollout::{CreationOutcome, SimulatedRollout, forecast_admission_of_rollout_and_recreation};
+pub(crate) use self::rollout::{
+    CreationOutcome, SimulatedRollout, forecast_admission_of_rollout_and_recreation,
+    simulate_recreation_if_webhook_is_called,
+};
 pub(crate) use self::side_effects::OwnedValueSideEffects;
 pub(crate) use self::summary::{ImpactSummary, RuleChanges};
 pub(crate) use self::workload::WorkloadImpact;

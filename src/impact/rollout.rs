@@ -52,7 +52,7 @@ pub(crate) struct CreationOutcome {
 
 /// Simulates creating a stored workload anew, without its existing Pods and claims. Returns `None` if the webhook would
 /// not be called, and for all components of a resource but the first.
-fn simulate_recreation_if_webhook_is_called(
+pub(crate) fn simulate_recreation_if_webhook_is_called(
     policies: &Policies,
     namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,

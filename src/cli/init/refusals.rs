@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cli::args::settings::Settings;
 use crate::cli::failure::CliError;
+use crate::engine::WorkloadCache;
+use crate::impact::simulate_recreation_if_webhook_is_called;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::{PathBoundary, Project, add_namespaces_purposes_and_clients_to_policies, judge_workloads};
-use crate::policy::{Action, InstallationDefaults, Policies};
+use crate::manifests::{PathBoundary, Project, add_namespaces_purposes_and_clients_to_policies, map_in_parallel};
+use crate::policy::{InstallationDefaults, Policies, WebhookNamespaceSelectors};
 use crate::report::format_count_with_noun;
 
 /// The ids of the rules that deny each workload, keyed by the workload's name and file.
@@ -52,18 +54,15 @@ fn find_denying_rules(
         &settings.file.purposes,
         boundary,
     );
-    let mut denials = DenyingRulesByWorkload::new();
+    let (mut denials, selectors) = (DenyingRulesByWorkload::new(), WebhookNamespaceSelectors::default());
     for set in project.manifest_sets() {
         let workloads = set.redis_workloads_with_image_aliases(Some(&policies));
-        for (workload, findings) in workloads.iter().zip(judge_workloads(&policies, &workloads)) {
-            // Workloads with only Sentinels are skipped, as in the list of workloads that `init` prints.
-            if workload.workload.servers().next().is_none() && !workload.workload.is_dragonfly() {
-                continue;
-            }
+        let creations = map_in_parallel(&workloads, |workload| {
+            simulate_recreation_if_webhook_is_called(&policies, &selectors, workload, &WorkloadCache::default())
+        });
+        for (workload, creation) in workloads.iter().zip(creations) {
             let rules = denials.entry((workload.name().clone(), workload.file().to_owned())).or_default();
-            for denied in findings.iter().filter(|finding| finding.action == Action::Deny) {
-                rules.insert(denied.finding.rule.to_string());
-            }
+            rules.extend(creation.into_iter().flat_map(|creation| creation.denied));
         }
     }
     Ok(denials)

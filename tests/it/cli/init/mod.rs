@@ -188,3 +188,10 @@ fn init_and_check_agree_on_the_number_of_denied_workloads() {
         assert_eq!(names.len(), refused);
     }
 }
+
+#[test]
+fn counts_a_refused_workload_that_has_only_sentinels() {
+    let repository = Repository::new(&[("redis.yaml", include_str!("../../../fixtures/init-refused-sentinels.yaml"))]);
+    let said = init(&repository, "").out;
+    assert!(said.contains("would refuse 1 of 2 workloads"), "{said}");
+}
