@@ -9,7 +9,7 @@ use clap::Args;
 use super::args::diagnostics::print_diagnostics;
 use super::args::fix_arguments::FixArguments;
 use super::args::gate::GateArgs;
-use super::args::manifests::print_manifest_diagnostics;
+use super::args::manifests::{print_manifest_diagnostics, print_unrelated_notes};
 use super::args::policies::PolicyArgs;
 use super::args::project::{FileAccess, LoadedProject, ProjectArgs, ProjectInput};
 use super::args::settings::Settings;
@@ -269,6 +269,7 @@ fn fix_stdin_manifests(
     let (text, _) = yaml::decode_file(bytes.to_vec()).map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
     let mut set = ManifestSet::from_text(STDIN, &text, input.options.namespace.as_deref());
     print_manifest_diagnostics(&set);
+    print_unrelated_notes([&set], "check", false);
     let (policies, mistakes) = add_namespaces_purposes_and_clients_to_policies(
         policies,
         [&set],

@@ -30,6 +30,7 @@ mod purposes;
 mod read;
 mod read_bounded;
 mod read_result;
+mod relevance;
 mod render;
 mod repository;
 mod resource;
@@ -65,6 +66,7 @@ pub(crate) use self::read_bounded::{
     read_file_unless_too_large, read_start_of_file, read_stdin_unless_too_large, set_max_file_size,
 };
 pub(crate) use self::read_result::Manifests;
+pub(crate) use self::relevance::summarize_unrelated_notes;
 pub(crate) use self::render::{
     AffectedWorkloads, ChangedFiles, SuggestedSetting, UncheckedRedisInput, UnpairedValues, describe_skipped_folders,
     find_sources_skipping_undeployed_folders, read_new_and_old_project,

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use serde_json::Value;
 
 use super::document::ManifestDocument;
+use super::read_result::ObjectNote;
 use crate::kubernetes::{Kind, KindRole};
-use crate::yaml::Diagnostic;
 
 /// The grouping of documents that are assumed to be applied together.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,7 +26,7 @@ type NamespacesByObject<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a s
 
 /// Gives objects without a namespace the namespace of their workloads, if that is unambiguous. Returns a note for each
 /// such assumption.
-pub(super) fn infer_missing_namespaces_and_return_notes(documents: &mut [ManifestDocument]) -> Vec<Diagnostic> {
+pub(super) fn infer_missing_namespaces_and_return_notes(documents: &mut [ManifestDocument]) -> Vec<ObjectNote> {
     let mut notes = Vec::new();
     for grouping in [DocumentGrouping::Rendering, DocumentGrouping::Folder] {
         if !documents.iter().any(lacks_namespace) || documents.iter().all(|document| document.name.namespace.is_empty())
@@ -50,7 +50,8 @@ pub(super) fn infer_missing_namespaces_and_return_notes(documents: &mut [Manifes
                     if moved.len() > 1 { format!(" and {} more name", moved.len() - 1) } else { " names".into() };
                 let message =
                     format!("{}{more} no namespace; assuming {namespace}, like the objects nearby", first.name);
-                first.make_diagnostic_at_start(message).with_help("`-n` sets another")
+                let objects = moved.iter().filter_map(|index| Some(documents.get(*index)?.name.clone())).collect();
+                ObjectNote { note: first.make_diagnostic_at_start(message).with_help("`-n` sets another"), objects }
             }));
             for index in moved {
                 if let Some(document) = documents.get_mut(index) {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::document::{DocumentSource, ListItem, ManifestDocument, hash_each_label, upgrade_removed_api_version};
 use super::large_lists::find_list_item_ranges_if_document_is_large;
 use super::parallel::map_in_parallel_batches;
-use super::read_result::{FILES_AT_ONCE, Manifests, ObjectRetention, RetentionChooser};
+use super::read_result::{FILES_AT_ONCE, Manifests, ObjectNote, ObjectRetention, RetentionChooser};
 use super::signs;
 use super::slips::{LocatedTypo, UnlocatedTypos, report_objects_without_separator};
 use super::typos::{self, TypoEffect};
@@ -25,6 +25,15 @@ const MAX_NON_MANIFEST_SIZE: usize = 64 << 10;
 
 /// The number of List items that a thread takes at once.
 const ITEMS_AT_ONCE: usize = 128;
+
+/// Returns true if the text of a document shows more of Redis than its parsed object may: a duplicated key can hide a
+/// server, and an object of an unknown kind can deploy one.
+fn may_notes_concern_redis(text: &str, names: &[(yaml::Path, ObjectRef)]) -> bool {
+    let [(_, name)] = names else { return false };
+    let is_telling = |line: &str| line.contains("image") || line.contains(".conf") || line.contains("plimsol");
+    let is_known = Kind::of(name).is_some() || name.group() == "batch";
+    text.lines().any(|line| has_redis_keyword(line.as_bytes()) && (!is_known || is_telling(line)))
+}
 
 /// Parses all objects in a UTF-8 text.
 pub(super) fn parse_manifest_text(
@@ -187,6 +196,8 @@ impl<'a> ManifestFileParser<'a> {
             chosen_retention: None,
         };
         let (before, mut typos) = (self.manifests.object_count, UnlocatedTypos::default());
+        let first_note = self.manifests.notes.len();
+        let names: Vec<_> = read.items.iter().map(|item| (item.path.clone(), ObjectRef::of(&item.value))).collect();
         for item in read.items {
             self.check_typos_and_add_object(&mut typos, item.path, item.value, facts);
         }
@@ -201,6 +212,19 @@ impl<'a> ManifestFileParser<'a> {
                 .push((Diagnostic::of_file(&self.file, message).with_location(&self.file, start), text));
         }
         self.report_typos(typos, part);
+        if self.manifests.notes.len() > first_note && !may_notes_concern_redis(text, &names) {
+            self.tie_notes_to_objects(first_note, &names);
+        }
+    }
+
+    /// Moves the latest notes to the objects that they point into.
+    fn tie_notes_to_objects(&mut self, first_note: usize, names: &[(yaml::Path, ObjectRef)]) {
+        for note in self.manifests.notes.split_off(first_note) {
+            match names.iter().find(|(path, _)| note.path.strip_prefix(path).is_some()) {
+                Some((_, name)) => self.manifests.object_notes.push(ObjectNote { note, objects: vec![name.clone()] }),
+                None => self.manifests.notes.push(note),
+            }
+        }
     }
 
     /// Scans a few fields of an object that is unrelated to Redis, and returns them with the amount of the object to

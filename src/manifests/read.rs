@@ -12,7 +12,8 @@ use super::namespaces::infer_missing_namespaces_and_return_notes;
 use super::parallel::{map_in_parallel, run_on_large_stack};
 use super::parse::{parse_lists_item_by_item, parse_manifest_text};
 use super::read_bounded;
-use super::read_result::{FILES_AT_ONCE, Manifests, RetentionChooser};
+use super::read_result::{FILES_AT_ONCE, Manifests, ObjectNote, RetentionChooser};
+use super::relevance::split_notes_by_relevance;
 use super::signs;
 use crate::yaml::{DecodeError, Diagnostic, decode_file, warn_about_invalid_utf8_outside_comments};
 
@@ -86,16 +87,19 @@ impl Manifests {
             Some(namespace) => {
                 self.documents.iter_mut().for_each(|document| document.set_namespace_if_missing(namespace));
             }
-            None => self.notes.extend(infer_missing_namespaces_and_return_notes(&mut self.documents)),
+            None => self.object_notes.extend(infer_missing_namespaces_and_return_notes(&mut self.documents)),
         }
     }
 
     /// Removes and returns the warnings that never fail a run. If no object was read, the parse errors of non-manifest
-    /// files are included, as they may explain why.
+    /// files are included, as they may explain why. The warnings about objects that no Redis uses go to `unrelated_notes`.
     pub(crate) fn take_non_failing_warnings(&mut self) -> Vec<Diagnostic> {
         if self.object_count == 0 {
             self.notes.append(&mut self.skipped);
         }
+        let (relevant, unrelated) = split_notes_by_relevance(std::mem::take(&mut self.object_notes), &self.documents);
+        self.notes.extend(relevant);
+        self.unrelated_notes.extend(unrelated);
         std::mem::take(&mut self.notes)
     }
 
@@ -181,7 +185,12 @@ fn decode_and_parse_manifests(
         ),
         None => parse_in_memory_text(file_name, text, choose_retention),
     };
-    manifests.notes.extend(replaced.filter(|_| manifests.object_count > 0));
+    if let Some(note) = replaced
+        && manifests.object_count > 0
+    {
+        let objects = manifests.documents.iter().map(|document| document.name.clone()).collect();
+        manifests.object_notes.push(ObjectNote { note, objects });
+    }
     manifests
 }
 

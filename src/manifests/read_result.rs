@@ -27,6 +27,13 @@ pub(crate) enum ObjectRetention {
 /// that is true if the document mentions Redis.
 pub(crate) type RetentionChooser = fn(&ObjectRef, &Value, bool) -> ObjectRetention;
 
+/// A note that is shown only if a Redis uses one of its objects.
+#[derive(Debug)]
+pub(crate) struct ObjectNote {
+    pub(super) note: Diagnostic,
+    pub(super) objects: Vec<ObjectRef>,
+}
+
 /// The objects and diagnostics that result from reading manifest files.
 #[derive(Debug, Default)]
 pub(crate) struct Manifests {
@@ -38,6 +45,10 @@ pub(crate) struct Manifests {
     pub(crate) unread_redis_count: usize,
     /// Warnings that never fail a run, such as a duplicate key.
     pub(crate) notes: Vec<Diagnostic>,
+    /// The warnings that matter only if a Redis uses their objects.
+    pub(crate) object_notes: Vec<ObjectNote>,
+    /// The warnings about objects that no Redis uses.
+    pub(crate) unrelated_notes: Vec<Diagnostic>,
     /// The parse errors of files that do not look like Kubernetes manifests, and were therefore skipped.
     pub(crate) skipped: Vec<Diagnostic>,
     /// The objects that were read but can't be evaluated as they are written.
@@ -61,6 +72,7 @@ impl Manifests {
             self.add_read_error(diagnostic, index < other.unread_redis_count);
         }
         self.notes.extend(other.notes);
+        self.object_notes.extend(other.object_notes);
         self.skipped.extend(other.skipped);
         self.unjudged.extend(other.unjudged);
         self.object_count += other.object_count;

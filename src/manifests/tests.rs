@@ -14,8 +14,14 @@ fn object_names(manifests: &Manifests) -> Vec<String> {
 
 /// Parses `text` and returns all its errors, notes and messages about skipped documents.
 fn parse_and_list_messages(file: &str, text: &str) -> Vec<String> {
-    let Manifests { diagnostics, notes, skipped, .. } = Manifests::parse(file, text);
-    diagnostics.iter().chain(&notes).chain(&skipped).map(ToString::to_string).collect()
+    let Manifests { diagnostics, notes, object_notes, skipped, .. } = Manifests::parse(file, text);
+    diagnostics
+        .iter()
+        .chain(&notes)
+        .chain(object_notes.iter().map(|tied| &tied.note))
+        .chain(&skipped)
+        .map(ToString::to_string)
+        .collect()
 }
 
 /// Asserts that parsing `text` gives one single-line message for each prefix in `expected`.
@@ -119,7 +125,7 @@ fn reports_the_location_of_invalid_utf8() {
     fs::write(&file, [CONFIG_MAP.as_bytes(), b"---\nx: \xFF\n---\n", CONFIG_MAP.as_bytes()].concat()).unwrap();
     let manifests = Manifests::read_keeping_all_objects(std::slice::from_ref(&file));
     assert_eq!(object_names(&manifests), ["a", "a"]);
-    let note = manifests.notes[0].to_string();
+    let note = manifests.object_notes[0].note.to_string();
     assert!(note.starts_with(&format!("{}:5:4: this character is not UTF-8", file.display())), "{note}");
 }
 

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::diagnostics::print_diagnostics;
+use super::diagnostics::{print_all_diagnostics, print_diagnostics};
 use super::merged_notes::merge_duplicate_notes;
 use crate::cli::failure::CliError;
-use crate::manifests::{ManifestSet, describe_unjudged_objects};
+use crate::manifests::{ManifestSet, describe_unjudged_objects, summarize_unrelated_notes};
 
 /// Which manifests are read.
 #[derive(Debug, Default, Args)]
@@ -56,6 +56,7 @@ impl ManifestArgs {
     pub(crate) fn read_manifests(&self) -> Result<ManifestSet, CliError> {
         let manifests = ManifestSet::read_paths(&self.paths_or_stdin()?, self.namespace.as_deref());
         print_manifest_diagnostics(&manifests);
+        print_unrelated_notes([&manifests], "check", false);
         if manifests.object_count == 0 && manifests.diagnostics.is_empty() && manifests.notes.is_empty() {
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }
@@ -70,4 +71,18 @@ pub(crate) fn print_manifest_diagnostics(manifests: &ManifestSet) {
     print_diagnostics(&manifests.duplicate_warnings);
     print_diagnostics(&merge_duplicate_notes(&manifests.list_notes_and_rendering_caveats()));
     print_diagnostics(&manifests.diagnostics);
+}
+
+/// Counts the notes about objects that no Redis uses in one line, which names the `command` that lists them.
+pub(crate) fn print_unrelated_notes<'a>(
+    sets: impl IntoIterator<Item = &'a ManifestSet>,
+    command: &str,
+    shows_all: bool,
+) {
+    let notes: Vec<_> = sets.into_iter().flat_map(|set| set.unrelated_notes.iter().cloned()).collect();
+    if shows_all {
+        print_all_diagnostics(&notes);
+    } else {
+        print_diagnostics(summarize_unrelated_notes(notes.len(), command).as_slice());
+    }
 }

@@ -12,7 +12,7 @@ use clap::Args;
 
 use super::diagnostics::{print_all_diagnostics, print_diagnostics};
 use super::links::reject_symlinks_leaving_repository;
-use super::manifests::{ManifestArgs, print_manifest_diagnostics};
+use super::manifests::{ManifestArgs, print_manifest_diagnostics, print_unrelated_notes};
 use super::merged_notes::merge_duplicate_notes_of_renderings;
 use super::settings::{Settings, SettingsArgs};
 use super::text_file;
@@ -462,6 +462,7 @@ impl ProjectInput {
         } else {
             print_all_diagnostics(&merge_duplicate_notes_of_renderings(&project.renderings));
         }
+        print_unrelated_notes(project.manifest_sets(), "check", self.shows_all);
         print_diagnostics(&project.overlays.notes);
         print_diagnostics(&project.patches.report_deployers_that_may_change_redis(project.manifest_sets()));
         if self.shows_all {

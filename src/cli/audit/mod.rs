@@ -16,6 +16,7 @@ use super::args::diagnostics::{print_diagnostics, print_note};
 use super::args::live::{
     ClusterObjectsRead, ClusterWorkloadScope, list_policy_and_exception_objects, warn_if_policies_weaken_defaults,
 };
+use super::args::manifests::print_unrelated_notes;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
 use super::args::running::RunningArgs;
@@ -95,6 +96,7 @@ impl Audit {
         let policies = self.settings.load_local_policies(&self.policies)?;
         let _progress = ProgressGuard::start();
         let objects = self.read_objects()?;
+        print_unrelated_notes([&objects.set], "audit", outputs.shows_all);
         let is_whole = objects.is_complete;
         let hides_minor_findings = outputs.writes_only_text_without_minor_findings(self.threshold.failure_threshold())
             && self.rule.is_empty()

@@ -29,7 +29,7 @@ pub(super) async fn apply_manifests_to_sandbox(
     policies_name: &str,
     groups: Vec<ManifestGroup>,
 ) -> Result<bool, SandboxError> {
-    let mut sorted = Vec::new();
+    let (mut sorted, mut unrelated_count) = (Vec::new(), 0);
     for ManifestGroup { mut manifests, source } in groups {
         for diagnostic in
             manifests.take_non_failing_warnings().into_iter().chain(find_api_server_rejections(&manifests.documents))
@@ -41,7 +41,11 @@ pub(super) async fn apply_manifests_to_sandbox(
         {
             trial.add(TrialEvent::Problem(diagnostic));
         }
+        unrelated_count += manifests.unrelated_notes.len();
         sorted.push((source, list_objects_in_install_order(manifests.documents)));
+    }
+    if let Some(summary) = manifests::summarize_unrelated_notes(unrelated_count, "check") {
+        trial.add(TrialEvent::Problem(summary));
     }
     sorted.retain(|(_, objects)| !objects.is_empty());
     if sorted.is_empty() {

@@ -3,11 +3,10 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
-use crate::kubernetes::{ObjectRef, has_redis_keyword};
+use crate::kubernetes::ObjectRef;
 use crate::manifests::document::ManifestDocument;
-use crate::manifests::keep::may_be_redis;
 use crate::manifests::name_index::NameIndex;
-use crate::yaml::Diagnostic;
+use crate::manifests::read_result::ObjectNote;
 
 /// Returns warnings about objects that are defined more than once in one folder. The files of a folder are applied
 /// together, or are two environments of one application, so every definition is still judged. The same name in two
@@ -15,10 +14,10 @@ use crate::yaml::Diagnostic;
 pub(super) fn warn_about_duplicates_within_folder(
     documents: &[ManifestDocument],
     by_name: &NameIndex,
-) -> Vec<Diagnostic> {
+) -> Vec<ObjectNote> {
     let same_named = by_name.find_positions_with_duplicate_hash().into_iter().filter_map(|index| documents.get(index));
     let mut last: HashMap<(&str, &ObjectRef), &ManifestDocument> = HashMap::new();
-    let (mut repeats, mut unrelated) = (Vec::new(), Vec::new());
+    let mut repeats = Vec::new();
     for document in same_named.rev().filter(|document| document.is_named && !document.name.kind.ends_with("Secret")) {
         match last.entry((parent_folder_of_path(&document.file), &document.name)) {
             Entry::Vacant(free) => drop(free.insert(document)),
@@ -26,27 +25,13 @@ pub(super) fn warn_about_duplicates_within_folder(
                 let (name, file, line) = (&document.name, &winner.get().file, winner.get().line);
                 let message =
                     format!("{name} is defined again at {file}:{line}; applied together, only that one counts");
-                let list = if is_related_to_redis(document) { &mut repeats } else { &mut unrelated };
-                list.push(document.make_diagnostic_at_start(message));
+                repeats
+                    .push(ObjectNote { note: document.make_diagnostic_at_start(message), objects: vec![name.clone()] });
             }
         }
     }
     repeats.reverse();
-    if let Some(mut first) = unrelated.pop() {
-        if !unrelated.is_empty() {
-            first.message = format!("{} (and {} more without a sign of Redis)", first.message, unrelated.len());
-        }
-        repeats.push(first);
-    }
     repeats
-}
-
-/// Returns true for a Redis workload, and for an object that seems to belong to one.
-fn is_related_to_redis(document: &ManifestDocument) -> bool {
-    let Some(object) = document.value.get() else { return has_redis_keyword(document.name.name.as_bytes()) };
-    has_redis_keyword(document.name.name.as_bytes())
-        || may_be_redis(object)
-        || (document.name.kind == "Service" && has_redis_keyword(object.to_string().as_bytes()))
 }
 
 /// Returns the parent folder of a file path; an empty string if the path has no `/`.

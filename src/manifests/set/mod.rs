@@ -20,6 +20,7 @@ use super::labels::read_namespace_name_and_labels;
 use super::lists::ObjectsByNamespace;
 use super::name_index::{DuplicateNameIndex, NameIndex};
 use super::read_result::Manifests;
+use super::relevance::split_notes_by_relevance;
 use super::render::RenderingOrigin;
 use super::unjudged::{UnjudgedObject, find_owning_resources_of_unsupported_operators};
 use super::unseen::UnseenClusterObjects;
@@ -47,6 +48,8 @@ pub(crate) struct ManifestSet {
     pub(crate) unjudged: Vec<UnjudgedObject>,
     /// The warnings about objects that are defined more than once in one folder.
     pub(crate) duplicate_warnings: Vec<Diagnostic>,
+    /// The notes and warnings about objects that no Redis uses.
+    pub(crate) unrelated_notes: Vec<Diagnostic>,
     /// The files that contain no Kubernetes object.
     pub(crate) other_files: Vec<PathBuf>,
     /// The number of Kubernetes objects that were read.
@@ -102,6 +105,7 @@ impl ManifestSet {
         let Manifests {
             documents,
             mut diagnostics,
+            mut unrelated_notes,
             unread_redis_count: unread_redis,
             unjudged,
             other_files,
@@ -114,7 +118,9 @@ impl ManifestSet {
             diagnostics.sort_by(|first, second| file_and_line_of(first).cmp(&file_and_line_of(second)));
         }
         let by_name = NameIndex::new(documents.iter().map(|document| &document.name));
-        let repeats = warn_about_duplicates_within_folder(&documents, &by_name);
+        let (repeats, unrelated) =
+            split_notes_by_relevance(warn_about_duplicates_within_folder(&documents, &by_name), &documents);
+        unrelated_notes.extend(unrelated);
         let shared = by_name
             .find_positions_with_duplicate_hash()
             .into_iter()
@@ -135,6 +141,7 @@ impl ManifestSet {
             notes,
             unjudged,
             duplicate_warnings: repeats,
+            unrelated_notes,
             other_files,
             object_count: objects,
             has_missing_path: absent,
@@ -186,7 +193,8 @@ impl ManifestSet {
         let mut manifests = Manifests::parse(&anchor.file, &drop_crd_schemas(text));
         manifests.documents.iter_mut().for_each(|document| document.line = anchor.span.start.line);
         manifests.unjudged.iter_mut().for_each(|unjudged| unjudged.line = anchor.span.start.line);
-        for diagnostic in manifests.diagnostics.iter_mut().chain(&mut manifests.notes).chain(&mut manifests.skipped) {
+        let notes = manifests.object_notes.iter_mut().map(|tied| &mut tied.note).chain(&mut manifests.notes);
+        for diagnostic in manifests.diagnostics.iter_mut().chain(notes).chain(&mut manifests.skipped) {
             diagnostic.span = Some(anchor.span);
         }
         // An error that names no field would read as a syntax error in the file that it points at.
@@ -209,8 +217,16 @@ impl ManifestSet {
     /// read.
     pub(crate) fn into_manifests(self) -> Manifests {
         let notes = self.list_notes_and_rendering_caveats();
-        let Self { documents, diagnostics, unjudged, object_count: objects, .. } = self;
-        Manifests { documents, diagnostics, notes, unjudged, object_count: objects, ..Manifests::default() }
+        let Self { documents, diagnostics, unrelated_notes, unjudged, object_count: objects, .. } = self;
+        Manifests {
+            documents,
+            diagnostics,
+            notes,
+            unrelated_notes,
+            unjudged,
+            object_count: objects,
+            ..Manifests::default()
+        }
     }
 
     /// Returns the documents of a kind, in file order.

@@ -49,6 +49,7 @@ impl ManifestSet {
         }
         self.duplicate_warnings.retain(is_kept);
         self.notes.retain(is_kept);
+        self.unrelated_notes.retain(is_kept);
         self.caveats.retain(|caveat| is_kept(&caveat.note));
         inputs
     }

@@ -47,3 +47,28 @@ fn a_queues_durability_comes_before_a_missing_exporter() {
     let [durability, exporter] = ["loses its jobs", "exporter-missing"].map(|words| text.find(words));
     assert!(durability.is_some() && durability < exporter, "{text}");
 }
+
+#[test]
+fn notes_on_objects_that_no_redis_uses_share_one_line() {
+    let map = |name: &str| {
+        format!("---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: {name}}}\ndata: {{a: b, a: c}}\n")
+    };
+    let client = WORKER.replace("name: worker", "name: worker, name: worker");
+    let unrelated = format!("{}{}{client}", map("theme"), map("theme"));
+    let server = REDIS.replace("          env:", "          envFrom: [{configMapRef: {name: tuning}}]\n          env:");
+    let hidden =
+        "---\n{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{image: redis, image: b}]}}";
+    let related = format!("{server}{}{SERVICE}{SERVICE}{hidden}", map("tuning"));
+    let repository = Repository::new(&[("site.yaml", &unrelated), ("app.yaml", &related)]);
+    for command in ["check .", "fix . --diff", "audit --from-dump .", "try .", "init"] {
+        let answer = repository.plimsoll(command);
+        let said = answer.out + &answer.err;
+        assert_eq!(said.matches("notes are about objects that no Redis uses").count(), 1, "{command}: {said}");
+        assert!(!said.contains("site.yaml:5") && !said.contains("theme is defined"), "{command}: {said}");
+        assert_eq!(said.matches("is duplicated").count(), 2, "{command}: {said}");
+    }
+    assert!(repository.check(".").err.contains("Service cache is defined again"));
+    for command in ["check . --all", "audit --from-dump . --all"] {
+        assert!(repository.plimsoll(command).err.contains("ConfigMap theme is defined again"), "{command}");
+    }
+}

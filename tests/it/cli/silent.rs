@@ -275,9 +275,11 @@ fn unrelated_notices_are_summarized_and_redis_notices_are_all_shown() {
     repository.write("zz-queue/values.yaml", "valkey: {enabled: true}\n");
     let err = repository.check(".").err;
     assert_eq!((err.lines().count(), err.matches("may run Redis").count()), (25, 23), "{err}");
-    for said in
-        ["22 overlays, charts or releases", "and 20 more without a sign of Redis", "zz-queue/kustomization.yaml"]
-    {
+    for said in [
+        "22 overlays, charts or releases",
+        "21 notes are about objects that no Redis uses",
+        "zz-queue/kustomization.yaml",
+    ] {
         assert!(err.contains(said), "{said}: {err}");
     }
     assert!(repository.check(". --all").err.contains("tool-31/kustomization.yaml"));
