@@ -12,7 +12,7 @@ use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, locate_places_in_manifests};
 use crate::policy::{Policies, Target};
 use crate::report::{CheckedFinding, CheckedWorkload, Excerpts, RunReport, TextEdit};
-use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, Writes};
+use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Rank, Scene, Writes};
 use crate::workload::{Topology, Workload};
 use crate::yaml::Location;
 
@@ -177,7 +177,8 @@ pub(super) fn assign_next_locations(
     finding
 }
 
-fn into_checked_findings(findings: Vec<Judged>) -> Vec<CheckedFinding> {
+fn into_checked_findings(mut findings: Vec<Judged>) -> Vec<CheckedFinding> {
+    findings.sort_by_key(|judged| Rank::of(&judged.finding));
     findings.into_iter().map(CheckedFinding::new).collect()
 }
 

@@ -79,7 +79,9 @@ pub(crate) use self::before::{ChangeHarm, ServicesInOtherReleases, WorkloadBefor
 pub(crate) use self::chart_fix::{ChartFix, HelmAdvice};
 pub(crate) use self::chart_values::ChartKeys;
 pub(crate) use self::configured::ConfiguredRule;
-pub(crate) use self::consent::{FIRST_BOUND_RULE, IGNORE, RESTART_RULE, advise_annotation, has_dormant_eviction_policy};
+pub(crate) use self::consent::{
+    FIRST_BOUND_RULE, IGNORE, RESTART_RULE, advise_annotation, has_dormant_eviction_policy,
+};
 pub(crate) use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub(crate) use self::cost::{FixSideEffect, MAXMEMORY_POLICY};
 pub(crate) use self::directive::DirectiveValue;
@@ -218,4 +220,31 @@ impl Urgency {
         }
         Self::Other(std::cmp::Reverse(severity))
     }
+}
+
+/// The place of a finding in a list for people: by urgency, and then memory first. The engine's own order decides the order
+/// of fixes, and so must not follow this.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Rank {
+    urgency: Urgency,
+    is_other_topic: bool,
+}
+
+impl Rank {
+    pub(crate) fn new(rule_id: &str, severity: Severity) -> Self {
+        // The harm that a change does keeps its place ahead of the findings on its result.
+        let comes_first = entry(rule_id).is_some_and(|entry| entry.info.change_harm.is_some());
+        Self {
+            urgency: Urgency::from_rule_and_severity(rule_id, severity),
+            is_other_topic: !comes_first && !is_about_memory(rule_id),
+        }
+    }
+
+    pub(crate) fn of(finding: &Finding) -> Self {
+        Self::new(&finding.rule, finding.severity)
+    }
+}
+
+pub(crate) fn is_about_memory(rule_id: &str) -> bool {
+    entry(rule_id).is_some_and(|entry| entry.info.group == "memory" || entry.info.harm == Some(Harm::OomKill))
 }

@@ -17,7 +17,7 @@ use crate::manifests::is_owning_resource_in_inventory;
 use crate::operators::{self, Expansion};
 use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
 use crate::report::PolicyReportObject;
-use crate::rules::{RuleId, Severity, Urgency};
+use crate::rules::{Rank, RuleId, Severity};
 use crate::workload::{Peer, Surroundings, Ties, Workload};
 
 /// The number of unsuppressed findings for each severity and rule.
@@ -193,7 +193,7 @@ fn build_report_and_counts(
     let ObjectFindings { peers, workloads, mut judged, queries } = results;
     judged.retain(|judged| judged.suppressed_by.is_none());
     // The most urgent findings come first, because a report that is too long is cut off at the end.
-    judged.sort_by_key(|judged| Urgency::from_rule_and_severity(&judged.finding.rule, judged.finding.severity));
+    judged.sort_by_key(|judged| Rank::of(&judged.finding));
     let mut counts = CountsBySeverityAndRule::new();
     for Judged { finding, .. } in &judged {
         *counts.entry((finding.severity, finding.rule.clone())).or_default() += 1;

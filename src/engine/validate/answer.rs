@@ -17,7 +17,7 @@ use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{self, Finding, SameCause, UNKNOWN_FACT, Violation};
+use crate::rules::{self, Finding, Rank, SameCause, UNKNOWN_FACT, Violation};
 
 /// The maximum number of findings that a denial lists.
 const MAX_FINDINGS_IN_DENIAL: usize = 50;
@@ -140,6 +140,10 @@ pub(super) fn select_findings_with_action<'j>(
         if review.new.len() < 2 || !selected.iter().any(|other| is_duplicate_finding(finding, other)) {
             selected.push(finding);
         }
+    }
+    // The findings of each workload are adjacent, and stay so.
+    for findings in selected.chunk_by_mut(|first, second| first.workload == second.workload) {
+        findings.sort_by_key(|finding| Rank::of(finding));
     }
     selected
 }

@@ -41,6 +41,7 @@ pub(super) fn format_brief_finding_warnings(
             is_only_reported_at_admission(finding),
             may_prevent_server_start(finding),
             finding.severity,
+            rules::is_about_memory(&finding.rule),
             can_cause_outage_or_data_loss(finding),
         ))
     });
@@ -169,7 +170,7 @@ fn format_command_to_show_findings(policies: &Policies, review: &Review, will_be
 }
 
 fn list_rule_ids_by_severity(mut findings: Vec<&Finding>) -> Vec<String> {
-    findings.sort_by_key(|finding| Reverse(finding.severity));
+    findings.sort_by_key(|finding| Reverse((finding.severity, rules::is_about_memory(&finding.rule))));
     let mut ids = Vec::new();
     for finding in findings {
         let id = finding.rule.to_string();

@@ -169,7 +169,7 @@ pub(super) fn write_report_difference(out: &mut dyn Write, difference: &Differen
     )?;
     for status in DiffStatus::ALL.into_iter().filter(|status| *status != DiffStatus::Unchanged) {
         let mut findings = attach_positions(difference.of(status), 0);
-        findings.sort_by_key(|finding| finding.urgency());
+        findings.sort_by_key(|finding| finding.rank());
         let repeats = RepeatedFindings::find_among_saved(&findings);
         findings.retain(|finding| repeats.is_first_occurrence(finding));
         let head = format!("\n### {}\n\n{CHANGE_COLUMNS}", status.section_heading());

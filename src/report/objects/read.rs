@@ -62,9 +62,8 @@ impl SavedReport {
         let mut workloads: Vec<_> = workloads.into_values().collect();
         workloads.sort_by_cached_key(|(_, workload_findings)| !workload_findings.iter().any(SavedFinding::is_fatal));
         for (workload, mut workload_findings) in workloads {
-            workload_findings.sort_by(|first, second| {
-                first.urgency().cmp(&second.urgency()).then_with(|| first.rule.cmp(&second.rule))
-            });
+            workload_findings
+                .sort_by(|first, second| first.rank().cmp(&second.rank()).then_with(|| first.rule.cmp(&second.rule)));
             findings.extend(workload_findings);
             saved_workloads.push(build_placeholder_workload(workload));
         }

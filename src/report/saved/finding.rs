@@ -11,7 +11,7 @@ use crate::policy::Action;
 use crate::redis::Redacted;
 use crate::report::{CheckedFinding, Gate, TextEdit};
 use crate::rules::{
-    Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, Severity, UNKNOWN_FACT, Urgency,
+    Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, Rank, Severity, UNKNOWN_FACT, Urgency,
 };
 use crate::yaml::Location;
 
@@ -201,13 +201,13 @@ impl SavedFinding {
         self.counts() && self.action == Action::Deny
     }
 
-    pub(crate) fn urgency(&self) -> Urgency {
-        Urgency::from_rule_and_severity(&self.rule, self.severity)
+    pub(crate) fn rank(&self) -> Rank {
+        Rank::new(&self.rule, self.severity)
     }
 
     /// Returns true if the finding is not suppressed, and keeps a server from starting or from being reached.
     pub(crate) fn is_fatal(&self) -> bool {
-        self.counts() && self.urgency() == Urgency::Fatal
+        self.counts() && Urgency::from_rule_and_severity(&self.rule, self.severity) == Urgency::Fatal
     }
 
     /// Returns true if the finding only reports that a fact could not be determined.

@@ -9,7 +9,7 @@ use super::standing::{WorkloadSummary, format_first_workload_names};
 use crate::report::page::format_count_with_noun;
 use crate::report::saved::SavedFinding;
 use crate::report::triage::WorkloadRisk;
-use crate::rules::{self, Harm, Severity, Urgency};
+use crate::rules::{self, Harm, Rank, Severity};
 
 const MAX_TASKS: usize = 4;
 
@@ -25,7 +25,7 @@ pub(in crate::report) struct Task<'a> {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::report) enum TaskSubject<'a> {
     Concern(Concern),
-    Rule(Urgency, &'a str),
+    Rule(Rank, &'a str),
 }
 
 pub(in crate::report) fn choose_most_useful_tasks<'a>(summaries: &[&WorkloadSummary<'a>]) -> Vec<Task<'a>> {
@@ -40,7 +40,7 @@ pub(in crate::report) fn choose_most_useful_tasks<'a>(summaries: &[&WorkloadSumm
             if (finding.severity >= Severity::Medium || finding.is_denied())
                 && !is_covered_by_concern_task(summary, finding)
             {
-                subjects.insert(TaskSubject::Rule(finding.urgency(), &finding.rule));
+                subjects.insert(TaskSubject::Rule(finding.rank(), &finding.rule));
             }
         }
         for subject in subjects {
@@ -50,7 +50,7 @@ pub(in crate::report) fn choose_most_useful_tasks<'a>(summaries: &[&WorkloadSumm
     let mut affected = Vec::from_iter(affected);
     affected.sort_by_key(|(subject, summaries)| match subject {
         TaskSubject::Concern(_) => None,
-        TaskSubject::Rule(urgency, rule) => Some((*urgency, !denied.contains(rule), Reverse(summaries.len()))),
+        TaskSubject::Rule(rank, rule) => Some((*rank, !denied.contains(rule), Reverse(summaries.len()))),
     });
     let mut tasks = Vec::new();
     for (subject, summaries) in affected.into_iter().take(MAX_TASKS) {

@@ -2,7 +2,7 @@
 
 use super::incident::{Incident, IncidentKind, LikelyCause};
 use crate::report::{CheckedFinding, CheckedWorkload};
-use crate::rules::{self, Finding, Harm, OutageCause, Severity, UNKNOWN_FACT, Urgency};
+use crate::rules::{self, Finding, Harm, OutageCause, Rank, Severity, UNKNOWN_FACT, Urgency};
 
 /// The rule groups whose findings on one workload count as a single cause, since they are fixed together.
 const SINGLE_CAUSE_RULE_GROUPS: [&str; 3] = ["memory", "probes", "monitoring"];
@@ -113,7 +113,7 @@ fn is_about_container(checked: &CheckedWorkload, finding: &Finding, container_na
 /// Groups the findings of a workload by cause, the worst first.
 pub(in crate::report) fn group_findings_by_cause(checked: &CheckedWorkload) -> Vec<CauseSummary<'_>> {
     let mut findings: Vec<&Finding> = list_unsuppressed_known_findings(checked).collect();
-    findings.sort_by_cached_key(|finding| worst_first_sort_key(finding));
+    findings.sort_by_cached_key(|finding| (Rank::of(finding), worst_first_sort_key(finding)));
     let mut groups: Vec<CauseSummary> = Vec::new();
     for finding in findings {
         match groups.iter_mut().find(|group| cause_grouping_key(group.worst_finding) == cause_grouping_key(finding)) {

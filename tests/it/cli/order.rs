@@ -1,4 +1,4 @@
-//! A finding that keeps a server from starting or from being reached comes first.
+//! A finding that keeps a server from starting or from being reached comes first, and then memory leads each severity.
 
 use serde_json::json;
 
@@ -24,5 +24,15 @@ fn the_fatal_finding_of_the_last_workload_comes_first_in_every_format() {
                 assert!(first.is_some() && first < later, "{command:?} -o {format}: {out}");
             }
         }
+    }
+}
+
+#[test]
+fn memory_comes_first_among_the_findings_of_its_severity() {
+    let set = statefulset("cart").container("image", json!("redis:7.0.0")).build();
+    for command in ["check -", "check - -o short", "check - -o markdown", "audit --from-dump -"] {
+        let out = piped(&Vec::from_iter(command.split(' ')), set.to_string()).out;
+        let [memory, other] = ["maxmemory-missing", "image-known-rce"].map(|rule| out.find(rule));
+        assert!(memory.is_some() && memory < other, "{command}: {out}");
     }
 }

@@ -53,7 +53,7 @@ pub(super) fn build_report_log<'a>(
 /// Keeps only the `MAX_RESULTS` most urgent findings, and returns a notification if any were dropped.
 fn truncate_to_github_result_limit(entries: &mut Vec<FindingWithStatus>) -> Option<Notification> {
     let left_out = entries.len().checked_sub(MAX_RESULTS).filter(|left_out| *left_out > 0)?;
-    entries.sort_by_key(|(finding, _)| finding.urgency());
+    entries.sort_by_key(|(finding, _)| finding.rank());
     entries.truncate(MAX_RESULTS);
     let text = format!("GitHub takes {MAX_RESULTS} results, so {left_out} are left out; --sarif-all keeps them");
     Some(Notification { level: SarifLevel::Warning, message: SarifMessage::new(&text), locations: Vec::new() })
