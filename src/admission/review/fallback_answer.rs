@@ -146,6 +146,6 @@ mod tests {
         assert!(!denies(deny, Hook::Validate, &deleted, other));
         assert!(!denies(deny, Hook::Mutate, other, small));
         assert!(!denies("{onBudget: deny, mode: warn}", Hook::Validate, other, small));
-        assert!(!denies("{onError: deny}", Hook::Validate, other, small));
+        assert!(!denies("{onError: deny, onBudget: warn}", Hook::Validate, other, small));
     }
 }

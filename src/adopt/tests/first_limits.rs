@@ -27,7 +27,7 @@ fn unlimited(data_mib: u64) -> QueriedServer {
 }
 
 fn bounded(data_mib: u64) -> QueriedServer {
-    with_sample(unlimited(data_mib), |sample| sample.maxmemory = 116 * MIB)
+    with_sample(unlimited(data_mib), |sample| sample.maxmemory = 238 * MIB)
 }
 
 fn decide_again(mut entry: WorkloadAdoptionPlan) -> WorkloadAdoptionPlan {
@@ -61,15 +61,18 @@ fn resize_command(entry: &WorkloadAdoptionPlan) -> String {
 #[test]
 fn a_server_without_a_limit_is_bounded_at_once() {
     let entry = plan_without_limit(unlimited(21));
-    assert_eq!(entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now), [(0, 116 * MIB)]);
+    assert_eq!(entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now), [(0, 238 * MIB)]);
     let entry = after_apply(entry, vec![bounded(21)]);
     assert_eq!(entry.decision.step, AdoptionStep::Adopted);
-    assert_eq!(entry.subject.recorded_limit("redis"), Some(256 * MIB));
+    assert_eq!(entry.subject.recorded_limit("redis"), Some(512 * MIB));
 }
 
 #[test]
 fn only_the_memory_option_changes_a_recorded_limit() {
-    let mut entry = decide_again(after_apply(plan_without_limit(unlimited(21)), vec![bounded(110)]));
+    let mut entry = plan_without_limit(unlimited(21));
+    entry.subject.default_memory = None;
+    let full = with_sample(unlimited(110), |sample| sample.maxmemory = 116 * MIB);
+    let mut entry = decide_again(after_apply(decide_again(entry), vec![full]));
     assert_eq!(entry.subject.first_limits["redis"], 256 * MIB);
     assert_eq!(resize_command(&entry), "plimsoll adopt statefulset/a -n shop --memory 320Mi --apply --now");
     assert_eq!(entry.describe_restart(), None);
@@ -121,20 +124,20 @@ fn a_limit_is_raised_where_the_workload_is_deployed_from() {
     };
     let cluster = stateful_set_with("args", json!(["--cluster-enabled", "yes"]));
     let step = step_for(&cluster);
-    assert_eq!(step.values, ["container redis: resources.limits.memory=256Mi,resources.requests.memory=256Mi"]);
+    assert_eq!(step.values, ["container redis: resources.limits.memory=512Mi,resources.requests.memory=512Mi"]);
     assert!(step.command.unwrap().starts_with("plimsoll fix"));
 
     let mut harbor = stateful_set_with("workingDir", json!("/var/lib/redis"));
     harbor["metadata"]["labels"] = json!({"chart": "harbor", "component": "redis"});
     let step = step_for(&harbor);
-    assert!(step.values[0].contains("redis.internal.resources.limits.memory=256Mi"), "{:?}", step.values);
+    assert!(step.values[0].contains("redis.internal.resources.limits.memory=512Mi"), "{:?}", step.values);
     assert_eq!(step.command, None, "`fix` can't write a maxmemory for this chart");
     assert!(step.hints.contains(&crate::adopt::remaining::Hint::SecondRollout), "{:?}", step.hints);
 }
 
 #[test]
 fn workloads_of_one_release_share_their_fix_command() {
-    let workloads = [("a", "cart", 60), ("b", "cart", 60), ("c", "cart", 100), ("d", "mail", 60)];
+    let workloads = [("a", "cart", 60), ("b", "cart", 60), ("c", "cart", 300), ("d", "mail", 60)];
     let entries = workloads.map(|(name, release, data)| {
         let mut set = super::stateful_set(1);
         set["metadata"]["name"] = json!(name);
@@ -217,7 +220,7 @@ fn printed_values_lower_no_other_servers_limit() {
     let large = json!({"name": "large", "image": "redis:7.4", "resources": {"limits": {"memory": "4Gi"}}});
     set["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().push(large);
     let values = super::plan(set, vec![server(0, 100)]).list_values_for_limit(256 << 20);
-    assert_eq!(values, ["container redis: resources.limits.memory=256Mi,resources.requests.memory=256Mi"]);
+    assert_eq!(values, ["container redis: resources.limits.memory=512Mi,resources.requests.memory=512Mi"]);
 }
 
 #[test]

@@ -86,7 +86,7 @@ mod tests {
     #[test]
     fn only_the_policy_that_matches_the_workload_exempts() {
         let [mutated, validated] = decide_at_both_webhooks(&stateful_set("cart"), EXEMPT, &[]);
-        assert!(!mutated.patch.is_empty() && !validated.warnings.is_empty());
+        assert!(!mutated.patch.is_empty() && validated.denial.is_some());
     }
 
     #[test]

@@ -193,15 +193,15 @@ fn audit_applies_cluster_policies_and_exceptions() {
         let found = findings.into_iter().find(|finding| finding["rule"] == "maxmemory-above-ratio").unwrap();
         (found["action"].as_str().unwrap().to_owned(), found["suppressedBy"].is_string())
     };
-    assert_eq!(judged(), ("warn".to_owned(), false), "baseline holds where there is none");
-    let spec = "{extends: production, exceptions: {namespaces: [default]}}";
-    cluster.kubectl(&["apply", "-f", "-"], &policy_objects::policy("strict", spec)).done();
-    assert_eq!(judged(), ("deny".to_owned(), false));
+    assert_eq!(judged(), ("deny".to_owned(), false), "bounded holds where there is none");
+    let spec = "{extends: baseline, exceptions: {namespaces: [default]}}";
+    cluster.kubectl(&["apply", "-f", "-"], &policy_objects::policy("lenient", spec)).done();
+    assert_eq!(judged(), ("warn".to_owned(), false));
     let workload = format!("{{apiVersion: apps/v1, kind: StatefulSet, namespace: {namespace}, name: above}}");
     let spec =
         format!("{{workload: {workload}, rules: [maxmemory-above-ratio], reason: moves soon, expires: '2099-01-01'}}");
     cluster.kubectl(&["apply", "-f", "-"], &policy_objects::exception("moving", &spec)).done();
-    assert_eq!(judged(), ("deny".to_owned(), true));
+    assert_eq!(judged(), ("warn".to_owned(), true));
 }
 
 /// The context is wrong in everything, and each flag puts one thing right, as for kubectl.
