@@ -134,7 +134,7 @@ fn rejects_otherwise_without_mutate() {
         ),
         &[
             &format!("mine.yaml:6: spec.rules.maxmemory-missing.otherwise: {}", unused_message("deny")),
-            &format!("mine.yaml:7: spec.rules.maxmemory-above-ratio.otherwise: {}", unused_message("warn")),
+            &format!("mine.yaml:7: spec.rules.maxmemory-above-ratio.otherwise: {}", unused_message("deny")),
             &format!("mine.yaml:8: spec.rules.probe-delay-short.severities.low.otherwise: {}", unused_message("off")),
         ],
     );
