@@ -113,6 +113,7 @@ impl AdoptionCandidate {
         subject.default_memory = policy.default_memory.map(MemorySize::bytes);
         subject.resize_command = Some(
             ResizeCommand::new(manifest.name(), policy)
+                .with_selector_of(manifest.written_object())
                 .with_release_of(manifest.written_object(), subject.template_owner.as_ref()),
         );
         subject.restart = predict_restart(manifest, policies);

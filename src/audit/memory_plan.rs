@@ -107,6 +107,7 @@ pub(super) fn plan_memory(
     plan.restart = predict_restart(workload, policies).map(Box::new);
     plan.resize_command = Some(
         ResizeCommand::new(workload.name(), policy)
+            .with_selector_of(workload.written_object())
             .with_release_of(workload.written_object(), plan.template_owner.as_ref()),
     );
     let measurement = Measurement::read_if_adopted(workload.written_object());

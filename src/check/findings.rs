@@ -76,6 +76,7 @@ pub(crate) fn add_workloads_to_report(
             spot,
             is_rendered: workload.is_rendered(),
             is_generated: false,
+            source: Some(workload.source_file().into()),
             adopted_maxmemory: BTreeMap::new(),
             findings: located,
             workload: into_model_with_detected_topology(workload),

@@ -15,4 +15,4 @@ pub(crate) use self::findings::{
     list_findings_on_exceptions,
 };
 pub(crate) use self::project::{ProjectCheck, list_located_findings_on_exceptions};
-pub(crate) use self::rehearsal::{can_dry_run_fix, count_fixes_by_dry_run};
+pub(crate) use self::rehearsal::{can_dry_run_fix, dry_run_fix, plan_fix_in_memory};

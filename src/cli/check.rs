@@ -20,10 +20,10 @@ use super::failure::CliError;
 use super::progress::{self, ProgressGuard};
 use super::purposes::warn_of_unmatched_purpose_entries;
 use crate::check::{ProjectCheck, list_located_findings_on_exceptions};
-use crate::check::{can_dry_run_fix, count_fixes_by_dry_run};
+use crate::check::{can_dry_run_fix, dry_run_fix, plan_fix_in_memory};
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{
-    ManifestWorkload, Project, report_misplaced_cpu_and_memory_fields, report_namespace_labels_missing_for_workloads,
+    ManifestWorkload, report_misplaced_cpu_and_memory_fields, report_namespace_labels_missing_for_workloads,
     report_non_strings_in_string_fields,
 };
 use crate::policy::{Policies, ShownAdvice};
@@ -91,13 +91,17 @@ impl CheckArgs {
             self.build_report(&PresentState { input: &input, settings: &settings, check }, earlier.as_ref());
         threshold.may_be_empty = self.changed || earlier.is_some() || project.has_sources;
         let is_whole = !project.plain.has_missing_path;
+        let gate = GateArgs::threshold_from_settings_file(&settings);
         if outputs.has_full_text_output()
             && !self.changed
             && earlier.is_none()
             && !input.options.is_rendering_disabled
             && can_dry_run_fix(&project, &report, input.paths())
         {
-            store_fix_dry_run_in_report(&mut report, &mut project, &input, &settings, &policies);
+            let editable = input.find_editable_files(&mut project, &settings);
+            dry_run_fix(&mut report, &mut project, &editable, &policies, gate);
+        } else if outputs.shows_advice() {
+            plan_fix_in_memory(&mut report, &project, &policies, gate);
         }
         drop(project); // Free the project first: only the report is needed now, and formatting it takes memory.
         // Unused exceptions are only reported for a full run. With partial findings, a used exception would look
@@ -160,18 +164,6 @@ impl CheckArgs {
             _ => Ok(None),
         }
     }
-}
-
-fn store_fix_dry_run_in_report(
-    report: &mut RunReport,
-    project: &mut Project,
-    input: &ProjectInput,
-    settings: &Settings,
-    policies: &Policies,
-) {
-    let editable = input.find_editable_files(project, settings);
-    let gate = GateArgs::threshold_from_settings_file(settings);
-    report.rehearsal = Some(count_fixes_by_dry_run(project, &editable, policies, gate));
 }
 
 /// Prints the mistakes in manifests that are not findings. Returns those for which the API server would refuse the

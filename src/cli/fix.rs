@@ -1,7 +1,6 @@
 //! `plimsoll fix`: edits the manifests to apply the fixes that `plimsoll check` reports.
 
 use std::io::{self, BufWriter, IsTerminal as _, Write as _};
-use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -14,13 +13,14 @@ use super::args::policies::PolicyArgs;
 use super::args::project::{FileAccess, LoadedProject, ProjectArgs, ProjectInput};
 use super::args::settings::Settings;
 use super::failure::CliError;
-use super::fix_names::{resolve_names_in_project, resolve_names_in_stream};
+use super::fix_names::{WantedServers, list_ambiguous_servers, resolve_names_in_project, resolve_names_in_stream};
 use super::output::{print_bytes, print_to_stdout};
 use super::progress::{self, ProgressGuard};
 use crate::fix::{
-    FixRunOutcome, FixSelection, SuggestionOptions, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
-    fix_project, write_redacted_diff, write_short_summary, write_summary,
+    FixCommandLine, FixRunOutcome, FixSelection, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
+    fix_project, write_redacted_diff, write_summary,
 };
+use crate::kubernetes::quote_for_shell;
 use crate::manifests::{
     ManifestSet, MessageLevel, STDIN, add_namespaces_purposes_and_clients_to_policies, read_stdin_unless_too_large,
 };
@@ -46,16 +46,16 @@ pub(crate) struct FixCommand {
     #[arg(long = "unsafe")]
     allows_unsafe: bool,
     /// Also apply the first suggestion of each finding that fails `check`, and list the decisions that are left.
-    ///
-    /// A change that would harm a deployed server is held back, with the reason and the safe way to make it.
     #[arg(long)]
     suggested: bool,
 
     /// Say that nothing is deployed yet, or that the printed steps are taken, so that nothing is held back.
+    ///
+    /// Without it, a change to files that could harm a running server is held back, with the steps that come first.
     #[arg(long)]
     new: bool,
 
-    /// With --suggested, list each change with its cost, and each finding that is left.
+    /// List each change with its cost, and each finding that is held back or left.
     #[arg(long)]
     details: bool,
 
@@ -64,14 +64,18 @@ pub(crate) struct FixCommand {
     rule: Vec<String>,
     /// Apply only the fixes of this workload; may be repeated.
     ///
-    /// If its manifest has no namespace, the name alone decides.
+    /// If its manifest has no namespace, the name alone decides. If several have the name, put the file of its manifest,
+    /// overlay or release in front, as in prod/redis.yaml:shop/redis.
     #[arg(long, value_name = "NAMESPACE/NAME")]
     workload: Vec<String>,
+    /// If --workload fits several servers, take the one whose Pods have these labels, such as app=redis.
+    #[arg(short = 'l', long, value_name = "LABELS", value_delimiter = ',', value_parser = parse_label, requires = "workload")]
+    selector: Vec<(String, String)>,
     /// Give each server without a memory limit this limit, such as 512Mi, with the same request and a maxmemory.
     ///
     /// A server gets more if its own request or maxmemory needs it. In files, it also allows any request to grow up to
     /// this size. With --workload, it also raises a lower limit, and the maxmemory with it.
-    #[arg(long, value_name = "SIZE")]
+    #[arg(long, value_name = "SIZE", overrides_with = "memory")]
     memory: Option<MemorySize>,
     #[command(flatten)]
     policies: PolicyArgs,
@@ -88,14 +92,12 @@ impl FixCommand {
     pub(crate) fn run(&self) -> Result<ExitCode, CliError> {
         let rules = self.resolve_selected_rule_ids()?;
         let mut settings = self.input.load_settings()?;
-        let suggestions = self
-            .suggested
-            .then(|| SuggestionOptions { gate: GateArgs::threshold_from_settings_file(&settings), is_new: self.new });
         let mut selection = FixSelection {
             rules,
-            workloads: self.workload.iter().cloned().collect(),
             allows_unsafe: self.allows_unsafe,
-            suggestions,
+            follows_advice: self.suggested,
+            is_new: self.new,
+            gate: GateArgs::threshold_from_settings_file(&settings),
             memory: self.memory.map(MemorySize::bytes),
             ..FixSelection::default()
         };
@@ -113,8 +115,9 @@ impl FixCommand {
         match selection.memory {
             Some(bytes) if !self.workload.is_empty() => {
                 policies = policies.with_given_memory(GivenMemory::Resize(bytes));
-                if selection.rules.is_empty() && !self.suggested {
-                    selection.select_only_resize();
+                selection.resizes = true;
+                if !selection.rules.is_empty() || !self.suggested {
+                    selection.add_rules_of_resize();
                 }
             }
             Some(bytes) => policies = policies.with_given_memory(GivenMemory::FirstLimit(bytes)),
@@ -128,28 +131,23 @@ impl FixCommand {
             if !self.diff && !self.arguments.names_current_ruleset() {
                 return Err(CliError::Usage(explain_ruleset_of_stream()));
             }
-            fix_stdin_manifests(bytes, &input, &settings, policies, &selection)?
+            fix_stdin_manifests(bytes, &input, &settings, policies, &selection, &self.wanted_servers())?
         } else {
-            selection.holds_harmful_restarts = !self.new;
             self.compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
         };
-        if self.suggested {
-            outcome.next_runs.add_withheld_findings(&outcome.unfixed);
-        }
-        outcome.command = self.format_rerun_command(&input);
-        outcome.assumes_nothing_is_deployed = self.new;
-        self.output_fixes_and_summary(&mut outcome, stdin.as_deref(), &run_settings)?;
+        outcome.next_runs.add_withheld_findings(&outcome.unfixed);
+        self.output_fixes_and_summary(&mut outcome, &self.describe_command(&input), stdin.as_deref(), &run_settings)?;
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
     }
 
-    /// Returns the rule ids of `--rule`. With `--suggested` and `--memory`, a rule that sets the memory limit also
-    /// selects the rules that add a maxmemory.
+    /// Returns the rule ids of `--rule`. With `--memory`, a rule that sets the memory limit also selects the
+    /// rules that add a maxmemory.
     fn resolve_selected_rule_ids(&self) -> Result<Vec<String>, CliError> {
         let mut ids: Vec<String> =
             self.rule.iter().map(|id| resolve_fixable_rule_id(id, self.suggested)).collect::<Result<_, _>>()?;
         let has_limit = ids.iter().filter_map(|id| rules::entry(id)).any(|entry| entry.info.with_first_limit.is_some());
-        if has_limit && self.suggested && self.memory.is_some() {
+        if has_limit && self.memory.is_some() {
             let maxmemory_rules = rules::entries().filter(|entry| entry.info.adds_directive == Some(MAXMEMORY));
             ids.extend(maxmemory_rules.map(|entry| entry.info.id.to_owned()));
         }
@@ -169,52 +167,66 @@ impl FixCommand {
         if project.plain.has_missing_path {
             return Err(CliError::Usage("nothing was fixed, since a path can't be read".to_owned()));
         }
-        let selection =
-            &resolve_names_in_project(&project, selection, &policies, &|path| self.format_command_for(path))?;
+        let mut command = self.format_command_without_workloads(input);
+        if self.diff {
+            command.push_str(" --diff");
+        }
+        let selection = &resolve_names_in_project(&project, &self.wanted_servers(), selection, &policies, &command)?;
+        let ambiguous = list_ambiguous_servers(&project, &policies);
         let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
             || project.manifest_sets().any(|set| set.unread_redis_count > 0);
         progress::start_stage("Finding fixes");
-        Ok(ComputedFixes { outcome: fix_project(&mut project, &editable, &policies, selection), has_unread })
+        let mut outcome = fix_project(&mut project, &editable, &policies, selection);
+        outcome.ambiguous = ambiguous;
+        Ok(ComputedFixes { outcome, has_unread })
     }
 
-    /// Returns this command with another path, and without its workloads.
-    fn format_command_for(&self, path: &Path) -> String {
-        let mut words = vec![format!("plimsoll fix{}", self.arguments.format_for_shell(&[path.to_owned()]))];
-        let flags = [
-            ("--diff", self.diff),
-            ("--unsafe", self.allows_unsafe),
-            ("--suggested", self.suggested),
-            ("--new", self.new),
-        ];
-        words.extend(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
-        words.extend(self.rule.iter().map(|rule| format!("--rule {rule}")));
+    fn wanted_servers(&self) -> WantedServers<'_> {
+        WantedServers { names: &self.workload, labels: &self.selector, is_helm_release: self.input.names_release() }
+    }
+
+    /// Formats the program, the paths, and the options that don't select what is written.
+    fn format_start_of_command(&self, input: &ProjectInput) -> String {
+        let mut words = vec![format!("plimsoll fix{}", self.arguments.format_for_shell(input.paths()))];
+        words.extend(self.allows_unsafe.then(|| "--unsafe".to_owned()));
         words.extend(self.memory.map(|size| format!("--memory {size}")));
         words.join(" ")
     }
 
-    /// Formats the `plimsoll fix … --suggested` prefix of the commands that the summary offers for withheld changes.
-    fn format_rerun_command(&self, input: &ProjectInput) -> String {
-        let mut arguments = vec![format!("plimsoll fix{} --suggested", self.arguments.format_for_shell(input.paths()))];
-        arguments.extend(self.allows_unsafe.then(|| "--unsafe".to_owned()));
-        arguments.extend(self.memory.map(|size| format!("--memory {size}")));
-        arguments.join(" ")
+    fn format_command_without_workloads(&self, input: &ProjectInput) -> String {
+        let mut words = vec![self.format_start_of_command(input)];
+        words.extend(self.suggested.then(|| "--suggested".to_owned()));
+        words.extend(self.new.then(|| "--new".to_owned()));
+        words.extend(self.rule.iter().map(|rule| format!("--rule {rule}")));
+        words.join(" ")
+    }
+
+    fn describe_command(&self, input: &ProjectInput) -> FixCommandLine {
+        let mut whole = vec![self.format_command_without_workloads(input)];
+        whole.extend(self.workload.iter().map(|name| format!("--workload={}", quote_for_shell(name))));
+        whole.extend(
+            self.selector.iter().map(|(key, value)| format!("-l {}", quote_for_shell(&format!("{key}={value}")))),
+        );
+        FixCommandLine {
+            whole: whole.join(" "),
+            start: self.format_start_of_command(input),
+            follows_advice: self.suggested,
+            shows_details: self.details,
+        }
     }
 
     /// Prints the diff or the fixed standard input, or writes the fixed files. Then prints the summary.
     fn output_fixes_and_summary(
         &self,
         outcome: &mut FixRunOutcome,
+        command: &FixCommandLine,
         stdin: Option<&[u8]>,
         run_settings: &RunSettings,
     ) -> Result<(), CliError> {
         outcome.drop_servers_that_got_a_limit();
-        let write_summary = if self.suggested && !self.details { write_short_summary } else { write_summary };
         // The summary, with the effects on running servers, is printed before the line about the settings.
         let write_all = |page: &mut Page<'_>, outcome: &FixRunOutcome, tense| {
-            write_summary(page, outcome, tense)?;
-            if !self.suggested && !outcome.unfixed.is_empty() {
-                page.write_wrapped("If nothing is deployed, or you take that step, --new writes these too.", 0)?;
-            }
+            write_summary(page, outcome, command, tense)?;
             page.write_run_settings(run_settings)
         };
         if self.diff {
@@ -233,6 +245,11 @@ impl FixCommand {
         let _ = write_all(&mut Page::new(&mut stderr, width), outcome, tense).and_then(|()| stderr.flush());
         Ok(())
     }
+}
+
+fn parse_label(text: &str) -> Result<(String, String), &'static str> {
+    let (key, value) = text.split_once('=').ok_or("it takes labels such as app=redis")?;
+    Ok((key.to_owned(), value.to_owned()))
 }
 
 /// Reads standard input if the only path is `-`; `None` if the paths name files or folders.
@@ -265,6 +282,7 @@ fn fix_stdin_manifests(
     settings: &Settings,
     policies: Policies,
     selection: &FixSelection,
+    wanted: &WantedServers,
 ) -> Result<ComputedFixes, CliError> {
     let (text, _) = yaml::decode_file(bytes.to_vec()).map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
     let mut set = ManifestSet::from_text(STDIN, &text, input.options.namespace.as_deref());
@@ -277,7 +295,7 @@ fn fix_stdin_manifests(
         &input.options.boundary,
     );
     print_diagnostics(&mistakes);
-    let selection = &resolve_names_in_stream(&set, selection, &policies)?;
+    let selection = &resolve_names_in_stream(&set, wanted, selection, &policies)?;
     let waiting = find_servers_awaiting_memory_limit([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;

@@ -17,7 +17,7 @@ use crate::rules::IGNORE;
 impl FixSelection {
     /// Returns true if the user has named the servers, and has sized them or taken the printed steps.
     pub(super) fn gives_consent(&self) -> bool {
-        self.edits_files && !self.workloads.is_empty() && (self.memory.is_some() || self.assumes_nothing_is_deployed())
+        self.edits_files && !self.workloads.is_empty() && (self.memory.is_some() || self.is_new)
     }
 }
 

@@ -21,12 +21,8 @@ pub(super) enum Danger {
     NewFinding(FindingId),
     /// The server's data may not fit under a new memory limit or maxmemory.
     DataMayNotFit,
-    /// The restart loses keys, and the server is not known to be a cache. `effect` describes the loss.
-    LosesData {
-        /// The server's purpose if it is a queue or a store; otherwise `None`.
-        purpose: Option<Purpose>,
-        effect: String,
-    },
+    /// The restart can lose keys of a server that is not known to be a cache. It has the purpose of a queue or a store.
+    LosesData(Option<Purpose>),
     /// The edit declares a cache, after which a restart or a maxmemory would be allowed to drop keys.
     DeclaresCache,
     LosesCluster,
@@ -71,53 +67,88 @@ impl Danger {
     pub(super) fn is_rejected_by_api_server(&self) -> bool {
         matches!(self, Self::Harm { is_refused: true, .. })
     }
+
+    /// Returns true if advice with these precautions already deals with the danger.
+    pub(super) fn is_covered_by(&self, precautions: &[Precaution]) -> bool {
+        precautions.iter().any(|precaution| match self {
+            Self::SharesFolder => matches!(precaution, Precaution::DropRollingUpdate(_)),
+            Self::UndoesAofPrecaution => *precaution == Precaution::TurnOnAof,
+            Self::DataMayNotFit => *precaution == Precaution::CheckUsedMemory,
+            Self::LosesCluster => *precaution == Precaution::AcceptClusterLoss,
+            Self::LosesData(_) => matches!(
+                precaution,
+                Precaution::DrainQueue
+                    | Precaution::CopyKeysToSpareServer
+                    | Precaution::AcceptKeyLoss
+                    | Precaution::AcceptClusterLoss
+            ),
+            _ => false,
+        })
+    }
+
+    /// Describes the harm in words that hold for each server that has this danger, so that they are printed once.
+    pub(super) fn describe_harm(&self) -> String {
+        let harm = match self {
+            Self::Harm { message, .. } => message,
+            Self::NewFinding(id) => return format!("`check` would then fail for {}", id.rule),
+            Self::DataMayNotFit => {
+                "a server that holds more than its new maxmemory or limit drops keys, refuses writes or is killed"
+            }
+            Self::LosesData(_) => "a restart can lose the data of a server that is not declared a cache",
+            Self::DeclaresCache => "a server that is declared a cache may lose its keys",
+            Self::LosesCluster => "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster",
+            Self::SharesFolder => {
+                "a rolling update would put two servers on one folder, and lose the writes since the last snapshot"
+            }
+            Self::UndoesAofPrecaution => "a restart would undo `CONFIG SET appendonly yes`",
+            Self::NeedlessRestart => "a CPU value or a default is not worth a restart",
+            Self::WaitsForMaxmemory => "a change waits for the maxmemory, so that the server restarts only once",
+            Self::EvictionPolicyWithoutMaxmemory => "an eviction policy does nothing without a maxmemory",
+            Self::MayLeaveNoMaster => "it is unknown which master the Sentinels watch, so a rollout may leave none",
+            Self::RestartsWithServers(_) => "Sentinels that restart together with their servers can leave no master",
+        };
+        harm.to_owned()
+    }
+
+    /// Returns the step that comes before the change, in the imperative.
+    pub(super) fn describe_step(&self) -> String {
+        const MOVE: &str = "move its data to a volume (docs/moving-data.md)";
+        let step = match self {
+            Self::Harm { step, .. } => step.strip_prefix("first ").unwrap_or(step),
+            Self::NewFinding(id) => {
+                return format!("add what `plimsoll explain {}` advises to the same change", id.rule);
+            }
+            Self::DataMayNotFit => "check that its used_memory fits the new size",
+            Self::LosesData(Some(Purpose::Queue)) => {
+                return format!("{}, or {MOVE}", Precaution::DrainQueue.format_instruction(false));
+            }
+            Self::LosesData(Some(_)) => MOVE,
+            Self::LosesData(None) => {
+                let accept = Precaution::AcceptKeyLoss.format_instruction(false);
+                return format!("{MOVE}, or {accept} (a cache takes `{PURPOSE}: cache`)");
+            }
+            Self::DeclaresCache => "make sure that it is a cache",
+            Self::LosesCluster => return Precaution::AcceptClusterLoss.format_instruction(false),
+            Self::SharesFolder => "set the strategy to Recreate",
+            Self::UndoesAofPrecaution => "turn the append-only file on, and deploy that in the same change",
+            Self::NeedlessRestart => "wait for a change that is worth a restart",
+            Self::WaitsForMaxmemory | Self::EvictionPolicyWithoutMaxmemory => "add its maxmemory to the same change",
+            Self::MayLeaveNoMaster => {
+                "prepare to deploy the servers and the Sentinels together in a planned stop (docs/fix.md#a-planned-stop)"
+            }
+            Self::RestartsWithServers(servers) => {
+                return format!(
+                    "deploy the changes of {servers}, and wait until the Sentinels agree on a master (a single change \
+                     that restarts both needs a planned stop)"
+                );
+            }
+        };
+        step.to_owned()
+    }
 }
 
 impl fmt::Display for Danger {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Harm { message, step, .. } => write!(out, "{message}: {step}"),
-            Self::NewFinding(id) => write!(out, "`check` would then fail for {0}; follow the advice of `plimsoll explain {0}` in the same change", id.rule),
-            Self::DataMayNotFit => {
-                let step = Precaution::CheckUsedMemory.format_instruction(false);
-                write!(out, "a full server would refuse writes or drop keys; first {step}")
-            }
-            Self::LosesData { purpose: None, effect } => write!(
-                out,
-                "it is not declared a cache, and applying this {effect}. First move its data to a volume \
-                 (docs/moving-data.md), or {}; a cache takes `{PURPOSE}: cache`",
-                Precaution::AcceptKeyLoss.format_instruction(false)
-            ),
-            Self::LosesData { purpose: Some(purpose), effect } => {
-                write!(out, "it is a {purpose}, and applying this {effect}. First move its data to a volume (docs/moving-data.md)")
-            }
-            Self::DeclaresCache => out.write_str("it would be declared a cache, which may lose its keys; first make sure that it is one"),
-            Self::LosesCluster => {
-                let step = Precaution::AcceptClusterLoss.format_instruction(false);
-                write!(out, "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster: first {step}")
-            }
-            Self::SharesFolder => {
-                out.write_str("its rolling update would put two servers on one folder, and lose the writes since the last snapshot; first set the strategy to Recreate")
-            }
-            Self::UndoesAofPrecaution => out.write_str(
-                "a restart would undo `CONFIG SET appendonly yes`; apply this together with the append-only file, and let no \
-                 restart come between that step and the edit",
-            ),
-            Self::NeedlessRestart => {
-                out.write_str("a CPU value or a default is not worth a restart; it is written with the next change that is")
-            }
-            Self::WaitsForMaxmemory => out.write_str("this waits for the maxmemory, so that the server restarts only once"),
-            Self::MayLeaveNoMaster => out.write_str(
-                "it is unknown which master the Sentinels watch, so a rollout may leave none. Write the changes of the servers \
-                 and the Sentinels, and deploy them together in a planned stop (docs/fix.md#a-planned-stop)",
-            ),
-            Self::EvictionPolicyWithoutMaxmemory => out.write_str("an eviction policy does nothing without a maxmemory, so it waits for that"),
-            Self::RestartsWithServers(servers) => write!(
-                out,
-                "Sentinels would restart together with {servers}, which can leave no master. First deploy the other \
-                 changes, and wait until the Sentinels agree on a master. A single change that restarts both needs a planned \
-                 stop"
-            ),
-        }
+        write!(out, "{}; first {}", self.describe_harm(), self.describe_step())
     }
 }

@@ -5,12 +5,26 @@ use std::sync::Arc;
 
 use super::danger::Danger;
 use super::finding_id::FindingId;
-use super::plan::{ObjectChangeByFix, PlannedFindingKey, PlannedFixes};
+use super::left::{UnfixedFinding, list_first_steps};
+use super::plan::{ObjectChangeByFix, PlannedFindingKey, PlannedFixes, to_planned_finding_key};
 use super::selection::FixSelection;
-use super::verdict::{EditVerdict, EditedWorkload, flag_sentinels_restarting_with_servers, judge_changed_workloads};
+use super::server::DeployedServer;
+use super::verdict::{
+    EditVerdict, EditedWorkload, ReachedServers, add_reached_servers, flag_sentinels_restarting_with_servers,
+    is_about_maxmemory, judge_changed_workloads,
+};
 use crate::change::{RandomFieldDetector, object_change_restarts_pods};
+use crate::engine::FixTrust;
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload};
 use crate::policy::Policies;
+use crate::report::FirstStep;
+
+/// Lists the fixes that `fix` withholds from the objects of `set`. It edits and renders no file.
+pub(crate) fn list_withheld_fixes(set: &ManifestSet, policies: &Policies, selection: &FixSelection) -> Vec<FirstStep> {
+    let mut plan = PlannedFixes::default();
+    plan.apply_harmless_fixes(&mut set.clone_documents_and_origin(), policies, selection);
+    list_first_steps(&plan.unfixed, &plan.withheld)
+}
 
 impl PlannedFixes {
     /// Reverts all earlier fixes, and applies the selected fixes. For deployed servers, it withholds the dangerous
@@ -24,27 +38,80 @@ impl PlannedFixes {
         loop {
             self.apply_fixes_until_stable(set, policies, selection);
             let count = self.withheld_as_harmful.len();
-            if selection.may_withhold_changes() && !self.changes.is_empty() {
+            if selection.protects_running_servers() && !self.changes.is_empty() {
                 let culprits = self.find_dangerous_changes(set, policies, selection);
                 self.withheld_as_harmful.extend(culprits);
             }
             if self.withheld_as_harmful.len() == count {
-                return;
+                break;
+            }
+        }
+        if !selection.follows_advice && !self.withheld_as_harmful.is_empty() {
+            self.list_awaited_advice(set, policies, selection);
+        }
+    }
+
+    /// Adds to `unfixed` the advice that a withheld fix waits for, so that one command writes both.
+    fn list_awaited_advice(&mut self, set: &ManifestSet, policies: &Policies, selection: &FixSelection) {
+        let mut waiting: BTreeMap<DocumentId, Vec<&Danger>> = BTreeMap::new();
+        for ((owner, ..), danger) in &self.withheld_as_harmful {
+            if matches!(danger, Danger::SharesFolder | Danger::UndoesAofPrecaution | Danger::WaitsForMaxmemory) {
+                waiting.entry(*owner).or_default().push(danger);
+            }
+        }
+        if waiting.is_empty() {
+            return;
+        }
+        for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
+            let Some(owner) = set.find_document_id_for_workload(&workload, workload.name()) else { continue };
+            let Some(dangers) = waiting.get(&owner) else { continue };
+            for fixable in workload.list_fixable_findings(policies, FixTrust::Suggested) {
+                let Some(first) = fixable.suggestions().next() else { continue };
+                let is_awaited = dangers.iter().any(|danger| match danger {
+                    Danger::WaitsForMaxmemory => is_about_maxmemory(&fixable),
+                    _ => danger.is_covered_by(&first.precautions),
+                });
+                if is_awaited
+                    && first.trust == FixTrust::Suggested
+                    && selection.fails_check(&fixable)
+                    && !self.withheld_as_harmful.contains_key(&to_planned_finding_key(owner, &fixable))
+                {
+                    self.unfixed.push(UnfixedFinding::awaited(&fixable, workload.source_file()));
+                }
             }
         }
     }
 
-    /// Records in each applied fix the effect of deploying all fixes of its workload. `set` must already contain the
-    /// fixes.
+    /// Records in each applied fix the servers that it reaches, with the effect of deploying all their changes. `set`
+    /// must already contain the fixes.
     pub(super) fn record_rollout_effects(&mut self, set: &ManifestSet, policies: &Policies, selection: &FixSelection) {
-        if self.applied.is_empty() || !selection.should_predict_effects() {
+        // Standard input gets no prediction, since it may already have been deployed with these fixes.
+        if self.applied.is_empty() || !selection.edits_files {
             return;
         }
         let sets = [&self.copy_manifests_without_fixes(set), set];
-        for verdict in judge_changed_workloads(sets, &RandomFieldDetector::default(), policies, |_| Vec::new()) {
-            for applied in self.applied.values_mut().filter(|applied| applied.owner == verdict.owner) {
-                applied.effect = applied.effect.take().max(Some(verdict.effect.clone()));
+        let verdicts = judge_changed_workloads(sets, &RandomFieldDetector::default(), policies, |_| Vec::new());
+        self.record_reached_servers(set, &verdicts);
+    }
+
+    /// A fix reaches its own workload, and each other one that reads an object which it changes.
+    pub(super) fn record_reached_servers(&mut self, set: &ManifestSet, verdicts: &[EditVerdict]) {
+        let mut by_document: BTreeMap<DocumentId, Vec<&EditVerdict>> = BTreeMap::new();
+        for verdict in verdicts {
+            for document in verdict.documents.iter().chain([&verdict.owner]) {
+                by_document.entry(*document).or_default().push(verdict);
             }
+        }
+        let mut reached: BTreeMap<DocumentId, ReachedServers> = BTreeMap::new();
+        for change in &self.changes {
+            let (owner, ..) = change.key;
+            let servers = reached.entry(owner).or_default();
+            add_reached_servers(servers, DeployedServer::of_document(set, owner).map(|server| (server, None)));
+            let readers = [owner, change.document].into_iter().filter_map(|id| by_document.get(&id)).flatten();
+            add_reached_servers(servers, readers.map(|reader| (reader.server.clone(), Some(reader.effect.clone()))));
+        }
+        for applied in self.applied.values_mut() {
+            applied.servers = reached.get(&applied.owner).cloned().unwrap_or_default();
         }
     }
 

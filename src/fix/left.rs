@@ -1,4 +1,4 @@
-//! The findings that `fix --suggested` does not fix, each with the manual step or the decision that it requires.
+//! The findings that `fix` holds back or leaves, each with the manual step or the decision that it requires.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -9,36 +9,35 @@ use serde_json::Value;
 
 use super::apply::list_objects_created_by_edits;
 use super::danger::Danger;
+use super::finding_id::FindingId;
 use super::selection::FixSelection;
+use super::server::DeployedServer;
+use super::withheld::WithheldRiskyFix;
 use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::manifests::ManifestWorkload;
 use crate::patch::stages::is_missing_limit;
-use crate::report::Page;
-use crate::rules;
+use crate::report::{FirstStep, Page};
 use crate::rules::lines::AdviceSnippet;
+use crate::rules::{self, Precaution};
 use crate::yaml::format_as_block_yaml;
 
 const BOLD: Style = Style::new().bold();
 
 #[derive(PartialEq)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct UnfixedFinding {
-    pub(super) workload: ObjectRef,
-    file: Arc<str>,
+    pub(super) server: DeployedServer,
     pub(super) rule: String,
     advice: String,
     reason: UnfixedReason,
-    /// The harm for which the change is withheld, with the manual step that prevents the harm.
-    danger: Option<String>,
+    /// The danger for which the change is withheld.
+    pub(super) danger: Option<Danger>,
+    /// Another way on, which follows the description of the danger.
+    remark: &'static str,
+    /// The steps that come before a withheld suggestion.
+    pub(super) precautions: Vec<Precaution>,
     /// True if `fix --new` writes the change once the user has taken the printed manual step.
     pub(super) has_manual_step: bool,
-    /// True if the change is only postponed until another change is made.
-    pub(super) is_postponed: bool,
-    /// True if the change restarts Sentinels, and must wait until their servers are deployed.
-    pub(super) waits_for_server_rollout: bool,
-    /// True if a rollout of the change may leave no master.
-    pub(super) needs_planned_stop: bool,
     pub(super) lacks_limit: bool,
     /// True if the chosen suggestion changes a chart's values.
     pub(super) is_in_values: bool,
@@ -55,12 +54,10 @@ enum UnfixedReason {
 }
 
 impl UnfixedReason {
-    const ALL: [Self; 3] = [Self::Precaution, Self::NotWritten, Self::Decision];
-
     fn heading(self) -> &'static str {
         match self {
             Self::NotWritten => "Not written; make these changes yourself:",
-            Self::Precaution => "Held back for the sake of a deployed server:",
+            Self::Precaution => "The changes that are held back:",
             Self::Decision => "Left for you to decide:",
         }
     }
@@ -76,17 +73,15 @@ impl UnfixedFinding {
             _ => UnfixedReason::Decision,
         };
         Self {
-            workload: finding.workload.clone(),
-            file: file.into(),
+            server: DeployedServer { workload: finding.workload.clone(), source: file.into() },
             rule: finding.rule.to_string(),
             advice: finding.fix.as_ref().map_or(&finding.message, |fix| &fix.description).clone(),
             reason,
             lines: fixable.lines.clone(),
             danger: None,
+            remark: "",
+            precautions: fixable.suggestions().next().map(|first| first.precautions.clone()).unwrap_or_default(),
             has_manual_step: reason == UnfixedReason::Precaution,
-            is_postponed: false,
-            waits_for_server_rollout: false,
-            needs_planned_stop: false,
             is_in_values: chosen.is_some_and(|chosen| !chosen.values.is_empty()),
             lacks_limit: is_missing_limit(finding),
             objects: chosen.iter().flat_map(|chosen| list_objects_created_by_edits(&chosen.edits)).cloned().collect(),
@@ -108,7 +103,7 @@ impl UnfixedFinding {
 
     /// Returns a decision for a finding that does not fail `check`; `None` unless its rule asks to be listed.
     pub(super) fn if_always_listed(fixable: &FixableFinding, file: &str, selection: &FixSelection) -> Option<Self> {
-        if selection.suggestions.is_none() || !rules::entry(&fixable.finding.rule)?.info.is_always_listed {
+        if !selection.follows_advice || !rules::entry(&fixable.finding.rule)?.info.is_always_listed {
             return None;
         }
         Some(Self {
@@ -119,63 +114,99 @@ impl UnfixedFinding {
         })
     }
 
+    /// Returns advice that a withheld fix waits for, in a run that follows no advice.
+    pub(super) fn awaited(fixable: &FixableFinding, file: &str) -> Self {
+        Self::new(fixable, file, &FixSelection::default())
+    }
+
     pub(super) fn withheld_for_danger(
         fixable: &FixableFinding,
         file: &str,
         danger: &Danger,
         selection: &FixSelection,
     ) -> Self {
-        let (danger_message, has_step) = match danger {
-            Danger::Harm { message, is_refused: true, .. } if !selection.should_apply_suggestion_for(fixable) => {
-                (format!("{message}; leave it, since the finding does not fail `check`"), false)
+        let (remark, has_manual_step) = match danger {
+            Danger::Harm { is_refused: true, .. } if !selection.fails_check(fixable) => {
+                ("; leave it, since the finding does not fail `check`", false)
             }
             Danger::NewFinding(_) if selection.memory.is_some() && is_missing_limit(&fixable.finding) => {
-                (format!("{danger}, or pass a larger size to --memory"), false)
+                ("; a larger size in --memory may avoid that", false)
             }
             // The eviction policy gets no follow-up command of its own. It is added to the command that writes the
             // maxmemory.
-            Danger::EvictionPolicyWithoutMaxmemory => (danger.to_string(), false),
-            _ => (danger.to_string(), danger.can_be_written_after_manual_step()),
+            Danger::EvictionPolicyWithoutMaxmemory => ("", false),
+            _ => ("", danger.can_be_written_after_manual_step()),
         };
-        let follows_servers = matches!(danger, Danger::RestartsWithServers(_));
-        let unfixed = Self {
-            has_manual_step: has_step,
-            waits_for_server_rollout: follows_servers,
-            needs_planned_stop: matches!(danger, Danger::MayLeaveNoMaster),
-            is_postponed: danger.only_waits_for_another_change(),
-            ..Self::new(fixable, file, selection)
-        };
-        Self { reason: UnfixedReason::Precaution, danger: Some(danger_message), objects: Vec::new(), ..unfixed }
+        let mut unfixed = Self::new(fixable, file, selection);
+        if fixable.automatic_fix().is_some_and(|fix| selection.accepts_trust_level_of(fix)) {
+            unfixed.precautions.clear();
+        }
+        let (reason, danger) = (UnfixedReason::Precaution, Some(danger.clone()));
+        Self { reason, danger, remark, has_manual_step, objects: Vec::new(), ..unfixed }
     }
 
     /// Withholds the fix of a Service that no workload names, because the fix changes the immutable `clusterIP`.
     pub(super) fn withheld_for_cluster_ip_change(fixable: &FixableFinding, file: &str) -> Self {
-        let danger =
-            Some("the API server refuses to change a Service's clusterIP; first delete the Service".to_owned());
+        let danger = Danger::Harm {
+            id: FindingId::from_finding(&fixable.finding),
+            message: "the API server refuses to change a Service's clusterIP".to_owned(),
+            step: "delete the Service".to_owned(),
+            is_refused: true,
+        };
         Self {
             reason: UnfixedReason::Precaution,
-            danger,
+            danger: Some(danger),
+            precautions: Vec::new(),
             has_manual_step: true,
             ..Self::new(fixable, file, &FixSelection::default())
         }
     }
 
     pub(super) fn is_same_finding(&self, other: &Self) -> bool {
-        (&self.workload, &self.file, &self.rule) == (&other.workload, &other.file, &other.rule)
+        (&self.server, &self.rule) == (&other.server, &other.rule)
     }
+
+    pub(super) fn is_held_back(&self) -> bool {
+        self.reason == UnfixedReason::Precaution
+    }
+
+    /// Returns true if the change is only postponed until another change is made.
+    pub(super) fn is_postponed(&self) -> bool {
+        self.danger.as_ref().is_some_and(Danger::only_waits_for_another_change)
+    }
+
+    pub(super) fn describe_harm(&self) -> Option<String> {
+        Some(format!("{}{}", self.danger.as_ref()?.describe_harm(), self.remark))
+    }
+}
+
+/// Lists the step that comes before each fix that is held back or left to the user.
+pub(super) fn list_first_steps(unfixed: &[UnfixedFinding], withheld: &[WithheldRiskyFix]) -> Vec<FirstStep> {
+    let mut steps = Vec::new();
+    for UnfixedFinding { server, rule, danger, .. } in unfixed {
+        if let Some(danger) = danger {
+            let (workload, source) = (server.workload.clone(), Arc::clone(&server.source));
+            steps.push(FirstStep { workload, source, rule: rule.clone(), step: danger.describe_step() });
+        }
+    }
+    for WithheldRiskyFix { workload, source, rule, risk, .. } in withheld {
+        let (workload, source) = (workload.clone(), Arc::clone(source));
+        steps.push(FirstStep { workload, source, rule: rule.clone(), step: risk.describe_step().to_owned() });
+    }
+    steps
 }
 
 pub(super) fn takes_new_objects(workload: &ManifestWorkload) -> bool {
     !workload.is_rendered() && !workload.file().ends_with(".json")
 }
 
-/// Prints each danger and each piece of advice once, with the workloads that share it.
+/// Prints each piece of advice that is not held back once, with the workloads that share it.
 pub(super) fn write_unfixed_grouped_by_advice(page: &mut Page<'_>, unfixed: &[UnfixedFinding]) -> io::Result<()> {
     let all_files = index_files_by_workload(unfixed);
-    for reason in UnfixedReason::ALL {
+    for reason in [UnfixedReason::NotWritten, UnfixedReason::Decision] {
         let mut groups: BTreeMap<&String, Vec<&UnfixedFinding>> = BTreeMap::new();
         for finding in unfixed.iter().filter(|finding| finding.reason == reason) {
-            groups.entry(finding.danger.as_ref().unwrap_or(&finding.advice)).or_default().push(finding);
+            groups.entry(&finding.advice).or_default().push(finding);
         }
         if !groups.is_empty() {
             writeln!(page.out)?;
@@ -186,7 +217,7 @@ pub(super) fn write_unfixed_grouped_by_advice(page: &mut Page<'_>, unfixed: &[Un
             page.write_wrapped(&format!("{}: {text}", Vec::from_iter(rules).join(", ")), 2)?;
             let group_files = index_files_by_workload(group.iter().copied());
             let mut names = BTreeSet::new();
-            for UnfixedFinding { workload, file, .. } in group {
+            for UnfixedFinding { server: DeployedServer { workload, source: file }, .. } in group {
                 // Workloads with the same name need their file only if the text does not apply to all of them.
                 let is_for_all = group_files.get(workload) == all_files.get(workload);
                 names.insert(if is_for_all { workload.to_string() } else { format!("{workload} in {file}") });
@@ -203,13 +234,13 @@ fn index_files_by_workload<'a>(
 ) -> BTreeMap<&'a ObjectRef, BTreeSet<&'a str>> {
     let mut files: BTreeMap<&ObjectRef, BTreeSet<&str>> = BTreeMap::new();
     for finding in findings {
-        files.entry(&finding.workload).or_default().insert(&finding.file);
+        files.entry(&finding.server.workload).or_default().insert(&finding.server.source);
     }
     files
 }
 
 pub(super) fn write_unfixed_by_workload(page: &mut Page<'_>, unfixed: &[UnfixedFinding]) -> io::Result<()> {
-    for reason in UnfixedReason::ALL {
+    for reason in [UnfixedReason::NotWritten, UnfixedReason::Decision, UnfixedReason::Precaution] {
         let mut findings: Vec<&UnfixedFinding> = unfixed.iter().filter(|finding| finding.reason == reason).collect();
         findings.dedup();
         if !findings.is_empty() {
@@ -217,7 +248,8 @@ pub(super) fn write_unfixed_by_workload(page: &mut Page<'_>, unfixed: &[UnfixedF
             page.write_wrapped(reason.heading(), 0)?;
         }
         let mut previous = None;
-        for UnfixedFinding { workload, file, rule, advice, danger, objects, lines, .. } in findings {
+        for UnfixedFinding { server, rule, advice, danger, remark, objects, lines, .. } in findings {
+            let DeployedServer { workload, source: file } = server;
             if previous.replace((workload, file)) != Some((workload, file)) {
                 writeln!(
                     page.out,
@@ -229,7 +261,7 @@ pub(super) fn write_unfixed_by_workload(page: &mut Page<'_>, unfixed: &[UnfixedF
             page.write_wrapped(rule, 2)?;
             page.write_wrapped(advice, 4)?;
             if let Some(danger) = danger {
-                page.write_wrapped(&format!("held: {danger}"), 4)?;
+                page.write_wrapped(&format!("held: {danger}{remark}"), 4)?;
             }
             for object in objects {
                 format_as_block_yaml(object, 2)

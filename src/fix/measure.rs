@@ -3,7 +3,7 @@
 
 use std::io;
 
-use crate::kubernetes::{Quantity, array_at, quote_for_shell, text_at};
+use crate::kubernetes::{Quantity, array_at, quote_for_shell, text_at, to_printable_line};
 use crate::manifests::ManifestWorkload;
 use crate::report::Page;
 use crate::rules::maxmemory::size;
@@ -17,6 +17,8 @@ const DEFAULT_PORT: u16 = 6379;
 pub(super) enum MemoryCeiling {
     /// A newly added memory limit, for a server without maxmemory.
     Limit(u64),
+    /// A newly added memory limit, for a server that loads its data. Loading ignores maxmemory.
+    Load(u64),
     /// A new or lower maxmemory, without a newly added memory limit.
     Maxmemory { bytes: u64, limit: Option<u64> },
     /// A new or lower maxmemory, together with a newly added memory limit.
@@ -29,8 +31,10 @@ pub(super) enum MemoryCeiling {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct MemoryUsageCheck {
     ceiling: MemoryCeiling,
-    /// The `kubectl exec` command; `None` if it would depend on a guess, such as how to log in over TLS.
-    command: Option<String>,
+    /// The arguments of `kubectl` after the namespace; `None` if they would depend on a guess, such as how to log in
+    /// over TLS.
+    arguments: Option<String>,
+    is_name_guessed: bool,
     is_cluster: bool,
 }
 
@@ -40,8 +44,13 @@ pub(super) fn read_nonzero_maxmemory_bytes(server: &Container) -> Option<u64> {
 
 impl MemoryCeiling {
     /// Returns the bound that an edit puts on a server's data. If `may_evict`, a lower maxmemory does not count,
-    /// because the server can evict keys to fit.
-    pub(super) fn find_new_or_lowered(old: &Container, new: &Container, may_evict: bool) -> Option<Self> {
+    /// because the server can evict keys to fit. `may_load` is false if the server starts empty.
+    pub(super) fn find_new_or_lowered(
+        old: &Container,
+        new: &Container,
+        may_evict: bool,
+        may_load: bool,
+    ) -> Option<Self> {
         let limit = new.memory.limit_bytes();
         let first_limit = if old.memory.limit_bytes().is_none() { limit } else { None };
         let policy = new.config.as_ref().and_then(|config| config.maxmemory_policy.value());
@@ -50,11 +59,11 @@ impl MemoryCeiling {
         // Without a maxmemory, even a cache is killed at its limit.
         let Some(bytes) = read_nonzero_maxmemory_bytes(new) else { return first_limit.map(Self::Limit) };
         let is_lower = read_nonzero_maxmemory_bytes(old).is_none_or(|before| before > bytes);
-        if !is_lower {
-            return stops_evicting.then_some(Self::EndOfEviction(bytes));
+        if !is_lower && stops_evicting {
+            return Some(Self::EndOfEviction(bytes));
         }
-        if may_evict && !stops_evicting {
-            return None;
+        if !is_lower || may_evict {
+            return if may_load { first_limit.map(Self::Load) } else { None };
         }
         Some(match first_limit {
             Some(limit) => Self::Both { maxmemory: bytes, limit },
@@ -64,7 +73,7 @@ impl MemoryCeiling {
 
     fn format_for_message(self) -> String {
         match self {
-            Self::Limit(bytes) => format!("the new limit {}", Quantity::of_bytes(bytes)),
+            Self::Limit(bytes) | Self::Load(bytes) => format!("the new limit {}", Quantity::of_bytes(bytes)),
             Self::Maxmemory { bytes, .. } | Self::Both { maxmemory: bytes, .. } => {
                 format!("the new maxmemory {}", size::format_redis_size(bytes))
             }
@@ -72,60 +81,67 @@ impl MemoryCeiling {
         }
     }
 
-    fn format_advice_if_data_is_larger(self) -> String {
+    /// Returns the limit that the data need as a multiple of `used_memory`, in tenths: `limit / maxmemory`, rounded up.
+    fn find_limit_ratio(self) -> Option<u128> {
         match self {
-            Self::Limit(_) => "pass a larger size to --memory".to_owned(),
-            Self::Both { maxmemory, limit } => {
-                format!("pass --memory with {}", format_limit_to_usage_ratio(maxmemory, limit))
+            Self::Both { maxmemory: bytes, limit } | Self::Maxmemory { bytes, limit: Some(limit) } => {
+                Some((u128::from(limit) * 10).div_ceil(u128::from(bytes.max(1))))
             }
-            Self::Maxmemory { bytes, limit: Some(limit) } => {
-                format!("first raise the memory limit and request to {}", format_limit_to_usage_ratio(bytes, limit))
-            }
-            Self::Maxmemory { limit: None, .. } | Self::EndOfEviction(_) => {
-                "first raise maxmemory, and the memory limit and request with it".to_owned()
-            }
+            _ => None,
         }
     }
 }
 
-/// Formats the limit that the data need as a multiple of `used_memory`: `limit / maxmemory`, rounded up to tenths.
-fn format_limit_to_usage_ratio(maxmemory: u64, limit: u64) -> String {
-    let tenths = (u128::from(limit) * 10).div_ceil(u128::from(maxmemory.max(1)));
-    format!("more than {}.{} times used_memory", tenths / 10, tenths % 10)
+/// Describes a size for `--memory` that is large enough under each of `checks`.
+pub(super) fn describe_larger_size<'a>(checks: impl IntoIterator<Item = &'a MemoryUsageCheck>) -> String {
+    match checks.into_iter().filter_map(|check| check.ceiling.find_limit_ratio()).max() {
+        Some(tenths) => format!("more than {}.{} times used_memory", tenths / 10, tenths % 10),
+        None => "a larger size".to_owned(),
+    }
 }
 
 impl MemoryUsageCheck {
     /// Creates the check. `workload` and `server` must be the deployed versions, before the edit.
     pub(super) fn new(ceiling: MemoryCeiling, workload: &ManifestWorkload, server: &Container) -> Self {
         let is_cluster = workload.workload.topology == Topology::Cluster;
-        Self { ceiling, command: format_info_memory_command(workload, server), is_cluster }
+        // A chart that no release installs is rendered under its own name in `default`, so its objects' names are guesses.
+        let is_name_guessed = workload.is_rendered() && workload.workload.object.namespace == "default";
+        let arguments = format_exec_arguments(workload, server, is_name_guessed);
+        Self { ceiling, arguments, is_name_guessed, is_cluster }
     }
 
-    /// Prints the check for an edit that is not written yet, after `prefix`.
-    pub(super) fn print_for_pending_edit(&self, page: &mut Page<'_>, prefix: &str) -> io::Result<()> {
-        self.print_instructions(page, &format!("{prefix}: first"), "")
-    }
-
-    pub(super) fn print_for_written_edit(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.print_instructions(page, "before you apply this,", "undo the edit and ")
-    }
-
-    fn print_instructions(&self, page: &mut Page<'_>, prefix: &str, undo_advice: &str) -> io::Result<()> {
+    /// Returns the check as a step, in the imperative.
+    pub(super) fn describe_step(&self) -> String {
         let metric = if self.is_cluster { "used_memory of each node" } else { "used_memory" };
-        let source = if self.command.is_some() { "" } else { " in `INFO memory`" };
-        let (ceiling, advice) = (self.ceiling.format_for_message(), self.ceiling.format_advice_if_data_is_larger());
-        page.write_wrapped(
-            &format!("{prefix} check that {metric}{source} is below {ceiling}; if it is larger, {undo_advice}{advice}"),
-            2,
-        )?;
-        self.command.iter().try_for_each(|command| writeln!(page.out, "    measure with `{command}`"))
+        let source = if self.arguments.is_some() { "" } else { " in `INFO memory`" };
+        format!("check that {metric}{source} is below {}", self.ceiling.format_for_message())
+    }
+
+    fn format_command(&self, namespace: &str) -> Option<String> {
+        let option = match namespace {
+            _ if self.is_name_guessed => " -n NAMESPACE".to_owned(),
+            "" => String::new(),
+            _ => format!(" -n {}", quote_for_shell(namespace)),
+        };
+        Some(format!("kubectl{option} {}", self.arguments.as_ref()?))
+    }
+
+    /// Writes the command without wrapping it, so that it can be pasted into a shell.
+    pub(super) fn write_command(&self, page: &mut Page<'_>, namespace: &str) -> io::Result<()> {
+        let Some(command) = self.format_command(namespace) else { return Ok(()) };
+        writeln!(page.out, "    measure with `{}`", to_printable_line(&command))
+    }
+
+    pub(super) fn write_for_written_edit(&self, page: &mut Page<'_>, namespace: &str) -> io::Result<()> {
+        let (step, size) = (self.describe_step(), describe_larger_size([self]));
+        let advice = format!("if it is larger, undo the edit and pass --workload and --memory with {size}");
+        page.write_wrapped(&format!("before you apply this, {step}; {advice}"), 2)?;
+        self.write_command(page, namespace)
     }
 }
 
-fn format_info_memory_command(workload: &ManifestWorkload, server: &Container) -> Option<String> {
+fn format_exec_arguments(workload: &ManifestWorkload, server: &Container, is_name_guessed: bool) -> Option<String> {
     let object = &workload.workload.object;
-    // A chart that no release installs is rendered under its own name in `default`, so its objects' names are guesses.
-    let is_name_guessed = workload.is_rendered() && object.namespace == "default";
     let is_one_server = workload.workload.topology != Topology::Cluster;
     let has_pods = ["StatefulSet", "Deployment", "DaemonSet", "ReplicaSet", "Pod"].contains(&object.kind.as_str());
     if !has_pods {
@@ -147,17 +163,9 @@ fn format_info_memory_command(workload: &ManifestWorkload, server: &Container) -
         (_, Some(password)) => ("", format!("sh -c 'REDISCLI_AUTH=\"{password}\" {client} info memory'")),
         (Tristate::Yes, None) => (" -it", format!("{client} --askpass info memory")),
     };
-    let (namespace, name) = match object.namespace.as_str() {
-        _ if is_name_guessed => (" -n NAMESPACE".to_owned(), "NAME"),
-        "" => (String::new(), object.name.as_str()),
-        namespace => (format!(" -n {}", quote_for_shell(namespace)), object.name.as_str()),
-    };
+    let name = if is_name_guessed { "NAME" } else { &object.name };
     let target = if is_one_server { format!("{}/{name}", object.kind.to_lowercase()) } else { "POD".to_owned() };
-    Some(format!(
-        "kubectl{namespace} exec{flags} {} -c {} -- {query}",
-        quote_for_shell(&target),
-        quote_for_shell(&server.name)
-    ))
+    Some(format!("exec{flags} {} -c {} -- {query}", quote_for_shell(&target), quote_for_shell(&server.name)))
 }
 
 /// Returns a shell expression for the server's password; `None` unless exactly one environment variable may provide it.
@@ -199,7 +207,7 @@ mod tests {
             let set = read_pod(&format!("args: [{args}], resources: {{limits: {{{limits}}}}}"));
             set.redis_workloads()[0].workload.servers().next().unwrap().clone()
         });
-        MemoryCeiling::find_new_or_lowered(&old, &new, may_evict)
+        MemoryCeiling::find_new_or_lowered(&old, &new, may_evict, true)
     }
 
     #[test]
@@ -230,14 +238,17 @@ mod tests {
     }
 
     #[test]
-    fn requires_a_check_for_a_new_limit_unless_maxmemory_is_set() {
+    fn requires_a_check_for_a_first_limit_even_of_a_cache_or_beside_a_maxmemory() {
         assert_eq!(find_ceiling(("", ""), ("", "memory: 1Gi"), true), Some(MemoryCeiling::Limit(1024 * MIB)));
-        assert_eq!(find_ceiling(("--maxmemory, 100mb", ""), ("--maxmemory, 100mb", "memory: 1Gi"), false), None);
+        let bounded = ("--maxmemory, 100mb", "memory: 1Gi");
+        for (old, may_evict) in [("", true), ("--maxmemory, 100mb", false)] {
+            assert_eq!(find_ceiling((old, ""), bounded, may_evict), Some(MemoryCeiling::Load(1024 * MIB)));
+        }
     }
 
     #[test]
     fn rounds_the_limit_ratio_up() {
-        assert_eq!(format_limit_to_usage_ratio(481 * MIB, 1024 * MIB), "more than 2.2 times used_memory");
+        assert_eq!(MemoryCeiling::Both { maxmemory: 481 * MIB, limit: 1024 * MIB }.find_limit_ratio(), Some(22));
     }
 
     #[test]
@@ -254,7 +265,9 @@ mod tests {
         ] {
             let set = read_pod(fields);
             let workloads = set.redis_workloads();
-            let command = format_info_memory_command(&workloads[0], workloads[0].workload.servers().next().unwrap());
+            let server = workloads[0].workload.servers().next().unwrap();
+            let command =
+                MemoryUsageCheck::new(MemoryCeiling::Limit(MIB), &workloads[0], server).format_command("shop");
             assert_eq!(command, end.map(|end| format!("{start}{end}")));
         }
     }

@@ -8,6 +8,7 @@
 //! | `consent` | adds the annotation with which a released edit passes `check --before` |
 //! | `restart`, `measure` | detects a needless restart, and prints how to check memory use before a new limit |
 //! | `left`, `next_run` | lists the findings that stay unfixed, and the commands that write withheld changes |
+//! | `server` | tells deployed servers of one name or one manifest apart |
 //! | `directive`, `words` | chooses where a directive is written, and finds its present value in a text |
 //! | `file` | writes the changed objects into the text of their file, and parses the result again |
 //! | `cause` | the reasons that a file is refused |
@@ -21,7 +22,7 @@
 //! | `overlays`, `unproved_patch` | edits bases and patches and adds patches, or prints one to paste |
 //! | `owned_values` | converts the webhook's changes to Helm values |
 //! | `replace` | replaces a file on disk |
-//! | `diff`, `summary` | the output |
+//! | `diff`, `summary`, `held` | the output |
 
 mod apply;
 mod cause;
@@ -33,6 +34,7 @@ mod directive;
 mod file;
 mod finding_id;
 mod growth;
+mod held;
 mod helm;
 mod helm_charts;
 mod hold;
@@ -54,6 +56,7 @@ mod round;
 mod run;
 mod sealed;
 mod selection;
+mod server;
 mod summary;
 mod unproved_patch;
 mod unwritten;
@@ -63,10 +66,13 @@ mod withheld;
 mod words;
 
 pub(crate) use self::diff::write_redacted_diff;
+pub(crate) use self::held::FixCommandLine;
+pub(crate) use self::hold::list_withheld_fixes;
 pub(crate) use self::owned_values::{OwnedValuesForHelm, convert_owned_values_to_helm_values};
 pub(crate) use self::project::fix_project;
 pub(crate) use self::run::{FixRunOutcome, fix_manifests};
 pub(crate) use self::sealed::has_generated_header;
-pub(crate) use self::selection::{FixSelection, SuggestionOptions, format_workload_argument};
-pub(crate) use self::summary::{SummaryTense, write_short_summary, write_summary};
+pub(crate) use self::selection::{FixSelection, format_workload_argument};
+pub(crate) use self::server::{Ambiguity, AmbiguousServers, DeployedServer};
+pub(crate) use self::summary::{SummaryTense, write_summary};
 pub(crate) use self::waiting::find_servers_awaiting_memory_limit;

@@ -12,7 +12,7 @@ use super::growth::sum_memory_request_bytes;
 use super::left::{UnfixedFinding, takes_new_objects};
 use super::round::{FixRound, ObjectAfterFix, PendingFileFix};
 use super::selection::FixSelection;
-use super::verdict::RolloutEffect;
+use super::verdict::ReachedServers;
 use super::withheld::{WithheldRiskyFix, disables_snapshots_in_shared_source};
 use crate::engine::{self, Alternative, FixTrust, FixableFinding};
 use crate::kubernetes::{ObjectRef, Pointer};
@@ -44,15 +44,16 @@ pub(crate) struct AppliedFileFix {
     pub(crate) chosen: Alternative,
     /// A warning for the user who applies the manifest to a cluster.
     pub(crate) note: Option<String>,
-    /// The effect on a running server of applying all fixes of this workload.
-    pub(super) effect: Option<RolloutEffect>,
+    /// The deployed servers that the fixes of this workload reach; empty if the fix is not written into a file.
+    pub(super) servers: ReachedServers,
 }
 
 impl AppliedFileFix {
     /// Creates the record of a fix, with `document` as both the workload and the changed object.
     fn new(owner: DocumentId, document: &ManifestDocument, fixable: FixableFinding, chosen: Alternative) -> Self {
         let (file, changed_object) = (Arc::clone(&document.file), document.name.clone());
-        Self { owner, changed_file: Arc::clone(&file), file, changed_object, fixable, chosen, note: None, effect: None }
+        let servers = ReachedServers::new();
+        Self { owner, changed_file: Arc::clone(&file), file, changed_object, fixable, chosen, note: None, servers }
     }
 
     pub(super) fn creates_objects(&self) -> bool {
@@ -260,7 +261,7 @@ impl PlannedFixes {
         for (workload, findings) in workloads.iter().zip(findings) {
             let owner = set
                 .find_document_id_for_workload(workload, workload.name())
-                .filter(|owner| !selection.skipped.contains(owner));
+                .filter(|owner| !selection.skipped.contains(owner) && !selection.is_namesake(workload));
             let Some((owner, document)) = owner.and_then(|owner| Some((owner, set.document(owner)?))) else { continue };
             for fixable in findings.iter().filter(|fixable| selection.includes_finding(&fixable.finding)) {
                 if let Some(danger) = self.withheld_as_harmful.get(&to_planned_finding_key(owner, fixable)) {
@@ -322,7 +323,7 @@ impl PlannedFixes {
         } else if let Some(shortage) = &pending.chosen.capacity_shortage {
             self.over_quota.push(format!("{}: {} is not fixed: {shortage}", finding.workload, finding.rule));
         } else if let Some(risk) = selection.find_reason_to_withhold(&pending) {
-            self.withheld.push(WithheldRiskyFix::new(finding, &document.file, risk));
+            self.withheld.push(WithheldRiskyFix::new(&pending, &document.file, risk));
         } else if !self.ineffective.contains_key(&key) && !self.blocked.contains(&key) {
             return Some(pending);
         }

@@ -3,7 +3,7 @@
 //! A fix in one file may depend on a fix in another: a maxmemory in a ConfigMap depends on a new memory limit. So if
 //! one file can't be edited, all fixes are planned again without that file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,12 +12,13 @@ use super::apply::list_objects_created_by_edits;
 use super::cause::FileRefusal;
 use super::file::{ChangedDocument, EditedFile, write_changed_objects_into_file_text};
 use super::finding_id::FindingId;
-use super::left::UnfixedFinding;
+use super::left::{UnfixedFinding, list_first_steps};
 use super::next_run::FollowUpRuns;
 use super::plan::{AppliedFileFix, PlannedFixes};
 use super::replace::replace_file_atomically;
 use super::sealed::find_reason_not_to_edit_file;
 use super::selection::FixSelection;
+use super::server::AmbiguousServers;
 use super::unproved_patch::UnprovedPatch;
 use super::unwritten::UnwrittenReleaseFixes;
 use super::waiting::ServerAwaitingLimit;
@@ -26,6 +27,7 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file_unless_too_large};
 use crate::patch::stages::is_missing_limit;
 use crate::policy::Policies;
+use crate::report::FirstStep;
 use crate::yaml::Diagnostic;
 
 /// The result of fixing a set of manifests.
@@ -61,14 +63,12 @@ pub(crate) struct FixRunOutcome {
     pub(crate) added_memory: u64,
     /// The servers that can't be fixed until the user chooses a memory limit.
     pub(crate) waiting: Vec<ServerAwaitingLimit>,
-    /// The findings that still fail `check` after `--suggested`.
+    /// The findings that are held back, or that still fail `check` after `--suggested`.
     pub(crate) unfixed: Vec<UnfixedFinding>,
     /// The follow-up `fix` commands that write the withheld fixes, and the fixes that need a memory size.
     pub(crate) next_runs: FollowUpRuns,
-    /// The common start of the follow-up commands: the program, and the paths and options of this run.
-    pub(crate) command: String,
-    /// True if the user passed `--new`.
-    pub(crate) assumes_nothing_is_deployed: bool,
+    /// The servers of the input that their name alone does not identify.
+    pub(crate) ambiguous: AmbiguousServers,
     /// True if some input that may contain Redis was not read or not judged.
     pub(crate) is_partial: bool,
 }
@@ -90,8 +90,11 @@ impl FixRunOutcome {
         self.is_partial |= other.is_partial;
     }
 
-    /// Removes from `waiting` the servers whose limit a suggestion has written.
+    /// Removes from `waiting` the servers whose limit a suggestion has written, or a printed command writes.
     pub(crate) fn drop_servers_that_got_a_limit(&mut self) {
+        let sized = self.next_runs.0.iter().filter(|(_, run)| run.memory.is_some());
+        let sized: BTreeSet<&ObjectRef> = sized.map(|(server, _)| &server.workload).collect();
+        self.waiting.retain(|server| server.blocker.is_some() || !sized.contains(&server.workload));
         for applied in &self.applied {
             let finding = &applied.fixable.finding;
             if is_missing_limit(finding) {
@@ -108,12 +111,18 @@ impl FixRunOutcome {
         self.manual_fixes.iter().map(|fix| fix.fixable.finding.fingerprint()).collect()
     }
 
+    pub(crate) fn list_first_steps(&self) -> Vec<FirstStep> {
+        list_first_steps(&self.unfixed, &self.withheld)
+    }
+
     /// Returns the effect of the fixes on each workload that would lose data by them.
     pub(crate) fn list_data_losses(&self) -> BTreeMap<ObjectRef, String> {
         let mut losses = BTreeMap::new();
         for applied in &self.applied {
-            if let Some(effect) = applied.effect.as_ref().filter(|effect| effect.loses_data()) {
-                losses.insert(applied.fixable.finding.workload.clone(), effect.description.clone());
+            for (server, effect) in &applied.servers {
+                if let Some(effect) = effect.as_ref().filter(|effect| effect.loses_data()) {
+                    losses.insert(server.workload.clone(), effect.description.clone());
+                }
             }
         }
         losses

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use super::growth::LargeMemoryChange;
 use super::round::PendingFileFix;
+use super::server::DeployedServer;
 use super::withheld::{FileFixRisk, disables_snapshots_in_shared_source, relies_on_unknown_redis_release};
 use crate::engine::{Alternative, FixTrust, FixableFinding, Judged};
 use crate::kubernetes::ObjectRef;
@@ -12,15 +13,6 @@ use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::report::Gate;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, Applicability, Finding, OutputBufferClass, Severity, Stage};
-
-/// The options of `--suggested`.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct SuggestionOptions {
-    /// The threshold that decides which findings fail `check`, and so get a suggestion.
-    pub(crate) gate: Gate,
-    /// True if nothing is deployed yet (`--new`), so that the precautions of suggestions don't apply.
-    pub(crate) is_new: bool,
-}
 
 /// The options of a `fix` run that select the fixes to apply.
 #[derive(Debug, Clone, Default)]
@@ -32,14 +24,20 @@ pub(crate) struct FixSelection {
     pub(crate) workloads: BTreeSet<String>,
     /// The pairs of workload and rule whose manual precautions count as done, so that their fixes are not withheld.
     pub(crate) precautions_done: BTreeSet<(ObjectRef, String)>,
-    /// True if the restarts that lose writes or a master are withheld even without `--suggested`.
-    pub(crate) holds_harmful_restarts: bool,
+    /// The servers that have a name of `workloads`, but are not meant.
+    pub(crate) namesakes: BTreeSet<DeployedServer>,
     pub(crate) allows_unsafe: bool,
-    pub(crate) suggestions: Option<SuggestionOptions>,
+    /// True if the advice of each finding that fails `check` is followed too (`--suggested`).
+    pub(crate) follows_advice: bool,
+    /// True if nothing is deployed yet, or the printed steps are taken (`--new`).
+    pub(crate) is_new: bool,
+    /// The threshold that decides which findings fail `check`.
+    pub(crate) gate: Gate,
     /// The memory limit from `--memory`, in bytes.
     pub(crate) memory: Option<u64>,
-    /// True if the run only resizes workloads, and so writes the suggestions that more data makes necessary.
-    pub(crate) only_resizes: bool,
+    /// True if the user has chosen the size of `workloads`. The run then writes the suggestions that more data makes
+    /// necessary, and accepts what the restart does to the data.
+    pub(crate) resizes: bool,
     /// False if standard input is fixed. Helm pipes a release through `fix -` at every upgrade, so omitting an earlier
     /// fix would restart its Pods.
     pub(crate) edits_files: bool,
@@ -60,9 +58,8 @@ pub(crate) fn format_workload_argument(workload: &ObjectRef) -> String {
 }
 
 impl FixSelection {
-    /// Selects the rules that write a server's memory, and the values that follow from it.
-    pub(crate) fn select_only_resize(&mut self) {
-        self.only_resizes = true;
+    /// Adds the rules that write a server's memory, and the values that follow from it.
+    pub(crate) fn add_rules_of_resize(&mut self) {
         for entry in rules::entries() {
             let writes_memory = match entry.info.adds_directive {
                 Some(name) => name == MAXMEMORY || OutputBufferClass::from_directive_name(name).is_some(),
@@ -75,37 +72,20 @@ impl FixSelection {
     }
 
     pub(super) fn may_write_suggestions(&self) -> bool {
-        self.suggestions.is_some() || self.only_resizes
+        self.follows_advice || self.resizes || !self.precautions_done.is_empty()
     }
 
-    /// Returns true if the user passed `--new` to state that nothing is deployed yet.
-    pub(super) fn assumes_nothing_is_deployed(&self) -> bool {
-        self.suggestions.is_some_and(|suggestions| suggestions.is_new)
-    }
-
-    /// Returns true if changes that would harm a running server are withheld.
+    /// Returns true if changes that could harm a running server are withheld.
     pub(super) fn protects_running_servers(&self) -> bool {
-        self.suggestions.is_some() && !self.assumes_nothing_is_deployed()
+        self.edits_files && !self.is_new
     }
 
-    pub(super) fn may_withhold_changes(&self) -> bool {
-        self.protects_running_servers() || self.holds_harmful_restarts
-    }
-
-    /// Returns true if the output describes the effect of applying the fixes. Without `--suggested`, standard input
-    /// gets no prediction, since it may already have been deployed with these fixes.
-    pub(super) fn should_predict_effects(&self) -> bool {
-        // `--new --rule` is the follow-up command after a manual precaution, so the server may be running.
-        let may_run = !self.assumes_nothing_is_deployed() || !self.rules.is_empty();
-        self.protects_running_servers() || (self.edits_files && may_run)
-    }
-
-    /// Returns true under `--suggested` for a finding that fails `check`.
     pub(super) fn finding_fails_check(&self, judged: &Judged) -> bool {
-        let fails = |suggestions: SuggestionOptions| {
-            suggestions.gate.fails(judged.finding.severity, judged.action_for_fail_on())
-        };
-        judged.suppressed_by.is_none() && self.suggestions.is_some_and(fails)
+        judged.suppressed_by.is_none() && self.gate.fails(judged.finding.severity, judged.action_for_fail_on())
+    }
+
+    pub(super) fn fails_check(&self, fixable: &FixableFinding) -> bool {
+        fixable.action.is_some_and(|action| self.gate.fails(fixable.finding.severity, action))
     }
 
     /// Returns the lowest trust level to look at. Unsafe fixes are always included, so that the skipped ones can be
@@ -119,25 +99,34 @@ impl FixSelection {
     }
 
     pub(super) fn includes_finding(&self, finding: &Finding) -> bool {
-        self.includes_rule_of(finding)
-            && (self.workloads.is_empty() || self.workloads.contains(&format_workload_argument(&finding.workload)))
+        self.includes_rule_of(finding) && self.includes_name(&finding.workload)
+    }
+
+    fn includes_name(&self, workload: &ObjectRef) -> bool {
+        self.workloads.is_empty() || self.workloads.contains(&format_workload_argument(workload))
+    }
+
+    pub(super) fn includes_workload(&self, workload: &ManifestWorkload) -> bool {
+        self.includes_name(workload.name()) && !self.is_namesake(workload)
+    }
+
+    pub(super) fn is_namesake(&self, workload: &ManifestWorkload) -> bool {
+        !self.namesakes.is_empty() && self.namesakes.contains(&DeployedServer::of_workload(workload))
     }
 
     pub(super) fn are_precautions_done_for(&self, finding: &Finding) -> bool {
         self.precautions_done.contains(&(finding.workload.clone(), finding.rule.to_string()))
     }
 
-    /// Returns true if the finding should get a suggestion, because it fails `check`.
     pub(super) fn should_apply_suggestion_for(&self, fixable: &FixableFinding) -> bool {
-        match (self.suggestions.map(|suggestions| suggestions.gate), fixable.action) {
-            (Some(Gate::Severity(severity)), Some(_)) => fixable.finding.severity >= severity,
-            (Some(Gate::Action(least)), Some(action)) => action >= least,
-            (None, Some(_)) if self.only_resizes => {
-                fixable.finding.severity >= Severity::Medium
-                    && rules::entry(&fixable.finding.rule).is_some_and(|entry| entry.info.follows_data_size)
-            }
-            _ => false,
+        let finding = &fixable.finding;
+        if self.follows_advice || self.are_precautions_done_for(finding) {
+            return self.fails_check(fixable);
         }
+        self.resizes
+            && fixable.action.is_some()
+            && finding.severity >= Severity::Medium
+            && rules::entry(&finding.rule).is_some_and(|entry| entry.info.follows_data_size)
     }
 
     pub(super) fn accepts_trust_level_of(&self, alternative: &Alternative) -> bool {
@@ -145,7 +134,7 @@ impl FixSelection {
             FixTrust::Safe => true,
             FixTrust::Unsafe => self.allows_unsafe,
             FixTrust::Suggested => {
-                self.assumes_nothing_is_deployed()
+                (self.follows_advice && self.is_new)
                     || (self.may_write_suggestions() && alternative.precautions.is_empty())
             }
             FixTrust::Conditional => false,
@@ -215,7 +204,7 @@ mod tests {
     }
 
     fn suggested_selection(gate: Gate, is_new: bool) -> FixSelection {
-        FixSelection { suggestions: Some(SuggestionOptions { gate, is_new }), ..FixSelection::default() }
+        FixSelection { follows_advice: true, is_new, gate, ..FixSelection::default() }
     }
 
     #[test]

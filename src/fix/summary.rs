@@ -7,10 +7,11 @@ use std::io;
 use anstyle::Style;
 
 use super::cause::format_stream_command;
-use super::left::{write_unfixed_by_workload, write_unfixed_grouped_by_advice};
-use super::measure::MemoryUsageCheck;
+use super::held::{FixCommandLine, write_held_servers};
+use super::left::{UnfixedFinding, write_unfixed_by_workload, write_unfixed_grouped_by_advice};
 use super::plan::AppliedFileFix;
 use super::run::FixRunOutcome;
+use super::server::{AmbiguousServers, Instance, list_instances};
 use super::verdict::RolloutEffect;
 use super::waiting::ServerAwaitingLimit;
 use super::withheld::{FileFixRisk, WithheldRiskyFix};
@@ -30,41 +31,86 @@ pub(crate) enum SummaryTense {
     WouldFix,
 }
 
-/// Writes each fix under the name of its workload, and then the totals.
-pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTense) -> io::Result<()> {
+/// Writes what the run has done, and then what it holds back.
+pub(crate) fn write_summary(
+    page: &mut Page<'_>,
+    outcome: &FixRunOutcome,
+    command: &FixCommandLine,
+    tense: SummaryTense,
+) -> io::Result<()> {
+    // The way on is all that a run has to tell if it holds everything back.
+    let is_all_held = outcome.applied.is_empty() && outcome.unfixed.iter().any(UnfixedFinding::is_held_back);
+    let counts_rest = is_all_held && !command.shows_details;
+    if command.follows_advice && !command.shows_details {
+        write_rules_by_workload(page, outcome)?;
+    } else {
+        write_each_fix(page, outcome)?;
+        if !counts_rest {
+            write_withheld_fixes(page, &outcome.withheld)?;
+        }
+    }
+    for server in &outcome.waiting {
+        if server.ignores_memory_option || command.shows_details || !command.follows_advice {
+            write_server_awaiting_limit(page, server)?;
+        }
+    }
+    outcome.over_quota.iter().try_for_each(|sentence| page.write_wrapped(sentence, 0))?;
+    write_totals(page, outcome, tense)?;
+    if command.shows_details {
+        write_unfixed_by_workload(page, &outcome.unfixed)?;
+    } else if counts_rest {
+        write_rules_left(page, outcome)?;
+    } else {
+        if command.follows_advice && !(outcome.applied.is_empty() && outcome.unfixed.is_empty()) {
+            page.write_wrapped("--details shows costs, and the lines for decisions.", 0)?;
+        }
+        write_unfixed_grouped_by_advice(page, &outcome.unfixed)?;
+    }
+    write_held_servers(page, outcome, command)
+}
+
+/// Names the rules that are left to the user, apart from those that a printed command writes.
+fn write_rules_left(page: &mut Page<'_>, outcome: &FixRunOutcome) -> io::Result<()> {
+    let mut rules: BTreeSet<&str> = outcome.withheld.iter().map(|fix| fix.rule.as_str()).collect();
+    for unfixed in outcome.unfixed.iter().filter(|unfixed| !unfixed.is_held_back()) {
+        if !outcome.next_runs.0.get(&unfixed.server).is_some_and(|run| run.writes_rule(&unfixed.rule)) {
+            rules.insert(&unfixed.rule);
+        }
+    }
+    if rules.is_empty() {
+        return Ok(());
+    }
+    page.write_wrapped(&format!("--details shows what is left to you: {}.", Vec::from_iter(rules).join(", ")), 0)
+}
+
+/// Writes each fix under the names of the servers that it reaches.
+fn write_each_fix(page: &mut Page<'_>, outcome: &FixRunOutcome) -> io::Result<()> {
     let FixRunOutcome {
         applied,
         manual_fixes: by_hand,
         fixes_under_deployer_patches: patched,
         fixes_in_refused_files: in_refused,
-        over_quota,
+        ambiguous,
         ..
     } = outcome;
     for fixes in applied.chunk_by(belong_to_same_workload) {
-        write_workload_fixes(page, fixes, "")?;
+        write_workload_fixes(page, fixes, "", ambiguous)?;
     }
     for fixes in in_refused.chunk_by(belong_to_same_workload) {
-        write_workload_fixes(page, fixes, "not fixed: in ")?;
+        write_workload_fixes(page, fixes, "not fixed: in ", ambiguous)?;
     }
     for fixes in by_hand.chunk_by(belong_to_same_workload) {
-        write_workload_fixes(page, fixes, "not fixed: rendered from ")?;
+        write_workload_fixes(page, fixes, "not fixed: rendered from ", ambiguous)?;
     }
     outcome.unproved_patches.iter().try_for_each(|patch| patch.write_for_pasting(page))?;
     for fixes in patched.chunk_by(belong_to_same_workload) {
-        write_workload_fixes(page, fixes, "not fixed: patched at deployment, from ")?;
+        write_workload_fixes(page, fixes, "not fixed: patched at deployment, from ", ambiguous)?;
     }
-    outcome.unwritten.iter().try_for_each(|release| release.write_reasons_and_values_to_paste(page))?;
-    write_withheld_fixes(page, &outcome.withheld)?;
-    outcome.waiting.iter().try_for_each(|server| write_server_awaiting_limit(page, server))?;
-    over_quota.iter().try_for_each(|sentence| page.write_wrapped(sentence, 0))?;
-    write_totals(page, outcome, tense)?;
-    write_unfixed_by_workload(page, &outcome.unfixed)?;
-    outcome.next_runs.print_commands(page, &outcome.command)
+    outcome.unwritten.iter().try_for_each(|release| release.write_reasons_and_values_to_paste(page))
 }
 
-/// Writes two lines for each workload, with the most serious effect first. Then writes the totals, and the withheld and
-/// unfixed findings.
-pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTense) -> io::Result<()> {
+/// Writes the rules of each workload's fixes, with the most serious effect first.
+fn write_rules_by_workload(page: &mut Page<'_>, outcome: &FixRunOutcome) -> io::Result<()> {
     let FixRunOutcome {
         applied,
         manual_fixes: by_hand,
@@ -77,47 +123,49 @@ pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &FixRunOutcome, 
         let mut workloads: Vec<&[AppliedFileFix]> = list.chunk_by(belong_to_same_workload).collect();
         workloads.sort_by_key(|fixes| Reverse(find_most_serious_effect(fixes)));
         for fixes in workloads {
-            let Some(AppliedFileFix { fixable, file, .. }) = fixes.first() else { continue };
-            let effect = find_most_serious_effect(fixes)
-                .map_or(String::new(), |effect| format!(": applying this {}", effect.description));
-            page.write_wrapped(&format!("{} in {file}{effect}", fixable.finding.workload), 0)?;
+            let Some(AppliedFileFix { file, .. }) = fixes.first() else { continue };
+            for (Instance { title, namespace }, effect) in list_reached_instances(fixes, &outcome.ambiguous) {
+                let result = effect.map_or(String::new(), |effect| format!(": applying this {}", effect.description));
+                page.write_wrapped(&format!("{title} in {file}{result}"), 0)?;
+                write_memory_check(page, effect, &namespace)?;
+            }
             let rules: BTreeSet<&str> = fixes.iter().map(|fix| fix.fixable.label()).collect();
             page.write_wrapped(&format!("{label} {}", Vec::from_iter(rules).join(", ")), 2)?;
-            write_memory_measurement_instructions(page, fixes)?;
         }
     }
-    let has_changes = lists.iter().any(|(list, _)| !list.is_empty());
-    if has_changes {
+    if lists.iter().any(|(list, _)| !list.is_empty()) {
         writeln!(page.out)?;
     }
-    outcome.unwritten.iter().try_for_each(|release| release.write_reasons_and_values_to_paste(page))?;
-    outcome
-        .waiting
-        .iter()
-        .filter(|server| server.ignores_memory_option)
-        .try_for_each(|server| write_server_awaiting_limit(page, server))?;
-    outcome.over_quota.iter().try_for_each(|sentence| page.write_wrapped(sentence, 0))?;
-    write_totals(page, outcome, tense)?;
-    if has_changes || !outcome.unfixed.is_empty() {
-        let mut hint = "--details shows costs, and the lines for decisions.".to_owned();
-        if !outcome.assumes_nothing_is_deployed {
-            hint.push_str(" If nothing is deployed, --new holds nothing back.");
-        }
-        page.write_wrapped(&hint, 0)?;
-    }
-    write_unfixed_grouped_by_advice(page, &outcome.unfixed)?;
-    outcome.next_runs.print_commands(page, &outcome.command)
+    outcome.unwritten.iter().try_for_each(|release| release.write_reasons_and_values_to_paste(page))
 }
 
 fn find_most_serious_effect(fixes: &[AppliedFileFix]) -> Option<&RolloutEffect> {
-    fixes.iter().filter_map(|applied| applied.effect.as_ref()).max()
+    fixes.iter().flat_map(|applied| applied.servers.values().flatten()).max()
 }
 
-/// Writes, for each new memory limit or maxmemory in `fixes`, how to check that the running server's data fits.
-fn write_memory_measurement_instructions(page: &mut Page<'_>, fixes: &[AppliedFileFix]) -> io::Result<()> {
-    let measures: BTreeSet<&MemoryUsageCheck> =
-        fixes.iter().filter_map(|fix| fix.effect.as_ref()?.memory_check.as_ref()).collect();
-    measures.into_iter().try_for_each(|measure| measure.print_for_written_edit(page))
+/// Lists each running copy of the servers that `fixes` reach, which are the same for all of them. Fixes that reach no
+/// file have only their workload.
+fn list_reached_instances<'a>(
+    fixes: &'a [AppliedFileFix],
+    ambiguous: &AmbiguousServers,
+) -> Vec<(Instance, Option<&'a RolloutEffect>)> {
+    let Some(first) = fixes.first() else { return Vec::new() };
+    let mut instances = Vec::new();
+    for (server, effect) in &first.servers {
+        instances.extend(list_instances(server, ambiguous).into_iter().map(|instance| (instance, effect.as_ref())));
+    }
+    if instances.is_empty() {
+        let workload = &first.fixable.finding.workload;
+        instances.push((Instance { title: workload.to_string(), namespace: workload.namespace.clone() }, None));
+    }
+    instances
+}
+
+fn write_memory_check(page: &mut Page<'_>, effect: Option<&RolloutEffect>, namespace: &str) -> io::Result<()> {
+    match effect.and_then(|effect| effect.memory_check.as_ref()) {
+        Some(check) => check.write_for_written_edit(page, namespace),
+        None => Ok(()),
+    }
 }
 
 fn sets_memory_limit(applied: &AppliedFileFix) -> bool {
@@ -183,7 +231,7 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
         )?;
     }
     // The general warning is only needed if a fix has no predicted effect, which would come with its own instructions.
-    if applied.iter().any(|fix| fix.effect.is_none() && sets_memory_limit_or_maxmemory(fix)) {
+    if applied.iter().any(|fix| fix.servers.values().all(Option::is_none) && sets_memory_limit_or_maxmemory(fix)) {
         page.write_wrapped(
             "If a server already runs, compare its used_memory with the new maxmemory and limit before you apply this.",
             0,
@@ -236,7 +284,7 @@ fn write_added_memory_requests(page: &mut Page<'_>, outcome: &FixRunOutcome, ten
 }
 
 fn write_withheld_fixes(page: &mut Page<'_>, withheld: &[WithheldRiskyFix]) -> io::Result<()> {
-    for WithheldRiskyFix { workload, file, rule, subject, risk } in withheld {
+    for WithheldRiskyFix { workload, file, rule, subject, risk, .. } in withheld {
         let workload = to_printable_line(&workload.to_string());
         writeln!(page.out, "{BOLD}{workload}{BOLD:#}  left to you, in {}", to_printable_line(file))?;
         page.write_wrapped(&format!("{rule} ({subject})"), 2)?;
@@ -258,17 +306,25 @@ fn write_server_awaiting_limit(page: &mut Page<'_>, waiting: &ServerAwaitingLimi
 }
 
 fn belong_to_same_workload(first: &AppliedFileFix, second: &AppliedFileFix) -> bool {
-    first.file == second.file && first.fixable.finding.workload == second.fixable.finding.workload
+    first.file == second.file
+        && first.fixable.finding.workload == second.fixable.finding.workload
+        && first.servers == second.servers
 }
 
-fn write_workload_fixes(page: &mut Page<'_>, fixes: &[AppliedFileFix], label: &str) -> io::Result<()> {
+fn write_workload_fixes(
+    page: &mut Page<'_>,
+    fixes: &[AppliedFileFix],
+    label: &str,
+    ambiguous: &AmbiguousServers,
+) -> io::Result<()> {
     let Some(first) = fixes.first() else { return Ok(()) };
-    let workload = to_printable_line(&first.fixable.finding.workload.to_string());
-    writeln!(page.out, "{BOLD}{workload}{BOLD:#}  {label}{}", to_printable_line(&first.file))?;
-    if let Some(effect) = find_most_serious_effect(fixes) {
-        page.write_wrapped(&format!("applying this {}", effect.description), 2)?;
+    for (Instance { title, namespace }, effect) in list_reached_instances(fixes, ambiguous) {
+        writeln!(page.out, "{BOLD}{}{BOLD:#}  {label}{}", to_printable_line(&title), to_printable_line(&first.file))?;
+        if let Some(effect) = effect {
+            page.write_wrapped(&format!("applying this {}", effect.description), 2)?;
+        }
+        write_memory_check(page, effect, &namespace)?;
     }
-    write_memory_measurement_instructions(page, fixes)?;
     for applied @ AppliedFileFix { fixable, chosen, note, file, changed_file, .. } in fixes {
         let finding = &fixable.finding;
         let trust = match chosen.trust {

@@ -7,15 +7,18 @@ use super::finding_id::FindingId;
 use super::measure::{MemoryCeiling, MemoryUsageCheck};
 use super::restart::{adds_eviction_policy_without_maxmemory, causes_needless_restart, may_sentinels_monitor};
 use super::selection::FixSelection;
+use super::server::DeployedServer;
 use crate::change::{JudgedEdit, RandomFieldDetector, judge_edit, list_new_findings};
-use crate::engine::FixTrust;
+use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::policy::{Policies, ShownAdvice};
 use crate::purpose::KnownPurpose;
 use crate::report::DataOutcome;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, ChangeHarm, Precaution, SettingGroup, Severity, setting_group_of_rule};
+use crate::rules::{
+    self, ChangeHarm, Precaution, SettingGroup, Severity, find_evicting_maxmemory_policy, setting_group_of_rule,
+};
 use crate::workload::{Container, Workload};
 
 /// The effect of deploying a workload's fixes on its running servers. A more severe effect compares as greater.
@@ -34,9 +37,25 @@ impl RolloutEffect {
     }
 }
 
+/// The servers that a change reaches, each with its effect on them. That is `None` if it is not predicted, or if the
+/// server stays as it is.
+pub(super) type ReachedServers = BTreeMap<DeployedServer, Option<RolloutEffect>>;
+
+/// Adds `more`. The components of an operator's resource are one server, which keeps the most severe effect.
+pub(super) fn add_reached_servers(
+    reached: &mut ReachedServers,
+    more: impl IntoIterator<Item = (DeployedServer, Option<RolloutEffect>)>,
+) {
+    for (server, effect) in more {
+        let known = reached.entry(server).or_default();
+        *known = known.take().max(effect);
+    }
+}
+
 /// The effect and the dangers of deploying one edited workload.
 pub(super) struct EditVerdict {
     pub(super) owner: DocumentId,
+    pub(super) server: DeployedServer,
     pub(super) workload: ObjectRef,
     /// The changed objects that affect the workload.
     pub(super) documents: Vec<DocumentId>,
@@ -86,6 +105,7 @@ pub(super) fn judge_changed_workloads(
         let EditedWorkload { owner, edit, .. } = &edited;
         Some(EditVerdict {
             owner: *owner,
+            server: DeployedServer::of_workload(new_workload),
             workload: new_workload.workload.object.clone(),
             effect: RolloutEffect {
                 data: edit.change.data.filter(|data| *data != DataOutcome::Untouched),
@@ -134,13 +154,7 @@ impl EditedWorkload<'_> {
     /// because any other danger leads to a new plan.
     pub(super) fn list_dangers(&self, selection: &FixSelection) -> Vec<Danger> {
         let change = &self.edit.change;
-        let mut dangers = Vec::new();
-        if selection.suggestions.is_none() {
-            dangers.extend(self.edit.overlaps_on_data_directory.then_some(Danger::SharesFolder));
-            dangers.extend(change.may_leave_no_master.then_some(Danger::MayLeaveNoMaster));
-            return dangers;
-        }
-        dangers.extend(self.list_dangers_unrelated_to_restart(selection));
+        let mut dangers = self.list_dangers_unrelated_to_restart(selection);
         dangers.extend(self.find_danger_of_restart(selection));
         if !dangers.is_empty() {
             return dangers;
@@ -148,7 +162,7 @@ impl EditedWorkload<'_> {
         dangers.extend(self.list_new_failing_findings(selection));
         if change.may_leave_no_master {
             dangers.push(Danger::MayLeaveNoMaster);
-        } else if change.restarts && self.waits_for_maxmemory(selection) {
+        } else if change.restarts && !self.is_resized(selection) && self.waits_for_maxmemory(selection) {
             dangers.push(Danger::WaitsForMaxmemory);
         }
         dangers
@@ -156,22 +170,20 @@ impl EditedWorkload<'_> {
 
     /// Lists the dangers that a single edit can cause, apart from the restart and from new findings.
     pub(super) fn list_dangers_unrelated_to_restart(&self, selection: &FixSelection) -> Vec<Danger> {
-        let mut dangers = Vec::new();
+        let (mut dangers, is_resized) = (Vec::new(), self.is_resized(selection));
         for judged in self.edit.harms.iter().filter(|harm| harm.suppressed_by.is_none() && !harm.needs_consent) {
             let finding = &judged.finding;
             // A rejected update counts at any severity: the severity is lower if the files don't show how they are
             // deployed.
             let is_refused =
                 rules::entry(&finding.rule).is_some_and(|entry| entry.info.change_harm == Some(ChangeHarm::Refused));
-            if is_refused || finding.severity >= Severity::Medium {
+            if is_refused || (finding.severity >= Severity::Medium && !is_resized) {
                 let step = finding.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
                 let (id, message) = (FindingId::from_finding(finding), finding.message.clone());
                 dangers.push(Danger::Harm { id, message, step, is_refused });
             }
         }
-        if self
-            .pair_old_and_new_servers()
-            .any(|(old_server, new_server)| self.needs_memory_check(old_server, new_server, selection))
+        if !is_resized && self.pair_old_and_new_servers().any(|(old, new)| self.needs_memory_check(old, new, selection))
         {
             dangers.push(Danger::DataMayNotFit);
         }
@@ -190,8 +202,20 @@ impl EditedWorkload<'_> {
     }
 
     pub(super) fn list_new_failing_findings(&self, selection: &FixSelection) -> Vec<Danger> {
+        if self.is_resized(selection) {
+            return Vec::new();
+        }
         let mut findings = list_new_findings(self.old, self.new, self.policies);
         findings.retain(|new| selection.finding_fails_check(new));
+        // `--suggested` would mend these without a step, so they hold nothing back there either.
+        if !selection.follows_advice && !findings.is_empty() {
+            for fixable in self.new.list_fixable_findings(self.policies, FixTrust::Suggested) {
+                let first = fixable.suggestions().next();
+                if first.is_some_and(|first| first.trust == FixTrust::Suggested && first.precautions.is_empty()) {
+                    findings.retain(|new| !new.finding.is_same(&fixable.finding));
+                }
+            }
+        }
         findings.iter().map(|new| Danger::NewFinding(FindingId::from_finding(&new.finding))).collect()
     }
 
@@ -203,21 +227,18 @@ impl EditedWorkload<'_> {
         if self.edit.overlaps_on_data_directory {
             return Some(Danger::SharesFolder);
         }
+        if self.is_resized(selection) {
+            return None;
+        }
         if self.edit.dissolves_cluster {
             return Some(Danger::LosesCluster);
         }
-        let purpose = self.new.find_purpose(self.policies);
         let empties = change.data > Some(DataOutcome::Unknown);
         let is_in_doubt =
             change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
-        let key_keeping_purpose =
-            purpose.as_ref().filter(|purpose| purpose.is_queue_or_store()).map(|purpose| purpose.value);
-        let may_be_emptied = purpose.as_ref().is_some_and(KnownPurpose::is_cache_by_declaration_or_labels);
-        if (key_keeping_purpose.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
-            return Some(Danger::LosesData {
-                purpose: key_keeping_purpose,
-                effect: change.describe_effect_of_applying(),
-            });
+        if (empties || is_in_doubt) && !self.is_known_cache() {
+            let purpose = self.new.find_purpose(self.policies).filter(KnownPurpose::is_queue_or_store);
+            return Some(Danger::LosesData(purpose.map(|purpose| purpose.value)));
         }
         if has_pending_aof_precaution(self.new, self.policies, selection) {
             return Some(Danger::UndoesAofPrecaution);
@@ -241,24 +262,25 @@ impl EditedWorkload<'_> {
         self.new.find_purpose(self.policies).is_some_and(|purpose| purpose.is_cache_by_declaration_or_labels())
     }
 
+    /// Returns true if the user has named this server and its size, and so has measured it and accepts its restart.
+    fn is_resized(&self, selection: &FixSelection) -> bool {
+        selection.resizes && selection.includes_workload(self.new)
+    }
+
+    fn find_memory_ceiling(&self, old: &Container, new: &Container) -> Option<MemoryCeiling> {
+        let may_evict = self.is_known_cache() && find_evicting_maxmemory_policy(new).is_some();
+        MemoryCeiling::find_new_or_lowered(old, new, may_evict, self.edit.change.data != Some(DataOutcome::Lost))
+    }
+
     fn find_required_memory_check(&self) -> Option<MemoryUsageCheck> {
-        let may_evict = self.is_known_cache();
-        self.pair_old_and_new_servers().find_map(|(old_server, new_server)| {
-            Some(MemoryUsageCheck::new(
-                MemoryCeiling::find_new_or_lowered(old_server, new_server, may_evict)?,
-                self.old,
-                old_server,
-            ))
-        })
+        self.pair_old_and_new_servers()
+            .find_map(|(old, new)| Some(MemoryUsageCheck::new(self.find_memory_ceiling(old, new)?, self.old, old)))
     }
 
     fn needs_memory_check(&self, old: &Container, new: &Container, selection: &FixSelection) -> bool {
-        match MemoryCeiling::find_new_or_lowered(old, new, self.is_known_cache()) {
+        match self.find_memory_ceiling(old, new) {
             // With `--memory`, the user has chosen the size.
-            Some(MemoryCeiling::Both { .. }) => selection.memory.is_none(),
-            Some(MemoryCeiling::Maxmemory { limit, .. }) if limit > old.memory.limit_bytes() => {
-                limit != selection.memory
-            }
+            Some(MemoryCeiling::Both { .. } | MemoryCeiling::Load(_)) => selection.memory.is_none(),
             ceiling => ceiling.is_some(),
         }
     }
@@ -268,15 +290,12 @@ impl EditedWorkload<'_> {
         let empties = self.edit.change.data > Some(DataOutcome::Unknown);
         let lacks_limit = self.new.workload.servers().any(|server| server.memory.limit_bytes().is_none());
         for fixable in self.new.list_fixable_findings(self.policies, FixTrust::Suggested) {
-            if !selection.should_apply_suggestion_for(&fixable) || !selection.includes_rule_of(&fixable.finding) {
+            if !selection.fails_check(&fixable) || !selection.includes_rule_of(&fixable.finding) {
                 continue;
             }
-            let group = setting_group_of_rule(&fixable.finding.rule);
-            let is_missing =
-                rules::entry(&fixable.finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY));
             let can_be_written =
                 lacks_limit || fixable.automatic_fix().is_some() || fixable.suggestions().next().is_some();
-            if (can_be_written || empties) && (is_missing || group == Some(SettingGroup::MaxmemoryValue)) {
+            if (can_be_written || empties) && is_about_maxmemory(&fixable) {
                 return true;
             }
         }
@@ -284,12 +303,18 @@ impl EditedWorkload<'_> {
     }
 }
 
+pub(super) fn is_about_maxmemory(fixable: &FixableFinding) -> bool {
+    let rule = &fixable.finding.rule;
+    rules::entry(rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY))
+        || setting_group_of_rule(rule) == Some(SettingGroup::MaxmemoryValue)
+}
+
 /// Returns true if a suggestion asks the user to turn on the append-only file at run time, which a restart undoes.
 fn has_pending_aof_precaution(workload: &ManifestWorkload, policies: &Policies, selection: &FixSelection) -> bool {
     let fixable_findings = workload.list_fixable_findings(policies, FixTrust::Suggested);
     let mut first_suggestions = fixable_findings
         .iter()
-        .filter(|fixable| selection.should_apply_suggestion_for(fixable))
+        .filter(|fixable| selection.fails_check(fixable))
         .filter_map(|fixable| fixable.suggestions().next());
     first_suggestions
         .any(|first| first.trust == FixTrust::Suggested && first.precautions.contains(&Precaution::TurnOnAof))

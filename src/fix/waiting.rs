@@ -35,7 +35,9 @@ pub(crate) fn find_servers_awaiting_memory_limit<'a>(
     let mut waiting = Vec::new();
     for set in sets {
         for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
-            if workload.workload.servers().all(|server| server.memory.most_bytes().is_some()) {
+            if workload.workload.servers().all(|server| server.memory.most_bytes().is_some())
+                || selection.is_namesake(&workload)
+            {
                 continue;
             }
             let Some(document) =

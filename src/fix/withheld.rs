@@ -9,13 +9,15 @@ use super::round::PendingFileFix;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::is_used_by_kustomization_in_ancestor_folder;
 use crate::patch::stages::stage_of_finding;
-use crate::rules::{Edit, Finding, SAVE, Stage};
+use crate::rules::{Edit, SAVE, Stage};
 use crate::workload::Config;
 
 #[derive(PartialEq, Eq)]
 pub(crate) struct WithheldRiskyFix {
     pub(super) workload: ObjectRef,
     pub(super) file: Arc<str>,
+    /// The manifest, or the overlay or release that renders the workload.
+    pub(super) source: Arc<str>,
     pub(super) rule: String,
     pub(super) subject: String,
     pub(super) risk: FileFixRisk,
@@ -32,13 +34,27 @@ pub(super) enum FileFixRisk {
 }
 
 impl WithheldRiskyFix {
-    pub(super) fn new(finding: &Finding, file: &Arc<str>, risk: FileFixRisk) -> Self {
+    pub(super) fn new(pending: &PendingFileFix, file: &Arc<str>, risk: FileFixRisk) -> Self {
+        let finding = &pending.fixable.finding;
         Self {
+            source: pending.workload.source_file().into(),
             workload: finding.workload.clone(),
             file: Arc::clone(file),
             rule: finding.rule.to_string(),
             subject: finding.subject.clone(),
             risk,
+        }
+    }
+}
+
+impl FileFixRisk {
+    /// Returns the step that comes before the fix, in the imperative.
+    pub(super) fn describe_step(self) -> &'static str {
+        match self {
+            Self::LargeStep(LargeMemoryChange::Ceiling { .. }) => "check that its used_memory fits the new size",
+            Self::LargeStep(_) => "check that a node has room for the new request",
+            Self::LostSnapshots => "make sure that no values or overlay give it a volume",
+            Self::NewerDirective => "make sure that it may restart",
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::numbered::Numbered;
-use super::saved::{SavedFinding, choose_fix_label};
+use super::saved::{SavedFinding, label_fix};
 use super::{CheckedFinding, CheckedWorkload};
 use crate::engine::MessageWithAssumptions;
 use crate::kubernetes::ObjectRef;
@@ -34,6 +34,7 @@ pub(super) struct ShownFinding<'a> {
     message: &'a str,
     assumed: Option<&'a MessageWithAssumptions>,
     fix: Option<(Applicability, &'a str)>,
+    first_step: Option<&'a str>,
     severity: Severity,
     action: Action,
     place: String,
@@ -109,6 +110,7 @@ impl<'a> ShownFinding<'a> {
             subject: &finding.subject,
             message: &finding.message,
             fix: if is_brief { numbered.item.brief_fix_safety_and_description() } else { fix },
+            first_step: numbered.item.first_step.as_deref(),
             severity: finding.severity,
             action: numbered.webhook_action(),
             place: numbered.spot.as_ref().map(ToString::to_string).unwrap_or_default(),
@@ -125,6 +127,7 @@ impl<'a> ShownFinding<'a> {
             subject: &finding.subject,
             message: &finding.message,
             fix: finding.fix.as_ref().map(|fix| (fix.applicability, fix.description.as_str())),
+            first_step: finding.fix.as_ref().and_then(|fix| fix.first_step.as_deref()),
             severity: finding.severity,
             action: finding.action,
             place: finding.place(),
@@ -167,7 +170,8 @@ impl<'a> ShownFinding<'a> {
     fn append_fix_description(&self, sentence: String) -> String {
         match self.fix {
             Some((applicability, fix)) => {
-                format!("{sentence}; {}: {fix}", choose_fix_label(applicability, self.action))
+                let (label, advice) = label_fix(applicability, self.action, self.first_step, fix);
+                format!("{sentence}; {label}: {advice}")
             }
             None => sentence,
         }

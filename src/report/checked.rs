@@ -1,6 +1,7 @@
 //! The workloads and findings in the report of a `check` or `audit` run, with their locations and other details.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::gate::Gate;
 use crate::engine::Judged;
@@ -31,6 +32,8 @@ pub(crate) struct CheckedWorkload {
     pub(crate) is_rendered: bool,
     /// True if a tool generated the workload's file. Only the text format needs this, so it is false for other formats.
     pub(crate) is_generated: bool,
+    /// The manifest, or the overlay or release that renders the workload; `None` if it was not read from files.
+    pub(crate) source: Option<Arc<str>>,
     /// The workload's findings, the most severe first.
     pub(crate) findings: Vec<CheckedFinding>,
 }
@@ -43,6 +46,8 @@ pub(crate) struct CheckedFinding {
     /// The safety that `plimsoll fix` assigns to the finding's fix; `None` if `plimsoll fix` would not try the fix, or
     /// if the output is not text.
     pub(crate) tried_fix: Option<Applicability>,
+    /// The step that comes before the safe fix, if `plimsoll fix` holds that back from a deployed server.
+    pub(crate) first_step: Option<String>,
     /// The finding's location; `None` if the finding is not in a file.
     pub(crate) spot: Option<Location>,
     /// The location of each of the finding's related places, in their order.
@@ -82,6 +87,7 @@ impl CheckedWorkload {
             spot: None,
             is_rendered: false,
             is_generated: false,
+            source: None,
             findings,
         }
     }
@@ -109,6 +115,7 @@ impl CheckedFinding {
         Self {
             judged,
             tried_fix: None,
+            first_step: None,
             spot: None,
             related,
             edits: Vec::new(),

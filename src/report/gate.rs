@@ -12,6 +12,12 @@ pub(crate) enum Gate {
     Action(Action),
 }
 
+impl Default for Gate {
+    fn default() -> Self {
+        Self::Severity(Severity::Medium)
+    }
+}
+
 impl Gate {
     /// Returns true if an unsuppressed finding with this severity and action fails a run.
     #[must_use]

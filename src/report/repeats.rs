@@ -31,7 +31,7 @@ pub(super) struct RepeatedFindings {
 struct RepeatKey<'a> {
     file: &'a str,
     line_and_column: (usize, usize),
-    texts: [&'a str; 4],
+    texts: [&'a str; 5],
     severity_and_action: [&'static str; 2],
     /// The workload's name, if the finding is in the file of a chart or release, which may render several workloads.
     name: Option<&'a str>,
@@ -266,7 +266,8 @@ impl<'a> RepeatKey<'a> {
     fn from_checked_finding(checked: &'a CheckedFinding) -> Option<Self> {
         let (spot, finding) = (checked.spot.as_ref()?, checked.finding());
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
-        let texts: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
+        let step = checked.first_step.as_deref().unwrap_or_default();
+        let texts: [&str; 5] = [&finding.rule, &finding.subject, &finding.message, step, fix];
         let line_and_column = (spot.span.start.line, spot.span.start.column);
         Some(Self::new(&spot.file, line_and_column, texts, finding.severity, checked.webhook_action()))
     }
@@ -282,16 +283,17 @@ impl<'a> RepeatKey<'a> {
             },
             _ => None,
         };
-        let texts: [&str; 4] = match missing {
-            Some(object) => [&finding.rule, &finding.subject, &object.kind, &object.name],
-            None => [&finding.rule, &finding.subject, &finding.message, ""],
+        let texts: [&str; 5] = match missing {
+            Some(object) => [&finding.rule, &finding.subject, &object.kind, &object.name, ""],
+            None => [&finding.rule, &finding.subject, &finding.message, "", ""],
         };
         Self::new("", (0, 0), texts, finding.severity, Action::Audit)
     }
 
     fn from_saved_finding(finding: &'a SavedFinding) -> Option<Self> {
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
-        let texts: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
+        let step = finding.fix.as_ref().and_then(|fix| fix.first_step.as_deref()).unwrap_or_default();
+        let texts: [&str; 5] = [&finding.rule, &finding.subject, &finding.message, step, fix];
         let line_and_column = (finding.line?, finding.column?);
         Some(Self::new(finding.file.as_deref()?, line_and_column, texts, finding.severity, finding.action))
     }
@@ -299,7 +301,7 @@ impl<'a> RepeatKey<'a> {
     fn new(
         file: &'a str,
         line_and_column: (usize, usize),
-        texts: [&'a str; 4],
+        texts: [&'a str; 5],
         severity: Severity,
         action: Action,
     ) -> Self {

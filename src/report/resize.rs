@@ -16,6 +16,8 @@ use crate::rules::maxmemory::size;
 pub(crate) struct ResizeCommand {
     workloads: BTreeSet<String>,
     names_release: bool,
+    /// The labels of the immutable selector, as `key=value`. They tell the server from a namesake in the files.
+    labels: BTreeSet<String>,
     /// Further options, each after a space. They may have come from the cluster, which `fix` does not read.
     settings: String,
 }
@@ -25,7 +27,8 @@ impl ResizeCommand {
         let is_other_profile = policy.name != DEFAULT_PROFILE && PROFILE_NAMES.contains(&policy.name.as_str());
         let settings = if is_other_profile { format!(" --profile {}", policy.name) } else { String::new() };
         let name = format!("{}/{}", workload.namespace, workload.name);
-        Self { workloads: [quote_for_shell(name.trim_start_matches('/'))].into(), names_release: false, settings }
+        let workloads = [quote_for_shell(name.trim_start_matches('/'))].into();
+        Self { workloads, names_release: false, labels: BTreeSet::new(), settings }
     }
 
     /// Names the Helm release of `object`, since a chart is otherwise rendered under its own name.
@@ -45,16 +48,34 @@ impl ResizeCommand {
         self
     }
 
+    pub(crate) fn with_selector_of(mut self, object: &Value) -> Self {
+        // Each chart would be rendered with the release's name.
+        let release = string_in_map(object, "/metadata/annotations", "meta.helm.sh/release-name");
+        for (key, value) in object["spec"]["selector"]["matchLabels"].as_object().into_iter().flatten() {
+            if let Some(value) = value.as_str().filter(|value| Some(*value) != release) {
+                self.labels.insert(format!("{key}={value}"));
+            }
+        }
+        self
+    }
+
     /// Adds the workloads of `other` if they belong to the same Helm release, and so to the same files.
     pub(crate) fn merge_if_same_release(&mut self, other: &Self) {
         if self.names_release && self.settings == other.settings {
             self.workloads.extend(other.workloads.iter().cloned());
+            self.labels.retain(|label| other.labels.contains(label));
         }
     }
 
     pub(crate) fn format(&self, limit: u64) -> String {
         let workloads: Vec<String> = self.workloads.iter().map(|name| format!("--workload {name}")).collect();
-        format!("plimsoll fix . {} --memory {}{}", workloads.join(" "), Quantity::of_bytes(limit), self.settings)
+        let mut command =
+            format!("plimsoll fix . {} --memory {}{}", workloads.join(" "), Quantity::of_bytes(limit), self.settings);
+        if !self.labels.is_empty() {
+            let labels: Vec<&str> = self.labels.iter().map(String::as_str).collect();
+            command = format!("{command} -l {}", quote_for_shell(&labels.join(",")));
+        }
+        command
     }
 }
 

@@ -191,6 +191,10 @@ impl ProjectArgs {
         Ok(())
     }
 
+    pub(crate) fn names_release(&self) -> bool {
+        self.release_name.is_some()
+    }
+
     fn build_input_for_paths(&self, paths: Vec<PathBuf>, settings: &Settings) -> Result<ProjectInput, CliError> {
         self.validate_helm_value_flags()?;
         let namespace = self.manifests.namespace().map(str::to_owned);

@@ -102,7 +102,7 @@ impl<'a> EditVerifier<'a> {
         set: &ManifestSet,
         state: &RenderedRelease,
     ) -> Option<Danger> {
-        if !self.selection.may_withhold_changes() {
+        if !self.selection.protects_running_servers() {
             return None;
         }
         let mut next: Vec<Danger> = state

@@ -58,10 +58,9 @@ impl ReleaseSources<'_> {
         }
         on_pods.sort_by_key(|at| !is_value(at));
         let mut attempts = Vec::new();
-        for (places, is_allowed) in [
-            (on_workload, true),
-            (on_pods, self.selection.allows_unsafe || self.selection.assumes_nothing_is_deployed()),
-        ] {
+        for (places, is_allowed) in
+            [(on_workload, true), (on_pods, self.selection.allows_unsafe || self.selection.is_new)]
+        {
             for place in places {
                 let mut placed = Vec::new();
                 self.add_attempts_that_set_values(

@@ -24,6 +24,7 @@ use crate::fix::plan::AppliedFileFix;
 use crate::fix::run::FixRunOutcome;
 use crate::fix::selection::FixSelection;
 use crate::fix::unwritten::UnwrittenReleaseFixes;
+use crate::fix::verdict::{ReachedServers, add_reached_servers};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{HelmRelease, ManifestSet, Project};
 use crate::policy::Policies;
@@ -47,7 +48,7 @@ pub(crate) fn fix_releases(
         progress.releases.insert(index, Some(RenderedRelease::plan_fixes_for_rendering(set, policies, selection)));
         rendered.insert(index, position);
     }
-    if selection.suggestions.is_none()
+    if !selection.follows_advice
         && rendered.keys().all(|index| list_fixes_for_current_findings(&progress, *index).is_empty())
     {
         return FixRunOutcome::default();
@@ -59,22 +60,20 @@ pub(crate) fn fix_releases(
         search_edits_for_all_releases(&prover, &mut progress, rendered.keys().copied().collect());
     let Some(edited) = files.list_edited_files(&progress.drafts) else { return FixRunOutcome::default() };
     let mut outcome = FixRunOutcome { files: edited, added_memory: progress.added_memory, ..FixRunOutcome::default() };
-    let (mut effects, mut annotations) = (BTreeMap::new(), Vec::new());
-    for (index, set) in progress
-        .changed_renderings
-        .iter()
-        .filter(|(index, _)| selection.should_predict_effects() && rendered.contains_key(index))
-    {
+    let (mut reached, mut annotations) = (BTreeMap::<_, ReachedServers>::new(), Vec::new());
+    for (index, set) in progress.changed_renderings.iter().filter(|(index, _)| rendered.contains_key(index)) {
         for verdict in prover.judge_against_unedited_release(*index, set, |_| Vec::new()) {
-            let effect = effects.entry((*index, set.document(verdict.owner).map(|owner| &owner.name))).or_insert(None);
-            *effect = effect.take().max(Some(verdict.effect));
-            annotations
-                .extend(set.document(verdict.owner).map(|owner| owner.name.clone()).zip(verdict.accepting_annotation));
+            let workload = verdict.server.workload.clone();
+            annotations.extend(verdict.accepting_annotation.map(|value| (workload.clone(), value)));
+            add_reached_servers(
+                reached.entry((*index, workload)).or_default(),
+                [(verdict.server, Some(verdict.effect))],
+            );
         }
     }
     let with_effect = |index: usize, applied: AppliedFileFix| {
-        let effect = effects.get(&(index, Some(&applied.fixable.finding.workload))).cloned().flatten();
-        AppliedFileFix { effect, ..applied }
+        let servers = reached.get(&(index, applied.fixable.finding.workload.clone())).cloned().unwrap_or_default();
+        AppliedFileFix { servers, ..applied }
     };
     made.retain(|made| rendered.contains_key(&made.release));
     outcome.applied = made.iter().map(|made| with_effect(made.release, convert_to_summary_entry(made))).collect();

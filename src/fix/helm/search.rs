@@ -96,7 +96,7 @@ impl EditSearch {
         }
         let tolerance = LenientCheckOptions {
             announced_rules: &applied.fixable.possible_follow_up_rules,
-            is_new: sources.selection.assumes_nothing_is_deployed(),
+            is_new: sources.selection.is_new,
         };
         let mut reason = UnwritableReason::NoEffect;
         for attempt in sources.list_attempts_for_value_edits(&applied.chosen.values, &progress.drafts) {

@@ -10,8 +10,9 @@ use super::locks::OverlayFileLocks;
 use super::subject::OverlayToFix;
 use crate::fix::file::EditedFile;
 use crate::fix::plan::AppliedFileFix;
+use crate::fix::verdict::add_reached_servers;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::{OverlayFragment, read_file_unless_too_large};
+use crate::manifests::{KustomizeOverlay, OverlayFragment, read_file_unless_too_large};
 use crate::rules::Edit;
 use crate::yaml;
 
@@ -27,8 +28,8 @@ fn make_edited_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFi
     Some(EditedFile { name: Arc::clone(name), old_bytes, new_bytes, old_text, new_text: text.to_owned() })
 }
 
-/// Lists the applied fixes with their files. A fix that several overlays share is listed once, under the workload's
-/// name in the base.
+/// Lists the applied fixes with their files. A fix that several overlays share is listed once, with each server
+/// that it reaches.
 pub(super) fn list_applied_fixes_for_summary(
     subjects: Vec<OverlayToFix>,
     edits: &OverlayEdits,
@@ -36,15 +37,25 @@ pub(super) fn list_applied_fixes_for_summary(
 ) -> Vec<AppliedFileFix> {
     let mut listed: Vec<AppliedFileFix> = Vec::new();
     let mut positions = BTreeMap::new();
-    for (index, OverlayToFix { fixes, pieces, .. }) in subjects.into_iter().enumerate() {
+    // The entries for each rule on each object of a base. Overlays come after those that they build on.
+    let mut entries_of_rule: BTreeMap<_, Vec<(usize, Arc<KustomizeOverlay>)>> = BTreeMap::new();
+    for (index, OverlayToFix { fixes, pieces, overlay, .. }) in subjects.into_iter().enumerate() {
         let placed: Vec<&WrittenChange> =
             edits.written_changes.iter().filter(|placed| placed.subject == index).collect();
         for mut applied in fixes.applied.into_values() {
             let owner = fixes.changed.iter().find(|changed| changed.id == applied.owner);
             let owner = owner.map_or(&applied.fixable.finding.workload, |owner| &owner.name).clone();
-            // If this overlay has no change for the fix, it inherits the fix from an overlay that it builds on.
-            let Some(place) = find_written_change_for_fix(&placed, &owner, &applied) else { continue };
             let base = pieces.find_base_resource(&owner);
+            let name = base.map_or_else(|| owner.clone(), OverlayFragment::object_name);
+            let entries = entries_of_rule.entry((name.clone(), applied.fixable.finding.rule.to_string())).or_default();
+            let Some(place) = find_written_change_for_fix(&placed, &owner, &applied) else {
+                // This overlay has no change for the fix, so it inherits the fix from an overlay that it builds on.
+                let inherited = entries.iter().rfind(|(_, other)| builds_on(&overlay, other)).or(entries.last());
+                if let Some(entry) = inherited.and_then(|(position, _)| listed.get_mut(*position)) {
+                    add_reached_servers(&mut entry.servers, applied.servers);
+                }
+                continue;
+            };
             applied.changed_file = Arc::clone(&place.file);
             if let Some(base) = base {
                 applied.file = Arc::clone(&base.address.name);
@@ -57,13 +68,13 @@ pub(super) fn list_applied_fixes_for_summary(
                     Some("the patch repeats the whole text or list, so make later changes to it there".to_owned());
             }
             let finding = &applied.fixable.finding;
-            let name = base.map_or_else(|| owner.clone(), OverlayFragment::object_name);
             let subject = finding.subject.replace(&owner.name, &name.name);
             let key = (Arc::clone(&place.file), name.clone(), finding.rule.to_string(), subject);
             let position = *positions.entry(key).or_insert(listed.len());
+            entries.push((position, Arc::clone(&overlay)));
             if let Some(first) = listed.get_mut(position) {
                 first.fixable.finding.workload = name;
-                first.effect = first.effect.take().max(applied.effect);
+                add_reached_servers(&mut first.servers, applied.servers);
                 continue;
             }
             let lock = base.and_then(|base| locks.explain_why_file_is_locked(&base.address));
@@ -75,8 +86,14 @@ pub(super) fn list_applied_fixes_for_summary(
             listed.push(applied);
         }
     }
-    listed.sort_by_cached_key(|applied| (Arc::clone(&applied.file), applied.fixable.finding.workload.clone()));
+    listed.sort_by_cached_key(|applied| {
+        (Arc::clone(&applied.file), applied.fixable.finding.workload.clone(), applied.servers.clone())
+    });
     listed
+}
+
+pub(super) fn builds_on(overlay: &KustomizeOverlay, base: &KustomizeOverlay) -> bool {
+    base.list_input_paths().all(|file| overlay.list_input_paths().any(|input| input == file))
 }
 
 /// Finds the written change that implements the fix `applied` of the workload `owner`.

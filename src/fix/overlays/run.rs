@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::account::{list_applied_fixes_for_summary, list_edited_files};
+use super::account::{builds_on, list_applied_fixes_for_summary, list_edited_files};
 use super::attempt::{OverlayFailure, OverlayFixAttempt};
 use super::difference::FieldDifference;
 use super::first_request::ServerId;
@@ -175,9 +175,7 @@ fn abandon_fixes_causing_failure(subjects: &mut [OverlayToFix], failure: &Overla
     }
     let overlay = Arc::clone(&failed.overlay);
     // A new patch can only have changed the failed overlay through one of its bases, so the bases are tried first.
-    let is_base = |subject: &OverlayToFix| {
-        subject.overlay.list_input_paths().all(|file| overlay.list_input_paths().any(|input| input == file))
-    };
+    let is_base = |subject: &OverlayToFix| builds_on(&overlay, &subject.overlay);
     let is_related = |subject: &OverlayToFix| overlay.list_input_paths().any(|file| subject.reads_file(file));
     let relations: [&dyn Fn(&OverlayToFix) -> bool; 2] = [&is_base, &is_related];
     for is_culprit in relations {

@@ -93,6 +93,7 @@ impl PolicyReportResult {
         let property = |name: &str| if is_own { self.properties.get(name).cloned() } else { None };
         let (object, at, line) = parse_object_pointer_and_line(workload, &property("place").unwrap_or_default());
         let fix = property("fix").map(|description| SavedFix {
+            first_step: None,
             applicability: parse_enum_variant(&property("applicability").unwrap_or_default())
                 .unwrap_or(Applicability::Display),
             description,

@@ -110,6 +110,9 @@ pub(crate) struct SavedFix {
     pub(crate) applicability: Applicability,
     /// The description of the fix, in the imperative.
     pub(crate) description: String,
+    /// The step that comes first on a deployed server, if `plimsoll fix` holds the fix back.
+    #[serde(default, rename = "firstStep", skip_serializing_if = "Option::is_none")]
+    pub(crate) first_step: Option<String>,
     /// One JSON patch (RFC 6902) for each object that the fix changes.
     pub(crate) patches: Value,
     /// The fix as text edits; empty if the fix does more than replace single-line values.
@@ -232,7 +235,8 @@ impl SavedFinding {
             (None, Some(order)) => format!(" (accepted; number {order} in order, the safest first)"),
             (None, None) => String::new(),
         };
-        Some(format!("{}: {}{effect}{answer}", choose_fix_label(fix.applicability, self.action), fix.description))
+        let (label, advice) = label_fix(fix.applicability, self.action, fix.first_step.as_deref(), &fix.description);
+        Some(format!("{label}: {advice}{effect}{answer}"))
     }
 
     /// Returns the finding's file; `None` for standard input and for an object in a cluster.
@@ -290,6 +294,7 @@ impl SavedFix {
         Self {
             applicability: fix.applicability,
             description: fix.description.clone(),
+            first_step: checked.first_step.clone(),
             patches: if has_no_secret { patches } else { json!([]) },
             edits: if has_no_secret { checked.edits.iter().map(SavedEdit::new).collect() } else { Vec::new() },
             refused: checked.refused.clone(),
@@ -312,13 +317,19 @@ impl SavedEdit {
     }
 }
 
-/// Returns the label before a fix's description, such as `fix (safe)`. A safe fix gets that label only if the webhook
-/// applies it.
-pub(crate) fn choose_fix_label(applicability: Applicability, action: Action) -> &'static str {
-    match applicability {
-        Applicability::Safe if action == Action::Mutate => "fix (safe)",
-        Applicability::Unsafe => "fix (unsafe)",
-        Applicability::Safe | Applicability::Display => "to fix it",
+/// Returns the label of a fix, such as `fix (safe)`, and the text after it. A safe fix gets that label only if the
+/// webhook applies it, and if no step comes first.
+pub(crate) fn label_fix(
+    applicability: Applicability,
+    action: Action,
+    first_step: Option<&str>,
+    advice: &str,
+) -> (&'static str, String) {
+    match (applicability, first_step) {
+        (Applicability::Safe, Some(step)) => ("to fix it", format!("if it is deployed, first {step}; then {advice}")),
+        (Applicability::Safe, None) if action == Action::Mutate => ("fix (safe)", advice.to_owned()),
+        (Applicability::Unsafe, _) => ("fix (unsafe)", advice.to_owned()),
+        (Applicability::Safe | Applicability::Display, _) => ("to fix it", advice.to_owned()),
     }
 }
 

@@ -22,7 +22,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::audit::{OutgrowsMemory, RunningServer, SavedRisk};
-pub(crate) use self::finding::choose_fix_label;
+pub(crate) use self::finding::label_fix;
 pub(crate) use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
 pub(crate) use self::gap::SUPPRESSED_BY_BASELINE;
 pub(crate) use self::memory::{Headroom, SavedPeak, SavedServer};

@@ -44,8 +44,12 @@ impl Page<'_> {
         let command = format!("plimsoll fix{}", to_printable_line(&report.fix_arguments));
         let findings =
             report.workloads.iter().flat_map(|checked| &checked.findings).filter(|finding| finding.is_unsuppressed());
+        let is_held = findings.clone().any(|finding| finding.first_step.is_some());
         let tried: Vec<Applicability> = findings.filter_map(|finding| finding.tried_fix).collect();
         match &report.rehearsal {
+            Some(FixDryRun { count: 0, .. }) if is_held => {
+                writeln!(self.out, "`{command}` prints the steps for deployed servers; add --new if none runs yet.")
+            }
             Some(FixDryRun { count: 0, .. }) => Ok(()),
             Some(FixDryRun { count, needs_suggested_flag, data_losses, .. }) => {
                 let option = if *needs_suggested_flag { " --suggested" } else { "" };

@@ -15,10 +15,10 @@ use crate::report::format::ToText;
 use crate::report::numbered::{Numbered, attach_positions};
 use crate::report::page::{BOLD, DIM, Page, format_count_with_noun, wrap_with_indent};
 use crate::report::repeats::RepeatedFindings;
-use crate::report::saved::{choose_fix_label, describe_unreadable_redis_inputs};
+use crate::report::saved::{describe_unreadable_redis_inputs, label_fix};
 use crate::report::summary::{ConcernTotals, list_undercount_warnings};
 use crate::report::{CheckedFinding, CheckedWorkload, Gate, RunReport, RunSettings};
-use crate::rules::{self, Finding, Severity};
+use crate::rules::{self, Applicability, Finding, Severity};
 
 /// The indentation of a finding's message and advice, which aligns them with the rule id.
 const INDENT: usize = 10;
@@ -223,7 +223,7 @@ impl Page<'_> {
             } else {
                 checked.webhook_action()
             };
-            self.write_fix_advice(checked, report, choose_fix_label(applicability, action), advice)?;
+            self.write_fix_advice(checked, report, (applicability, action), advice)?;
         }
         for sentence in repeats.describe_same_cause_findings(checked) {
             self.write_wrapped(&sentence, INDENT)?;
@@ -256,9 +256,10 @@ impl Page<'_> {
         &mut self,
         checked: &CheckedFinding,
         report: &RunReport,
-        introduction: &str,
+        (applicability, action): (Applicability, Action),
         advice: &str,
     ) -> io::Result<()> {
+        let (introduction, advice) = label_fix(applicability, action, checked.first_step.as_deref(), advice);
         let when = if report.has_recovery_step_for_outage_caused_by(checked.finding()) {
             " for good, after the step below"
         } else {
@@ -293,7 +294,7 @@ impl Page<'_> {
             self.write_fix_advice(
                 checked,
                 report,
-                choose_fix_label(
+                (
                     fix.applicability,
                     if report.is_unwritten_by_fix(finding) { Action::Warn } else { checked.webhook_action() },
                 ),

@@ -53,7 +53,7 @@ fn ignored_resources_are_named_and_nothing_is_derived_from_the_preset() {
     let [message, _] = read_finding(&repository, "maxmemory-missing");
     assert!(message.starts_with("the chart ignores your value `resources`; "), "{message}");
     let mut command = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
-    let fixed = answer(command.args(["fix", "redis", "--values", "prod.yaml"]));
+    let fixed = answer(command.args(["fix", "redis", "--new", "--values", "prod.yaml"]));
     assert!(fixed.out.contains("the chart ignores your value `resources`"), "{}{}", fixed.out, fixed.err);
     assert_eq!(std::fs::read_to_string(repository.root().join("prod.yaml")).unwrap(), values);
 }
@@ -86,7 +86,7 @@ fn sizes_for_keydb_leave_its_data_directory_and_persistence_alone() {
 fn fix_of_a_rendered_chart_names_the_equivalent_helm_values() {
     let rendering = include_str!("../../fixtures/releases/wrapped-sentinel.yaml");
     let repository = Repository::new(&[("redis.yaml", rendering)]);
-    let answer = repository.plimsoll("fix redis.yaml --diff --unsafe --profile resilient");
+    let answer = repository.plimsoll("fix redis.yaml --diff --new --unsafe --profile resilient");
     let said = format!("{}{}", answer.out, answer.err);
     for values in ["or set `maxmemory 481mb` in replica.configuration", "or set replica.readinessProbe.timeoutSeconds"]
     {

@@ -4,8 +4,8 @@ use std::fs;
 
 use serde_json::json;
 
-use super::{CACHE, fixed};
-use crate::support::command::{fix_stream, plimsoll, root};
+use super::{CACHE, EDIT_ONLY, edit_stream, fixed};
+use crate::support::command::{plimsoll, root};
 use crate::support::policy::policy_file;
 use crate::support::releases::documents;
 
@@ -13,11 +13,11 @@ use crate::support::releases::documents;
 fn a_stream_passes_unrelated_documents_byte_for_byte() {
     let others = "# Source: a\n---\r\nkind:   Other\t# x\n...\n---\n- [broken\n---\n\n";
     let stream = format!("{others}{CACHE}---\n{others}no final newline");
-    let answer = fix_stream(&[], stream.as_str());
+    let answer = edit_stream(&[], stream.as_str());
     assert_eq!((answer.code, answer.out), (0, fixed(&stream)), "{}", answer.err);
     assert!(answer.err.contains("Fixed 2 findings in 1 file."), "{}", answer.err);
     for unchanged in ["", others] {
-        let answer = fix_stream(&[], unchanged);
+        let answer = edit_stream(&[], unchanged);
         assert_eq!((answer.code, answer.out.as_str()), (0, unchanged));
     }
 }
@@ -25,17 +25,17 @@ fn a_stream_passes_unrelated_documents_byte_for_byte() {
 #[test]
 fn unparsable_redis_manifest_exits_1_and_passes_through_unchanged() {
     let broken = CACHE.replace("1Gi}", "1Gi");
-    let answer = fix_stream(&[], broken.as_str());
+    let answer = edit_stream(&[], broken.as_str());
     assert!(answer.err.contains("Nothing was fixed."), "{}", answer.err);
     assert_eq!((answer.code, answer.out), (1, broken));
 }
 
 #[test]
 fn rule_flag_selects_fixes_and_rejects_unknown_or_unfixable_rules() {
-    let answer = fix_stream(&["--rule", "memory-request-below-limit"], CACHE);
+    let answer = edit_stream(&["--rule", "memory-request-below-limit"], CACHE);
     assert_eq!(answer.out, CACHE.replace("512Mi", "1Gi"));
     for (rule, problem) in [("maxmemory-mising", "is not a rule"), ("pdb-missing", "has no automatic fix")] {
-        let answer = fix_stream(&["--rule", rule], CACHE);
+        let answer = edit_stream(&["--rule", rule], CACHE);
         assert_eq!((answer.code, answer.out.as_str()), (2, ""));
         assert!(answer.err.contains(problem) && answer.err.contains("maxmemory-missing"), "{}", answer.err);
     }
@@ -44,16 +44,16 @@ fn rule_flag_selects_fixes_and_rejects_unknown_or_unfixable_rules() {
 #[test]
 fn an_unsafe_fix_needs_its_flag() {
     let text = fixed(CACHE).replace("768mb", "2gb");
-    let answer = fix_stream(&["--rule", "maxmemory-above-ratio"], text.as_str());
+    let answer = edit_stream(&["--rule", "maxmemory-above-ratio"], text.as_str());
     assert_eq!(answer.out, text);
     assert!(answer.err.contains("--unsafe would fix 1 more"), "{}", answer.err);
-    assert_eq!(fix_stream(&["--rule", "maxmemory-above-ratio", "--unsafe"], text).out, fixed(CACHE));
+    assert_eq!(edit_stream(&["--rule", "maxmemory-above-ratio", "--unsafe"], text).out, fixed(CACHE));
 }
 
 #[test]
 fn ignores_and_exceptions_are_heeded() {
     let ignoring = CACHE.replace("shop}", "shop, annotations: {plimsoll.dev/ignore: maxmemory-missing}}");
-    assert_eq!(fix_stream(&[], ignoring.as_str()).out, ignoring.replace("512Mi", "1Gi"));
+    assert_eq!(edit_stream(&[], ignoring.as_str()).out, ignoring.replace("512Mi", "1Gi"));
     let policy = policy_file(
         "fix-exception",
         "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: all}\n\
@@ -62,9 +62,9 @@ fn ignores_and_exceptions_are_heeded() {
          spec:\n  workload: {apiVersion: apps/v1, kind: Deployment, namespace: shop, name: cache}\n  \
          rules: [maxmemory-missing]\n  reason: it is sized by hand\n  expires: 2199-01-01\n",
     );
-    assert_eq!(fix_stream(&["--policy", &policy], CACHE).out, CACHE.replace("512Mi", "1Gi"));
+    assert_eq!(edit_stream(&["--policy", &policy], CACHE).out, CACHE.replace("512Mi", "1Gi"));
     let without_namespace = CACHE.replace(", namespace: shop", "");
-    let answer = fix_stream(&["--policy", &policy, "-n", "shop"], without_namespace.as_str());
+    let answer = edit_stream(&["--policy", &policy, "-n", "shop"], without_namespace.as_str());
     assert_eq!(answer.out, without_namespace.replace("512Mi", "1Gi"));
 }
 
@@ -79,7 +79,7 @@ fn policy_with_configmap_delivery_writes_maxmemory_to_the_config_map() {
                 apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec:\n  volumes: [{name: c, configMap: {name: c}}]\n  \
                 containers:\n  - {name: redis, image: 'redis:7.4.6', args: [/c/redis.conf], \
                 volumeMounts: [{name: c, mountPath: /c}], resources: {limits: {memory: 1Gi}}}\n";
-    let answer = fix_stream(&["--policy", &policy, "--rule", "maxmemory-missing"], text);
+    let answer = edit_stream(&["--policy", &policy, "--rule", "maxmemory-missing"], text);
     assert_eq!(answer.out, text.replace("hz 10\n", "hz 10\n    maxmemory 768mb\n"), "{}", answer.err);
 }
 
@@ -89,12 +89,12 @@ fn a_diff_changes_nothing_and_fails_if_anything_would_change() {
     let file = folder.path().join("cache.yaml");
     fs::write(&file, CACHE).unwrap();
     let name = file.to_str().unwrap();
-    let answer = plimsoll(&["fix", "--diff", name]);
+    let answer = plimsoll(&[&["fix", "--diff", name][..], &EDIT_ONLY].concat());
     let expected = similar::TextDiff::from_lines(CACHE, &fixed(CACHE)).unified_diff().header(name, name).to_string();
     assert_eq!((answer.code, answer.out), (1, expected));
     assert_eq!(fs::read_to_string(&file).unwrap(), CACHE);
-    assert_eq!(plimsoll(&["fix", name]).code, 0);
-    let answer = plimsoll(&["fix", "--diff", name]);
+    assert_eq!(plimsoll(&[&["fix", name][..], &EDIT_ONLY].concat()).code, 0);
+    let answer = plimsoll(&[&["fix", "--diff", name][..], &EDIT_ONLY].concat());
     assert_eq!((answer.code, answer.out.as_str()), (0, ""));
 }
 
@@ -117,10 +117,10 @@ fn no_password_is_printed() {
         "    args: [--hz, '5']\n---\nvalue: [hunter2\n",
     ] {
         let text = format!("{pod}{rest}");
-        let answer = fix_stream(&["--diff"], text.as_str());
+        let answer = edit_stream(&["--diff"], text.as_str());
         assert!(answer.out.contains("(redacted)"), "{rest}{}{}", answer.out, answer.err);
         assert!(!answer.out.contains("hunter2") && !answer.err.contains("hunter2"), "{}{}", answer.out, answer.err);
-        assert_eq!(fix_stream(&[], text.as_str()).out.matches("hunter2").count(), text.matches("hunter2").count());
+        assert_eq!(edit_stream(&[], text.as_str()).out.matches("hunter2").count(), text.matches("hunter2").count());
     }
 }
 
@@ -128,7 +128,7 @@ fn no_password_is_printed() {
 fn a_change_of_cluster_ip_is_named_as_immutable() {
     let marked = fs::read_to_string(root().join("tests/fixtures/fix/headless.txt")).unwrap();
     let [before, _] = super::split_marks(marked.split_once('\n').unwrap().1);
-    let answer = fix_stream(&[], before);
+    let answer = edit_stream(&[], before);
     assert!(answer.err.contains("clusterIP is immutable: if Service nodes exists"), "{}", answer.err);
 }
 
@@ -140,7 +140,7 @@ fn output_names_the_helm_values_of_a_known_chart() {
         object["metadata"]["labels"] =
             json!({"helm.sh/chart": "redis-23.1.1", "app.kubernetes.io/component": "master"});
     }
-    let answer = fix_stream(&[], json!(objects).to_string());
+    let answer = edit_stream(&[], json!(objects).to_string());
     for key in ["master.resources.requests.memory", "`maxmemory 768mb` in master.configuration"] {
         assert!(answer.err.contains(key), "{}", answer.err);
     }
@@ -152,7 +152,7 @@ fn a_request_that_exceeds_a_quota_is_not_written() {
         "{CACHE}---\napiVersion: v1\nkind: ResourceQuota\nmetadata: {{name: all, namespace: shop}}\n\
          spec: {{hard: {{requests.memory: 600Mi}}}}\n"
     );
-    let answer = fix_stream(&[], text);
+    let answer = edit_stream(&[], text);
     assert!(answer.out.contains("512Mi"), "{}", answer.out);
     assert!(answer.err.contains("memory-request-below-limit is not fixed: "), "{}", answer.err);
 }

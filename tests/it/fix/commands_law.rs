@@ -63,8 +63,7 @@ fn list_staying(repository: &Repository, command: &str, workload: &str, kind: Op
 
 /// Returns the kind of the workload for which a closing command is printed. Another kind may have the same name.
 fn find_kind_above<'a>(printed: &'a str, command: &str) -> Option<&'a str> {
-    let (_, closing) = printed.split_once("These commands")?;
-    let (above, _) = closing.split_once(&format!("`{command}`"))?;
+    let (above, _) = printed.split_once(&format!("`{command}`"))?;
     above.lines().rfind(|line| !line.starts_with("   "))?.split_whitespace().next()
 }
 
@@ -75,6 +74,10 @@ fn try_fix(files: [(&str, &str); 2], command: &str, printed: &str) -> Option<Str
     let said = format!("{}{}", ran.out, ran.err);
     let is_changed =
         if command.contains("--diff") { !ran.out.is_empty() } else { read(&repository, files[1].0) != files[1].1 };
+    if printed.contains(&format!("`{command}` prints the steps")) {
+        return (!said.contains("Held back") && !said.contains("left to you"))
+            .then(|| format!("it prints no step: {said}"));
+    }
     if ran.code == USAGE_ERROR || !is_changed {
         return Some(format!("it exits with {} and changes nothing: {said}", ran.code));
     }
@@ -101,7 +104,7 @@ fn follow_manifest(file: &Path, number: usize, tally: &Mutex<Tally>) {
     let Ok(text) = fs::read_to_string(file) else { return };
     let settings = write_settings(number);
     let repository = Repository::new(&[("plimsoll.toml", &settings), ("redis.yaml", &text)]);
-    for first in ["check .", "fix . --suggested"] {
+    for first in ["check .", "fix .", "fix . --suggested"] {
         let ran = repository.plimsoll(first);
         let (printed, text) = (ran.out + &ran.err, read(&repository, "redis.yaml"));
         for command in list_commands(&printed) {

@@ -1,4 +1,4 @@
-//! `fix --suggested` for a server that runs: what it holds back, and what it says about the rest.
+//! `fix` for a server that runs: what it holds back, and what it says about the rest.
 
 use std::fs;
 
@@ -26,16 +26,18 @@ fn fix(manifest: &str, options: &str) -> (String, String) {
 #[test]
 fn fixes_that_cause_a_harmful_restart_are_withheld_without_new() {
     for (name, reason) in [
-        ("queue-without-volume", "it keeps no files, so its data is lost. First "),
+        ("queue-without-volume", "it keeps no files, so its data is lost): "),
         ("rolling-update-on-claim", "two servers on one folder"),
         ("rolling-update-on-host-path", "two servers on one folder"),
         ("step-undone-by-restart", "a restart would undo `CONFIG SET appendonly yes`"),
     ] {
         let manifest = input(name);
-        let (said, fixed) = fix(&manifest, "--suggested");
-        assert!(said.split_once("Held back").unwrap().1.contains(reason), "{said}");
-        assert!(fixed == manifest && !said.contains("before you apply this"), "{said}");
-        assert!(fix(&manifest, "--suggested --new").1.contains("maxmemory"), "{name}");
+        for options in ["", "--unsafe", "--suggested"] {
+            let (said, fixed) = fix(&manifest, options);
+            assert!(said.split_once("Held back").unwrap().1.contains(reason), "{said}");
+            assert!(fixed == manifest && !said.contains("before you apply this"), "{said}");
+            assert!(fix(&manifest, &format!("{options} --new")).1.contains("maxmemory"), "{name}");
+        }
     }
 }
 
@@ -44,11 +46,10 @@ fn output_begins_with_the_data_loss_warning() {
     let queue = input("queue-without-volume");
     let (said, fixed) = fix(&queue.replace("purpose: queue", "purpose: cache"), "--suggested");
     assert!(said.lines().next().unwrap().ends_with(LOST) && fixed.contains("maxmemory"), "{said}");
-    for options in ["", "--unsafe"] {
+    for options in ["--new", "--new --unsafe"] {
         let (said, fixed) = fix(&queue, options);
         assert!(said.lines().nth(1).unwrap().ends_with(LOST) && fixed.contains("maxmemory"), "{said}");
     }
-    assert!(!fix(&queue, "--suggested --new").0.contains("applying this"));
     assert!(fix(&queue, "--suggested --new --rule maxmemory-missing").0.contains(LOST));
 }
 
@@ -168,7 +169,7 @@ fn summary_prints_messages_shared_by_workloads_once() {
     }
     let [short, long] =
         ["", "--details"].map(|option| repository.plimsoll(&format!("fix . --suggested --diff {option}")).err);
-    for once in ["auth-missing", "it is a queue, and applying this"] {
+    for once in ["auth-missing", "a restart can lose the data"] {
         assert_eq!(short.matches(once).count(), 1, "{once}: {short}");
     }
     assert!(short.lines().count() <= 40 && long.lines().count() > 100 && long.contains("cost: "), "{short}{long}");
@@ -186,7 +187,7 @@ fn renamed_argo_cd_redis_is_still_classified_as_a_cache() {
 #[test]
 fn the_summary_offers_new_only_if_it_was_not_passed() {
     let manifest = crate::support::repository::REDIS.replace("requests: {memory: 256Mi}", "requests: {memory: 64Mi}");
-    assert!(fix(&manifest, "--suggested").0.contains("If nothing is deployed"));
+    assert!(fix(&manifest, "--suggested").0.contains("If nothing runs yet"));
     let (said, _) = fix(&manifest, "--suggested --new");
-    assert!(said.contains("--details shows") && !said.contains("If nothing is deployed"), "{said}");
+    assert!(said.contains("--details shows") && !said.contains("If nothing runs yet"), "{said}");
 }

@@ -11,13 +11,13 @@ use crate::support::repository::{Repository, answer};
 fn apply_diff(repository: &Repository, folder: &str, file: &str) -> String {
     let path = repository.root().join(file);
     let written = fs::read_to_string(&path).unwrap();
-    let diff = repository.plimsoll(&format!("fix {folder} --diff")).out;
+    let diff = repository.plimsoll(&format!("fix {folder} --new --diff")).out;
     repository.write("fix.patch", &diff);
     let applied = answer(Command::new("git").args(["apply", "fix.patch"]).current_dir(repository.root()));
     assert_eq!(applied.code, 0, "{diff}{}", applied.err);
     let patched = fs::read_to_string(&path).unwrap();
     repository.write(file, &written);
-    repository.plimsoll(&format!("fix {folder}"));
+    repository.plimsoll(&format!("fix {folder} --new"));
     assert_eq!(patched, fs::read_to_string(&path).unwrap());
     assert_ne!(patched, written);
     diff

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::{CACHE, fixed};
+use super::{CACHE, EDIT_ONLY, fixed};
 use crate::support::command::{Answer, plimsoll};
 
 /// A Pod without a memory limit, whose maxmemory of 0 is in the ConfigMap.
@@ -39,7 +39,7 @@ fn folder_with(files: &[(&str, &str)]) -> TempDir {
 }
 
 fn fix(path: &Path) -> Answer {
-    plimsoll(&["fix", path.to_str().unwrap()])
+    plimsoll(&[&["fix", path.to_str().unwrap()][..], &EDIT_ONLY].concat())
 }
 
 fn read(folder: &TempDir, name: &str) -> String {
@@ -128,7 +128,7 @@ fn file_modified_after_being_read_is_not_overwritten() {
         let _open = fs::File::options().write(true).open(fifo).unwrap();
         fs::write(path, text).unwrap();
     });
-    let answer = plimsoll(&["fix", file.to_str().unwrap(), pipe.to_str().unwrap()]);
+    let answer = plimsoll(&[&["fix", file.to_str().unwrap(), pipe.to_str().unwrap()][..], &EDIT_ONLY].concat());
     assert_eq!((answer.code, read(&folder, "a.yaml")), (1, newer));
     assert!(answer.err.contains("a.yaml: not fixed: it changed after it was read"), "{}", answer.err);
 }
@@ -145,6 +145,6 @@ fn a_template_is_never_edited() {
 #[test]
 fn a_missing_path_changes_nothing() {
     let folder = folder_with(&[("a.yaml", CACHE)]);
-    let answer = plimsoll(&["fix", folder.path().to_str().unwrap(), "no-such-folder"]);
+    let answer = plimsoll(&[&["fix", folder.path().to_str().unwrap(), "no-such-folder"][..], &EDIT_ONLY].concat());
     assert_eq!((answer.code, read(&folder, "a.yaml").as_str()), (2, CACHE));
 }

@@ -55,7 +55,8 @@ fn installs_fixed(test: &str, package: &str, plugin: Option<&str>, options: &[&s
 
 #[test]
 fn post_renderer_of_helm_3() {
-    let options = ["--post-renderer-args", "fix", "--post-renderer-args", "-"];
+    let options =
+        ["--post-renderer-args", "fix", "--post-renderer-args", "-", "--post-renderer-args=--profile=baseline"];
     installs_fixed("post_renderer_of_helm_3", "kubernetes-", None, &options);
 }
 

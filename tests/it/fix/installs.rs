@@ -102,7 +102,7 @@ fn the_defaults_of_a_published_chart_get_no_fixed_maxmemory() {
             ("charts/redis/templates/all.yaml", values::TEMPLATE),
         ];
         let Some(repository) = Repository::with_tools("fix::installs", &files) else { return };
-        for options in ["", "--unsafe", "--suggested --new --profile resilient"] {
+        for options in ["--new", "--new --unsafe", "--suggested --new --profile resilient"] {
             let answer = repository.plimsoll(&format!("fix . {options}"));
             let defaults = fs::read_to_string(repository.root().join("values.yaml")).unwrap();
             assert_eq!(defaults.contains("maxmemory "), !is_published, "{options}: {defaults}{}", answer.out);

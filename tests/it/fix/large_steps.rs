@@ -1,7 +1,6 @@
 //! The steps that `fix` leaves to the user when it edits files, and the memory that a run adds.
 
-use super::{fixes_marked, split_marks};
-use crate::support::command::fix_stream;
+use super::{edit_stream, edits_marked, split_marks};
 
 fn deployment(fields: &str) -> String {
     format!(
@@ -33,14 +32,14 @@ fn large_memory_change_needs_a_flag_for_files_but_not_for_stdin() {
     ] {
         let rules = "--rule=memory-limit-missing,memory-request-below-limit";
         let [before, after] = split_marks(&marked);
-        let Some(answer) = fixes_marked("fix::a_large_step", &format!(". {rules}"), &[("a.yaml", &before)]) else {
+        let Some(answer) = edits_marked("fix::a_large_step", &format!(". {rules}"), &[("a.yaml", &before)]) else {
             return;
         };
         assert!(answer.code == 0 && answer.out.contains(said), "{}", answer.out);
         for consent in ["--unsafe", &format!("--memory {size}")] {
-            fixes_marked("fix::a_large_step", &format!(". {rules} {consent}"), &[("a.yaml", &marked)]);
+            edits_marked("fix::a_large_step", &format!(". {rules} {consent}"), &[("a.yaml", &marked)]);
         }
-        assert_eq!(fix_stream(&[rules], before.as_str()).out, after);
+        assert_eq!(edit_stream(&[rules], before.as_str()).out, after);
     }
 }
 
@@ -61,7 +60,7 @@ fn small_memory_change_is_applied_and_summed_over_replicas_and_overlays() {
             ("chart/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n"),
             ("chart/templates/cache.yaml", &marked),
         ];
-        let Some(answer) = fixes_marked("fix::a_small_step", ".", &files) else { return };
+        let Some(answer) = edits_marked("fix::a_small_step", ".", &files) else { return };
         let last = answer.out.lines().take_while(|line| !line.starts_with("Judged by")).last().unwrap();
         assert!(last.starts_with(&format!("This run adds {added} memory requests")), "{}", answer.out);
     }

@@ -108,7 +108,7 @@ fn maxmemory_that_depends_on_a_request_fix_is_written_in_the_same_run() {
 fn sentinels_are_held_back_for_their_own_servers() {
     let said = plimsoll(&["fix", "tests/fixtures/operators/to-fix.yaml", "--diff"]).err;
     for servers in ["rfr-failover", "replicated"] {
-        assert_eq!(said.matches(&format!("restart together with StatefulSet shop/{servers},")).count(), 1, "{said}");
+        assert_eq!(said.matches(&format!("deploy the changes of StatefulSet shop/{servers},")).count(), 1, "{said}");
     }
 }
 

@@ -1,6 +1,6 @@
 //! `fix --memory`, and the servers that wait for it.
 
-use crate::support::command::fix_stream;
+use super::edit_stream;
 use crate::support::repository::Repository;
 
 fn deployment(fields: &str) -> String {
@@ -35,7 +35,7 @@ fn memory_flag_sets_a_missing_limit_raised_to_fit_request_or_maxmemory() {
         ),
     ] {
         for input in [before, after] {
-            let answer = fix_stream(&["--memory", "512Mi"], deployment(input).as_str());
+            let answer = edit_stream(&["--memory", "512Mi"], deployment(input).as_str());
             assert_eq!((answer.code, answer.out), (0, deployment(after)), "{}", answer.err);
         }
     }
@@ -45,13 +45,13 @@ fn memory_flag_sets_a_missing_limit_raised_to_fit_request_or_maxmemory() {
 fn memory_flag_sets_limit_and_request_of_a_custom_resource() {
     let resource = "apiVersion: redis.redis.opstreelabs.in/v1beta2\nkind: Redis\nmetadata: {name: cache}\n\
                     spec:\n  kubernetesConfig: {image: 'quay.io/opstree/redis:v8.2.1'}\n";
-    let answer = fix_stream(&["--memory", "1Gi"], resource);
+    let answer = edit_stream(&["--memory", "1Gi"], resource);
     assert!(answer.out.contains("resources: {limits: {memory: 1Gi}, requests: {memory: 1Gi}}"), "{}", answer.out);
 }
 
 #[test]
 fn findings_that_need_a_limit_suggest_the_memory_flag() {
-    let answer = fix_stream(&[], deployment("resources: {}").as_str());
+    let answer = edit_stream(&[], deployment("resources: {}").as_str());
     assert!(answer.err.contains("3 findings wait for a memory limit: give one with --memory"), "{}", answer.err);
     assert!(answer.code == 0 && !answer.err.contains("Nothing to fix"), "{}", answer.err);
     // `save ""` is written in the stage of limits, but is none.
@@ -61,7 +61,7 @@ fn findings_that_need_a_limit_suggest_the_memory_flag() {
 #[test]
 fn an_unknown_maxmemory_gets_no_limit() {
     let input = deployment("args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]");
-    let answer = fix_stream(&["--memory", "512Mi"], input.as_str());
+    let answer = edit_stream(&["--memory", "512Mi"], input.as_str());
     assert_eq!(answer.out, input);
     assert!(
         answer.err.contains("no limit while its maxmemory is unknown") && !answer.err.contains("--memory"),
@@ -73,21 +73,21 @@ fn an_unknown_maxmemory_gets_no_limit() {
 #[test]
 fn short_summary_explains_why_no_limit_is_written() {
     let input = deployment("args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]");
-    let answer = fix_stream(&["--suggested", "--memory", "512Mi"], input.as_str());
+    let answer = edit_stream(&["--suggested", "--memory", "512Mi"], input.as_str());
     assert!(answer.err.contains("no limit while its maxmemory is unknown"), "{}", answer.err);
 }
 
 #[test]
 fn memory_flag_rejects_invalid_sizes() {
     for size in ["512", "512m", "1GB", "0", "9Ei"] {
-        let answer = fix_stream(&["--memory", size], "");
+        let answer = edit_stream(&["--memory", size], "");
         assert!(answer.code == 2 && answer.err.contains("such as 512Mi"), "{size}: {}", answer.err);
     }
 }
 
 #[test]
 fn memory_flag_raises_the_limit_of_a_named_workload() {
-    let fix = |fields: &str| fix_stream(&["--workload", "shop/cache", "--memory", "512Mi"], deployment(fields)).out;
+    let fix = |fields: &str| edit_stream(&["--workload", "shop/cache", "--memory", "512Mi"], deployment(fields)).out;
     let raised = "resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}, args: [--maxmemory, 384mb]";
     let small = "resources: {limits: {memory: 128Mi}}, args: [--maxmemory, 96mb]";
     for before in ["resources: {limits: {memory: 128Mi}, requests: {memory: 64Mi}}", small, raised] {

@@ -1,12 +1,14 @@
 //! `plimsoll fix`: the bytes that it writes, the files that it refuses, its laws, and Helm.
 
 mod advice;
+mod caution_law;
 mod command;
 mod commands_law;
 mod deployed;
 mod deployed_law;
 mod diffs;
 mod files;
+mod held;
 mod helm;
 mod installs;
 mod large_steps;
@@ -49,6 +51,9 @@ spec:
             limits: {memory: 1Gi}
 ";
 
+/// The options of the tests of how text is edited: nothing is held back, and `baseline` writes the fewest values.
+const EDIT_ONLY: [&str; 2] = ["--new", "--profile=baseline"];
+
 /// Returns a text in which [`CACHE`] is fixed.
 fn fixed(text: &str) -> String {
     text.replace("512Mi", "1Gi").replace("\"\"]", "\"\", --maxmemory, 768mb]")
@@ -88,6 +93,16 @@ fn fixes_marked(test: &str, arguments: &str, files: &[(&str, &str)]) -> Option<A
     first
 }
 
+/// Like [`fixes_marked`], with [`EDIT_ONLY`].
+#[track_caller]
+fn edits_marked(test: &str, arguments: &str, files: &[(&str, &str)]) -> Option<Answer> {
+    fixes_marked(test, &format!("{arguments} {}", EDIT_ONLY.join(" ")), files)
+}
+
+fn edit_stream(options: &[&str], manifests: impl Into<Vec<u8>>) -> Answer {
+    fix_stream(&[options, &EDIT_ONLY].concat(), manifests)
+}
+
 /// Each file of `tests/fixtures/fix` begins with a line of options, and marks every byte that is to change.
 #[test]
 fn fix_changes_exactly_the_bytes_marked_in_each_fixture() {
@@ -101,7 +116,7 @@ fn fix_changes_exactly_the_bytes_marked_in_each_fixture() {
         for newline in ["\n", "\r\n"] {
             let [before, after] = split_marks(&marked.replace('\n', newline));
             for input in [&before, &after] {
-                let answer = fix_stream(&options, input.as_str());
+                let answer = edit_stream(&options, input.as_str());
                 assert_eq!((answer.code, &answer.out), (0, &after), "{}: {}", path.display(), answer.err);
             }
         }

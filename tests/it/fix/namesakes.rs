@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::commands_law::{list_commands, run_printed};
 use super::deployed::read;
 use crate::support::random::Random;
 use crate::support::repository::Repository;
@@ -24,7 +25,7 @@ spec:
 ";
 const RESOURCES: &str = "          resources: {limits: {memory: 256Mi}, requests: {memory: 256Mi}}\n";
 const TEMPLATED: &str = "          resources: {{ toJson .Values.resources }}\n";
-const FIX: &str = "fix . --memory 512Mi --profile bounded --workload";
+const FIX: &str = "fix . --memory 512Mi --workload";
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Layout {
@@ -175,6 +176,47 @@ fn a_name_that_fits_two_servers_prints_a_command_for_each() {
 }
 
 #[test]
+fn each_held_server_gets_its_own_measurement_and_a_command_that_reaches_it() {
+    for layout in [Layout::ArgoFolder, Layout::ArgoOverlay, Layout::ArgoSharedFolder, Layout::FluxSharedFolder] {
+        let layouts = [layout; 2];
+        let Some(repository) = write_tree("fix::held_namesakes", &layouts) else { return };
+        let before = render_all(&repository, &layouts);
+        let said = repository.plimsoll("fix .").out;
+        assert_eq!(render_all(&repository, &layouts), before, "{said}");
+        for namespace in ["team0", "team1"] {
+            assert_eq!(said.matches(&format!("`kubectl -n {namespace} exec ")).count(), 1, "{layout:?}: {said}");
+        }
+        for command in list_commands(&said).into_iter().filter(|command| command.contains("--workload")) {
+            assert_eq!(run_printed(&repository, command).code, 0, "{layout:?}: {command}");
+        }
+        let after = render_all(&repository, &layouts);
+        assert!(after.iter().all(|text| text.contains("116mb")), "{layout:?}: {said}{after:?}");
+    }
+}
+
+#[test]
+fn a_release_name_and_labels_tell_a_server_from_its_namesakes() {
+    let server = |app: &str| format!("{}{RESOURCES}", SERVER.replace("app: redis", &format!("app: {app}")));
+    let files = [
+        ("mail/Chart.yaml", "apiVersion: v2\nname: mail\nversion: 1.0.0\n"),
+        ("mail/templates/redis.yaml", &server("mail")),
+        ("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n"),
+        ("shop/templates/redis.yaml", &server("shop")),
+        ("plain/shop.yaml", &server("shop")),
+        ("plain/wiki.yaml", &server("wiki")),
+    ];
+    for (options, meant) in
+        [("--release-name a -n web -l app=shop", "shop/templates/redis.yaml"), ("-l app=wiki", "plain/wiki.yaml")]
+    {
+        let Some(repository) = Repository::with_tools("fix::release_and_labels", &files) else { return };
+        let answer = repository.plimsoll(&format!("{FIX} web/redis {options}"));
+        for (file, text) in files {
+            assert_eq!(read(&repository, file) != text, file == meant, "{file}: {}{}", answer.out, answer.err);
+        }
+    }
+}
+
+#[test]
 fn a_second_definition_and_sentinels_are_no_other_server() {
     let server = statefulset("redis").namespace("shop").limit("256Mi").build();
     let sentinels = statefulset("redis").namespace("shop").command(&["redis-sentinel", "/data/sentinel.conf"]);
@@ -192,7 +234,7 @@ fn no_command_is_printed_for_servers_that_only_their_kind_tells_apart() {
     let [set, deployment] =
         ["StatefulSet", "Deployment"].map(|kind| statefulset("redis").namespace("shop").build_as(kind));
     let repository = Repository::new(&[("redis.yaml", &format!("{set}\n---\n{deployment}\n"))]);
-    let answer = repository.plimsoll("fix . --suggested --profile bounded");
+    let answer = repository.plimsoll("fix . --suggested");
     let printed = answer.out + &answer.err;
     assert!(printed.contains("several servers named shop/redis") && !printed.contains("--workload"), "{printed}");
     let refused = repository.plimsoll(&format!("{FIX} shop/redis"));
@@ -224,6 +266,6 @@ spec:\n  source: {{repoURL: 'https://git.example.com/a.git', path: {path}}}\n  d
         ("stage/kustomization.yaml", "resources: [../base]\n"),
     ];
     let Some(repository) = Repository::with_tools("fix::namesakes::shared_base", &files) else { return };
-    let said = repository.plimsoll("fix . --workload prod/redis --memory 2Gi --profile bounded").out;
+    let said = repository.plimsoll("fix . --workload prod/redis --memory 2Gi").out;
     assert!(said.contains("Nothing was fixed") && !said.contains("To paste"), "{said}");
 }

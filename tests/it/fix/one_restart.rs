@@ -1,4 +1,4 @@
-//! Under the settings of `init`, `fix` restarts a server once, and all commands say the same of its data.
+//! Without settings, `fix` restarts a server once, and all commands say the same of its data.
 
 use serde_json::Value;
 
@@ -38,19 +38,23 @@ fn template_waits_for_a_first_or_lower_maxmemory_and_changes_once() {
     for (manifest, limit, maxmemory) in
         [(manifest, "512Mi", "238mb"), (too_high, "512Mi", "238mb"), (unlimited, "512Mi", "238mb")]
     {
-        let repository = open(&manifest);
-        let said = assert_restarts_nothing(&repository, "fix . --suggested", "waits for the maxmemory");
-        let command = list_commands(&said).into_iter().find(|command| command.contains("--workload")).unwrap();
-        run_printed(&repository, command);
-        assert_eq!(read_memory(&list_templates(&repository)[0]), [limit, limit, maxmemory], "{said}");
-        assert_restarts_nothing(&repository, "fix . --suggested", "");
+        for first in ["fix .", "fix . --suggested"] {
+            let repository = open(&manifest);
+            let said = assert_restarts_nothing(&repository, first, "is below the new maxmemory");
+            let command = list_commands(&said).into_iter().find(|command| command.contains("--workload")).unwrap();
+            run_printed(&repository, command);
+            assert_eq!(read_memory(&list_templates(&repository)[0]), [limit, limit, maxmemory], "{said}");
+            assert_restarts_nothing(&repository, first, "");
+        }
     }
 }
 
 #[test]
-fn post_renderer_waits_for_the_maxmemory() {
-    let fixed = fix_stream(&["--suggested", "--profile=bounded"], input("restart-without-maxmemory"));
-    assert_eq!(read_memory(&documents(&fixed.out)[0]["spec"]["template"])[1], "256Mi");
+fn post_renderer_holds_nothing_back() {
+    for options in [&[][..], &["--suggested"]] {
+        let fixed = fix_stream(options, input("restart-without-maxmemory"));
+        assert_eq!(read_memory(&documents(&fixed.out)[0]["spec"]["template"]), ["512Mi", "512Mi", "238mb"]);
+    }
 }
 
 #[test]
@@ -70,17 +74,16 @@ fn harmful_restart_is_written_only_with_new() {
 #[test]
 fn each_command_for_a_set_with_an_unknown_master_names_the_planned_stop() {
     let said = open(&input("unknown-master")).plimsoll("fix . --suggested").out;
-    let (_, commands) = said.split_once("These commands").expect(&said);
+    let (_, commands) = said.split_once("Otherwise take").expect(&said);
     assert_eq!((commands.matches("run `").count(), commands.matches("in a planned stop").count()), (2, 2), "{said}");
 }
 
 #[test]
 fn check_fix_and_the_gate_name_the_same_loss() {
     let without_volume = statefulset("pages").build().to_string();
-    // `fix` holds back the restart on a shared claim, so `check` forecasts none.
     for (manifest, commands, loss) in [
         (input("snapshot-on-claim"), &["fix . --new"][..], "the writes since the last snapshot are lost"),
-        (without_volume, &["check .", "fix ."][..], "its data is lost"),
+        (without_volume, &["fix .", "fix . --new"][..], "its data is lost"),
     ] {
         let repository = open(&manifest);
         repository.write("../old/redis.yaml", &manifest);
@@ -92,9 +95,9 @@ fn check_fix_and_the_gate_name_the_same_loss() {
 }
 
 #[test]
-fn plain_fix_bounds_a_server_in_one_run_and_leaves_its_service() {
+fn plain_fix_bounds_a_new_server_in_one_run_and_leaves_its_service() {
     let repository = open(&input("plain"));
-    repository.plimsoll("fix .");
+    repository.plimsoll("fix . --new");
     let fixed = read(&repository, "redis.yaml");
     for written in ["969mb", "requests: {memory: 2Gi}", "timeoutSeconds"] {
         assert!(fixed.contains(written) && !fixed.contains("clusterIP"), "{fixed}");
@@ -129,9 +132,10 @@ fn claim_that_an_overlay_has_no_place_for_is_in_no_command() {
         ("kustomization.yaml", "resources: [redis.yaml]"),
     ];
     let Some(repository) = Repository::with_tools("claim_that_an_overlay_has_no_place_for", &files) else { return };
-    let said = repository.plimsoll("fix . --suggested").out;
+    let said = repository.plimsoll("fix . --suggested --details").out;
     assert!(
-        said.contains("yourself:\n  storage-ephemeral") && !list_commands(&said).concat().contains("storage-ephemeral"),
+        said.split_once("yourself:").is_some_and(|(_, rest)| rest.contains("\n  storage-ephemeral"))
+            && !list_commands(&said).concat().contains("storage-ephemeral"),
         "{said}"
     );
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use super::{CACHE, fixed};
+use super::{CACHE, EDIT_ONLY, fixed};
 use crate::support::command::Answer;
 use crate::support::repository::{Repository, answer};
 
@@ -31,7 +31,9 @@ spec:
 ";
 
 fn run(repository: &Repository, command: &str, arguments: &str) -> Answer {
-    answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).arg(command).args(arguments.split_whitespace()))
+    let options = if command == "fix" { &EDIT_ONLY[..] } else { &EDIT_ONLY[1..] };
+    let mut program = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
+    answer(program.arg(command).args(options).args(arguments.split_whitespace()))
 }
 
 fn read_all(repository: &Repository) -> BTreeMap<String, String> {

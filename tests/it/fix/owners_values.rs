@@ -52,7 +52,7 @@ fn an_umbrella_chart_gets_the_limit_with_its_maxmemory_or_neither() {
         let files = [("Chart.yaml", chart.as_str()), ("values.yaml", "redis:\n  architecture: standalone\n")];
         let Some(repository) = Repository::with_tools("fix::umbrella", &files) else { return };
         let checked = repository.plimsoll(&with_charts("check .")).out;
-        assert_eq!(checked.contains("fix (safe): set `maxmemory"), is_written, "{checked}");
+        assert_eq!(checked.contains("fits the new size; then set `maxmemory"), is_written, "{checked}");
         let said = repository.plimsoll(&with_charts("fix . --suggested --new")).out;
         let values = std::fs::read_to_string(repository.root().join("values.yaml")).unwrap();
         assert_eq!([values.contains("192Mi"), values.contains("85mb")], [is_written; 2], "{values}{said}");
@@ -87,7 +87,7 @@ spec:
     let Some(repository) = Repository::with_tools("fix::guessed_key", &files) else { return };
     let checked = repository.check(&format!(". {SETTINGS}")).out;
     assert!(
-        checked.contains("to fix it: raise the request") && checked.contains("fix (safe): add `--maxmemory"),
+        checked.contains("to fix it: raise the request") && checked.contains("; then add `--maxmemory"),
         "{checked}"
     );
     let printed = repository.plimsoll(&format!("fix . --suggested --new {SETTINGS}")).out;

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{CACHE, fixed};
+use super::{CACHE, EDIT_ONLY, fixed};
 use crate::support::command::Answer;
 use crate::support::repository::{Repository, answer};
 
@@ -13,7 +13,13 @@ const OVERLAYS: [(&str, &str); 3] = [
 ];
 
 fn fix(repository: &Repository, arguments: &str) -> Answer {
-    answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).arg("fix").args(arguments.split_whitespace()))
+    answer(
+        repository
+            .command(env!("CARGO_BIN_EXE_plimsoll"))
+            .arg("fix")
+            .args(EDIT_ONLY)
+            .args(arguments.split_whitespace()),
+    )
 }
 
 fn read(repository: &Repository, name: &str) -> String {

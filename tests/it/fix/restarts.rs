@@ -5,10 +5,9 @@ use std::fs;
 use super::commands_law::{list_commands, run_printed};
 use super::deployed::{input, read};
 use super::suggested::release;
-use crate::support::command::{fix_stream, root};
+use crate::support::command::root;
 use crate::support::repository::{REDIS, Repository};
 
-const SETTINGS: &str = "profile = \"bounded\"\n";
 const AS_CACHE: &str = "namespace: shop, annotations: {plimsoll.dev/purpose: cache}}";
 
 /// A repository after the first run.
@@ -19,7 +18,7 @@ struct Fixed {
 
 impl Fixed {
     fn new(manifest: &str, options: &str) -> Self {
-        let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("redis.yaml", manifest)]);
+        let repository = Repository::new(&[("redis.yaml", manifest)]);
         let said = repository.plimsoll(&format!("fix . --suggested {options}")).out;
         Self { repository, said }
     }
@@ -50,7 +49,7 @@ fn eviction_policy_alone_does_not_let_fix_lower_maxmemory() {
     assert!(fixed.text().contains("128mb"), "{}", fixed.said);
     fixed.says("used_memory is below the new maxmemory 85mb");
     fixed.says("`kubectl -n shop exec statefulset/sessions -c redis -- redis-cli info memory`");
-    fixed.says("if it is larger, first raise the memory limit and request to more than 2.3 times used_memory");
+    fixed.says("If a server holds more, add --memory to its command, with more than 2.3 times used_memory");
     fixed.run_next();
     assert!(fixed.text().contains("85mb"));
     assert!(Fixed::new(&manifest.replace("namespace: shop}", AS_CACHE), "").text().contains("85mb"));
@@ -61,13 +60,13 @@ fn data_losing_restart_is_written_only_for_a_declared_cache_with_maxmemory() {
     let manifest = input("emptied-for-cpu");
     let fixed = Fixed::new(&manifest, "");
     assert_eq!(fixed.text(), manifest, "{}", fixed.said);
-    fixed.says("it is not declared a cache");
+    fixed.says("a server that is not declared a cache");
 
     let cache = manifest.replace("namespace: shop}", AS_CACHE);
     assert!(Fixed::new(&cache, "").text().contains("--maxmemory,"));
 
     let unlimited = cache.replace(", memory: 1Gi", "").replace(", memory: 2Gi", "").replace("Seconds: 5", "Seconds: 1");
-    let fixed = Fixed::new(&unlimited, "");
+    let fixed = Fixed::new(&unlimited, "--default-memory none");
     assert_eq!(fixed.text(), unlimited, "{}", fixed.said);
     fixed.run_next();
     assert!(fixed.text().contains("--maxmemory,") && fixed.text().contains("timeoutSeconds: 5"), "{}", fixed.text());
@@ -78,17 +77,17 @@ fn a_deployed_server_is_not_declared_a_cache_for_its_eviction_policy() {
     let manifest = input("emptied-for-cpu").replace("--save, \"\", ", "").replace("volatile-lru", "allkeys-lru");
     let fixed = Fixed::new(&manifest, "");
     assert_eq!(fixed.text(), manifest, "{}", fixed.said);
-    fixed.says("first make sure that it is one");
+    fixed.says("make sure that it is a cache");
     assert!(Fixed::new(&manifest, "--new").text().contains("plimsoll.dev/purpose: cache"));
 }
 
 #[test]
 fn memory_option_writes_limit_and_maxmemory_in_one_run() {
     let manifest = input("no-limit");
-    let fixed = Fixed::new(&manifest, "");
+    let fixed = Fixed::new(&manifest, "--default-memory none");
     assert_eq!(fixed.text(), manifest, "{}", fixed.said);
-    fixed.says("if it is larger, pass --memory with more than 2.3 times used_memory");
-    fixed.says("`plimsoll fix . --suggested --workload shop/jobs --memory 256Mi`");
+    fixed.says("add --memory to its command, with more than 2.3 times used_memory");
+    fixed.says("--workload shop/jobs --suggested --memory 256Mi --rule ");
     for options in ["--memory 512Mi", "--memory 512Mi --new --rule memory-limit-missing"] {
         let fixed = Fixed::new(&manifest, options);
         assert!(fixed.text().contains("--maxmemory, 238mb") && fixed.text().contains("512Mi"), "{}", fixed.said);
@@ -135,7 +134,7 @@ fn a_release_gets_its_limit_and_maxmemory_in_the_second_run() {
     let fixed = Fixed { said: repository.plimsoll("fix . --suggested").out, repository };
     let said = fixed.run_next();
     let values = read(&fixed.repository, "values.yaml");
-    assert!(values.contains("maxmemory 116mb") && values.contains("256Mi"), "{}{said}{values}", fixed.said);
+    assert!(values.contains("maxmemory 238mb") && values.contains("512Mi"), "{}{said}{values}", fixed.said);
 }
 
 #[test]
@@ -163,7 +162,7 @@ fn sentinels_restart_in_another_run_than_their_servers() {
     assert!(written.contains("shop/store in ./redis.yaml: applying this restarts it"), "{}", fixed.said);
     assert_eq!(written.matches("restarts it").count(), 1, "{}", fixed.said);
     assert!(written.contains("fits the first memory limit") && !written.contains("comes back"), "{}", fixed.said);
-    fixed.says("Sentinels would restart together with StatefulSet shop/store");
+    fixed.says("deploy the changes of StatefulSet shop/store");
 
     let commands = list_commands(&fixed.said);
     let command = commands.iter().find(|command| command.contains("shop/watchers")).expect(&fixed.said);
@@ -179,7 +178,7 @@ fn read_fixture(path: &str) -> String {
 fn servers_of_an_operators_resource_restart_before_its_sentinels() {
     let fixed = Fixed::new(&read_fixture("outages/opstree-tls-and-own-sentinels.yaml"), "");
     assert!(fixed.text().contains("livenessProbe") && !fixed.text().contains("128Mi"), "{}", fixed.said);
-    fixed.says("memory-request-missing: Sentinels would restart together with StatefulSet shop/jobs");
+    fixed.says("deploy the changes of StatefulSet shop/jobs");
     let said = fixed.run_next();
     assert!(fixed.text().contains("128Mi") && said.contains("applying this restarts it"), "{said}");
 }
@@ -217,10 +216,10 @@ fn printed_fix_command_keeps_its_paths_and_changes_only_its_workload() {
     let other = input("emptied-for-cpu").replace("shop", "web");
     let repository =
         Repository::new(&[("my app/a.yaml", workload), ("my app/b.yaml", claim), ("my app/c.yaml", &other)]);
-    let said = run_printed(&repository, "plimsoll fix 'my app' --suggested --profile bounded").out;
+    let said = run_printed(&repository, "plimsoll fix 'my app' --suggested --profile resilient").out;
     let commands = list_commands(&said);
     let command = commands.iter().find(|command| command.contains("deployment-shares-claim")).expect(&said);
-    assert!(command.starts_with("plimsoll fix 'my app' --profile bounded --suggested "), "{command}");
+    assert!(command.starts_with("plimsoll fix 'my app' --profile resilient --workload "), "{command}");
     run_printed(&repository, command);
     let both = read(&repository, "my app/a.yaml") + &read(&repository, "my app/b.yaml");
     assert!(both.contains("type: Recreate") && both.contains("--maxmemory"), "{both}");
@@ -236,20 +235,13 @@ fn unknown_workload_option_is_a_usage_error() {
 }
 
 #[test]
-fn post_renderer_holds_back_restarting_fixes() {
-    let manifest = input("emptied-for-cpu");
-    let answer = fix_stream(&["--suggested"], manifest.as_str());
-    assert_eq!(answer.out, manifest, "{}", answer.err);
-}
-
-#[test]
 fn suggested_settings_entry_makes_a_chart_with_a_required_password_fixable() {
     let secret = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: cache}\nstringData:\n  \
                   password: {{ required \"give a password\" .Values.auth.password }}\n";
     let template = format!("{}{secret}", REDIS.replace(", --maxmemory, 192mb", ""));
-    let settings = format!("{SETTINGS}[[purpose]]\nvalue = \"cache\"\n");
+    let settings = "[[purpose]]\nvalue = \"cache\"\n";
     let files = [
-        ("plimsoll.toml", settings.as_str()),
+        ("plimsoll.toml", settings),
         ("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n"),
         ("shop/values.yaml", "auth: {}\n"),
         ("shop/templates/redis.yaml", &template),

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use crate::support::command::{Answer, fix_stream, root};
+use super::{EDIT_ONLY, edit_stream};
+use crate::support::command::{Answer, root};
 use crate::support::repository::{Repository, answer};
 
 const POD: &str = "\
@@ -21,7 +22,7 @@ fn encrypted() -> String {
 fn fix(text: &str, attributes: &str) -> (bool, Answer) {
     let other = POD.replace("cache", "other");
     let repository = Repository::new(&[("apps/a.yaml", text), ("b.yaml", &other), (".gitattributes", attributes)]);
-    let answer = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]));
+    let answer = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]).args(EDIT_ONLY));
     let read = |name: &str| fs::read_to_string(repository.root().join(name)).unwrap();
     assert!(read("b.yaml").contains("768mb"), "{}", answer.err);
     (read("apps/a.yaml") != text, answer)
@@ -62,7 +63,7 @@ fn file_that_only_resembles_a_sealed_or_generated_file_is_fixed() {
 
 #[test]
 fn stdin_is_fixed_if_generated_but_not_if_encrypted() {
-    assert!(fix_stream(&[], format!("# DO NOT EDIT\n{POD}")).out.contains("768mb"));
-    let answer = fix_stream(&[], encrypted());
+    assert!(edit_stream(&[], format!("# DO NOT EDIT\n{POD}")).out.contains("768mb"));
+    let answer = edit_stream(&[], encrypted());
     assert_eq!((answer.code, answer.out), (1, encrypted()));
 }

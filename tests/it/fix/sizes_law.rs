@@ -18,7 +18,7 @@ fn read_fixed(repository: &Repository) -> Value {
 /// Lists the limit that the command from `fix --suggested` writes, and then those of `size`.
 fn list_advised_limits(repository: &Repository) -> Vec<String> {
     let printed = repository.plimsoll("fix after.yaml --suggested").out;
-    let (_, rest) = printed.split_once("run `plimsoll ").unwrap_or_else(|| panic!("{printed}"));
+    let (_, rest) = printed.split_once("  run `plimsoll ").unwrap_or_else(|| panic!("{printed}"));
     assert_eq!(repository.plimsoll(rest.split('`').next().unwrap()).code, 0);
     let fixed = read_fixed(repository);
     let written = fixed["spec"]["template"]["spec"]["containers"][0]["resources"]["limits"]["memory"].as_str();
@@ -50,9 +50,10 @@ fn assert_limit_passes(repository: &Repository, settings: TestSettings, running:
 #[test]
 fn advised_limits_agree_and_pass_the_gate_and_the_webhook() {
     for settings in PROFILES.map(TestSettings::profile) {
+        let own = if ["bounded", "resilient"].contains(&settings.profile) { "512Mi" } else { "256Mi" };
         for (resources, default, smallest) in [
-            (json!({}), "", "256Mi"),
-            (json!({"requests": {"memory": "32Mi"}}), "", "256Mi"),
+            (json!({}), "", own),
+            (json!({"requests": {"memory": "32Mi"}}), "", own),
             (json!({}), "default-memory = '384Mi'\n", "384Mi"),
         ] {
             let running = statefulset("jobs")

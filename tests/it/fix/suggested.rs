@@ -65,7 +65,7 @@ fn queue_gets_a_volume_claim_only_with_the_new_flag() {
             Repository::new(&[("plimsoll.toml", SETTINGS), ("jobs.yaml", &QUEUE.replace("Deployment", kind))]);
         let said = repository.plimsoll("fix . --suggested").out;
         let (_, held) = said.split_once("Held back").unwrap();
-        assert!(held.contains("first drain the queue (keep its producers stopped"), "{said}");
+        assert!(held.contains("for queue-not-durable, drain the queue (keep its producers stopped"), "{said}");
         assert_eq!(read(&repository, "jobs.yaml"), QUEUE.replace("Deployment", kind), "{said}");
 
         let said = repository.plimsoll("fix . --suggested --new").out;
@@ -83,7 +83,7 @@ fn replacing_the_empty_dir_of_a_store_is_held_back() {
         QUEUE.replace("purpose: queue", "purpose: store").replace("serviceName: jobs", "strategy: {type: Recreate}");
     let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("jobs.yaml", &store)]);
     let said = repository.plimsoll("fix . --suggested").out;
-    assert!(said.split_once("Held back").unwrap().1.contains("first park its keys"), "{said}");
+    assert!(said.split_once("Held back").unwrap().1.contains(", park its keys"), "{said}");
     assert!(read(&repository, "jobs.yaml").contains("emptyDir"));
 }
 
@@ -94,7 +94,7 @@ fn maxmemory_is_lowered_for_a_cache_but_held_back_for_a_store() {
         let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("jobs.yaml", &manifest)]);
         let said = repository.plimsoll("fix . --suggested").out;
         assert_eq!(read(&repository, "jobs.yaml").contains("900mb"), is_kept, "{said}");
-        assert_eq!(said.contains("first check that its used_memory"), is_kept, "{said}");
+        assert_eq!(said.contains("check that used_memory is below"), is_kept, "{said}");
     }
 }
 
@@ -162,7 +162,7 @@ fn chart_exporter_is_printed_instead_of_enabled() {
 #[test]
 fn too_few_sentinels_fix_raises_chart_replicas_to_three() {
     let Some(repository) = release("fix::a_third_sentinel", "sentinels", "replicas: 2\n") else { return };
-    let said = repository.plimsoll("fix . --unsafe --rule too-few-sentinels").out;
+    let said = repository.plimsoll("fix . --new --unsafe --rule too-few-sentinels").out;
     assert_eq!(read(&repository, "values.yaml"), "replicas: 3\n", "{said}");
 }
 

@@ -7,7 +7,7 @@ use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 use serde_json::Value;
 
-use super::{CACHE, fixes_marked};
+use super::{CACHE, edits_marked};
 use crate::support::command::piped;
 use crate::support::left_out::is_test_all;
 use crate::support::repository::{Repository, answer};
@@ -123,7 +123,7 @@ fn fixed_chart_renders_correctly_with_another_limit_and_a_claim() {
         ];
         let Some(repository) = Repository::with_tools("fix::a_fixed_chart_holds", &files) else { return };
         let mut command = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
-        let fixed = answer(command.args(["fix", ".", "--memory", "512Mi"]));
+        let fixed = answer(command.args(["fix", ".", "--memory", "512Mi"]).args(super::EDIT_ONLY));
         let low = format!("{}{}", draw(runner, 105..256), draw(runner, select(&["Mi", "M", "000Ki", "000000"][..])));
         let high = format!("{}{}", draw(runner, 1..64), draw(runner, select(&["Gi", "G", ".5Gi", "e9"][..])));
         for limit in [low, high] {
@@ -175,7 +175,7 @@ fn chart_is_fixed_only_if_the_fix_fits_its_helmfile_and_terraform_releases() {
             ("large.yaml", "resources: {limits: {memory: 8Gi}}\n"),
             (name, &reader),
         ];
-        let Some(answer) = fixes_marked("fix::a_release_of_helmfile", ".", &files) else { return };
+        let Some(answer) = edits_marked("fix::a_release_of_helmfile", ".", &files) else { return };
         assert!(answer.out.contains(refusal.unwrap_or("Fixed 1 finding")), "{reader}{}", answer.out);
     }
 }
@@ -187,7 +187,7 @@ fn snapshots_are_turned_off_in_a_plain_manifest_but_never_in_a_base() {
     let files = [("base/kustomization.yaml", "resources: [a.yaml]\n"), ("base/a.yaml", &base), ("b.yaml", &plain)];
     for path in ["base", "base/a.yaml"] {
         let arguments = format!("{path} b.yaml --rule snapshot-not-kept --unsafe");
-        let Some(answer) = fixes_marked("fix::snapshots_are_turned_off", &arguments, &files) else { return };
+        let Some(answer) = edits_marked("fix::snapshots_are_turned_off", &arguments, &files) else { return };
         assert!(answer.out.contains("may add a volume"), "{}", answer.out);
     }
 }
@@ -202,7 +202,7 @@ fn base_is_not_fixed_if_an_overlay_outside_the_given_paths_resizes_it() {
         ("prod/kustomization.yaml", prod),
     ];
     for path in ["base", "base/a.yaml"] {
-        let Some(answer) = fixes_marked("fix::a_base_stays_if_an_overlay", path, &files) else { return };
+        let Some(answer) = edits_marked("fix::a_base_stays_if_an_overlay", path, &files) else { return };
         let said = answer.out + &answer.err;
         assert!(said.contains("prod/kustomization.yaml builds on it"), "{said}");
     }

@@ -1,6 +1,6 @@
 //! The values of other people's charts: in Flux and Argo CD releases, in values files, and in an umbrella chart.
 
-use super::fixes_marked;
+use super::edits_marked;
 use crate::support::repository::Repository;
 
 /// A chart with the labels and keys of Bitnami's `redis`: a preset that `resources` replace, and a random password.
@@ -70,7 +70,7 @@ fn release(name: &str, rest: &str) -> String {
 
 #[track_caller]
 fn fixes(test: &str, files: &[(&str, &str)]) -> Option<String> {
-    Some(fixes_marked(test, ". --charts store", &[files, &STORE].concat())?.out)
+    Some(edits_marked(test, ". --charts store", &[files, &STORE].concat())?.out)
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn overlay_specific_values_are_written_to_the_helm_release_patch() {
         ("prod/kustomization.yaml", "resources: [../base]\npatches: [{path: large.yaml}]\n"),
         ("prod/large.yaml", patch),
     ];
-    fixes_marked("fix::a_patch_of_a_release", ". --charts store --memory 4Gi", &[&files[..], &STORE].concat());
+    edits_marked("fix::a_patch_of_a_release", ". --charts store --memory 4Gi", &[&files[..], &STORE].concat());
 }
 
 #[test]
@@ -173,13 +173,13 @@ fn umbrella_chart_gets_prefixed_values_and_its_subchart_is_unchanged() {
             assert!(advice.contains("redis.master.resources.requests.memory and redis.master.resources.l"), "{advice}");
         }
         files.push(("values.yaml", &values));
-        fixes_marked("fix::an_umbrella", ".", &files);
+        edits_marked("fix::an_umbrella", ".", &files);
     }
 }
 
 #[test]
 fn vendored_public_chart_is_unchanged_and_its_values_are_printed() {
-    let Some(answer) = fixes_marked("fix::a_copy_of_a_public_chart", ".", &STORE) else { return };
+    let Some(answer) = edits_marked("fix::a_copy_of_a_public_chart", ".", &STORE) else { return };
     assert!(answer.out.contains(&fixing(4)), "{}", answer.out);
 }
 
@@ -227,7 +227,7 @@ fn container_under_controllers_values_is_fixed_including_yaml_aliases() {
     for file in [release("redis", values), release("redis", apart)] {
         let files =
             [("store/redis/Chart.yaml", CHART), ("store/redis/templates/all.yaml", template), ("redis.yaml", &file)];
-        fixes_marked("fix::a_container_under_controllers", ". --charts store --memory 512Mi", &files);
+        edits_marked("fix::a_container_under_controllers", ". --charts store --memory 512Mi", &files);
     }
 }
 
@@ -239,7 +239,7 @@ fn resilient_profile_writes_maxmemory_and_both_buffer_limits_to_a_release() {
                   client-output-buffer-limit replica 64mb 0 0\n»";
     let file = release("redis", values);
     let files = [&[("redis.yaml", file.as_str())][..], &STORE[..]].concat();
-    fixes_marked("fix::a_release_gets_all_three_values", ". --charts store --profile resilient", &files);
+    super::fixes_marked("fix::a_release_gets_all_three_values", ". --charts store --new --profile resilient", &files);
 }
 
 /// Fixes a release of a chart that has the name and the keys of CloudPirates' valkey.
@@ -278,7 +278,7 @@ spec:
         let file = release("redis", &format!("  values:\n    config: {config}\n"));
         let defaults = "config: {maxMemory: '', maxMemoryPolicy: allkeys-lru, extraConfig: []}\n";
         let files = [STORE[0], (STORE[1].0, defaults), (STORE[2].0, template), ("redis.yaml", &file)];
-        fixes_marked("fix::a_key_for_maxmemory", ". --charts store", &files);
+        edits_marked("fix::a_key_for_maxmemory", ". --charts store", &files);
     }
 }
 
@@ -330,7 +330,7 @@ spec:
     ] {
         let file = release("redis", &format!("  values:\n    master: {{count: 1«¦{added}»}}\n"));
         let files = [STORE[0], STORE[1], (STORE[2].0, &template), ("redis.yaml", &file)];
-        fixes_marked("fix::the_first_directive_may_bring", ". --charts store", &files);
+        edits_marked("fix::the_first_directive_may_bring", ". --charts store", &files);
     }
 }
 
@@ -350,7 +350,7 @@ fn nothing_is_derived_from_a_preset_if_the_size_is_under_an_ignored_key() {
             ("charts/redis/values.yaml", DEFAULTS),
             ("charts/redis/templates/all.yaml", TEMPLATE),
         ];
-        let Some(answer) = fixes_marked("fix::nothing_is_derived_from_a_preset", ".", &files) else { return };
+        let Some(answer) = edits_marked("fix::nothing_is_derived_from_a_preset", ".", &files) else { return };
         let report = Repository::with_tools("fix::nothing_is_derived_from_a_preset", &files).unwrap().check(".").out;
         assert!(report.contains(&format!("the chart ignores your value `{key}`")), "{report}");
         let said = answer.out;

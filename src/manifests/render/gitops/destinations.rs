@@ -21,7 +21,7 @@ pub(crate) struct Destination {
     folder: PathBuf,
     includes_subfolders: bool,
     /// Empty for Flux, whose `targetNamespace` is a Kustomize option.
-    namespace: String,
+    pub(crate) namespace: String,
     /// True if Argo CD deletes what a commit has removed before it sends the workloads.
     pub(crate) prunes_first: bool,
 }

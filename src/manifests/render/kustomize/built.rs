@@ -111,7 +111,8 @@ pub(crate) struct ProjectOverlays {
 
 impl ProjectOverlays {
     /// Lists the Flux and Argo CD objects that deploy `file` of `set` alike, so that an edit reaches them all.
-    pub(crate) fn list_deployers_of(&self, set: &ManifestSet, file: &str) -> Vec<&ObjectRef> {
+    /// Each comes with the namespace that it gives to objects without one.
+    pub(crate) fn list_deployers_of(&self, set: &ManifestSet, file: &str) -> Vec<(ObjectRef, String)> {
         let mut destinations = match self.find_overlay_that_built(set) {
             Some(overlay) if overlay.deployer.is_none() => self.destinations.list_for_folder(&overlay.folder.canonical),
             None if set.origin().is_none() => self.destinations.list_for_file(Path::new(file)),
@@ -121,7 +122,7 @@ impl ProjectOverlays {
             let mut with_own_build = self.rendered.iter().filter_map(|(overlay, _)| overlay.deployer.as_ref());
             with_own_build.all(|deployer| deployer.object_name != destination.deployer)
         });
-        destinations.into_iter().map(|destination| &destination.deployer).collect()
+        destinations.into_iter().map(|place| (place.deployer.clone(), place.namespace.clone())).collect()
     }
 
     /// Lists the Argo CD Applications that delete a generated ConfigMap of a Redis in `set` before they send its workload.

@@ -136,6 +136,8 @@ fn list_commands(printed: &str) -> Vec<String> {
         let command = found.get(1).or(found.get(2)).unwrap().as_str();
         commands.push(command.split_whitespace().collect::<Vec<_>>().join(" "));
     }
+    // The other command is for servers that don't run yet.
+    commands.retain(|command| command.contains("--workload"));
     commands
 }
 

@@ -67,14 +67,13 @@ fn follow_whole_run(site: &mut Site) {
     site.deploy();
     count_all_keys(site);
 
-    let (_, held) = printed.split_once("Held back").unwrap_or_else(|| panic!("{printed}"));
-    let (held, _) = held.split_once("\n\n").unwrap();
-    for command in list_commands(held, "kubectl ") {
+    let (_, row) = printed.split_once("Otherwise take").unwrap_or_else(|| panic!("{printed}"));
+    let (steps, _) = row.split_once("measure with").unwrap_or_else(|| panic!("{printed}"));
+    for command in list_commands(steps, "kubectl ") {
         site.shell(command).done();
     }
-    let (_, next) = printed.split_once("These commands").unwrap_or_else(|| panic!("{printed}"));
-    make_room(site, next);
-    run_fix(site, list_commands(next, "plimsoll ")[0]);
+    let command = size_command(site, row);
+    run_fix(site, &command);
     site.deploy();
     count_all_keys(site);
 
@@ -85,19 +84,17 @@ fn follow_whole_run(site: &mut Site) {
     assert!(site.files.objects == files && !printed.contains("used_memory"), "a third run is needed: {printed}");
 }
 
-/// Measures the data with the printed command, and raises the limit as printed if they exceed the new maxmemory.
-fn make_room(site: &mut Site, step: &str) {
-    let used = read_number(&site.shell(list_commands(step, "kubectl ")[0]).done(), "used_memory:");
-    if used < read_number(step, "below the new maxmemory ") << 20 {
-        return;
+/// Measures the data as printed, and returns the printed command, with a larger size if they exceed the new maxmemory.
+fn size_command(site: &Site, row: &str) -> String {
+    let (_, commands) = row.split_once("measure with").unwrap();
+    let used = read_number(&site.shell(list_commands(commands, "kubectl ")[0]).done(), "used_memory:");
+    let command = list_commands(commands, "plimsoll ")[0];
+    if used < read_number(row, "below the new maxmemory ") << 20 {
+        return command.to_owned();
     }
-    let (_, factor) =
-        step.split_once("raise the memory limit and request to more than ").unwrap_or_else(|| panic!("{step}"));
+    let (_, factor) = row.split_once("to its command, with more than ").unwrap_or_else(|| panic!("{row}"));
     let tenths: u64 = factor.split(' ').next().unwrap().replace('.', "").parse().unwrap();
-    let size = format!("{}Mi", (used * (tenths + 1) / 10) >> 20);
-    for kind in ["requests", "limits"] {
-        site.files.server()["resources"][kind]["memory"] = size.as_str().into();
-    }
+    format!("{command} --memory {}Mi", (used * (tenths + 1) / 10) >> 20)
 }
 
 /// Runs a command of `fix` on the files, takes in its edits, and returns its output.
