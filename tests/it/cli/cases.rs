@@ -103,7 +103,7 @@ fn no_patch_is_promised_for_a_version_that_is_not_served() {
 
 #[test]
 fn duplicate_keys_and_merge_conflicts_are_not_misdiagnosed() {
-    let twice = run("check", "yaml/duplicate-key-beside-braces.yaml");
+    let twice = plimsoll(&["check", "--all", "tests/fixtures/cases/yaml/duplicate-key-beside-braces.yaml"]);
     says(
         &twice,
         &["duplicate-key-beside-braces.yaml:17:3: spec.replicas: key `replicas` is duplicated", "first on line 16"],
