@@ -70,7 +70,14 @@ fn write_reasons(
 ) -> io::Result<()> {
     let mut reasons = BTreeSet::new();
     for finding in servers.values().flat_map(HeldServer::list_deciding_findings) {
-        reasons.insert(finding.describe_harm().unwrap_or_else(|| "some advice needs a step first".to_owned()));
+        match finding.describe_harm() {
+            Some(harm) => reasons.insert(harm),
+            None if command.follows_advice => {
+                reasons.insert("some advice needs a step on the running server".to_owned())
+            }
+            // Without `--suggested`, advice is held only beside the fix that waits for it.
+            None => continue,
+        };
     }
     if reasons.is_empty() {
         return page.write_wrapped("These servers wait for a memory limit:", 0);
@@ -78,11 +85,7 @@ fn write_reasons(
     page.write_wrapped("Held back for the sake of a deployed server:", 0)?;
     reasons.iter().try_for_each(|reason| page.write_wrapped(reason, 2))?;
     writeln!(page.out, "If nothing runs yet, run `{} --new`.", to_printable_line(&command.whole))?;
-    let mut introduction = "Otherwise take each server's steps, and then run its command".to_owned();
-    if servers.values().flat_map(|held| &held.findings).any(|finding| !finding.precautions.is_empty()) {
-        introduction.push_str(". If you skip the step of a rule, leave that rule out");
-    }
-    page.write_wrapped(&format!("{introduction}:"), 0)
+    page.write_wrapped("Otherwise take each server's steps, and then run its command:", 0)
 }
 
 impl HeldServer<'_> {
