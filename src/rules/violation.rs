@@ -213,6 +213,21 @@ impl Violation {
         self.reason_style = ReasonStyle::Clause;
     }
 
+    /// Rewrites the message, the advice and its caveats.
+    pub(crate) fn rewrite_texts(&mut self, rewrite: impl Fn(&str) -> String) {
+        let mut texts = vec![&mut self.finding.message];
+        texts.extend(&mut self.component);
+        texts.extend(self.finding.fix.as_mut().map(|fix| &mut fix.description));
+        for remark in &mut self.remarks {
+            if let ViolationRemark::Caveat(text) | ViolationRemark::Detail(text) = remark {
+                texts.push(text);
+            }
+        }
+        for text in texts {
+            *text = rewrite(text);
+        }
+    }
+
     /// Drops the remarks that explain the rule's own description of the fix. Remarks on costs, risks and follow-up
     /// findings stay, since they apply to any description.
     pub(crate) fn drop_remarks_explaining_fix(&mut self) {

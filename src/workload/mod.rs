@@ -62,8 +62,8 @@ mod view;
 pub(crate) use self::assumption::format_assuming_that_phrase;
 pub(crate) use self::charts::{
     ChartMode, ChartRelease, ChartSection, DirectiveEdit, DirectiveForm, HelmDirectiveKeys, HelmValueEdit,
-    IntendedEffect, KnownChart, MisplacedValue, ParentChart, RequiredHelmValue, SUBCHART_HINT, UserReleaseValues,
-    find_name_of_matching_bitnami_resources_preset, find_values_section,
+    IntendedEffect, KnownChart, MisplacedValue, OpsTreeChart, ParentChart, RequiredHelmValue, SUBCHART_HINT,
+    UserReleaseValues, find_name_of_matching_bitnami_resources_preset, find_values_section,
 };
 #[doc(hidden)]
 pub use self::config::Config;

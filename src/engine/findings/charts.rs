@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::operator_chart::OperatorChartMessages;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
@@ -50,7 +51,11 @@ impl<'a> ChartMessages<'a> {
         resource: Resource<'a>,
         assessments: &mut [Assessment],
     ) {
-        if !assessments.is_empty()
+        if let Some(chart) = OperatorChartMessages::for_resource(resource.object, None, None) {
+            for assessment in assessments {
+                chart.rewrite(&mut assessment.violation);
+            }
+        } else if !assessments.is_empty()
             && let Some(chart) = Self::for_resource(assessor, resource, None)
         {
             for assessment in assessments {

@@ -5,3 +5,4 @@ mod causes;
 pub(super) mod charts;
 pub(super) mod derivation;
 pub(super) mod evaluate;
+pub(super) mod operator_chart;

@@ -16,6 +16,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
+use crate::engine::findings::operator_chart::OperatorChartMessages;
 use crate::engine::purpose::find_purpose_outside_admission;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
@@ -104,6 +105,10 @@ pub(crate) fn list_fixable_findings(
         components.push(ComponentModel::from_plain_workload(Arc::new(workload.clone())));
     }
     let resource = Resource { object, components: &components };
+    // A chart's output that was saved to a file has no values, and is edited like any manifest.
+    let operator_chart = provenance
+        .values
+        .and_then(|values| OperatorChartMessages::for_resource(object, provenance.parent_chart, Some(values)));
     with_assessor_outside_admission(policies, resource, inventory, |assessor| {
         let chart = ChartMessages::for_resource(
             &Assessor { rendering: provenance.rendering, ..assessor },
@@ -116,6 +121,11 @@ pub(crate) fn list_fixable_findings(
                 is_enabled_and_not_suppressed(policies, assessment, object)
                     && provenance.find_ignore_setting(&assessment.violation.rule).is_none()
             });
+            for assessment in &mut assessments {
+                if let Some(chart) = &operator_chart {
+                    chart.rewrite(&mut assessment.violation);
+                }
+            }
             assessments
         };
         let mut fixes = Vec::new();
@@ -127,18 +137,21 @@ pub(crate) fn list_fixable_findings(
         }
         let mut fixables = Vec::new();
         for mut assessment in assess(Scope::All) {
-            let question = components.get(assessment.component_index).and_then(|component| {
-                format_advice_to_declare_purpose(&assessment, component, || {
-                    find_purpose_outside_admission(policies, &component.model, component.object(object), inventory)
-                })
-            });
-            let mut suggested =
-                list_suggested_alternatives(&mut assessment, resource, inventory, chart.as_ref(), provenance);
-            if let (Some(question), Some(first), Some(fix)) =
-                (question, suggested.first_mut(), &mut assessment.violation.fix)
-            {
-                fix.description = format!("{question}; then {}", first.description);
-                first.trust = FixTrust::Conditional;
+            let mut suggested = list_suggestions_after_purpose(
+                policies,
+                &mut assessment,
+                resource,
+                inventory,
+                chart.as_ref(),
+                provenance,
+            );
+            if let Some(chart) = &operator_chart {
+                for alternative in &mut suggested {
+                    alternative.description = chart.name_values(&alternative.description);
+                }
+                if let Some(fix) = &mut assessment.violation.fix {
+                    fix.description = chart.name_values(&fix.description);
+                }
             }
             let mut fixable = FixableFinding::new(assessment, suggested);
             if let Some(index) = fixes.iter().position(|fix| fix.finding.is_same(&fixable.finding)) {
@@ -149,6 +162,29 @@ pub(crate) fn list_fixable_findings(
         fixables.extend(fixes.into_iter().map(|fix| FixableFinding { action: None, ..fix }));
         fixables
     })
+}
+
+/// Lists a finding's suggestions. If the first depends on a purpose that is not declared, the advice asks for that.
+fn list_suggestions_after_purpose(
+    policies: &Policies,
+    assessment: &mut Assessment,
+    resource: Resource,
+    inventory: &dyn Inventory,
+    chart: Option<&ChartMessages>,
+    provenance: &Provenance,
+) -> Vec<Alternative> {
+    let Resource { object, components } = resource;
+    let question = components.get(assessment.component_index).and_then(|component| {
+        format_advice_to_declare_purpose(assessment, component, || {
+            find_purpose_outside_admission(policies, &component.model, component.object(object), inventory)
+        })
+    });
+    let mut suggested = list_suggested_alternatives(assessment, resource, inventory, chart, provenance);
+    if let (Some(question), Some(first), Some(fix)) = (question, suggested.first_mut(), &mut assessment.violation.fix) {
+        fix.description = format!("{question}; then {}", first.description);
+        first.trust = FixTrust::Conditional;
+    }
+    suggested
 }
 
 /// Returns the fix that admission applies to a new Service that no workload refers to.

@@ -13,6 +13,7 @@ use super::unapplied::explain_unapplied_safe_fix;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartMessages;
+use crate::engine::findings::operator_chart::OperatorChartMessages;
 use crate::engine::request::maker::{find_managing_owner_kind, with_operator_settings_unknown};
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::verdict::{Judged, ObjectPatch};
@@ -65,6 +66,7 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
         SimulatedCreate::simulate(assessor, object, component_model, &assessments)
     };
     let chart = ChartMessages::for_resource(&with_rendering, resource, provenance.parent_chart);
+    let operator_chart = OperatorChartMessages::for_resource(object, provenance.parent_chart, provenance.values);
     let mut findings = Vec::with_capacity(assessments.len());
     for mut assessment in assessments {
         let action = creation.action_for_finding(&assessment, component_model);
@@ -78,6 +80,9 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
             }
             Some(chart) => chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation),
             None => {}
+        }
+        if let Some(chart) = &operator_chart {
+            chart.rewrite(&mut assessment.violation);
         }
         if let (Some(chart), Some(values)) = (&chart, provenance.values) {
             chart.remark_on_helm_values_chart_ignores(&mut assessment.violation, values, provenance.unread_keys);

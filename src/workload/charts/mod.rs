@@ -5,6 +5,7 @@ mod foreign;
 mod ignored;
 mod keys;
 mod named;
+mod opstree;
 mod presets;
 mod table;
 #[cfg(test)]
@@ -16,6 +17,7 @@ pub(crate) use self::directives::{DirectiveEdit, DirectiveForm, HelmDirectiveKey
 pub(crate) use self::foreign::{IntendedEffect, MisplacedValue, UserReleaseValues};
 use self::keys::SectionSelector;
 pub(crate) use self::keys::{ChartMode, ChartSection, HelmValueEdit, KnownChart, ParentChart, RequiredHelmValue};
+pub(crate) use self::opstree::OpsTreeChart;
 pub(crate) use self::presets::find_name_of_matching_bitnami_resources_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{json, string_in_map, text_at};
