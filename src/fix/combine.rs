@@ -12,7 +12,6 @@ use crate::yaml::{self, split_documents};
 impl FixRunOutcome {
     /// Adds the outcome of [`fix_releases`](super::helm::fix_releases).
     pub(crate) fn merge_helm_outcome(mut self, releases: Self) -> Self {
-        self.applied.extend(releases.applied);
         self.manual_fixes.retain(|fix| {
             !releases
                 .unrecommended_fixes
@@ -22,6 +21,7 @@ impl FixRunOutcome {
         self.unfixed.extend(releases.unfixed);
         self.unwritten.extend(releases.unwritten);
         self.added_memory = self.added_memory.saturating_add(releases.added_memory);
+        let mut unmerged = Vec::new();
         for file in releases.files {
             let canonical_path = fs::canonicalize(&*file.name).ok();
             let Some(same_file) =
@@ -32,8 +32,10 @@ impl FixRunOutcome {
             };
             if merge_edited_documents(same_file, &file).is_none() {
                 self.refused.push(FileRefusal::TwoFixes.to_diagnostic(&file.name));
+                unmerged.push(file.name);
             }
         }
+        self.applied.extend(releases.applied.into_iter().filter(|applied| !unmerged.contains(&applied.changed_file)));
         self
     }
 }

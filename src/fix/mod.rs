@@ -34,6 +34,7 @@ mod directive;
 mod file;
 mod finding_id;
 mod growth;
+mod hashes;
 mod held;
 mod helm;
 mod helm_charts;

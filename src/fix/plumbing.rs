@@ -4,9 +4,21 @@ use serde_json::Value;
 
 use crate::kubernetes::{Pointer, array_at, text_at};
 
-/// Returns a copy of `workload` without the volumes of `config_maps` and without their mounts.
-pub(super) fn without_config_map_volumes(workload: &Value, config_maps: &[&str]) -> Value {
+/// Returns a copy of `workload` without the volumes of `config_maps` and their mounts, or without the fields by which
+/// OpsTree's resource names them.
+pub(super) fn without_config_map_references(workload: &Value, config_maps: &[&str]) -> Value {
     let mut workload = workload.clone();
+    for block in ["/spec/redisConfig", "/spec/redisLeader/redisConfig", "/spec/redisFollower/redisConfig"] {
+        if let Some(config) = workload.pointer_mut(block)
+            && config_maps.contains(&text_at(config, "/additionalRedisConfig"))
+            && let Some(fields) = config.as_object_mut()
+        {
+            fields.shift_remove("additionalRedisConfig");
+            if fields.is_empty() {
+                *config = Value::Null;
+            }
+        }
+    }
     let Some(pod) = workload.pointer_mut("/spec/template/spec") else { return workload };
     let mut volumes = Vec::new();
     for volume in array_at(pod, "/volumes") {

@@ -7,21 +7,19 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::finding_id::FindingId;
+use super::hashes::{differ_only_in_hash, is_change_of_hash};
 use super::plan::AppliedFileFix;
-use super::plumbing::{is_heredoc_or_echo_boilerplate, without_config_map_volumes};
+use super::plumbing::{is_heredoc_or_echo_boilerplate, without_config_map_references};
 use super::words::are_directive_values_equivalent;
 use crate::engine::FixTrust;
 use crate::kubernetes::{
     ObjectRef, Pointer, Quantity, list_changes_api_server_would_reject, list_differing_fields, scalar_to_string,
-    strip_kustomize_hash_suffix,
 };
 use crate::manifests::ManifestSet;
 use crate::policy::{Policies, ShownAdvice};
 use crate::purpose::PURPOSE;
 use crate::rules::{Edit, RuleId, Severity};
-
-/// The minimum number of hex digits for an annotation's value to count as a checksum.
-const MIN_CHECKSUM_LENGTH: usize = 8;
+use crate::workload::Config;
 
 /// The eviction policy of a server that sets none.
 const DEFAULT_EVICTION_POLICY: &str = "noeviction";
@@ -36,13 +34,17 @@ pub(super) struct Rendering {
     serious: BTreeSet<FindingId>,
     /// The maxmemory in bytes of each server, by workload and container name; `None` if it is unset or unknown.
     maxmemory: BTreeMap<(ObjectRef, String), Option<u64>>,
+    /// The configuration of each server and Sentinel, by workload and container name.
+    configs: BTreeMap<(ObjectRef, String), Arc<Config>>,
+    /// The workloads that another chart than the deployed one has rendered, each with the explanation.
+    stand_ins: BTreeMap<ObjectRef, String>,
 }
 
 impl Rendering {
     pub(super) fn from_manifests(set: &ManifestSet, policies: &Policies) -> Self {
         let objects = set.list_objects().map(|(name, object)| (name.clone(), Arc::clone(object))).collect();
         let (mut findings, mut maxmemory) = (BTreeSet::new(), BTreeMap::new());
-        let mut serious = BTreeSet::new();
+        let (mut serious, mut configs, mut stand_ins) = (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
         let policies = &policies.with_advice_computed_for(ShownAdvice::None);
         for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
             for judged in workload.judge(policies) {
@@ -61,8 +63,67 @@ impl Rendering {
                 let bytes = server.config.as_ref().and_then(|config| Some(config.maxmemory.value()?.value));
                 maxmemory.insert((workload.workload.object.clone(), server.name.clone()), bytes);
             }
+            let name = workload.name();
+            for container in workload.workload.redis_containers() {
+                if let Some(config) = &container.config {
+                    configs.insert((name.clone(), container.name.clone()), Arc::new(Config::clone(config)));
+                }
+            }
+            if let Some(explanation) = workload.explain_stand_in() {
+                stand_ins.insert(name.clone(), explanation);
+            }
         }
-        Self { objects, findings, serious, maxmemory }
+        Self { objects, findings, serious, maxmemory, configs, stand_ins }
+    }
+
+    /// Fails if another chart than the deployed one has rendered `workload`, or with `None` any workload.
+    pub(super) fn verify_chart_is_real(&self, workload: Option<&ObjectRef>) -> Result<(), VerificationFailure> {
+        match self.stand_ins.iter().find(|(name, _)| workload.is_none_or(|workload| workload == *name)) {
+            Some((name, explanation)) => Err(VerificationFailure::StandIn(name.clone().into(), explanation.clone())),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns true if the values that `fix` sets are rendered. That its finding is gone does not prove it, since
+    /// another edit may have ended the finding. The request beside a new limit may follow in a fix of its own.
+    pub(super) fn shows_fix(&self, fix: &AppliedFileFix) -> bool {
+        let mut edits = fix.chosen.edits.iter();
+        edits.all(|edit| self.shows_edit(fix, edit) || (fix.chosen.edits.len() > 1 && sets_memory_request(edit)))
+    }
+
+    pub(super) fn shows_edit(&self, fix: &AppliedFileFix, edit: &Edit) -> bool {
+        let workload = &fix.fixable.finding.workload;
+        match edit {
+            Edit::Directive { container, name, value, .. } => {
+                let Some(config) = self.configs.get(&(workload.clone(), container.clone())) else { return false };
+                config.directive(name).value().is_some_and(|rendered| has_same_words(&rendered.value, value))
+            }
+            // The edits of an operator's resource are about the workload that the operator makes.
+            Edit::Set { .. } if !fix.chosen.fields.is_empty() => {
+                let Some(resource) = self.find_object(workload) else { return false };
+                let mut fields = fix.chosen.fields.iter();
+                fields.all(|(field, value)| {
+                    field.display_path().ends_with("requests.memory") != sets_memory_request(edit)
+                        || field
+                            .read_effective_value(resource)
+                            .is_some_and(|set| is_same_value_or_quantity(&set, value))
+                })
+            }
+            // A chart may derive a probe's timings from one value, and may put an annotation on its Pods.
+            Edit::Set { at, .. } if at.as_str().contains("Probe/") || at.as_str().starts_with("/metadata/") => true,
+            Edit::Set { object, at, value } => {
+                let Some(object) = self.find_object(object.as_ref().unwrap_or(workload)) else { return true };
+                let mut rendered = at.find(object).filter(|rendered| !rendered.is_null());
+                if rendered.is_none() && sets_memory_request(edit) {
+                    rendered = Pointer::new(&at.as_str().replace("/requests/", "/limits/")).find(object);
+                }
+                // The fields inside a map or a list are compared with the intended rendering.
+                scalar_to_string(value).is_empty()
+                    || value.is_object()
+                    || value.is_array()
+                    || rendered.is_some_and(|rendered| is_same_value_or_quantity(rendered, value))
+            }
+        }
     }
 
     pub(super) fn has_finding(&self, finding: &FindingId) -> bool {
@@ -73,15 +134,14 @@ impl Rendering {
         self.objects.get(name).map(|object| &**object)
     }
 
-    /// Finds an object by name. A generated ConfigMap also matches if only Kustomize's hash suffix differs.
+    /// Finds an object by name. A ConfigMap or Secret also matches if only a hash in its name differs.
     fn find_object_ignoring_hash_suffix(&self, name: &ObjectRef) -> Option<(&ObjectRef, &Arc<Value>)> {
-        self.objects.get_key_value(name).or_else(|| {
-            let stem = strip_kustomize_hash_suffix(&name.name).filter(|_| name.kind == "ConfigMap")?;
-            self.objects.iter().find(|(other, _)| {
-                other.kind == name.kind
-                    && other.namespace == name.namespace
-                    && strip_kustomize_hash_suffix(&other.name) == Some(stem)
-            })
+        let exact = self.objects.get_key_value(name);
+        if exact.is_some() || (name.kind != "ConfigMap" && name.kind != "Secret") {
+            return exact;
+        }
+        self.objects.iter().find(|(other, _)| {
+            other.kind == name.kind && other.namespace == name.namespace && differ_only_in_hash(&name.name, &other.name)
         })
     }
 }
@@ -101,6 +161,8 @@ pub(super) enum VerificationFailure {
     FindingStays(Box<FindingId>),
     #[error("the API server would refuse it for a deployed {0}; pass --new if there is none")]
     Refused(ObjectRef),
+    #[error("{1}")]
+    StandIn(Box<ObjectRef>, String),
 }
 
 /// The conditions for the lenient check of an edit to a known chart's values, which may change any derived field.
@@ -165,6 +227,18 @@ impl RenderingVerifier {
         self.intended.findings.insert(finding.clone());
     }
 
+    /// Keeps `fix` to be made, although its finding ended with the edit that `previous` verified.
+    pub(super) fn keep_fix_open(&mut self, fix: &AppliedFileFix, previous: &Self) {
+        for (server, bytes) in &previous.intended.maxmemory {
+            if previous.before.maxmemory.get(server) != Some(bytes) {
+                self.intended.maxmemory.insert(server.clone(), *bytes);
+            }
+        }
+        self.directives.extend(previous.directives.iter().cloned());
+        self.intended.findings.extend(previous.intended.findings.iter().cloned());
+        self.before.findings.insert(FindingId::from_finding(&fix.fixable.finding));
+    }
+
     /// Copies the random fields from `previous`, which verified the edit that produced `self.before`.
     pub(super) fn copy_random_fields_from(&mut self, previous: &Self) {
         self.random_fields.clone_from(&previous.random_fields);
@@ -180,6 +254,9 @@ impl RenderingVerifier {
         after: &Rendering,
         resolved_findings: &[FindingId],
     ) -> Result<(), VerificationFailure> {
+        for ended in self.before.findings.difference(&after.findings) {
+            self.before.verify_chart_is_real(Some(&ended.workload))?;
+        }
         self.verify_object_changes_are_intended(after)?;
         for (server, bytes) in &after.maxmemory {
             if [&self.before, &self.intended].iter().all(|known| known.maxmemory.get(server) != Some(bytes)) {
@@ -258,22 +335,24 @@ impl RenderingVerifier {
         }
         for (name, old) in &self.before.objects {
             let is_derived = scaled.contains(&name) || (!scaled.is_empty() && name.kind == "ConfigMap");
-            let Some((_, new)) = after.find_object_ignoring_hash_suffix(name) else {
+            let Some((found, new)) = after.find_object_ignoring_hash_suffix(name) else {
                 if !self.random_fields.contains(&(name.clone(), Pointer::root())) {
                     return Err(VerificationFailure::Object(name.clone()));
                 }
                 random_kinds.push(&name.kind);
                 continue;
             };
-            if is_derived {
+            if is_derived || (found != name && self.random_fields.contains(&(name.clone(), Pointer::root()))) {
                 continue;
             }
-            let new: &Value = if config_maps.is_empty() { new } else { &without_config_map_volumes(new, &config_maps) };
+            let new: &Value =
+                if config_maps.is_empty() { new } else { &without_config_map_references(new, &config_maps) };
             let intended = self.intended.find_object(name).unwrap_or(old);
             for at in list_differing_fields(old, new) {
                 let place =
                     FieldInRenderings { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
                 if !self.is_field_change_allowed(&place)
+                    && !is_change_of_hash(&at, old, new)
                     && !puts_intended_purpose_on_pod_template(&place, intended)
                     && !self.random_fields.contains(&(name.clone(), at.clone()))
                 {
@@ -297,12 +376,6 @@ impl RenderingVerifier {
         // Charts derive both timeouts of a probe from one value, so a timeout may differ from the intended one by a
         // second.
         if old != intended && at.as_str().contains("Probe/") && new.is_some_and(|new| !new.is_array()) {
-            return true;
-        }
-        if new
-            .and_then(Value::as_str)
-            .is_some_and(|new| is_checksum_or_hashed_name_change(at, old.and_then(Value::as_str), new))
-        {
             return true;
         }
         self.differs_only_in_fix_directives(old, new)
@@ -391,15 +464,15 @@ fn is_same_value_or_quantity(first: &Value, second: &Value) -> bool {
             || Quantity::parse(&first).is_ok_and(|quantity| Quantity::parse(&second) == Ok(quantity)))
 }
 
-/// Returns true if the field is a hash of other content: a checksum annotation, which may be new, or the name of a
-/// generated ConfigMap.
-fn is_checksum_or_hashed_name_change(at: &Pointer, old: Option<&str>, new: &str) -> bool {
-    let is_digest = |text: &str| text.len() >= MIN_CHECKSUM_LENGTH && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if at.as_str().contains("/metadata/annotations/") {
-        return old.is_none_or(is_digest) && is_digest(new);
-    }
-    at.as_str().ends_with("/name")
-        && old.and_then(strip_kustomize_hash_suffix).is_some_and(|stem| strip_kustomize_hash_suffix(new) == Some(stem))
+fn sets_memory_request(edit: &Edit) -> bool {
+    matches!(edit, Edit::Set { at, .. } if at.as_str().ends_with("/requests/memory"))
+}
+
+fn has_same_words(first: &str, second: &str) -> bool {
+    let [first, second] = [first, second].map(|text| text.split_whitespace().collect::<Vec<_>>());
+    first.concat().trim_matches('"') == second.concat().trim_matches('"')
+        || (first.len() == second.len()
+            && first.iter().zip(&second).all(|(first, second)| are_directive_values_equivalent(first, second)))
 }
 
 fn is_directive_name(word: &str, directive: &str) -> bool {

@@ -10,6 +10,8 @@ pub(super) struct RenderAssumption {
     pub(super) text: String,
     /// True if the assumption is that a substitute chart renders the same objects as the requested chart.
     pub(super) is_about_substitute_chart: bool,
+    /// How to get the requested chart; `None` unless the substitute is too unlike it to prove an edit.
+    pub(super) way_to_real_chart: Option<&'static str>,
     /// The number of the entry in a Kustomize overlay's `helmCharts` to which the assumption is limited; `None` for no
     /// such limit.
     pub(super) chart_number: Option<usize>,
@@ -18,8 +20,11 @@ pub(super) struct RenderAssumption {
 }
 
 impl RenderAssumption {
-    pub(super) fn that_substitute_chart_renders_the_same(text: String) -> Self {
-        Self { text, is_about_substitute_chart: true, ..Self::default() }
+    pub(super) fn that_substitute_chart_renders_the_same(
+        text: String,
+        way_to_real_chart: Option<&'static str>,
+    ) -> Self {
+        Self { text, is_about_substitute_chart: true, way_to_real_chart, ..Self::default() }
     }
 
     pub(super) fn applies_to(&self, document: &ManifestDocument) -> bool {

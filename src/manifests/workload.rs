@@ -385,6 +385,18 @@ impl<'a> ManifestWorkload<'a> {
         !self.list_substitute_chart_assumptions(self.manifest_set()).is_empty()
     }
 
+    /// Says why the rendering proves no edit of this workload, and what to do; `None` unless another chart stood in.
+    pub(crate) fn explain_stand_in(&self) -> Option<String> {
+        for assumption in &self.manifest_set().assumptions {
+            if let Some(way) = assumption.way_to_real_chart
+                && assumption.applies_to(self.document)
+            {
+                return Some(format!("the deployed chart may ignore the edit: it is only assumed {assumption}. {way}"));
+            }
+        }
+        None
+    }
+
     /// Lists the assumptions of `set` that say a substitute chart was rendered for this workload. `set` may belong to
     /// another checkout.
     pub(crate) fn list_substitute_chart_assumptions<'s>(&self, set: &'s ManifestSet) -> Vec<&'s str> {

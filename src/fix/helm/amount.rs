@@ -38,6 +38,14 @@ impl QuantitySource {
         )
     }
 
+    /// Returns the path of the one value that holds the quantity; `None` if the template computes it.
+    pub(super) fn values_key(&self) -> Option<Pointer> {
+        let Self::Expression(expression) = self else { return None };
+        let plain = expression.replace(['(', ')'], "");
+        let keys = plain.strip_prefix("$.Values.").filter(|keys| !keys.contains(' '))?;
+        Some(keys.split('.').fold(Pointer::root(), |at, key| at.key(key)))
+    }
+
     /// Returns the source that all of `sources` share; `Unknown` if they differ or there are none.
     pub(super) fn common_or_unknown(mut sources: Vec<Self>) -> Self {
         sources.dedup();

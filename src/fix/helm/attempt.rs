@@ -10,7 +10,7 @@ use super::drafts::{EditedTexts, HelmSourceFile, SourceFileCache};
 use super::state::RenderedFix;
 use super::tree::ValueAssignment;
 use super::unwritable::UnwritableReason;
-use super::values::{LayeredValues, ValuePlacement, reduce_to_changed_leaf_values};
+use super::values::{LayeredValues, SizePlace, ValuePlacement, reduce_to_changed_leaf_values};
 use crate::fix::selection::FixSelection;
 use crate::manifests::ChartFolder;
 use crate::rules::Edit;
@@ -31,6 +31,7 @@ pub(super) struct HelmEditAttempt {
     pub(super) is_from_known_chart: bool,
     /// True if the edit makes a template compute maxmemory from the memory limit.
     pub(super) follows_limit: bool,
+    pub(super) size_place: SizePlace,
     /// The description of the edit, if it is made in another place than the advice names.
     pub(super) description: Option<String>,
     /// The reason why the edit can't be written, if any.
@@ -120,7 +121,13 @@ impl ReleaseSources<'_> {
         for placement in [ValuePlacement::Nearest, ValuePlacement::Last, ValuePlacement::NearestKeepingAliases] {
             let mut attempt = base_attempt.clone();
             attempt.values.extend(leaves.iter().cloned());
-            match self.values.write_assignments(&base_attempt.drafts, &leaves, placement, may_edit_defaults) {
+            match self.values.write_assignments(
+                &base_attempt.drafts,
+                &leaves,
+                placement,
+                may_edit_defaults,
+                base_attempt.size_place,
+            ) {
                 Ok((drafts, file)) => (attempt.drafts, attempt.file) = (drafts, file.or(attempt.file)),
                 Err(reason) => attempt.blocker = Some(defaults_blocker.cloned().unwrap_or(reason)),
             }

@@ -71,15 +71,6 @@ impl ValuesKeyFinder<'_> {
         })
     }
 
-    /// Returns true if the fix is derived from the `resourcesPreset` of a substitute chart, which the deployed chart
-    /// may not have.
-    pub(super) fn depends_on_preset_of_substitute_chart(&self) -> bool {
-        let has_stand_in = self.fix.container.as_ref().is_some_and(|container| container.has_stand_in);
-        has_stand_in
-            && matches!(self.fix.stage(), Some(Stage::Request | Stage::Maxmemory))
-            && self.uses_resources_preset()
-    }
-
     /// Returns a reason not to write the fix if it is derived from the chart's default size, because the chart ignores
     /// the resources that the user set.
     pub(super) fn find_ignored_resources_blocker(&self) -> Option<UnwritableReason> {

@@ -11,6 +11,8 @@
 //! | `options`, `attempt`, `keys`, `template` | guesses the values or template lines that implement a fix |
 //! | `own_chart`, `hazard` | keeps an edit of a chart safe for releases with other values |
 //! | `amount`, `follow` | finds the value that sets a memory limit, and derives maxmemory from it in the template |
+//! | `sizes` | keeps a limit, its request and its maxmemory in one file |
+//! | `opstree` | names the values of OpsTree's charts |
 //! | `value_edits` | sets the values that the advice for a known chart names |
 //! | `prover` | renders every release that reads an edited file |
 //! | `unwritable` | the reasons that an edit is not written |
@@ -25,6 +27,7 @@ mod follow;
 mod hazard;
 mod keys;
 mod masked;
+mod opstree;
 mod options;
 mod outline;
 mod own_chart;
@@ -32,6 +35,7 @@ mod prover;
 mod purpose;
 mod run;
 mod search;
+mod sizes;
 mod state;
 mod template;
 mod tree;

@@ -3,9 +3,10 @@
 use super::attempt::{HelmEditAttempt, ReleaseSources};
 use super::drafts::EditedTexts;
 use super::keys::ValuesKeyFinder;
+use super::opstree::list_assignments_for_opstree_chart;
 use super::own_chart::ChartEdit;
 use super::purpose::find_purpose_annotation_set_by_fix;
-use super::state::RenderedFix;
+use super::state::{RenderedContainer, RenderedFix};
 use super::template::{EditTarget, list_edit_targets_for_change};
 use super::tree::FieldChange;
 use super::unwritable::UnwritableReason;
@@ -29,7 +30,8 @@ impl ReleaseSources<'_> {
         let changes = FieldChange::list_between(&fix.old, &fix.new);
         let merged = self.values.merge_with_chart_defaults(drafts);
         let keys = ValuesKeyFinder { fix, merged_values: &merged };
-        let start = HelmEditAttempt { drafts: drafts.clone(), ..HelmEditAttempt::default() };
+        let size_place = self.find_size_place_for_fix(fix, drafts);
+        let start = HelmEditAttempt { drafts: drafts.clone(), size_place, ..HelmEditAttempt::default() };
         if let Some(purpose) = find_purpose_annotation_set_by_fix(fix) {
             let mut attempts = Vec::new();
             if self.owns_chart
@@ -44,9 +46,6 @@ impl ReleaseSources<'_> {
         if let Some(reason) = keys.find_ignored_resources_blocker().or_else(|| keys.find_ignored_directive_blocker()) {
             return (index == 0).then(|| HelmEditAttempt { blocker: Some(reason), ..start });
         }
-        if keys.depends_on_preset_of_substitute_chart() {
-            return (index == 0).then(|| HelmEditAttempt { blocker: Some(UnwritableReason::AssumedPreset), ..start });
-        }
         let mut known_chart_attempts = Vec::new();
         // An umbrella chart's defaults count as values that are passed to its subchart.
         let given =
@@ -55,6 +54,7 @@ impl ReleaseSources<'_> {
             [keys.find_assignments_for_dedicated_key(&given), keys.find_assignments_for_known_chart(&changes)]
                 .into_iter()
                 .flatten()
+                .chain(list_assignments_for_opstree_chart(fix, &changes, &merged))
         {
             self.add_attempts_that_set_values(
                 &mut known_chart_attempts,
@@ -83,10 +83,12 @@ impl ReleaseSources<'_> {
     pub(super) fn list_attempts_for_value_edits(
         &self,
         edits: &[HelmValueEdit],
+        container: Option<&RenderedContainer>,
         drafts: &EditedTexts,
     ) -> Vec<HelmEditAttempt> {
         let merged = self.values.merge_with_chart_defaults(drafts);
-        let start = HelmEditAttempt { drafts: drafts.clone(), ..HelmEditAttempt::default() };
+        let size_place = self.find_size_place_for_suggestion(edits, container, drafts);
+        let start = HelmEditAttempt { drafts: drafts.clone(), size_place, ..HelmEditAttempt::default() };
         let Some(wanted) = apply_value_edits(&merged, edits) else {
             return vec![HelmEditAttempt { blocker: Some(UnwritableReason::OtherType), ..start }];
         };

@@ -143,11 +143,25 @@ impl<'a> EditVerifier<'a> {
             .render_and_verify_releases(progress, drafts, &[target_release], tolerance)
             .map_err(|(_, reason)| EditRejection::HarmsOwnRelease(reason))?;
         let mut remaining = findings.to_vec();
-        remaining.retain(|finding| rendered.iter().any(|release| release.state.proof.before.has_finding(finding)));
+        // A suggestion ends its finding with other values than the planned fix has.
+        let fixes = match (tolerance, progress.releases.get(&target_release)) {
+            (None, Some(Some(planned))) => planned.fixes.as_slice(),
+            _ => &[],
+        };
+        remaining.retain(|finding| {
+            rendered.iter().any(|release| is_still_open(finding, fixes, &release.state.proof.before))
+        });
         if !remaining.is_empty() {
             return Err(EditRejection::NoEffect(remaining));
         }
         let others = self.find_and_render_other_affected_releases(progress, drafts, target_release)?;
+        for index in &others {
+            if let Some(Some(other)) = progress.releases.get(index)
+                && let Err(failure) = other.proof.before.verify_chart_is_real(None)
+            {
+                return Err(self.reject_for_other_release(*index, failure.into()));
+            }
+        }
         rendered.extend(
             self.render_and_verify_releases(progress, drafts, &others, tolerance)
                 .map_err(|(index, reason)| self.reject_for_other_release(index, reason))?,
@@ -160,8 +174,7 @@ impl<'a> EditVerifier<'a> {
                     progress.added_memory = progress.added_memory.saturating_add(added);
                 }
                 state.proof.copy_random_fields_from(&old.proof);
-                let old_fixes = old.fixes.into_iter().filter(|fix| old.proof.before.has_finding(&fix.id));
-                fixed.extend(old_fixes.filter(|fix| !state.proof.before.has_finding(&fix.id)).map(|fix| (index, fix)));
+                fixed.extend(take_made_fixes(&old, &mut state).into_iter().map(|fix| (index, fix)));
             }
             progress.releases.insert(index, Some(state));
             progress.changed_renderings.insert(index, Rc::new(set));
@@ -292,4 +305,22 @@ impl<'a> EditVerifier<'a> {
         }
         result
     }
+}
+
+/// Returns true if `after` still has the finding, or lacks the values of its planned fix.
+fn is_still_open(finding: &FindingId, fixes: &[Rc<RenderedFix>], after: &Rendering) -> bool {
+    after.has_finding(finding) || fixes.iter().any(|fix| fix.id == *finding && !after.shows_fix(&fix.applied))
+}
+
+/// Returns the fixes of `old` that `new` renders. The findings of `--memory` all end with the raised limit, so those
+/// that are not rendered yet are added to `new` again.
+fn take_made_fixes(old: &RenderedRelease, new: &mut RenderedRelease) -> Vec<Rc<RenderedFix>> {
+    let mut ended = old.fixes.clone();
+    ended.retain(|fix| old.proof.before.has_finding(&fix.id) && !new.proof.before.has_finding(&fix.id));
+    let (made, missing): (Vec<_>, Vec<_>) = ended.into_iter().partition(|fix| new.proof.before.shows_fix(&fix.applied));
+    for fix in missing.into_iter().filter(|fix| fix.applied.fixable.is_resize) {
+        new.proof.keep_fix_open(&fix.applied, &old.proof);
+        new.fixes.push(fix);
+    }
+    made
 }

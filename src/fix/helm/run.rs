@@ -11,12 +11,12 @@ use super::attempt::ReleaseSources;
 use super::drafts::SourceFileCache;
 use super::keys::ValuesKeyFinder;
 use super::prover::{EditVerifier, VerifiedEdits};
-use super::search::{EditSearch, VerifiedFix, list_fixes_for_current_findings};
+use super::search::{EditSearch, RefusedEdit, VerifiedFix, list_fixes_for_current_findings};
 use super::state::{RenderedFix, RenderedRelease};
 use super::tree::{find_non_null_value, set_value_creating_parents};
 use super::unwritable::UnwritableReason;
 use super::value_edits::convert_edit_to_assignment;
-use super::values::format_dotted_key;
+use super::values::{LayeredValues, format_dotted_key};
 use crate::fix::danger::Danger;
 use crate::fix::finding_id::FindingId;
 use crate::fix::left::UnfixedFinding;
@@ -76,7 +76,10 @@ pub(crate) fn fix_releases(
         AppliedFileFix { servers, ..applied }
     };
     made.retain(|made| rendered.contains_key(&made.release));
-    outcome.applied = made.iter().map(|made| with_effect(made.release, convert_to_summary_entry(made))).collect();
+    outcome.applied = made
+        .iter()
+        .filter_map(|made| Some(with_effect(made.release, convert_to_summary_entry(made, &progress)?)))
+        .collect();
     for (index, search) in &searches {
         for applied in &search.written_suggestions {
             insert_after_fixes_of_same_file_and_workload(&mut outcome.applied, with_effect(*index, applied.clone()));
@@ -153,6 +156,8 @@ fn search_edits_for_all_releases(
     mut pending: Vec<usize>,
 ) -> (Vec<VerifiedFix>, BTreeMap<usize, EditSearch>) {
     let (mut made, mut searches) = (Vec::new(), BTreeMap::<usize, EditSearch>::new());
+    // The chart's defaults come last, or a release would inherit a limit from them and keep its request apart.
+    pending.sort_by_key(|index| !prover.load_release_values(*index).is_some_and(LayeredValues::has_own_document));
     loop {
         let count = made.len();
         for index in std::mem::take(&mut pending) {
@@ -187,8 +192,21 @@ fn search_edits_for_all_releases(
     }
 }
 
-fn convert_to_summary_entry(VerifiedFix { fix, attempt, .. }: &VerifiedFix) -> AppliedFileFix {
+/// Returns `None` if a later edit has replaced the values of the fix.
+fn convert_to_summary_entry(made: &VerifiedFix, progress: &VerifiedEdits) -> Option<AppliedFileFix> {
+    let VerifiedFix { fix, attempt, release } = made;
+    let rendering = &progress.releases.get(release)?.as_ref()?.proof.before;
+    if !rendering.shows_fix(&fix.applied) {
+        return None;
+    }
     let mut applied = fix.applied.clone();
+    // The request beside a new limit may have been left as it was.
+    applied.chosen.edits.retain(|edit| rendering.shows_edit(&fix.applied, edit));
+    if let [Edit::Set { value: Value::String(limit), .. }] = applied.chosen.edits.as_slice()
+        && fix.edits().len() > 1
+    {
+        applied.chosen.description = format!("set the memory limit to {limit}");
+    }
     applied.fixable.alternatives.clear(); // The values are already written, so the summary need not suggest any.
     applied.changed_file = attempt.file.clone().unwrap_or(applied.changed_file);
     // The values may deliver the directive in another place than the fix's description names.
@@ -217,7 +235,7 @@ fn convert_to_summary_entry(VerifiedFix { fix, attempt, .. }: &VerifiedFix) -> A
                 Some("if another values file changes the memory limit, change maxmemory there too".to_owned());
         }
     }
-    applied
+    Some(applied)
 }
 
 /// Lists a release's unapplied fixes that are based on the chart's default size, because the chart ignores the
@@ -275,7 +293,12 @@ fn report_unwritten_fixes(
         .collect();
     let mut values = Value::Null;
     for fix in list_fixes_for_current_findings(progress, release_index) {
-        let Some(refusal) = search.refusals.get(&fix.id).filter(|refusal| !is_withheld(&refusal.reason)) else {
+        // No later run finds the maxmemory of a raised limit, so it is always named.
+        let no_key =
+            fix.applied.fixable.is_resize.then(|| RefusedEdit { reason: UnwritableReason::NoKey, values: Vec::new() });
+        let Some(refusal) =
+            search.refusals.get(&fix.id).or(no_key.as_ref()).filter(|refusal| !is_withheld(&refusal.reason))
+        else {
             continue;
         };
         let label = fix.applied.fixable.label();

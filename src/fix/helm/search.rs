@@ -4,15 +4,18 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use serde_json::Value;
+
 use super::attempt::{HelmEditAttempt, ReleaseSources};
+use super::drafts::EditedTexts;
 use super::prover::{EditRejection, EditVerifier, VerifiedEdits};
-use super::state::RenderedFix;
+use super::state::{RenderedContainer, RenderedFix};
 use super::tree::ValueAssignment;
 use super::unwritable::UnwritableReason;
 use crate::fix::finding_id::FindingId;
 use crate::fix::plan::AppliedFileFix;
 use crate::fix::proof::LenientCheckOptions;
-use crate::rules::Stage;
+use crate::patch::stages::is_missing_limit;
 use crate::workload::HelmValueEdit;
 
 /// The maximum number of candidate edits that are tried for one fix.
@@ -85,21 +88,17 @@ impl EditSearch {
         let id = FindingId::from_finding(&applied.fixable.finding);
         let container = state.containers.get(&(applied.owner, applied.fixable.container.clone().unwrap_or_default()));
         let merged = sources.values.merge_with_chart_defaults(&progress.drafts);
-        for edit in &applied.chosen.values {
-            if let HelmValueEdit::Directive(edit) = edit
-                && let Some(reason) =
-                    container.and_then(|container| container.find_ignored_directive(&merged, &edit.name))
-            {
-                self.unwritten_suggestions.push((id, reason));
-                return true;
-            }
+        let stand_in = state.proof.before.verify_chart_is_real(Some(&id.workload)).err().map(UnwritableReason::from);
+        if let Some(reason) = stand_in.or_else(|| find_ignored_directive(&applied.chosen.values, container?, &merged)) {
+            self.unwritten_suggestions.push((id, reason));
+            return true;
         }
         let tolerance = LenientCheckOptions {
             announced_rules: &applied.fixable.possible_follow_up_rules,
             is_new: sources.selection.is_new,
         };
         let mut reason = UnwritableReason::NoEffect;
-        for attempt in sources.list_attempts_for_value_edits(&applied.chosen.values, &progress.drafts) {
+        for attempt in sources.list_attempts_for_value_edits(&applied.chosen.values, container, &progress.drafts) {
             let (Some(file), None) = (attempt.file, &attempt.blocker) else {
                 reason = attempt.blocker.unwrap_or(reason);
                 continue;
@@ -166,7 +165,7 @@ impl EditSearch {
         progress: &VerifiedEdits,
         release_index: usize,
     ) -> Vec<FindingId> {
-        let limits = self.verified_fixes.iter().filter(|made| made.fix.stage() == Some(Stage::Limit));
+        let limits = self.verified_fixes.iter().filter(|made| is_missing_limit(&made.fix.applied.fixable.finding));
         let (own, others): (Vec<&VerifiedFix>, Vec<&VerifiedFix>) =
             limits.partition(|made| made.release == release_index);
         for other in others {
@@ -193,7 +192,7 @@ impl EditSearch {
             list_fixes_for_current_findings(progress, release_index),
         );
         let mut incomplete = Vec::new();
-        for limit in before.iter().filter(|fix| fix.stage() == Some(Stage::Limit)) {
+        for limit in before.iter().filter(|fix| is_missing_limit(&fix.applied.fixable.finding)) {
             let mut group: Vec<&FindingId> = vec![&limit.id];
             group.extend(before.iter().filter(|fix| sets_maxmemory_for_same_server(fix, limit)).map(|fix| &fix.id));
             let is_made = |id: &&FindingId| {
@@ -209,17 +208,22 @@ impl EditSearch {
         incomplete
     }
 
-    /// Tries the next candidate edits for the remaining fixes. Returns false if there are none.
-    fn try_next_fix_edits(
+    /// Builds the next candidate edit of each remaining fix, and returns the texts with all of them.
+    fn build_next_fix_edits(
         &mut self,
-        prover: &EditVerifier,
-        progress: &mut VerifiedEdits,
+        progress: &VerifiedEdits,
         release_index: usize,
         sources: &ReleaseSources,
-    ) -> bool {
+    ) -> (EditedTexts, Vec<(FindingId, HelmEditAttempt)>) {
         let (mut drafts, mut tried) = (progress.drafts.clone(), Vec::<(FindingId, HelmEditAttempt)>::new());
         for fix in list_fixes_for_current_findings(progress, release_index) {
             if tried.iter().any(|(id, _)| *id == fix.id) || (self.tries_edits_one_at_a_time && !tried.is_empty()) {
+                continue;
+            }
+            if let Some(Some(state)) = progress.releases.get(&release_index)
+                && let Err(failure) = state.proof.before.verify_chart_is_real(Some(&fix.id.workload))
+            {
+                self.record_refusal_and_advance(&fix.id, failure.into(), Vec::new());
                 continue;
             }
             while let Some(attempt) = self
@@ -235,6 +239,18 @@ impl EditSearch {
                 self.record_refusal_and_advance(&fix.id, reason, values);
             }
         }
+        (drafts, tried)
+    }
+
+    /// Tries the next candidate edits for the remaining fixes. Returns false if there are none.
+    fn try_next_fix_edits(
+        &mut self,
+        prover: &EditVerifier,
+        progress: &mut VerifiedEdits,
+        release_index: usize,
+        sources: &ReleaseSources,
+    ) -> bool {
+        let (drafts, tried) = self.build_next_fix_edits(progress, release_index, sources);
         let Some((_, first)) = tried.first() else { return false };
         let findings: Vec<FindingId> = tried.iter().map(|(id, _)| id.clone()).collect();
         let result = if drafts == progress.drafts {
@@ -302,6 +318,17 @@ impl EditSearch {
             self.refusals.insert(id.clone(), RefusedEdit { reason, values });
         }
     }
+}
+
+fn find_ignored_directive(
+    edits: &[HelmValueEdit],
+    container: &RenderedContainer,
+    merged_values: &Value,
+) -> Option<UnwritableReason> {
+    edits.iter().find_map(|edit| match edit {
+        HelmValueEdit::Directive(edit) => container.find_ignored_directive(merged_values, &edit.name),
+        _ => None,
+    })
 }
 
 fn sets_maxmemory_for_same_server(fix: &RenderedFix, limit_fix: &RenderedFix) -> bool {

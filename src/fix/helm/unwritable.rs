@@ -27,11 +27,12 @@ pub(super) enum UnwritableReason {
     IgnoredSize(String, String),
     #[error("the chart ignores your value `{0}`; move its directives to `{1}`")]
     IgnoredDirectives(String, String),
+    #[error("no value of the chart sets it")]
+    NoKey,
     #[error(
-        "the memory limit is a preset of the chart that stands in, and yours may have another or none; set `resources` in \
-         the values, or give --charts the release's own version"
+        "the release's own values are in no file that can be edited, and the chart's defaults serve other limits too"
     )]
-    AssumedPreset,
+    NoOwnFile,
     #[error("the chart takes the annotation only for its Pods, which restarts them; pass --unsafe")]
     RestartsPods,
     #[error("a new memory limit and its maxmemory are only written together")]
@@ -71,7 +72,10 @@ pub(super) enum UnwritableReason {
 impl UnwritableReason {
     /// Returns true if the owner's values may mean another amount than the one that the fix would write.
     pub(super) fn puts_amount_in_doubt(&self) -> bool {
-        matches!(self, Self::IgnoredSize(..) | Self::IgnoredDirectives(..) | Self::AssumedPreset)
+        matches!(
+            self,
+            Self::IgnoredSize(..) | Self::IgnoredDirectives(..) | Self::Disproved(VerificationFailure::StandIn(..))
+        )
     }
 
     pub(super) fn only_waits_for_another_change(&self) -> bool {

@@ -45,7 +45,7 @@ pub(super) fn replace_users_directive_line(release_values: &Value, edits: &[Helm
     let mut assignments = Vec::new();
     for (at, node) in list_values_breadth_first(release_values, &Pointer::root()) {
         if let Some(text) = node.as_str().filter(|text| text.lines().any(|line| line.starts_with(&start))) {
-            assignments.push((at, replace_or_add_directive_line(text, edit).into()));
+            assignments.push((at, replace_or_add_directive_line(text, &edit.name, &edit.value).into()));
         }
     }
     if assignments.len() == 1 { assignments.pop() } else { None }
@@ -58,7 +58,9 @@ fn set_directive_in_value(written: Option<&Value>, edit: &DirectiveEdit) -> Opti
         DirectiveForm::Line { default_lines } => {
             let defaults: String = default_lines.iter().flat_map(|line| [*line, "\n"]).collect();
             let text = written.map_or(Some(""), Value::as_str)?;
-            return Some(replace_or_add_directive_line(if text.is_empty() { &defaults } else { text }, edit).into());
+            return Some(
+                replace_or_add_directive_line(if text.is_empty() { &defaults } else { text }, name, value).into(),
+            );
         }
         DirectiveForm::Items(items) => items.clone(),
     };
@@ -76,8 +78,8 @@ fn set_directive_in_value(written: Option<&Value>, edit: &DirectiveEdit) -> Opti
 
 /// Replaces a directive's value in a redis.conf text, or adds its line. The text ends with a line break, so that it is
 /// written as a block scalar.
-fn replace_or_add_directive_line(text: &str, DirectiveEdit { name, value, .. }: &DirectiveEdit) -> String {
-    let old = text.lines().rev().find_map(|line| line.trim().strip_prefix(name.as_str())?.strip_prefix(' '));
+pub(super) fn replace_or_add_directive_line(text: &str, name: &str, value: &str) -> String {
+    let old = text.lines().rev().find_map(|line| line.trim().strip_prefix(name)?.strip_prefix(' '));
     let replaced = old.and_then(|old| replace_directive_value(text, None, name, (old.trim(), value)));
     replaced.unwrap_or_else(|| append_line(text, &format!("{name} {value}")))
 }

@@ -218,6 +218,17 @@ pub(super) enum ValuePlacement {
 /// All values of a release. A later layer overrides an earlier one.
 pub(super) struct LayeredValues {
     layers: Vec<ValuesLayer>,
+    /// True if no file installs the chart. An edit of its defaults is then verified with the defaults alone too.
+    is_standalone: bool,
+}
+
+/// The place for a memory limit, and for the request and the directives that follow from it.
+#[derive(Clone, Copy, Default)]
+pub(super) struct SizePlace {
+    /// The index of the document among those of all layers. No earlier one is used, since another limit applies there.
+    document: Option<usize>,
+    /// True if the limit may come from values that are in no document, such as `--set`.
+    bars_defaults: bool,
 }
 
 impl LayeredValues {
@@ -226,7 +237,51 @@ impl LayeredValues {
         release: &HelmRelease,
         sources: &[ValuesSource],
     ) -> Self {
-        Self { layers: sources.iter().map(|source| ValuesLayer::from_values_source(files, source, release)).collect() }
+        let layers = sources.iter().map(|source| ValuesLayer::from_values_source(files, source, release)).collect();
+        Self { layers, is_standalone: release.is_standalone_chart() }
+    }
+
+    pub(super) fn has_own_document(&self) -> bool {
+        self.list_documents().any(|(layer, _)| layer.kind != ValuesKind::Defaults)
+    }
+
+    fn list_documents(&self) -> impl Iterator<Item = (&ValuesLayer, &ValuesDocument)> {
+        self.layers.iter().flat_map(|layer| layer.documents.iter().map(move |document| (layer, document)))
+    }
+
+    /// Chooses the document that sets the limit at one of `limit_keys`. If the limit changes, or no key is known, it
+    /// chooses the release's own document.
+    pub(super) fn find_place_for_size(
+        &self,
+        drafts: &EditedTexts,
+        limit_keys: &[Pointer],
+        sets_limit: bool,
+    ) -> SizePlace {
+        let has_limit = |values: &Value| limit_keys.iter().any(|key| find_non_null_value(values, key).is_some());
+        let needs_own = sets_limit || limit_keys.is_empty();
+        let mut bars_defaults = false;
+        for layer in self.layers.iter().filter(|layer| layer.kind != ValuesKind::Defaults && layer.documents.is_empty())
+        {
+            bars_defaults |= has_limit(&layer.value) || (needs_own && !self.is_standalone && !layer.value.is_null());
+        }
+        let (mut with_limit, mut own) = (None, None);
+        for (index, (layer, document)) in self.list_documents().enumerate() {
+            let values = document.values_with_edits(drafts);
+            if has_limit(&values) {
+                with_limit = Some(index);
+            }
+            if layer.kind != ValuesKind::Defaults {
+                let is_fit = document.file.read_only_reason.is_none() && !layer.has_values_removed_by_patch();
+                let is_for_secrets = document
+                    .file
+                    .canonical_path
+                    .file_name()
+                    .is_some_and(|name| name.to_string_lossy().contains("secret"));
+                own = own.max(Some((is_fit, !is_for_secrets, !values.is_null(), index)));
+            }
+        }
+        let own = own.map(|(.., index)| index);
+        SizePlace { document: if needs_own || bars_defaults { own.max(with_limit) } else { with_limit }, bars_defaults }
     }
 
     pub(super) fn reads_file(&self, file: &Path) -> bool {
@@ -278,12 +333,19 @@ impl LayeredValues {
         leaves: &[ValueAssignment],
         placement: ValuePlacement,
         may_edit_defaults: bool,
+        size: SizePlace,
     ) -> Result<(EditedTexts, Option<Arc<str>>), UnwritableReason> {
-        let layers = self.layers.iter().filter(|layer| {
-            (may_edit_defaults || layer.kind != ValuesKind::Defaults) && !layer.has_values_removed_by_patch()
-        });
-        let sites: Vec<(&ValuesDocument, Value)> =
-            layers.flat_map(|layer| &layer.documents).map(|site| (site, site.values_with_edits(drafts))).collect();
+        let mut sites: Vec<(&ValuesDocument, Value)> = Vec::new();
+        let mut beside_limit = None;
+        for (index, (layer, site)) in self.list_documents().enumerate().skip(size.document.unwrap_or(0)) {
+            let is_barred = layer.kind == ValuesKind::Defaults && (!may_edit_defaults || size.bars_defaults);
+            if !is_barred && !layer.has_values_removed_by_patch() {
+                if size.document == Some(index) {
+                    beside_limit = Some(sites.len());
+                }
+                sites.push((site, site.values_with_edits(drafts)));
+            }
+        }
         let mut by_site: BTreeMap<usize, Vec<ValueAssignment>> = BTreeMap::new();
         for (at, value) in leaves {
             let mut set_layers = self.layers.iter().filter(|layer| layer.kind == ValuesKind::Set);
@@ -292,14 +354,22 @@ impl LayeredValues {
             }
             // Skip the documents before the last one that sets this value, because that one would override them.
             let first = sites.iter().rposition(|(_, values)| find_non_null_value(values, at).is_some()).unwrap_or(0);
-            let chosen = sites.iter().enumerate().skip(first).max_by_key(|(_, (site, values))| {
+            let chosen = sites.iter().enumerate().skip(first).max_by_key(|(index, (site, values))| {
                 let known = at.ancestors().filter(|above| find_non_null_value(values, above).is_some()).count();
                 (
                     site.file.read_only_reason.is_none(),
-                    if matches!(placement, ValuePlacement::Last) { 0 } else { known },
+                    if matches!(placement, ValuePlacement::Last) {
+                        (false, 0)
+                    } else {
+                        (beside_limit == Some(*index), known)
+                    },
                 )
             });
-            let (index, _) = chosen.ok_or(UnwritableReason::NoFile)?;
+            let (index, _) = chosen.ok_or(if size.bars_defaults {
+                UnwritableReason::NoOwnFile
+            } else {
+                UnwritableReason::NoFile
+            })?;
             by_site.entry(index).or_default().push((at.clone(), value.clone()));
         }
         let (mut drafts, mut name) = (drafts.clone(), None);

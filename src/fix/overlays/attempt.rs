@@ -315,7 +315,7 @@ fn find_object_named_in_error(disproof: &VerificationFailure) -> &ObjectRef {
         VerificationFailure::Object(name)
         | VerificationFailure::Maxmemory(name)
         | VerificationFailure::Refused(name) => name,
-        VerificationFailure::Place(name, _) => name,
+        VerificationFailure::Place(name, _) | VerificationFailure::StandIn(name, _) => name,
         VerificationFailure::NewFinding(finding) | VerificationFailure::FindingStays(finding) => &finding.workload,
     }
 }

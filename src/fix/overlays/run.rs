@@ -151,7 +151,8 @@ fn build_patch_to_paste(subject: &OverlayToFix, changed: &ObjectWithPlannedChang
         return None;
     }
     if subject.is_object_from_helm_chart(changed)
-        && changed.differences.iter().any(FieldDifference::needs_patch_repeating_whole_value)
+        && (changed.differences.iter().any(FieldDifference::needs_patch_repeating_whole_value)
+            || subject.fixes.proof.before.verify_chart_is_real(Some(&changed.name)).is_err())
     {
         return None;
     }

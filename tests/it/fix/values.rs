@@ -84,7 +84,7 @@ fn a_release_gets_values_and_keeps_the_rest_of_its_preset() {
 fn nothing_is_derived_from_the_preset_of_another_version() {
     let file = release("redis", "").replace("20.3.0", "17.3.7");
     let Some(out) = fixes("fix::nothing_is_derived_from_the_preset", &[("redis.yaml", &file)]) else { return };
-    assert!(out.contains("Nothing was fixed.") && out.contains("preset"), "{out}");
+    assert!(out.contains("Nothing was fixed.") && out.contains("20.3.0"), "{out}");
 }
 
 #[test]

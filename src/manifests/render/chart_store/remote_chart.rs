@@ -55,6 +55,17 @@ impl RemoteChart {
         self.repository.contains("@sha256:")
     }
 
+    /// Tells the user how to let Plimsoll render this very chart.
+    pub(crate) fn describe_way_to_get_it(&self) -> &'static str {
+        if self.source_object_name_if_absent_from_manifests().is_some() {
+            "Add the definition of the chart's repository to the files, and pass --allow-download"
+        } else if VersionRange::parse(&self.version).is_none() && !self.has_digest() {
+            "Name a version in the release, and pass --allow-download"
+        } else {
+            "Pass --allow-download, or give --charts the release's own chart and version"
+        }
+    }
+
     /// Returns true if the chart's address names one of `publishers`, either in the host or as a folder of a mirror.
     pub(crate) fn address_names_any_of_publishers(&self, publishers: &[String]) -> bool {
         let address = format!("{}/{}", self.repository, self.name);

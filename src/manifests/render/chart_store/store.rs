@@ -117,7 +117,9 @@ impl ChartStore {
         &self,
         requested: &RemoteChart,
     ) -> Option<ChosenChart> {
-        let range = VersionRange::parse(&requested.version);
+        // A digest alone names one chart, and not the newest.
+        let is_only_digest = requested.has_digest() && requested.version.is_empty();
+        let range = if is_only_digest { None } else { VersionRange::parse(&requested.version) };
         let is_allowed = |chart: &StoredChart| range.as_ref().is_some_and(|range| range.allows(&chart.version));
         let mut choices = Vec::new();
         for chart in self.charts.iter().filter(|chart| chart.name == requested.chart_name()) {

@@ -105,15 +105,18 @@ impl ChartSource {
         let mut pending = vec![(self.clone(), Vec::new())];
         while let Some((source, names)) = pending.pop() {
             let Ok(chart) = source.find_or_download_and_read_chart(tools) else { continue };
-            if let Some(text) =
-                source.as_remote().and_then(|remote| tools.find_or_download_chart(remote).ok()?.assumption)
+            if let Some(remote) = source.as_remote()
+                && let Some(text) = tools.find_or_download_chart(remote).ok().and_then(|pulled| pulled.assumption)
             {
                 // Any template may use the helpers of a library chart, so the assumption is not limited to one
                 // dependency.
                 let dependency = if chart.is_library { Vec::new() } else { names.clone() };
                 assumptions.push(RenderAssumption {
                     dependency_names: dependency,
-                    ..RenderAssumption::that_substitute_chart_renders_the_same(text)
+                    ..RenderAssumption::that_substitute_chart_renders_the_same(
+                        text,
+                        Some(remote.describe_way_to_get_it()),
+                    )
                 });
             }
             if !visited.insert(chart.folder.canonical.clone()) {

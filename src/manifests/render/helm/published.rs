@@ -7,6 +7,7 @@ use super::public_charts::is_third_party_chart;
 use crate::manifests::assumption::RenderAssumption;
 use crate::manifests::render::chart_store::remote_chart::RemoteChart;
 use crate::manifests::render::chart_store::store::{ChartMatchQuality, list_publishers_from_chart_yaml_urls};
+use crate::manifests::render::chart_store::version::{VersionRange, parse_version};
 use crate::manifests::render::gitops::release::DeclaredRelease;
 use crate::manifests::render::options::RenderOptions;
 use crate::manifests::render::sources::bundled::is_public_chart_with_redis;
@@ -39,12 +40,22 @@ pub(crate) fn replace_unavailable_remote_chart_with_its_source(
         remote.format_name_and_version()
     };
     let text = format!("that chart {title} renders like its source in this repository");
+    let way =
+        if is_requested_version_and_publisher(&fields, remote) { None } else { Some(remote.describe_way_to_get_it()) };
     invocation
         .caveats
         .substitute_chart_assumptions
-        .push(RenderAssumption::that_substitute_chart_renders_the_same(text));
+        .push(RenderAssumption::that_substitute_chart_renders_the_same(text, way));
     invocation.chart = ChartSource::Local(chart.clone());
     release.chart = Some(invocation.chart.clone());
+}
+
+/// Returns true if a chart has a version that `remote` accepts, and names no other publisher.
+fn is_requested_version_and_publisher(chart_yaml: &YamlLayer, remote: &RemoteChart) -> bool {
+    let version = parse_version(&chart_yaml.scalar_text_at("version"));
+    let publishers = list_publishers_from_chart_yaml_urls(chart_yaml);
+    VersionRange::parse(&remote.version).zip(version).is_some_and(|(range, version)| range.allows(&version))
+        && (publishers.is_empty() || remote.address_names_any_of_publishers(&publishers))
 }
 
 /// Returns true if `chart` is the source of the published chart `remote`, rather than a wrapper of it or an unrelated

@@ -147,6 +147,11 @@ impl HelmRelease {
         }
     }
 
+    /// Returns true for a chart that is rendered by itself, and not for a file that installs it.
+    pub(crate) fn is_standalone_chart(&self) -> bool {
+        self.title == STANDALONE_CHART_TITLE
+    }
+
     pub(crate) fn is_source_of_rendering(&self, set: &ManifestSet) -> bool {
         self.origin.as_ref().zip(set.origin()).is_some_and(|(own, other)| Arc::ptr_eq(own, other))
     }
@@ -294,7 +299,14 @@ impl HelmReleases {
         let is_in_vendor_folder = name.iter().any(|folder| VENDOR_FOLDERS.iter().any(|vendor| folder == *vendor));
         let is_stored = self.vendored.iter().any(|folder| real.starts_with(folder));
         let is_download = release.in_overlay.as_ref().is_some_and(|chart| chart.has_repository);
-        !(is_subchart || is_download || is_in_vendor_folder || is_stored || chart.name == "app-template")
+        // An edit of a published chart's source does not reach the version that the release installs.
+        let is_published = !release.invocation.caveats.substitute_chart_assumptions.is_empty();
+        !(is_subchart
+            || is_download
+            || is_published
+            || is_in_vendor_folder
+            || is_stored
+            || chart.name == "app-template")
     }
 
     /// Adds the releases that a script might install from the repository's charts: one for each values file beside a
