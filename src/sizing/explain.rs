@@ -106,7 +106,7 @@ fn list_peak_memory_summands_with_reasons(sizes: &RecommendedSizes) -> Vec<(&'st
     ];
     if load.profile.reserves_for_full_fork_and_limits_buffers() {
         let reason = if beside.fork > 0 { "a fork that copies every page" } else { "fragmentation and buffers" };
-        terms.push(("+ reserve", beside.fork + beside.replica_buffer, format!("resilient's room for {reason}")));
+        terms.push(("+ reserve", beside.fork + beside.replica_buffer, format!("room for {reason}")));
         terms.push(("= peak", sizes.peak, String::new()));
         return terms;
     }

@@ -48,7 +48,7 @@ fn complex_start_scripts_get_a_maxmemory_fix_that_states_its_assumptions() {
         let report = run(&["check"], &manifests);
         let [finding] = findings_of(&report, "maxmemory-missing")[..] else { panic!("{name}: {report:#}") };
         assert_eq!(finding["action"], "mutate", "{name}: {finding:#}");
-        assert!(finding["fix"]["patches"].to_string().contains("384mb"), "{name}: {finding:#}");
+        assert!(finding["fix"]["patches"].to_string().contains("238mb"), "{name}: {finding:#}");
         let said = format!("{} {}", finding["message"], finding["fix"]["description"]);
         assert!(said.contains(place), "{name}: {said}");
         let assumed = run(&["inspect"], &manifests)["workloads"][0]["assumed"].to_string();
@@ -149,7 +149,7 @@ fn maxmemory_of_public_charts_matches_truth_json() {
             let finding = missing.iter().find(|finding| finding["workload"]["name"] == workload);
             let patches =
                 finding.filter(|finding| finding["action"] == "mutate").map(|finding| &finding["fix"]["patches"]);
-            let is_given = patches.is_some_and(|patches| patches.to_string().contains("384mb"));
+            let is_given = patches.is_some_and(|patches| patches.to_string().contains("238mb"));
             assert_eq!(truth["should_get_maxmemory"], is_given, "{name}: {workload}: {finding:#?}");
             if truth["maxmemory_bytes"].as_u64().is_some_and(|bytes| bytes > 0) {
                 let model = models["workloads"].as_array().unwrap().iter().find(|model| model["name"] == workload);

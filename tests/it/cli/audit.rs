@@ -18,7 +18,7 @@ fn all_namespaces_flag_overrides_namespace_flag_for_a_dump() {
     let audit = |more: &[&str]| plimsoll(&[&["audit", "--from-dump", "tests/fixtures/stored"], more].concat()).out;
     assert!(!audit(&["-n", "elsewhere"]).contains("StatefulSet shop/cart"));
     assert_eq!(audit(&["-n", "elsewhere", "-A"]), audit(&["-A"]));
-    assert!(audit(&["-A"]).contains("could be enforced without a denial: shop"));
+    assert!(audit(&["-A"]).contains("would meet denials if enforced: shop (1 workload)"));
 }
 
 #[test]
@@ -85,5 +85,9 @@ fn adoptable_rules_match_the_rules_patched_after_adoption() {
     let before = piped(&audit, json!([range, set]).to_string()).json();
     set["metadata"]["annotations"] = json!({"plimsoll.dev/adopt": "true"});
     let adopted = piped(&audit, json!([range, set]).to_string()).json();
-    assert_eq!(before["adoptable"][0]["rules"], adopted["rollouts"][0]["patched"]);
+    let anyway = before["rollouts"][0]["patched"].as_array().unwrap();
+    let mut gained = adopted["rollouts"][0]["patched"].as_array().unwrap().clone();
+    gained.retain(|rule| !anyway.contains(rule));
+    assert!(!gained.is_empty(), "{adopted}");
+    assert_eq!(before["adoptable"][0]["rules"], json!(gained));
 }

@@ -55,7 +55,7 @@ fn snapshot_oom_write_rate_is_shown_by_check_inspect_and_size() {
     assert_eq!(models["workloads"][0]["snapshots"], slowed);
     let fixed = read("saves-by-default").replace("--requirepass", "--maxmemory, 384mb, --requirepass");
     assert_has(&piped(&["check", "-", "-o", "html"], fixed).out, FACT);
-    let sizes = plimsoll(&["size", "--data", "768Mi", "--growth", "0"]).out;
+    let sizes = plimsoll(&["size", "--data", "768Mi", "--growth", "0", "--profile", "production"]).out;
     assert_has(&sizes, FACT);
     assert_has(&sizes, "Fragmentation is not counted");
     assert!(!plimsoll(&["inspect", &path("subscriber-buffer")]).out.contains("a save "), "nothing forks");
@@ -102,7 +102,7 @@ fn burst_finding_fails_a_run() {
         assert_eq!(answer.code, 12, "{gate:?}: {}", answer.out);
         assert_has(&answer.out, "a slow subscriber can kill it");
     }
-    let junit = piped(&["check", "-", "--policy", &policy, "-o", "junit"], fixed);
+    let junit = piped(&["check", "-", "--policy", &policy, "--threshold=low", "-o", "junit"], fixed);
     assert_has(&junit.out, "<failure");
 }
 

@@ -3,7 +3,7 @@
 use crate::support::command::Answer;
 use crate::support::repository::{REDIS, Repository, answer};
 
-const DETAILS: [&str; 3] = ["webhook: fixes", "^^^", "0.75 of the limit"];
+const DETAILS: [&str; 3] = ["webhook: fixes", "^^^", "needs no room for snapshots"];
 const COST: &str = "(its maxmemory-policy then evicts any key: queues can lose jobs)";
 
 fn unbounded() -> Repository {
@@ -24,7 +24,7 @@ fn brief_finding_shows_rule_location_effect_and_fix() {
 Deployment shop/cache
   high    maxmemory-missing  redis.yaml:10:11
           container redis runs a Redis server without maxmemory; it can be OOMKilled as its data grows
-          fix (safe): add `--maxmemory 192mb` to args (its maxmemory-policy then evicts any key: queues can lose jobs)
+          fix (safe): add `--maxmemory 152mb` to args (its maxmemory-policy then evicts any key: queues can lose jobs)
   high    memory-request-below-limit  redis.yaml:14:42
           container redis: memory request 128Mi is below the limit 256Mi; a full node can evict its Pod
           fix (safe): raise the request to the limit (128Mi more to schedule)
@@ -56,7 +56,10 @@ fn non_text_formats_keep_the_detailed_messages() {
     let repository = unbounded();
     for format in ["json", "sarif", "csv", "junit", "github"] {
         let out = repository.check(&format!(". -o {format}")).out;
-        assert!(out.contains("0.75 of the limit") && !out.contains("; it can be OOMKilled"), "{format}: {out}");
+        assert!(
+            out.contains("needs no room for snapshots") && !out.contains("; it can be OOMKilled"),
+            "{format}: {out}"
+        );
     }
 }
 
@@ -72,7 +75,7 @@ fn brief_audit_does_not_label_a_first_maxmemory_safe() {
     let repository = unbounded();
     let out = shell(&repository, "plimsoll audit --from-dump redis.yaml").out;
     assert!(out.contains("maxmemory-missing  /spec/template/spec/containers/0\n"), "{out}");
-    assert!(out.contains(&format!("to fix it: add `--maxmemory 192mb` to args {COST} (restarts its Pods)\n")), "{out}");
+    assert!(out.contains(&format!("to fix it: add `--maxmemory 152mb` to args {COST} (restarts its Pods)\n")), "{out}");
     let out = shell(&repository, "plimsoll audit --from-dump redis.yaml --details").out;
     assert!(out.contains("webhook: fixes on create"), "{out}");
 }
@@ -106,7 +109,7 @@ fn replica_with_the_same_finding_gets_a_one_line_fix() {
     let replica = master.replace("master", "replica").replace("256Mi", "512Mi");
     let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(".").out;
     assert!(
-        out.contains(&format!("replica.yaml:10:11; fix (safe): add `--maxmemory 384mb` to args {COST}\n")),
+        out.contains(&format!("replica.yaml:10:11; fix (safe): add `--maxmemory 238mb` to args {COST}\n")),
         "{out}"
     );
 }

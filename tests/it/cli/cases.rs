@@ -117,7 +117,7 @@ fn duplicate_keys_and_merge_conflicts_are_not_misdiagnosed() {
 #[test]
 fn two_objects_of_one_name_in_a_folder_are_both_judged() {
     let answer = run("check", "yaml/same-name-one-folder");
-    says(&answer, &["a-dev.yaml:2:1: Deployment cart is defined again at", "2 Redis workloads in 2 objects: 3 high"]);
+    says(&answer, &["a-dev.yaml:2:1: Deployment cart is defined again at", "2 Redis workloads in 2 objects: 5 high"]);
     is_silent_on(&answer, &["unreadable"]);
 }
 
@@ -193,7 +193,7 @@ fn missing_config_map_key_is_reported_and_binary_data_is_read() {
 
 #[test]
 fn messages_on_unseen_services_and_volumes_do_not_claim_absence() {
-    let service = run("check", "messages/service-not-among-files.yaml");
+    let service = plimsoll(&["check", "--all", "tests/fixtures/cases/messages/service-not-among-files.yaml"]);
     says(&service, &["low     governing-service-missing", "Service redis, which is not among the files given"]);
     is_silent_on(&service, &["not in the namespace", "high"]);
     let production = ["check", "--profile", "production", "tests/fixtures/cases/messages/service-not-among-files.yaml"];
@@ -232,7 +232,7 @@ fn start_commands_from_incidents_are_modelled_correctly() {
     let replaced = run("check", "incidents/stack-args-replace-start.yaml");
     says(&replaced, &["the image's start script, which `args` replace (it takes options from REDIS_ARGS)"]);
     is_silent_on(&replaced, &["maxmemory-missing", "maxmemory-above-ratio"]);
-    says(&run("check", "incidents/stack-without-maxmemory.yaml"), &["add `--maxmemory 3072mb` to env REDIS_ARGS"]);
+    says(&run("check", "incidents/stack-without-maxmemory.yaml"), &["add `--maxmemory 1944mb` to env REDIS_ARGS"]);
     for case in ["incidents/script-hands-on-parameters.yaml", "incidents/shell-splits-variable.yaml"] {
         says(&run("inspect", case), &["maxmemory       700mb"]);
         is_silent_on(&run("check", case), &["config-not-accepted", "cannot determine"]);

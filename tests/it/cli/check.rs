@@ -143,8 +143,9 @@ fn exit_codes_follow_the_highest_finding_and_the_threshold() {
     unnamed["spec"]["serviceName"] = json!("");
     exits(&check(from_ref(&unnamed), &[]), 13); // No governing Service: medium for a standalone server.
     exits(&check(from_ref(&unnamed), &["--threshold", "high"]), 0);
-    exits(&check(from_ref(&good), &[]), 12); // It may be in another file.
-    exits(&check(from_ref(&good), &["--no-exit-codes", "--strict", "--require-workloads"]), 0);
+    exits(&check(from_ref(&good), &[]), 0); // Low: it may be in another file.
+    exits(&check(from_ref(&good), &["--threshold", "low"]), 12);
+    exits(&check(from_ref(&unnamed), &["--no-exit-codes", "--strict", "--require-workloads"]), 0);
     exits(&check(&[unbounded("a").build(), service], &[]), 14);
     let info = [good, service_with_address("a")];
     exits(&check(&info, &[]), 0);
@@ -234,9 +235,9 @@ fn unapplied_policies_are_reported() {
     let object = good("a").namespace("shop").build();
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
     let unknown = check_by_any_policy(from_ref(&object), &["-o", "json", "--policy", policy]);
-    assert_eq!(finding(&unknown, "governing-service-missing")["action"], "warn", "as baseline has it");
+    assert_eq!(finding(&unknown, "governing-service-missing")["action"], "warn", "as bounded has it");
     let said =
-        "policy gold selects namespaces by label, but those of shop are not known here, so policy baseline applies";
+        "policy gold selects namespaces by label, but those of shop are not known here, so policy bounded applies";
     assert!(unknown.err.contains(said), "{}", unknown.err);
     let manifest = folder.path().join("set.yaml");
     fs::write(&manifest, stream(from_ref(&object))).unwrap();
@@ -265,9 +266,9 @@ fn profiles_and_policies_choose_the_action() {
         finding(&answer, rule)["action"].as_str().unwrap().to_owned()
     };
     let action = |arguments: &[&str]| action_on("maxmemory-above-ratio", arguments);
-    assert_eq!(action(&[]), "warn");
-    assert_eq!(action(&["--profile", "production"]), "deny");
-    assert_eq!(action(&["--profile", "production", "--mode", "observe"]), "audit");
+    assert_eq!(action(&[]), "deny");
+    assert_eq!(action(&["--profile", "baseline"]), "warn");
+    assert_eq!(action(&["--mode", "observe"]), "audit");
     let capped = action_on("governing-service-missing", &["--profile", "production"]);
     assert_eq!(capped, "warn", "admission denies nothing by this rule");
     let answer =

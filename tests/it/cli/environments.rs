@@ -76,8 +76,8 @@ fn an_overlay_is_judged_and_fixed_without_its_plugin_for_secrets() {
         "{}",
         checked.err
     );
-    answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]));
-    assert!(std::fs::read_to_string(repository.root().join("cache.yaml")).unwrap().contains("192mb"));
+    answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", ".", "--new"]));
+    assert!(std::fs::read_to_string(repository.root().join("cache.yaml")).unwrap().contains("152mb"));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use crate::support::command::plimsoll;
 use crate::support::repository::Repository;
 use crate::support::statefulset::statefulset;
 
-const AUDIT: &str = "audit -A --from-dump tests/fixtures/readme/cluster.yaml";
+const AUDIT: &str = "audit --from-dump tests/fixtures/readme/cluster.yaml -A";
 
 fn audit(options: &str) -> String {
     plimsoll(&format!("{AUDIT} {options}").split_whitespace().collect::<Vec<_>>()).out

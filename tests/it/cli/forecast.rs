@@ -103,7 +103,7 @@ fn html_for_manifests_forecasts_fixes_on_create_and_added_memory() {
     assert_eq!(report["namespaces"], json!([added]));
     let page = check("html").out;
     assert!(page.contains("<strong>2.3 GiB</strong> more memory is requested"), "{page}");
-    assert!(page.contains("<strong>3 findings</strong>: fixed when the workload is created"), "{page}");
+    assert!(page.contains("<strong>2 findings</strong>: fixed when the workload is created"), "{page}");
     assert!(!page.contains(FIXED));
 }
 

@@ -48,8 +48,8 @@ fn the_settings_suppress_a_rule_everywhere_or_in_some_paths() {
 
     repository.write("plimsoll.toml", &format!("{ENTRY}paths = ['a']\n"));
     assert_eq!(counted(&repository), ["b"]);
-    answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]));
-    assert_eq!(fs::read_to_string(repository.root().join("a/redis.yaml")).unwrap(), first);
+    answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", ".", "--new"]));
+    assert!(fs::read_to_string(repository.root().join("a/redis.yaml")).unwrap().contains("requests: {memory: 64Mi}"));
     assert!(!fs::read_to_string(repository.root().join("b/redis.yaml")).unwrap().contains("64Mi"));
 }
 

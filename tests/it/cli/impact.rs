@@ -36,7 +36,7 @@ fn workload<'a>(json: &'a Value, name: &str) -> &'a Value {
 #[test]
 fn impact_lists_denials_rollout_patches_and_added_memory() {
     let answer = impact(&[&policy(), MANIFESTS, "--old", "none"]);
-    assert_eq!((answer.code, answer.err.as_str()), (0, "plimsoll: using --profile baseline (the defaults)\n"));
+    assert_eq!((answer.code, answer.err.as_str()), (0, "plimsoll: using --profile bounded (the defaults)\n"));
     insta::assert_snapshot!("impact", answer.out.replace(&policy(), POLICY));
     let json = impact(&[&policy(), MANIFESTS, "--old", "none", "-o", "json"]).json();
     conforms(&json, "impact.schema.json");
@@ -94,11 +94,11 @@ fn impact_counts_existing_servers_that_get_a_maxmemory() {
 }
 
 #[test]
-fn the_old_policy_is_baseline_and_the_same_policy_changes_nothing() {
+fn the_old_policy_is_bounded_and_the_same_policy_changes_nothing() {
     let json = impact(&[&policy(), MANIFESTS, "-o", "json"]).json();
-    assert_eq!(json["old"], "profile baseline");
+    assert_eq!(json["old"], "profile bounded");
     let changes = workload(&json, "cart")["changes"].to_string();
-    assert!(changes.starts_with('[') && !changes.contains("/resources"), "baseline raises the request too: {changes}");
+    assert!(changes.starts_with('[') && !changes.contains("/resources"), "bounded raises the request too: {changes}");
     assert_eq!(json["namespaces"][0]["added_bytes"], 0);
     let same = impact(&[&policy(), MANIFESTS, "--old", &policy()]);
     assert!(same.out.contains("\n2 workloads: as before\n") && !same.out.contains("StatefulSet"), "{}", same.out);

@@ -28,10 +28,10 @@ fn fix_edits_the_folder_only_where_settings_apply() {
     let repository = unbounded();
     let refused = at_terminal(&repository, "fix", b"");
     assert!(refused.code == 2 && refused.text.contains("`plimsoll fix .`"), "{}", refused.text);
-    assert!(at_terminal(&repository, "fix --diff", b"").text.contains("192mb"));
+    assert!(at_terminal(&repository, "fix --new --diff", b"").text.contains("152mb"));
     assert_eq!(repository.places(".", RULE).len(), 1);
 
-    repository.write("plimsoll.toml", "profile = 'baseline'\n");
-    assert_eq!(at_terminal(&repository, "fix", b"").code, 0);
+    repository.write("plimsoll.toml", "");
+    assert_eq!(at_terminal(&repository, "fix --new", b"").code, 0);
     assert!(repository.places(".", RULE).is_empty());
 }

@@ -143,7 +143,8 @@ fn mild_cpu_limit_and_probe_delay_findings_have_low_severity() {
 }
 
 #[test]
-fn data_loss_findings_are_low_for_caches_but_production_still_denies() {
+fn data_loss_findings_are_low_for_caches_under_baseline_but_production_still_denies() {
+    let severities = |input: &str, rule| read(input, &["--profile", "baseline"], rule, "severity");
     let kept = set("cart", 1, "args: [--appendonly, 'yes']");
     let cache = kept.replace("args: [", "args: [--maxmemory-policy, allkeys-lru, ");
     assert_eq!(severities(&kept, "storage-ephemeral"), ["high"]);
@@ -176,7 +177,8 @@ fn a_low_finding_is_shown_when_it_decides_the_exit_code() {
     let input = set("watch", 3, SENTINEL);
     let others =
         "namespace: shop, annotations: {plimsoll.dev/ignore: 'pdb-missing, spread-missing, sentinel-identity-lost'}";
-    let (worse, alone) = (check(&input, &[]), check(&input.replace("namespace: shop", others), &[]));
+    let low = ["--threshold", "low"];
+    let (worse, alone) = (check(&input, &low), check(&input.replace("namespace: shop", others), &low));
     assert_eq!((worse.code, count_shown(&worse, "memory-request-missing")), (13, 0), "{}", worse.out);
     assert_eq!((alone.code, count_shown(&alone, "memory-request-missing")), (12, 1), "{}", alone.out);
     assert_eq!(count_shown(&check(&input, &["--fail-on", "warn"]), "memory-request-missing"), 1);

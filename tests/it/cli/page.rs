@@ -160,7 +160,10 @@ fn the_page_groups_and_filters_by_team_and_namespace() {
     let open = |fragment| browser.open(folder.path(), &page, fragment);
     let dom = open("");
     assert_eq!(outline(&dom), ["payments", "cart", "ledger", "search", "zebra", "(none)", "wombat"]);
-    assert!(dom.contains("payments <small>2 Redis, 1 will run out of memory, 2 without a password<"), "{dom}");
+    assert!(
+        dom.contains("payments <small>2 Redis, 1 will run out of memory, 2 can lose data, 2 without a password<"),
+        "{dom}"
+    );
     assert_eq!(outline(&open("#team=payments&group=namespace")), ["shop", "cart", "billing", "ledger"]);
     assert_eq!(outline(&open("#namespace=shop&group=")), ["cart", "zebra"]);
     assert_eq!(outline(&open("#team=payments&show=memory")), ["payments", "cart"]);

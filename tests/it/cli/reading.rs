@@ -65,7 +65,7 @@ fn last_duplicate_key_wins_with_a_note() {
     exits(&answer, 14);
     says(&answer, "key `app` is duplicated in this mapping; first on line 30; the last one counts");
     assert_eq!(answer.json()["summary"]["unreadable"], 0);
-    let raised = check_text(cart().replace("memory: 1Gi", "memory: 1Gi\n              memory: 1200Mi"));
+    let raised = check_text(cart().replace("memory: 1Gi", "memory: 1Gi\n              memory: 2Gi"));
     assert!(!rules(&raised).contains(&"maxmemory-above-ratio".to_owned()), "{}", raised.out);
 }
 

@@ -55,6 +55,7 @@ pub(super) const CHART: [(&str, &str); 3] = [
 #[test]
 fn each_overlay_is_judged_once_and_findings_point_at_its_files() {
     let Some(repository) = Repository::with_helm_and_kubectl("render::overlays", &BASE) else { return };
+    repository.write("base/cache.yaml", &REDIS.replace("192mb", "152mb"));
     let overlay = |name: &str, rest: &str| {
         repository
             .write(&format!("{name}/kustomization.yaml"), &format!("namespace: {name}\nresources: [../base]\n{rest}"));

@@ -50,7 +50,7 @@ fn finding_shared_by_three_overlays_is_shown_once() {
     }
     for format in ["text", "markdown", "github", "gitlab"] {
         let out = repository.check(&format!(". -o {format}")).out;
-        let lines: Vec<&str> = out.lines().filter(|line| line.contains("maxmemory-above-ratio")).collect();
+        let lines: Vec<&str> = out.lines().filter(|line| line.contains("is too high for the limit")).collect();
         assert!(lines.len() == 1 && out.contains("in 3 overlays: a, b, c"), "{out}");
     }
     assert_eq!(repository.places(".", "maxmemory-above-ratio").len(), 3);

@@ -28,7 +28,7 @@ fn each_judging_command_names_its_settings_and_their_origins() {
     for command in ["check redis.yaml", "audit --from-dump redis.yaml", "fix redis.yaml --diff", "try redis.yaml"] {
         for (options, words) in [
             ("", format!("profile resilient and {ruleset} from plimsoll.toml")),
-            ("--no-config", format!("profile baseline and {ruleset} by default")),
+            ("--no-config", format!("profile bounded and {ruleset} by default")),
             ("--profile cache", format!("profile cache from the command line, and {ruleset} from plimsoll.toml")),
         ] {
             let said = repository.plimsoll(&format!("{command} {options}"));
@@ -46,7 +46,7 @@ fn the_audit_takes_the_settings_of_the_webhook() {
     let repository = Repository::new(&[("redis.yaml", &fixture("losing-queue.yaml")), ("webhook.yaml", &webhook.out)]);
     for (options, same_as, words) in [
         ("", "--profile production", "from the cluster's webhook"),
-        ("--profile baseline", "", "profile baseline from the command line"),
+        ("--profile bounded", "", "profile bounded from the command line"),
     ] {
         let beside = format!("audit {options} --from-dump redis.yaml webhook.yaml");
         assert_has(&repository.plimsoll(&beside).out, words);
@@ -124,12 +124,13 @@ fn text_and_page_count_refusals_and_servers_that_can_lose_data() {
     assert_has(&page, "<small>can lose data, no password</small>");
     assert_has(&page, "can't create it again: Flux with <code>force: true</code>");
     assert_has(&repository.plimsoll("report saved.json -n kube-system").out, "Of 10 workloads, 0 would be refused");
-    assert!(!text.contains("These settings miss"), "{text}");
-    for options in ["--no-config", "--profile baseline"] {
-        let lenient = repository.plimsoll(&format!("audit -A {options} -o text -o json=saved.json --from-dump dump"));
-        assert_has(&lenient.out, "These settings miss some servers that can lose data");
-        assert_has(&repository.plimsoll("report saved.json").out, "These settings miss");
+    let caveat = "The profile baseline misses some servers that can lose data";
+    for out in [text, repository.plimsoll("audit -A --no-config --from-dump dump").out] {
+        assert!(!out.contains(caveat), "{out}");
     }
+    let lenient = repository.plimsoll("audit -A --profile baseline -o text -o json=saved.json --from-dump dump");
+    assert_has(&lenient.out, caveat);
+    assert_has(&repository.plimsoll("report saved.json").out, caveat);
 }
 
 #[test]

@@ -20,7 +20,7 @@ fn minor_audit_findings_are_collapsed_unless_requested_or_failing() {
     let folded = piped(&["check", "-", "--policy", &policy], OPEN).out;
     assert!(folded.contains("cpu-request-low (1)") && !folded.contains("has no CPU request"), "{folded}");
     let all = piped(&["check", "-", "--policy", &policy, "--all"], OPEN).out;
-    let failing = piped(&["check", "-", "--policy", &policy], OPEN).out;
+    let failing = piped(&["check", "-", "--policy", &policy, "--threshold", "low"], OPEN).out;
     assert!(all.contains("has no CPU request") && failing.contains("has no CPU request"), "{all}{failing}");
 }
 

@@ -101,7 +101,7 @@ fn unrendered_client_charts_are_summarized_as_a_count() {
 fn the_summary_agrees_with_fix() {
     let manifest = REDIS.replacen("256Mi", "200Mi", 1);
     let Some(repository) = with_overlays("the_summary_agrees", &manifest) else { return };
-    repository.write("plimsoll.toml", "profile = \"resilient\"\n[[purpose]]\nvalue = \"cache\"\n");
+    repository.write("plimsoll.toml", "threshold = \"low\"\n[[purpose]]\nvalue = \"cache\"\n");
     repository.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n");
     repository.write("shop/templates/cache.yaml", &manifest);
     for command in ["fix .", "fix . --suggested"] {
@@ -123,9 +123,9 @@ fn the_summary_counts_what_fix_repairs_beside_test_data() {
     repository.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n");
     repository.write("shop/templates/cache.yaml", &small_step);
     let out = repository.check(".").out;
-    assert!(out.contains("`plimsoll fix .` repairs 2 findings."), "{out}");
+    assert!(out.contains("`plimsoll fix .` repairs 5 findings."), "{out}");
     let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."])).out;
-    assert!(fixed.contains("Fixed 2 findings"), "{fixed}");
+    assert!(fixed.contains("Fixed 5 findings"), "{fixed}");
     let out = repository.check(".").out;
     assert!(out.contains("fix (unsafe)") && !out.contains("` repairs "), "{out}");
 }
@@ -179,7 +179,7 @@ fn a_generated_copy_is_listed_with_its_source() {
     let repository = Repository::new(&[("release/all.yaml", &copy), ("src/cache.yaml", &source)]);
     let out = repository.check(".").out;
     assert!(out.contains("cache (src/cache.yaml), cache (release/all.yaml)") && out.contains(": 1 high"), "{out}");
-    assert!(out.contains("`plimsoll fix .` repairs 1 finding"), "{out}");
+    assert!(out.contains("`plimsoll fix .` repairs 2 findings"), "{out}");
     repository.write("release/all.yaml", &copy.replace("200Mi", "100Mi"));
     assert!(repository.check(".").out.contains(": 2 high"));
 }

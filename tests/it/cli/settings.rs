@@ -31,7 +31,7 @@ fn settings_file_sets_defaults_and_flags_override_them() {
     assert_ne!(by_profile[0], by_profile[1]);
     repository.write("plimsoll.toml", "profile = 'production'\n");
     assert_eq!(
-        [". -o json --profile baseline", ". -o json"].map(|line| repository.check(line).json()["findings"].take()),
+        [". -o json --profile bounded", ". -o json"].map(|line| repository.check(line).json()["findings"].take()),
         by_profile
     );
 }

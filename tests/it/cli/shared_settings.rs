@@ -2,8 +2,8 @@
 
 use crate::support::repository::{REDIS, Repository};
 
-const SETTINGS: &str = "profile = 'resilient'\n";
-const FLAGS: &str = "--profile resilient";
+const SETTINGS: &str = "profile = 'production'\n";
+const FLAGS: &str = "--profile production";
 
 fn with_settings(settings: &str) -> Repository {
     Repository::new(&[("redis.yaml", &REDIS.replace(", --maxmemory, 192mb", "")), ("plimsoll.toml", settings)])
@@ -12,13 +12,13 @@ fn with_settings(settings: &str) -> Repository {
 #[test]
 fn try_follows_the_profile_of_the_file() {
     for (settings, options, maxmemory) in
-        [(SETTINGS, "", "152mb"), (SETTINGS, "--no-config", "192mb"), (SETTINGS, "--profile baseline", "192mb")]
+        [(SETTINGS, "", "192mb"), (SETTINGS, "--no-config", "152mb"), (SETTINGS, "--profile bounded", "152mb")]
     {
         let out = with_settings(settings).plimsoll(&format!("try redis.yaml {options}")).out;
         assert!(out.contains(maxmemory), "{settings}{options}: {out}");
         assert!(out.lines().any(|line| line.starts_with("  plimsoll check") && line.contains(options)), "{out}");
     }
-    assert!(with_settings(SETTINGS).plimsoll("try").out.contains("(profile bounded, "));
+    assert!(with_settings(SETTINGS).plimsoll("try").out.contains("(profile bounded)"));
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn audit_follows_the_profile_of_the_file() {
     for (settings, options, same_as) in [
         (SETTINGS, "", FLAGS),
         (&format!("{SETTINGS}policy = ['gone.yaml']\n[[ignore]]\nrule = '*'\nreason = 'a'"), "", FLAGS),
-        (SETTINGS, "--profile baseline", ""),
+        (SETTINGS, "--profile bounded", ""),
         (SETTINGS, "--no-config", ""),
         ("no TOML", "", ""),
     ] {
@@ -41,7 +41,7 @@ fn audit_follows_the_profile_of_the_file() {
 
 #[test]
 fn suggested_commands_keep_the_options_that_override_the_file() {
-    for options in ["--no-config", "--profile baseline"] {
+    for options in ["--no-config", "--profile bounded"] {
         let out = with_settings(SETTINGS).plimsoll(&format!("audit --from-dump redis.yaml {options}")).out;
         assert!(out.split_once("Next steps").unwrap().1.contains(options), "{out}");
     }
@@ -58,12 +58,12 @@ fn audit_and_adopt_say_that_they_ignore_a_broken_file() {
 #[test]
 fn size_follows_the_profile_of_the_file() {
     for (settings, options, limit) in
-        [(SETTINGS, "", "10Gi"), (SETTINGS, " --no-config", "8Gi"), (SETTINGS, " --profile baseline", "8Gi")]
+        [(SETTINGS, "", "8Gi"), (SETTINGS, " --no-config", "10Gi"), (SETTINGS, " --profile bounded", "10Gi")]
     {
         let answer =
             with_settings(settings).plimsoll(&format!("size --data 6Gi --purpose cache --growth 0 -o json{options}"));
         assert_eq!(answer.json()["resources"]["limits"]["memory"], limit, "{settings}{options}");
-        assert_eq!(answer.err.contains("using profile resilient (plimsoll.toml)"), limit == "10Gi", "{}", answer.err);
+        assert_eq!(answer.err.contains("using profile production (plimsoll.toml)"), limit == "8Gi", "{}", answer.err);
     }
     let wrong = with_settings("profile = 'resilent'").plimsoll("size --data 6Gi");
     assert!(wrong.code == 2 && wrong.err.contains("plimsoll.toml: unknown profile"), "{}", wrong.err);

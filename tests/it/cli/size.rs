@@ -24,7 +24,7 @@ fn size(options: &str) -> Answer {
 
 #[test]
 fn size_reports_the_memory_breakdown_and_a_limit_that_covers_it() {
-    let sizes = size("--data 800Mi --writes 2000 --topology sentinel -o json").json();
+    let sizes = size("--data 800Mi --writes 2000 --topology sentinel --profile production -o json").json();
     // 2,000 writes/s of 10 KiB for 20.97 s touch 0.4096 of the data, and copy 0.4096 / 1.4096 of it.
     let fork = 1000 * MIB * 4096 / 14096;
     let sum = json!({
@@ -34,7 +34,10 @@ fn size_reports_the_memory_breakdown_and_a_limit_that_covers_it() {
     assert_eq!(sizes["sum"], sum);
     assert_eq!(sizes["resources"]["limits"]["memory"], "1664Mi");
     assert_eq!((&sizes["pods"], &sizes["claim"]), (&json!(3), &json!("4Gi")));
-    let cache = size("--data 768Mi --growth 0 --persistence none -o json").json();
+    let default = size("--data 800Mi --writes 2000 --topology sentinel -o json").json();
+    assert_eq!(default["sum"]["forkBytes"], default["sum"]["maxmemoryBytes"], "a fork may copy every page");
+    assert_eq!(default["limitBytes"], 2176 * MIB);
+    let cache = size("--data 768Mi --growth 0 --persistence none --profile cache -o json").json();
     assert_eq!((&cache["limitBytes"], &cache["claim"]), (&json!(1024 * MIB), &Value::Null));
 }
 
@@ -67,13 +70,13 @@ fn recommended_sizes_pass_check_without_sizing_findings() {
     ] {
         for load in ["--data 1Mi --writes 0", "--data 300Mi --writes 90000", "--data 4Gi", "--data 90Gi --writes 3000"]
         {
-            let fragment = documents(&size(&format!("{load} {shape} -o manifest")).out).remove(0);
+            let fragment = documents(&size(&format!("{load} {shape} --profile {profile} -o manifest")).out).remove(0);
             let options = ["check", "-", "--profile", profile, "-o", "json"];
             let answer = piped(&options, resized(release, &fragment));
             let report = answer.json();
             assert_eq!(
                 report["workloads"][0]["servers"][0]["limitBytes"],
-                size(&format!("{load} {shape} -o json")).json()["limitBytes"]
+                size(&format!("{load} {shape} --profile {profile} -o json")).json()["limitBytes"]
             );
             for finding in report["findings"].as_array().unwrap() {
                 let is_about_sizes =
@@ -113,13 +116,14 @@ fn invalid_options_exit_2_with_a_hint() {
 #[test]
 fn values_have_the_keys_that_the_chart_reads_in_that_topology() {
     let values = |options: &str| documents(&size(&format!("--data 1Gi {options}")).out).remove(0);
-    let lines = "maxmemory 1280mb\nmaxmemory-policy noeviction\nappendonly yes\nsave \"\"\n";
+    let lines = "maxmemory 1335mb\nmaxmemory-policy noeviction\nappendonly yes\nsave \"\"\n\
+                 client-output-buffer-limit replica 704mb 0 0\n";
     let sentinel = values("--chart bitnami/redis --topology sentinel --replicas 4");
     assert_eq!((&sentinel["replica"]["configuration"], sentinel.get("master")), (&json!(lines), None));
     assert_eq!((&sentinel["replica"]["replicaCount"], &sentinel["sentinel"]["quorum"]), (&json!(5), &json!(3)));
     let pair = values("--chart bitnami-valkey --topology replication");
     assert_eq!([&pair["primary"]["configuration"], &pair["replica"]["configuration"]], [lines, lines]);
-    assert_eq!(values("--chart redis-ha --topology sentinel")["redis"]["config"]["maxmemory"], "1280mb");
+    assert_eq!(values("--chart redis-ha --topology sentinel")["redis"]["config"]["maxmemory"], "1335mb");
     assert_eq!(values("--chart cloudpirates-valkey")["config"]["maxMemoryPolicy"], "noeviction");
 }
 

@@ -13,7 +13,7 @@ use crate::support::policy::only;
 fn ignore_annotation_suppresses_listed_rules_and_reports_unused_ones() {
     let mut object = good("a").build();
     object["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "probe-delay-short, governing-service-missing"});
-    let answer = check(&[object.clone()], &["-o", "json"]);
+    let answer = check(&[object.clone()], &["-o", "json", "--threshold=low"]);
     exits(&answer, 0);
     assert_eq!(finding(&answer, "governing-service-missing")["suppressedBy"], "annotation plimsoll.dev/ignore");
     assert!(check(&[object.clone()], &[]).out.contains("1 suppressed"));
@@ -22,9 +22,9 @@ fn ignore_annotation_suppresses_listed_rules_and_reports_unused_ones() {
     assert_eq!(unused["at"], "/metadata/annotations/plimsoll.dev~1ignore");
     assert_eq!(rules(&answer).len(), 2);
     object["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "*"});
-    exits(&check(&[object.clone()], &[]), 0);
+    exits(&check(&[object.clone()], &["--threshold=low"]), 0);
     object["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "governing-service-mising"});
-    let answer = check(&[object], &[]);
+    let answer = check(&[object], &["--threshold=low"]);
     exits(&answer, 12);
     assert!(answer.err.contains("`governing-service-mising`, which is not a rule"), "{}", answer.err);
 }
@@ -67,7 +67,7 @@ fn exceptions_suppress_findings_and_are_reported_if_expired_or_unused() {
     fs::write(&policy, format!("{EXCEPTIONS}{honouring}")).unwrap();
     let policy = policy.to_str().unwrap();
     let object = good("a").namespace("shop").build();
-    let answer = check_by_any_policy(from_ref(&object), &["-o", "json", "--policy", policy]);
+    let answer = check_by_any_policy(from_ref(&object), &["-o", "json", "--policy", policy, "--threshold=low"]);
     exits(&answer, 12);
     let json = answer.json();
     conforms(&json, "check.schema.json");
@@ -82,7 +82,7 @@ fn exceptions_suppress_findings_and_are_reported_if_expired_or_unused() {
     );
     assert_eq!((&idle["object"]["name"], &idle["line"]), (&json!("idle"), &json!(24)));
     assert_eq!((&json["summary"]["suppressed"], &json["summary"]["bySeverity"]["low"]), (&json!(1), &json!(2)));
-    let text = check_by_any_policy(&[object], &["--policy", policy]);
+    let text = check_by_any_policy(&[object], &["--policy", policy, "--threshold=low"]);
     exits(&text, 12);
     let expected = format!("RedisPolicyException platform/past\n  low     exception-expired  {policy}:17:12\n");
     assert!(text.out.contains(&expected), "{}", text.out);

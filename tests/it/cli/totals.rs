@@ -77,7 +77,10 @@ fn team_report_groups_a_missing_limit_and_marks_denials() {
     for command in [CHECK, AUDIT] {
         let list = report(&run(command, &objects, &["-o", "json"]), &["-l", "team=cart-replicas"]);
         assert_eq!(read_totals(&list)[0], list.matches("\n  high ").count(), "{list}");
-        assert!(list.contains("memory-limit-missing  (refused if created)\n"), "{list}");
+        assert!(
+            list.contains("auth-missing  (refused if created)\n") && list.contains("memory-limit-missing\n"),
+            "{list}"
+        );
         assert!(list.contains("maxmemory-policy-missing\n") && !list.contains("high    maxmemory-missing"), "{list}");
         assert!(list.contains("same cause: maxmemory-missing, memory-request-missing"), "{list}");
     }

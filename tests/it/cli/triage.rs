@@ -317,7 +317,9 @@ fn an_adopted_server_is_bounded_in_the_text_the_totals_and_the_page() {
         assert!(out.contains(state), "{out}");
         assert!(!out.contains("Will be OOMKilled") && !out.contains("will die"), "{out}");
     }
-    assert!(show("text").out.contains("1 would be refused if created today"), "its manifest still has no limit");
+    assert!(show("text").out.contains("0 would be refused if created today"), "it would get the default limit");
+    let without_default = audit(&objects, &["--default-memory=none"]).out;
+    assert!(without_default.contains("1 would be refused if created today"), "its manifest still has no limit");
     let report = show("json").json();
     conforms(&report, "check.schema.json");
     assert_eq!(report["audit"]["risks"][0]["adopted"], true);
@@ -352,7 +354,9 @@ fn a_request_that_adoption_would_raise_is_adoptable() {
     let report = audit(&[stored.clone()], &["-o", "json"]).json();
     stored["metadata"]["annotations"] = json!({"plimsoll.dev/adopt": "true"});
     assert_eq!(report["adoptable"][0]["rules"], json!(["maxmemory-missing", "memory-request-below-limit"]));
-    assert_eq!(audit(&[stored], &["-o", "json"]).json()["rollouts"][0]["patched"], report["adoptable"][0]["rules"]);
+    assert_eq!(report["rollouts"][0]["patched"], json!(["replica-buffer-not-sized"]));
+    let patched = json!(["maxmemory-missing", "memory-request-below-limit", "replica-buffer-not-sized"]);
+    assert_eq!(audit(&[stored], &["-o", "json"]).json()["rollouts"][0]["patched"], patched);
 }
 
 #[test]

@@ -6,7 +6,6 @@ use assert_cmd::Command;
 
 use crate::support::control_plane::shared;
 use crate::support::policy::file_with_only;
-use crate::support::settings::NEWEST_RULESET;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -56,7 +55,7 @@ fn built_in_demo_output_matches_the_snapshot() {
 #[test]
 fn demo_patches_refuses_and_then_changes_nothing() {
     let text = tries(&[], "").text;
-    assert!(text.contains(&format!("(profile bounded, ruleset {NEWEST_RULESET})")), "{text}");
+    assert!(text.contains("(profile bounded)"), "{text}");
     for patch in ["+ clusterIP: None", "+ - 481mb", "+ memory: 1Gi", "+ timeoutSeconds: 5"] {
         assert!(text.contains(patch), "{patch}: {text}");
     }
@@ -246,7 +245,7 @@ fn full(kind: &str, namespace: &str) -> String {
 
 #[test]
 fn namespace_labels_select_the_policy() {
-    let policy = ["--policy", "tests/fixtures/impact/policy.yaml", "-"];
+    let policy = ["--profile", "baseline", "--policy", "tests/fixtures/impact/policy.yaml", "-"];
     let labelled = tries(&policy, &format!("{NAMESPACES}{}", full("StatefulSet", "shop")));
     assert!(labelled.text.contains("statefulset.apps/cart refused"), "{}", labelled.text);
     let bare = tries(&policy, &full("StatefulSet", "shop"));

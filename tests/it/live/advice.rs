@@ -16,8 +16,8 @@ fn suggested_memory_limit_fits_the_measured_data() {
     let server = Redis::start(&program, "save \"\"");
     write(&server, (0..2170).map(|key| key.to_string()), VALUE);
     for (resources, limit) in [
-        (json!({"requests": {"memory": "64Mi"}}), "256Mi"),
-        (json!({}), "256Mi"),
+        (json!({"requests": {"memory": "64Mi"}}), "512Mi"),
+        (json!({}), "512Mi"),
         (json!({"requests": {"memory": "1Gi"}}), "1Gi"),
     ] {
         let set = statefulset("orders").namespace("shop").container("resources", resources).build();
@@ -29,7 +29,7 @@ fn suggested_memory_limit_fits_the_measured_data() {
         );
         for rule in ["memory-limit-missing", "maxmemory-missing"] {
             let fix = finding(&answer, rule).unwrap()["fix"]["description"].to_string();
-            assert!(fix.contains(limit) && fix.contains("holds about 144Mi") == (limit == "256Mi"), "{fix}");
+            assert!(fix.contains(limit) && fix.contains("holds about 144Mi") == (limit == "512Mi"), "{fix}");
         }
         let report = answer.json();
         conforms(&report, "check.schema.json");

@@ -30,7 +30,7 @@ fn server_near_its_limit_is_a_high_finding_and_its_maxmemory_fix_is_unsafe() {
         let missing = finding(&answer, "maxmemory-missing").unwrap();
         assert_eq!(missing["fix"]["applicability"], "unsafe", "{name}");
         assert!(
-            missing["message"].as_str().unwrap().contains("holds more than the derived maxmemory 48mb"),
+            missing["message"].as_str().unwrap().contains("holds more than the derived maxmemory 32mb"),
             "{missing}"
         );
 

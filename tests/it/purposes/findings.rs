@@ -59,10 +59,11 @@ fn eviction_is_unsafe_for_argo_cd() {
 #[test]
 fn safe_fixes_never_activate_eviction_on_a_queue() {
     let mut broker = fixture("policy-wakes").remove(0);
-    assert_eq!(fixed("", &broker), arguments(&broker));
+    let buffer = "--client-output-buffer-limit pubsub 12mb 3mb 60";
+    assert_eq!(fixed("", &broker), format!("{} {buffer}", arguments(&broker)));
     let repaired = fixed("--unsafe", &broker);
     assert!(
-        repaired.contains("noeviction") && repaired.contains("96mb") && !repaired.contains("allkeys"),
+        repaired.contains("noeviction") && repaired.contains("55mb") && !repaired.contains("allkeys"),
         "{repaired}"
     );
     // Without a maxmemory, a first limit would have the server killed.
@@ -113,12 +114,12 @@ fn resilient_profile_checks_explicit_maxmemory_against_its_own_threshold() {
 }
 
 #[test]
-fn only_resilient_or_a_policy_limits_subscribers() {
+fn subscribers_are_limited_by_default_but_not_under_baseline() {
     let small = statefulset("redis").limit("128Mi").args(&["redis-server"]).build();
     let rule = "subscriber-buffer-not-sized";
     let policy = policy_file("purpose-pubsub", &format!("{}    {rule}: mutate\n", only("baseline", &[rule], "")));
-    assert!(!fixed("", &small).contains("pubsub"));
-    for options in ["--profile resilient", &format!("--policy {policy}")] {
+    assert!(!fixed("--profile baseline", &small).contains("pubsub"));
+    for options in ["", &format!("--policy {policy}")] {
         assert!(fixed(options, &small).contains("pubsub"), "{options}");
     }
 }
@@ -126,8 +127,8 @@ fn only_resilient_or_a_policy_limits_subscribers() {
 #[test]
 fn explicit_noeviction_keeps_snapshots_enabled() {
     let workload = server("--maxmemory-policy noeviction");
-    assert!(fixed("", &server("")).contains("--save"));
-    assert!(!fixed("--unsafe", &workload).contains("--save"));
+    assert!(fixed("--profile baseline", &server("")).contains("--save"));
+    assert!(!fixed("--profile baseline --unsafe", &workload).contains("--save"));
 }
 
 #[test]
@@ -172,7 +173,7 @@ fn maxmemory_fix_for_argo_cd_warns_about_revoked_tokens() {
         let objects = [workload];
         for answer in [fix("", &objects), run("try -", &objects)] {
             let text = answer.out + &answer.err;
-            assert!(text.contains("768mb"), "{text}");
+            assert!(text.contains("632mb"), "{text}");
             assert_eq!(text.contains("revoked"), is_named, "{text}");
         }
     }

@@ -57,7 +57,7 @@ fn a_server_whose_purpose_stays_unknown_gets_its_maxmemory() {
     ] {
         let objects = [evicting_server(), proxy("front", container, configuration), worker(variable)].concat();
         assert_eq!(purposes(&check("baseline", &objects)), ["none"], "{configuration}");
-        assert!(fix("", &objects).out.contains("768mb"), "{configuration}");
+        assert!(fix("", &objects).out.contains("481mb"), "{configuration}");
     }
 }
 
