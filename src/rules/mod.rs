@@ -38,6 +38,7 @@ mod memory;
 mod monitoring;
 mod network;
 mod notice;
+mod operator_chart;
 mod operators;
 mod parameters;
 mod precaution;
@@ -118,6 +119,7 @@ pub(crate) use self::memory::replica_smaller_than_master::{REPLICA_SIZE_RULE, ru
 #[doc(hidden)]
 pub use self::notice::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, NOTICES, Notice};
 pub(crate) use self::notice::{IGNORE_UNUSED, UNKNOWN_FACT, notice};
+pub(crate) use self::operator_chart::OperatorChartMessages;
 pub(crate) use self::precaution::Precaution;
 #[cfg(test)]
 pub(crate) use self::profile::{ProfileAction, ProfileSetting, Profiles};

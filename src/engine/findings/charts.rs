@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
-use super::operator_chart::OperatorChartMessages;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
+use crate::rules::OperatorChartMessages;
 use crate::rules::maxmemory::size;
 use crate::rules::{self, Applicability, ChartFix, Context, Harm, HelmAdvice, Severity, Violation, ViolationRemark};
 use crate::workload::{ChartRelease, FactName, ParentChart, Workload};

@@ -5,4 +5,3 @@ mod causes;
 pub(super) mod charts;
 pub(super) mod derivation;
 pub(super) mod evaluate;
-pub(super) mod operator_chart;

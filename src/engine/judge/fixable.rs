@@ -16,13 +16,13 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
-use crate::engine::findings::operator_chart::OperatorChartMessages;
 use crate::engine::purpose::find_purpose_outside_admission;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::{Inventory, text_at};
 use crate::policy::{Action, Policies};
 use crate::purpose::PurposeSource;
+use crate::rules::OperatorChartMessages;
 use crate::rules::lines::AdviceSnippet;
 use crate::rules::{Finding, RuleId};
 use crate::workload::{Surroundings, Workload};
@@ -146,12 +146,7 @@ pub(crate) fn list_fixable_findings(
                 provenance,
             );
             if let Some(chart) = &operator_chart {
-                for alternative in &mut suggested {
-                    alternative.description = chart.name_values(&alternative.description);
-                }
-                if let Some(fix) = &mut assessment.violation.fix {
-                    fix.description = chart.name_values(&fix.description);
-                }
+                name_values_of_chart(chart, &mut assessment, &mut suggested);
             }
             let mut fixable = FixableFinding::new(assessment, suggested);
             if let Some(index) = fixes.iter().position(|fix| fix.finding.is_same(&fixable.finding)) {
@@ -162,6 +157,15 @@ pub(crate) fn list_fixable_findings(
         fixables.extend(fixes.into_iter().map(|fix| FixableFinding { action: None, ..fix }));
         fixables
     })
+}
+
+fn name_values_of_chart(chart: &OperatorChartMessages, assessment: &mut Assessment, suggested: &mut [Alternative]) {
+    for alternative in suggested {
+        alternative.description = chart.name_values(&alternative.description);
+    }
+    if let Some(fix) = &mut assessment.violation.fix {
+        fix.description = chart.name_values(&fix.description);
+    }
 }
 
 /// Lists a finding's suggestions. If the first depends on a purpose that is not declared, the advice asks for that.

@@ -13,7 +13,6 @@ use super::unapplied::explain_unapplied_safe_fix;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartMessages;
-use crate::engine::findings::operator_chart::OperatorChartMessages;
 use crate::engine::request::maker::{find_managing_owner_kind, with_operator_settings_unknown};
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::verdict::{Judged, ObjectPatch};
@@ -21,6 +20,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::with_fields_written;
 use crate::policy::{Action, Policies, ShownAdvice, Target};
+use crate::rules::OperatorChartMessages;
 use crate::rules::{Applicability, Edit};
 use crate::workload::Workload;
 
@@ -74,12 +74,8 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
             continue;
         }
         let unapplied = explain_unapplied_fix(assessor, &assessment, action, object, provenance);
-        match &chart {
-            Some(chart) if action == Action::Mutate => {
-                chart.rewrite_applied_fix_as_helm_values(&mut assessment.violation);
-            }
-            Some(chart) => chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation),
-            None => {}
+        if let Some(chart) = &chart {
+            rewrite_as_helm_values(chart, &mut assessment, action);
         }
         if let Some(chart) = &operator_chart {
             chart.rewrite(&mut assessment.violation);
@@ -113,6 +109,14 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
         findings.push(judged.mark_fix_unsafe_if_over_capacity());
     }
     findings
+}
+
+fn rewrite_as_helm_values(chart: &ChartMessages, assessment: &mut Assessment, action: Action) {
+    if action == Action::Mutate {
+        chart.rewrite_applied_fix_as_helm_values(&mut assessment.violation);
+    } else {
+        chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation);
+    }
 }
 
 /// Returns true if an enforcing policy denies a proved finding, even one that only files show.

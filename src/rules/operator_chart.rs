@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::rules::{FixSideEffect, Violation, ViolationRemark};
+use super::{FixSideEffect, Violation, ViolationRemark};
 use crate::workload::{OpsTreeChart, ParentChart};
 
 const FILE_FIELD: &str = "additionalRedisConfig";
