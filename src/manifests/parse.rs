@@ -212,13 +212,14 @@ impl<'a> ManifestFileParser<'a> {
                 .push((Diagnostic::of_file(&self.file, message).with_location(&self.file, start), text));
         }
         self.report_typos(typos, part);
-        if self.manifests.notes.len() > first_note && !may_notes_concern_redis(text, &names) {
-            self.tie_notes_to_objects(first_note, &names);
-        }
+        self.tie_notes_to_objects(first_note, text, &names);
     }
 
-    /// Moves the latest notes to the objects that they point into.
-    fn tie_notes_to_objects(&mut self, first_note: usize, names: &[(yaml::Path, ObjectRef)]) {
+    /// Moves the latest notes to the objects that they point into, unless they may concern a Redis.
+    fn tie_notes_to_objects(&mut self, first_note: usize, text: &str, names: &[(yaml::Path, ObjectRef)]) {
+        if self.manifests.notes.len() <= first_note || may_notes_concern_redis(text, names) {
+            return;
+        }
         for note in self.manifests.notes.split_off(first_note) {
             match names.iter().find(|(path, _)| note.path.strip_prefix(path).is_some()) {
                 Some((_, name)) => self.manifests.object_notes.push(ObjectNote { note, objects: vec![name.clone()] }),

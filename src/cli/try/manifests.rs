@@ -29,25 +29,7 @@ pub(super) async fn apply_manifests_to_sandbox(
     policies_name: &str,
     groups: Vec<ManifestGroup>,
 ) -> Result<bool, SandboxError> {
-    let (mut sorted, mut unrelated_count) = (Vec::new(), 0);
-    for ManifestGroup { mut manifests, source } in groups {
-        for diagnostic in
-            manifests.take_non_failing_warnings().into_iter().chain(find_api_server_rejections(&manifests.documents))
-        {
-            trial.add(TrialEvent::Problem(diagnostic));
-        }
-        for diagnostic in
-            manifests.diagnostics.into_iter().chain(manifests::describe_unjudged_objects(&manifests.unjudged))
-        {
-            trial.add(TrialEvent::Problem(diagnostic));
-        }
-        unrelated_count += manifests.unrelated_notes.len();
-        sorted.push((source, list_objects_in_install_order(manifests.documents)));
-    }
-    if let Some(summary) = manifests::summarize_unrelated_notes(unrelated_count, "check") {
-        trial.add(TrialEvent::Problem(summary));
-    }
-    sorted.retain(|(_, objects)| !objects.is_empty());
+    let sorted = sort_objects_and_add_problems(trial, groups);
     if sorted.is_empty() {
         trial.add(TrialEvent::NothingToTry);
         return Ok(false);
@@ -90,6 +72,33 @@ pub(super) async fn apply_manifests_to_sandbox(
     trial.add(TrialEvent::Counted(count_admission_results(&all_results)));
     trial.add(tally.build_end_event(TrialInput::Manifests));
     Ok(true)
+}
+
+/// The source of a group, and its objects with their files.
+type SortedGroup = (Option<Arc<str>>, Vec<(Arc<str>, Value)>);
+
+/// Returns the groups that have objects, each in the order of an installation.
+fn sort_objects_and_add_problems(trial: &mut Trial, groups: Vec<ManifestGroup>) -> Vec<SortedGroup> {
+    let (mut sorted, mut unrelated_count) = (Vec::new(), 0);
+    for ManifestGroup { mut manifests, source } in groups {
+        for diagnostic in
+            manifests.take_non_failing_warnings().into_iter().chain(find_api_server_rejections(&manifests.documents))
+        {
+            trial.add(TrialEvent::Problem(diagnostic));
+        }
+        for diagnostic in
+            manifests.diagnostics.into_iter().chain(manifests::describe_unjudged_objects(&manifests.unjudged))
+        {
+            trial.add(TrialEvent::Problem(diagnostic));
+        }
+        unrelated_count += manifests.unrelated_notes.len();
+        sorted.push((source, list_objects_in_install_order(manifests.documents)));
+    }
+    if let Some(summary) = manifests::summarize_unrelated_notes(unrelated_count, "check") {
+        trial.add(TrialEvent::Problem(summary));
+    }
+    sorted.retain(|(_, objects)| !objects.is_empty());
+    sorted
 }
 
 /// Finds the values in workloads that a real API server would reject before it calls any webhook.
