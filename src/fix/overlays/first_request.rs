@@ -51,6 +51,15 @@ impl OverlayServer {
         self.resources.join("limits/memory").find(object).is_some()
     }
 
+    /// Returns true if the server's Pods in `set` differ from those of `original`.
+    pub(super) fn has_other_pod_spec(&self, set: &ManifestSet, original: &Value) -> bool {
+        let Some(document) = set.document(self.document) else { return false };
+        let Some(spec) = self.resources.parent().and_then(|container| container.parent()?.parent()) else {
+            return false;
+        };
+        spec.find(original) != spec.find(document.load_object())
+    }
+
     /// Returns the server's workload with its memory request set to its limit; `None` if it already has a request, or
     /// if the server is not in `newly_limited`.
     pub(super) fn copy_limit_to_missing_request(

@@ -74,12 +74,13 @@ impl OverlayFixes {
         let before = Rendering::from_manifests(set, policies);
         let mut plan = PlannedFixes::default();
         plan.apply_harmless_fixes(set, policies, selection);
-        for server in servers.iter().filter(|server| !selection.skipped.contains(&server.document)) {
-            let old = server
-                .copy_limit_to_missing_request(set, newly_limited)
-                .and_then(|object| set.replace_object_and_return_previous(server.document, object));
-            if let Some(old) = old {
-                plan.originals.entry(server.document).or_insert(old);
+        for server in servers {
+            // The request changes the Pod template, so it must not be what restarts a server.
+            let Some(original) = plan.originals.get(&server.document) else { continue };
+            if server.has_other_pod_spec(set, original)
+                && let Some(object) = server.copy_limit_to_missing_request(set, newly_limited)
+            {
+                set.replace_object_and_return_previous(server.document, object);
             }
         }
         plan.annotate_accepted_risks(set, policies, selection);
