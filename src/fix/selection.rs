@@ -121,7 +121,9 @@ impl FixSelection {
     pub(super) fn should_apply_suggestion_for(&self, fixable: &FixableFinding) -> bool {
         let finding = &fixable.finding;
         if self.follows_advice || self.are_precautions_done_for(finding) {
-            return self.fails_check(fixable);
+            // A rule that the user names counts below the threshold too.
+            let is_named = !self.rules.is_empty() && fixable.action.is_some();
+            return is_named || self.fails_check(fixable);
         }
         self.resizes
             && fixable.action.is_some()
