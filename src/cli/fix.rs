@@ -141,13 +141,13 @@ impl FixCommand {
         Ok(ExitCode::from(u8::from(has_failed)))
     }
 
-    /// Returns the rule ids of `--rule`. With `--memory`, a rule that sets the memory limit also selects the
-    /// rules that add a maxmemory.
+    /// Returns the rule ids of `--rule`. With `--suggested` and `--memory`, a rule that sets the memory limit also
+    /// selects the rules that add a maxmemory.
     fn resolve_selected_rule_ids(&self) -> Result<Vec<String>, CliError> {
         let mut ids: Vec<String> =
             self.rule.iter().map(|id| resolve_fixable_rule_id(id, self.suggested)).collect::<Result<_, _>>()?;
         let has_limit = ids.iter().filter_map(|id| rules::entry(id)).any(|entry| entry.info.with_first_limit.is_some());
-        if has_limit && self.memory.is_some() {
+        if has_limit && self.suggested && self.memory.is_some() {
             let maxmemory_rules = rules::entries().filter(|entry| entry.info.adds_directive == Some(MAXMEMORY));
             ids.extend(maxmemory_rules.map(|entry| entry.info.id.to_owned()));
         }
@@ -189,12 +189,18 @@ impl FixCommand {
     fn format_start_of_command(&self, input: &ProjectInput) -> String {
         let mut words = vec![format!("plimsoll fix{}", self.arguments.format_for_shell(input.paths()))];
         words.extend(self.allows_unsafe.then(|| "--unsafe".to_owned()));
-        words.extend(self.memory.map(|size| format!("--memory {size}")));
+        // Beside a workload, the size would also raise a limit.
+        if !self.workload.is_empty() {
+            words.extend(self.memory.map(|size| format!("--memory {size}")));
+        }
         words.join(" ")
     }
 
     fn format_command_without_workloads(&self, input: &ProjectInput) -> String {
         let mut words = vec![self.format_start_of_command(input)];
+        if self.workload.is_empty() {
+            words.extend(self.memory.map(|size| format!("--memory {size}")));
+        }
         words.extend(self.suggested.then(|| "--suggested".to_owned()));
         words.extend(self.new.then(|| "--new".to_owned()));
         words.extend(self.rule.iter().map(|rule| format!("--rule {rule}")));

@@ -134,7 +134,7 @@ fn keep_namesakes_if_any(servers: &mut Vec<NamedServer>, name: &str, fits: impl 
 }
 
 pub(super) fn list_ambiguous_servers(project: &Project, policies: &Policies) -> AmbiguousServers {
-    let servers = list_servers(&Vec::from_iter(project.manifest_sets()), policies);
+    let servers = list_servers(&project.manifest_sets().collect::<Vec<_>>(), policies);
     let mut by_name: BTreeMap<&str, Vec<&NamedServer>> = BTreeMap::new();
     for server in &servers {
         by_name.entry(&server.name).or_default().push(server);

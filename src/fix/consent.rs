@@ -44,7 +44,9 @@ impl PlannedFixes {
             };
             // The components of one resource share its annotation.
             let mut object = Value::clone(document.load_object());
-            let Some(value) = extend_ignore_annotation(&object, &Vec::from_iter(value.split(", "))) else { continue };
+            let Some(value) = extend_ignore_annotation(&object, &value.split(", ").collect::<Vec<_>>()) else {
+                continue;
+            };
             set_ignore_annotation(&mut object, &value);
             if let Some(old) = set.replace_object_and_return_previous(verdict.owner, Arc::new(object)) {
                 self.originals.entry(verdict.owner).or_insert(old);

@@ -78,6 +78,7 @@ impl Danger {
             Self::LosesData(_) => matches!(
                 precaution,
                 Precaution::DrainQueue
+                    | Precaution::TurnOnAof
                     | Precaution::CopyKeysToSpareServer
                     | Precaution::AcceptKeyLoss
                     | Precaution::AcceptClusterLoss
@@ -94,7 +95,11 @@ impl Danger {
             Self::DataMayNotFit => {
                 "a server that holds more than its new maxmemory or limit drops keys, refuses writes or is killed"
             }
-            Self::LosesData(_) => "a restart can lose the data of a server that is not declared a cache",
+            Self::LosesData(_) => {
+                return format!(
+                    "a restart can lose the data of a server that is not declared a cache (`{PURPOSE}: cache`)"
+                );
+            }
             Self::DeclaresCache => "a server that is declared a cache may lose its keys",
             Self::LosesCluster => "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster",
             Self::SharesFolder => {
@@ -114,7 +119,7 @@ impl Danger {
     pub(super) fn describe_step(&self) -> String {
         const MOVE: &str = "move its data to a volume (docs/moving-data.md)";
         let step = match self {
-            Self::Harm { step, .. } => step.strip_prefix("first ").unwrap_or(step),
+            Self::Harm { step, .. } => step,
             Self::NewFinding(id) => {
                 return format!("add what `plimsoll explain {}` advises to the same change", id.rule);
             }
@@ -124,15 +129,14 @@ impl Danger {
             }
             Self::LosesData(Some(_)) => MOVE,
             Self::LosesData(None) => {
-                let accept = Precaution::AcceptKeyLoss.format_instruction(false);
-                return format!("{MOVE}, or {accept} (a cache takes `{PURPOSE}: cache`)");
+                return format!("{MOVE}, or {}", Precaution::AcceptKeyLoss.format_instruction(true));
             }
             Self::DeclaresCache => "make sure that it is a cache",
             Self::LosesCluster => return Precaution::AcceptClusterLoss.format_instruction(false),
             Self::SharesFolder => "set the strategy to Recreate",
             Self::UndoesAofPrecaution => "turn the append-only file on, and deploy that in the same change",
             Self::NeedlessRestart => "wait for a change that is worth a restart",
-            Self::WaitsForMaxmemory | Self::EvictionPolicyWithoutMaxmemory => "add its maxmemory to the same change",
+            Self::WaitsForMaxmemory | Self::EvictionPolicyWithoutMaxmemory => "set its maxmemory in the same change",
             Self::MayLeaveNoMaster => {
                 "prepare to deploy the servers and the Sentinels together in a planned stop (docs/fix.md#a-planned-stop)"
             }
@@ -145,10 +149,21 @@ impl Danger {
         };
         step.to_owned()
     }
+
+    /// Returns the step for a place that does not describe the harm. The advice of a rule makes no sense without it.
+    pub(super) fn describe_step_with_cause(&self) -> String {
+        match self {
+            Self::Harm { message, step, .. } => format!("note that {message} ({step})"),
+            _ => self.describe_step(),
+        }
+    }
 }
 
 impl fmt::Display for Danger {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}; first {}", self.describe_harm(), self.describe_step())
+        match self {
+            Self::Harm { message, step, .. } => write!(out, "{message}: {step}"),
+            _ => write!(out, "{}; first {}", self.describe_harm(), self.describe_step()),
+        }
     }
 }

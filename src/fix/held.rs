@@ -38,7 +38,7 @@ pub(super) fn write_held_servers(
     command: &FixCommandLine,
 ) -> io::Result<()> {
     let mut servers: BTreeMap<&DeployedServer, HeldServer> = BTreeMap::new();
-    for finding in outcome.unfixed.iter().filter(|finding| finding.is_held_back()) {
+    for finding in outcome.unfixed.iter().filter(|finding| finding.is_held_back() && !finding.is_best_left()) {
         servers.entry(&finding.server).or_default().findings.push(finding);
     }
     for (server, run) in &outcome.next_runs.0 {
@@ -122,12 +122,13 @@ impl HeldServer<'_> {
         let has_advice = !steps.is_empty();
         let findings = self.list_deciding_findings();
         let mut dangers: Vec<&Danger> = findings.iter().filter_map(|finding| finding.danger.as_ref()).collect();
-        for danger in self.run.iter().flat_map(|run| &run.dangers) {
-            // The precautions of advice are the steps for the harm that it does.
-            let is_known = has_advice && matches!(danger, Danger::Harm { .. });
-            if danger.can_be_written_after_manual_step() && !is_known {
-                dangers.push(danger);
-            }
+        if let Some(run) = self.run {
+            dangers.extend(run.dangers.iter().filter(|danger| match danger {
+                // The precautions of advice are the steps for the harm that it does.
+                Danger::Harm { .. } => !has_advice,
+                Danger::NewFinding(id) => !run.writes_rule(&id.rule),
+                _ => danger.can_be_written_after_manual_step(),
+            }));
         }
         for danger in dangers {
             let step = danger.describe_step();
@@ -145,7 +146,7 @@ impl HeldServer<'_> {
         let mut steps = self.list_steps(check.is_some());
         steps.extend(check.map(MemoryUsageCheck::describe_step));
         let instances = list_instances(server, ambiguous);
-        let mut row = Vec::from_iter(instances.iter().map(|instance| instance.title.as_str())).join(", ");
+        let mut row = instances.iter().map(|instance| instance.title.as_str()).collect::<Vec<_>>().join(", ");
         if let Some(effect) = effect.filter(|effect| effect.loses_data()) {
             row = format!("{row} (applying this {})", effect.description);
         }

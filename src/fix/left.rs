@@ -170,6 +170,11 @@ impl UnfixedFinding {
         self.reason == UnfixedReason::Precaution
     }
 
+    /// Returns true if the API server refuses the change, and `check` passes without it.
+    pub(super) fn is_best_left(&self) -> bool {
+        !self.has_manual_step && self.danger.as_ref().is_some_and(Danger::is_rejected_by_api_server)
+    }
+
     /// Returns true if the change is only postponed until another change is made.
     pub(super) fn is_postponed(&self) -> bool {
         self.danger.as_ref().is_some_and(Danger::only_waits_for_another_change)
@@ -186,7 +191,7 @@ pub(super) fn list_first_steps(unfixed: &[UnfixedFinding], withheld: &[WithheldR
     for UnfixedFinding { server, rule, danger, .. } in unfixed {
         if let Some(danger) = danger {
             let (workload, source) = (server.workload.clone(), Arc::clone(&server.source));
-            steps.push(FirstStep { workload, source, rule: rule.clone(), step: danger.describe_step() });
+            steps.push(FirstStep { workload, source, rule: rule.clone(), step: danger.describe_step_with_cause() });
         }
     }
     for WithheldRiskyFix { workload, source, rule, risk, .. } in withheld {
@@ -204,15 +209,14 @@ pub(super) fn takes_new_objects(workload: &ManifestWorkload) -> bool {
 pub(super) fn write_unfixed_grouped_by_advice(page: &mut Page<'_>, unfixed: &[UnfixedFinding]) -> io::Result<()> {
     let all_files = index_files_by_workload(unfixed);
     for reason in [UnfixedReason::NotWritten, UnfixedReason::Decision] {
-        let mut groups: BTreeMap<&String, Vec<&UnfixedFinding>> = BTreeMap::new();
-        for finding in unfixed.iter().filter(|finding| finding.reason == reason) {
-            groups.entry(&finding.advice).or_default().push(finding);
-        }
-        if !groups.is_empty() {
+        let mut findings: Vec<&UnfixedFinding> = unfixed.iter().filter(|finding| finding.reason == reason).collect();
+        findings.sort_by_key(|finding| &finding.advice);
+        if !findings.is_empty() {
             writeln!(page.out)?;
             page.write_wrapped(reason.heading(), 0)?;
         }
-        for (text, group) in groups {
+        for group in findings.chunk_by(|first, second| first.advice == second.advice) {
+            let text = group.first().map_or("", |finding| &finding.advice);
             let rules: BTreeSet<&str> = group.iter().map(|finding| finding.rule.as_str()).collect();
             page.write_wrapped(&format!("{}: {text}", Vec::from_iter(rules).join(", ")), 2)?;
             let group_files = index_files_by_workload(group.iter().copied());

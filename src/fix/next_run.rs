@@ -78,7 +78,8 @@ impl PlannedFixes {
             if planned.sets_limit && !planned.has_small_limit {
                 unlimited.remove(&server);
             }
-            runs.0.insert(server, planned.run);
+            let memory = if planned.sets_limit && !selection.resizes { selection.memory } else { None };
+            runs.0.insert(server, FollowUpRun { memory, ..planned.run });
         }
         if selection.memory.is_some() {
             return runs;
@@ -144,7 +145,8 @@ impl PlannedFixes {
         let mut next = set.clone_documents_and_origin();
         plan.apply_fixes_until_stable(&mut next, policies, selection);
         let verdicts = judge_changed_workloads([set, &next], &RandomFieldDetector::default(), policies, |edited| {
-            edited.list_dangers(selection)
+            // Nothing is planned again here, so the new findings count beside any other danger.
+            [edited.list_dangers(selection), edited.list_new_failing_findings(selection)].concat()
         });
         plan.record_reached_servers(&next, &verdicts);
         for applied in plan.applied.values() {

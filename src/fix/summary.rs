@@ -66,7 +66,18 @@ pub(crate) fn write_summary(
         }
         write_unfixed_grouped_by_advice(page, &outcome.unfixed)?;
     }
+    write_changes_best_left(page, &outcome.unfixed)?;
     write_held_servers(page, outcome, command)
+}
+
+fn write_changes_best_left(page: &mut Page<'_>, unfixed: &[UnfixedFinding]) -> io::Result<()> {
+    let left = unfixed.iter().filter(|finding| finding.is_best_left());
+    let rules = Vec::from_iter(left.map(|finding| finding.rule.as_str()).collect::<BTreeSet<_>>()).join(", ");
+    if rules.is_empty() {
+        return Ok(());
+    }
+    let reason = "the API server refuses that update, and `check` passes without it";
+    page.write_wrapped(&format!("Only --new writes {rules}: {reason}."), 0)
 }
 
 /// Names the rules that are left to the user, apart from those that a printed command writes.

@@ -135,7 +135,13 @@ pub(super) fn flag_sentinels_restarting_with_servers(verdicts: &mut [EditVerdict
     }
     let mut joint_restarts = Vec::new();
     for (index, sentinels) in restarted.iter().filter(|(_, workload)| workload.sentinels.is_some()) {
-        let monitored = restarted.iter().filter(|(_, servers)| may_sentinels_monitor(sentinels, servers));
+        let monitored = restarted.iter().filter(|(other, servers)| {
+            // The servers of an operator have only the Sentinels that it gives them.
+            let is_of_operator =
+                verdicts.get(*other).is_some_and(|verdict| verdict.server.workload != verdict.workload);
+            let has_others = servers.watched_by.as_ref().is_some_and(|known| *known != sentinels.object);
+            may_sentinels_monitor(sentinels, servers) && !(is_of_operator && has_others)
+        });
         // Name the servers that these Sentinels are known to watch, if there are any.
         let named = monitored.min_by_key(|(_, servers)| servers.watched_by.as_ref() != Some(&sentinels.object));
         if let Some((_, servers)) = named {

@@ -27,6 +27,7 @@ use crate::fix::unwritten::UnwrittenReleaseFixes;
 use crate::fix::verdict::{ReachedServers, add_reached_servers};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{HelmRelease, ManifestSet, Project};
+use crate::patch::stages::is_missing_limit;
 use crate::policy::Policies;
 use crate::rules::Edit;
 use crate::workload::HelmValueEdit;
@@ -214,6 +215,13 @@ fn convert_to_summary_entry(made: &VerifiedFix, progress: &VerifiedEdits) -> Opt
         && !attempt.values.is_empty()
     {
         applied.chosen.description = format!("set `{name} {value}`");
+    }
+    // Without a request, Kubernetes takes the limit for it.
+    if let [(at, Value::String(limit))] = attempt.values.as_slice()
+        && is_missing_limit(&fix.applied.fixable.finding)
+        && at.as_str().ends_with("/limits/memory")
+    {
+        applied.chosen.description = format!("set the memory limit to {limit}");
     }
     let keys = attempt.values.iter().map(|(at, _)| at);
     let shared = attempt
