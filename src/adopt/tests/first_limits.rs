@@ -219,7 +219,7 @@ fn printed_values_lower_no_other_servers_limit() {
     let mut set = super::stateful_set(1);
     let large = json!({"name": "large", "image": "redis:7.4", "resources": {"limits": {"memory": "4Gi"}}});
     set["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().push(large);
-    let values = super::plan(set, vec![server(0, 100)]).list_values_for_limit(256 << 20);
+    let values = super::plan(set, vec![server(0, 100)]).list_values_for_limit(512 << 20);
     assert_eq!(values, ["container redis: resources.limits.memory=512Mi,resources.requests.memory=512Mi"]);
 }
 

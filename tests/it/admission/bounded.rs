@@ -112,7 +112,7 @@ fn default_memory_is_that_of_the_extended_profile_unless_it_is_named() {
         ("baseline", None, None),
         ("cache", None, None),
         ("resilient", Some("none"), None),
-        ("baseline", Some("1Gi"), Some("1Gi")),
+        ("baseline", Some("768Mi"), Some("768Mi")),
     ] {
         let settings = TestSettings { default_memory: named, ..TestSettings::profile(profile) };
         for policies in [settings.policies(), settings.policies_with(json!({}))] {

@@ -1,6 +1,6 @@
 //! `plimsoll audit` of saved objects. Clusters are audited in `tests/it/cluster`, running servers in `tests/it/live`.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::support::command::{piped, plimsoll};
 use crate::support::statefulset::statefulset;
@@ -87,7 +87,9 @@ fn adoptable_rules_match_the_rules_patched_after_adoption() {
     let adopted = piped(&audit, json!([range, set]).to_string()).json();
     let anyway = before["rollouts"][0]["patched"].as_array().unwrap();
     let mut gained = adopted["rollouts"][0]["patched"].as_array().unwrap().clone();
-    gained.retain(|rule| !anyway.contains(rule));
+    // A rule that only the new maxmemory brings about has no finding yet.
+    let found: Vec<&Value> = before["findings"].as_array().unwrap().iter().map(|finding| &finding["rule"]).collect();
+    gained.retain(|rule| !anyway.contains(rule) && found.contains(&rule));
     assert!(!gained.is_empty(), "{adopted}");
     assert_eq!(before["adoptable"][0]["rules"], json!(gained));
 }

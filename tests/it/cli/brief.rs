@@ -24,10 +24,10 @@ fn brief_finding_shows_rule_location_effect_and_fix() {
 Deployment shop/cache
   high    maxmemory-missing  redis.yaml:10:11
           container redis runs a Redis server without maxmemory; it can be OOMKilled as its data grows
-          fix (safe): add `--maxmemory 152mb` to args (its maxmemory-policy then evicts any key: queues can lose jobs)
+          to fix it: if it is deployed, first move its data to a volume (docs/moving-data.md), or accept the loss of its keys; then add `--maxmemory 152mb` to args (its maxmemory-policy then evicts any key: queues can lose jobs)
   high    memory-request-below-limit  redis.yaml:14:42
           container redis: memory request 128Mi is below the limit 256Mi; a full node can evict its Pod
-          fix (safe): raise the request to the limit (128Mi more to schedule)
+          to fix it: if it is deployed, first move its data to a volume (docs/moving-data.md), or accept the loss of its keys; then raise the request to the limit (128Mi more to schedule)
 ";
     assert!(out.starts_with(expected) && !out.contains("webhook"), "{out}");
 }
@@ -88,7 +88,7 @@ fn suggested_fix_command_resolves_the_findings() {
     let fix = format!("plimsoll fix . {options}");
     let out = shell(&repository, &check).out;
     assert!(out.contains(&format!("`{fix} --diff` shows what it can repair")), "{out}");
-    assert_eq!(shell(&repository, &fix).code, 0);
+    assert_eq!(shell(&repository, &format!("{fix} --new")).code, 0);
     let out = shell(&repository, &check).out;
     assert!(!out.contains("fix (safe)") && !out.contains("maxmemory-missing"), "{out}");
 }
@@ -109,7 +109,10 @@ fn replica_with_the_same_finding_gets_a_one_line_fix() {
     let replica = master.replace("master", "replica").replace("256Mi", "512Mi");
     let out = Repository::new(&[("master.yaml", &master), ("replica.yaml", &replica)]).check(".").out;
     assert!(
-        out.contains(&format!("replica.yaml:10:11; fix (safe): add `--maxmemory 238mb` to args {COST}\n")),
+        out.lines().any(|line| {
+            line.contains("replica.yaml:10:11; to fix it: ")
+                && line.ends_with(&format!("`--maxmemory 238mb` to args {COST}"))
+        }),
         "{out}"
     );
 }

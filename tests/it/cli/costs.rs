@@ -22,7 +22,7 @@ fn run(command: &[&str], manifest: &str, profile: &str) -> String {
 /// Expects a cost once from `fix`, and once from the webhook, which has fewer words for it.
 #[track_caller]
 fn assert_said(manifest: &str, profile: &str, [in_fix, in_warning]: [&str; 2]) {
-    for (command, cost) in [(&["fix", "--unsafe"][..], in_fix), (&["try"], in_warning)] {
+    for (command, cost) in [(&["fix", "--new", "--unsafe"][..], in_fix), (&["try"], in_warning)] {
         let said = run(command, manifest, profile);
         assert_eq!(said.matches(cost).count(), 1, "{command:?}: {said}");
     }

@@ -125,7 +125,7 @@ fn ignore_path_matches_the_file_of_the_finding() {
         repository.write("plimsoll.toml", &format!("{ENTRY}paths = ['{file}']\n"));
         let left = counted(&repository);
         assert!(left.len() == 2 && !left.contains(&namespace.to_owned()), "{file}: {left:?}");
-        let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."]));
+        let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", ".", "--new"]));
         assert_eq!(fixed.code, 0, "{}{}", fixed.out, fixed.err);
         let unfixed = repository.places(". --no-config", RULE);
         assert!(unfixed.len() == 1 && unfixed[0].contains(file), "{unfixed:?}\n{}", fixed.out);

@@ -31,7 +31,7 @@ fn the_fatal_finding_of_the_last_workload_comes_first_in_every_format() {
 fn memory_comes_first_among_the_findings_of_its_severity() {
     let set = statefulset("cart").container("image", json!("redis:7.0.0")).build();
     for command in ["check -", "check - -o short", "check - -o markdown", "audit --from-dump -"] {
-        let out = piped(&Vec::from_iter(command.split(' ')), set.to_string()).out;
+        let out = piped(&command.split(' ').collect::<Vec<_>>(), set.to_string()).out;
         let [memory, other] = ["maxmemory-missing", "image-known-rce"].map(|rule| out.find(rule));
         assert!(memory.is_some() && memory < other, "{command}: {out}");
     }

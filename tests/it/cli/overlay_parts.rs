@@ -101,7 +101,7 @@ fn each_of_the_helm_charts_is_traced_and_fixed_in_its_own_values() {
     let text = repository.check(arguments).out;
     assert!(text.split("\n\n").all(|workload| workload.matches("assuming").count() <= 1), "{text}");
 
-    let fixed = repository.plimsoll(&format!("fix {arguments}")).out;
+    let fixed = repository.plimsoll(&format!("fix {arguments} --new")).out;
     assert_eq!(repository.places(arguments, TOO_LOW), [""; 0], "{fixed}");
     let mut files: Vec<_> =
         fs::read_dir(repository.root().join("app")).unwrap().map(|file| file.unwrap().file_name()).collect();

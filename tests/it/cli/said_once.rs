@@ -114,9 +114,16 @@ fn the_summary_agrees_with_fix() {
     assert!(!repository.check(".").out.contains("` repairs "));
 }
 
+/// Returns a declared cache, which `fix` may restart.
+fn cache_with_small_request() -> String {
+    REDIS
+        .replacen("256Mi", "200Mi", 1)
+        .replace("{name: cache}\n", "{name: cache, annotations: {plimsoll.dev/purpose: cache}}\n")
+}
+
 #[test]
 fn the_summary_counts_what_fix_repairs_beside_test_data() {
-    let small_step = REDIS.replacen("256Mi", "200Mi", 1);
+    let small_step = cache_with_small_request();
     let Some(repository) = with_overlays("the_summary_counts_what_fix_repairs", &small_step) else { return };
     repository.write("large.yaml", &REDIS.replace("limits: {memory: 256Mi}", "limits: {memory: 2Gi}"));
     repository.write("tests/cache.yaml", &small_step);
@@ -174,7 +181,7 @@ fn symlinked_config_is_read_and_fails_the_run() {
 
 #[test]
 fn a_generated_copy_is_listed_with_its_source() {
-    let source = REDIS.replacen("256Mi", "200Mi", 1);
+    let source = cache_with_small_request();
     let copy = format!("# This file is generated.\n{source}");
     let repository = Repository::new(&[("release/all.yaml", &copy), ("src/cache.yaml", &source)]);
     let out = repository.check(".").out;

@@ -96,7 +96,7 @@ fn assert_says(command: &str, input: &str, expected: &str) -> String {
 fn maxmemory_is_spelled_as_written() {
     for written in ["9gb", "2G", "2000000000", "1024MB"] {
         let set = stateful_set(&json!({"args": ["--maxmemory", written]})).to_string();
-        assert_says("check", &set, &format!("maxmemory {written} is above"));
+        assert_says("check", &set, &format!("maxmemory {written} is too high"));
         assert_says("inspect", &set, &format!("maxmemory {written}, from"));
     }
 }

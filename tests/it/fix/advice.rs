@@ -78,7 +78,10 @@ fn only_chart_values_without_effect_are_reported_as_ignored() {
 fn sizes_for_keydb_leave_its_data_directory_and_persistence_alone() {
     let values = plimsoll(&["size", "--data", "1Gi", "--chart", "bitnami-keydb"]).out;
     assert!(values.contains("commonConfiguration: |\n  loglevel notice\n"), "{values}");
-    assert!(values.contains("\n  appendonly yes\n  save \"\"\nmaster:"), "{values}");
+    assert!(
+        values.contains("\n  appendonly yes\n  save \"\"\n  client-output-buffer-limit replica 704mb 0 0\nmaster:"),
+        "{values}"
+    );
     assert!(values.contains("\n  maxmemory ") && !values.contains(" configuration:"), "{values}");
 }
 

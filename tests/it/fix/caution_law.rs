@@ -35,7 +35,7 @@ impl Layout {
                 ("shop/templates/a.yaml", &manifest),
             ],
         };
-        Repository::with_tools("fix::caution_law", files)
+        Some(Repository::with_tools("fix::caution_law", files)?.committed())
     }
 
     /// Returns the Pod template, without the help of Plimsoll.

@@ -26,7 +26,7 @@ fn read_template(repository: &Repository) -> Value {
 
 #[track_caller]
 fn find_server_command(said: &str) -> &str {
-    list_commands(said).into_iter().find(|command| command.contains("--workload")).expect(said)
+    list_commands(said).into_iter().find(|command| command.contains("--workload")).unwrap_or_else(|| panic!("{said}"))
 }
 
 /// Starts a server with the manifest's arguments. It loads the snapshot in `volume`, if there is one.
@@ -163,6 +163,45 @@ fn an_edit_of_a_base_names_and_measures_each_overlay() {
         }
         assert!(!said.contains("web/logins"), "{said}");
     }
+}
+
+#[test]
+fn a_limit_for_one_overlay_leaves_the_others_as_they_are() {
+    let base = serde_saphyr::to_string(&statefulset("cart").container("resources", json!({})).build()).unwrap();
+    let store = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: cart}\n\
+                 spec: {template: {spec: {containers: [{name: redis, resources: {limits: {memory: 2Gi}}}]}}}\n";
+    let files = [
+        ("base/redis.yaml", base.as_str()),
+        ("base/kustomization.yaml", "resources: [redis.yaml]\n"),
+        (
+            "dev/kustomization.yaml",
+            "namespace: dev\nresources: [../base]\ncommonAnnotations: {plimsoll.dev/purpose: cache}\n",
+        ),
+        ("prod/kustomization.yaml", "namespace: prod\nresources: [../base]\npatches: [{path: store.yaml}]\n"),
+        ("prod/store.yaml", store),
+    ];
+    for options in ["", "--workload dev/cart --memory 1Gi"] {
+        let Some(repository) = Repository::with_tools("fix::held::a_limit_for_one_overlay", &files) else { return };
+        let repository = repository.committed();
+        let before = repository.shell("kustomize build prod");
+        let said = repository.plimsoll(&format!("fix . {options}")).out;
+        assert_eq!(repository.shell("kustomize build prod"), before, "{said}");
+        assert!(repository.shell("kustomize build dev").contains("--maxmemory"), "{said}");
+    }
+}
+
+#[test]
+fn a_printed_command_raises_no_limit_to_the_size_for_unlimited_servers() {
+    let repository = Repository::new(&[("redis.yaml", &input("fix-evicts"))]);
+    let said = repository.plimsoll("fix . --memory 1Gi").out;
+    run_printed(&repository, find_server_command(&said));
+    assert_eq!(read_memory(&read_template(&repository)), ["256Mi", "256Mi", "116mb"], "{said}");
+}
+
+#[test]
+fn a_finding_that_the_printed_command_brings_about_is_among_its_steps() {
+    let said = Repository::new(&[("redis.yaml", &input("first-limit").replace("8Gi", "100Mi"))]).plimsoll("fix .").out;
+    assert!(said.contains("`plimsoll explain volume-too-small`"), "{said}");
 }
 
 #[test]

@@ -9,6 +9,7 @@ use serde_json::Value;
 use crate::support::command::{plimsoll, root};
 use crate::support::fixtures::list_files;
 use crate::support::left_out::left_out;
+use crate::support::repository::Repository;
 use crate::support::settings::TestSettings;
 
 /// Lists what follows a `#` on each line.
@@ -106,7 +107,9 @@ fn maxmemory_that_depends_on_a_request_fix_is_written_in_the_same_run() {
 
 #[test]
 fn sentinels_are_held_back_for_their_own_servers() {
-    let said = plimsoll(&["fix", "tests/fixtures/operators/to-fix.yaml", "--diff"]).err;
+    let manifests = fs::read_to_string(root().join("tests/fixtures/operators/to-fix.yaml")).unwrap();
+    let caches = Repository::new(&[("plimsoll.toml", "[[purpose]]\nvalue = 'cache'\n"), ("redis.yaml", &manifests)]);
+    let said = caches.plimsoll("fix . --diff --memory 1Gi").err;
     for servers in ["rfr-failover", "replicated"] {
         assert_eq!(said.matches(&format!("deploy the changes of StatefulSet shop/{servers},")).count(), 1, "{said}");
     }

@@ -69,7 +69,7 @@ fn fix(repository: &Repository, arguments: &str) -> (Answer, BTreeMap<String, St
 #[track_caller]
 fn assert_sound(repository: &Repository, arguments: &str) {
     for rule in ["memory-limit-missing", "memory-request-below-limit", "maxmemory-missing", "maxmemory-above-ratio"] {
-        assert_eq!(repository.places(arguments, rule), [""; 0], "{rule}");
+        assert_eq!(repository.places(&format!("{arguments} {}", EDIT_ONLY[1]), rule), [""; 0], "{rule}");
     }
 }
 

@@ -6,10 +6,11 @@ use crate::support::command::root;
 use crate::support::repository::Repository;
 use crate::support::statefulset::statefulset;
 
-const SETTINGS: &str = "--profile bounded --default-memory 512Mi";
+/// `fix` holds nothing back from a cache that evicts, so that `check` can call its fixes safe.
+const AS_CACHE: &str = "[[purpose]]\nvalue = 'cache'\n";
 
 fn with_charts(command: &str) -> String {
-    format!("{command} {SETTINGS} --charts {}", root().join("tests/charts/shapes").display())
+    format!("{command} --charts {}", root().join("tests/charts/shapes").display())
 }
 
 fn release(chart: &str, values: &str) -> String {
@@ -51,8 +52,9 @@ fn an_umbrella_chart_gets_the_limit_with_its_maxmemory_or_neither() {
         );
         let files = [("Chart.yaml", chart.as_str()), ("values.yaml", "redis:\n  architecture: standalone\n")];
         let Some(repository) = Repository::with_tools("fix::umbrella", &files) else { return };
+        repository.write("plimsoll.toml", AS_CACHE);
         let checked = repository.plimsoll(&with_charts("check .")).out;
-        assert_eq!(checked.contains("fits the new size; then set `maxmemory"), is_written, "{checked}");
+        assert_eq!(checked.contains("fix (safe): set `maxmemory"), is_written, "{checked}");
         let said = repository.plimsoll(&with_charts("fix . --suggested --new")).out;
         let values = std::fs::read_to_string(repository.root().join("values.yaml")).unwrap();
         assert_eq!([values.contains("192Mi"), values.contains("85mb")], [is_written; 2], "{values}{said}");
@@ -85,12 +87,13 @@ spec:
         ("templates/a.yaml", template),
     ];
     let Some(repository) = Repository::with_tools("fix::guessed_key", &files) else { return };
-    let checked = repository.check(&format!(". {SETTINGS}")).out;
+    repository.write("plimsoll.toml", AS_CACHE);
+    let checked = repository.check(".").out;
     assert!(
-        checked.contains("to fix it: raise the request") && checked.contains("; then add `--maxmemory"),
+        checked.contains("to fix it: raise the request") && checked.contains("fix (safe): add `--maxmemory"),
         "{checked}"
     );
-    let printed = repository.plimsoll(&format!("fix . --suggested --new {SETTINGS}")).out;
+    let printed = repository.plimsoll("fix . --suggested --new").out;
     assert!(
         !printed.contains("Paste") && printed.contains("(client-output-buffer-limit replica 128mb 0 0)"),
         "{printed}"
@@ -108,7 +111,7 @@ spec:
   destination: {namespace: rank}
 ";
     let Some(repository) = Repository::with_tools("fix::download", &[("a.yaml", application)]) else { return };
-    let failed = repository.plimsoll(&format!("fix . --workload rank/rank-redis --memory 512Mi {SETTINGS}"));
+    let failed = repository.plimsoll("fix . --workload rank/rank-redis --memory 512Mi");
     assert!(failed.code == 2 && failed.err.lines().all(|line| line.contains("--allow-download")), "{}", failed.err);
     let steps = repository.plimsoll("init --webhook").out;
     assert!(steps.contains("Next steps\n  plimsoll check . --allow-download\n"), "{steps}");

@@ -61,10 +61,10 @@ fn generate_values_fails_for_a_value_that_the_chart_has_no_key_for() {
 #[test]
 fn printed_helm_values_leave_nothing_to_fix() {
     let Some(repository) = release("fix::values_to_paste", "presets", "") else { return };
-    let said = repository.plimsoll("fix chart --no-config --profile resilient").out;
+    let said = repository.plimsoll("fix chart --new --no-config --profile resilient").out;
     let (_, rest) = said.split_once("Paste these values:\n").unwrap();
     repository.write("values.yaml", &format!("{}\n", rest.split_once("\n\n").unwrap().0));
-    assert_eq!(repository.plimsoll("fix . --diff").out, "", "{said}");
+    assert_eq!(repository.plimsoll("fix . --new --diff").out, "", "{said}");
 }
 
 #[test]

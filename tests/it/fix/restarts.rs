@@ -8,6 +8,8 @@ use super::suggested::release;
 use crate::support::command::root;
 use crate::support::repository::{REDIS, Repository};
 
+/// Findings of low severity count, so that more advice asks for a restart.
+const SETTINGS: &str = "threshold = \"low\"\n";
 const AS_CACHE: &str = "namespace: shop, annotations: {plimsoll.dev/purpose: cache}}";
 
 /// A repository after the first run.
@@ -18,7 +20,7 @@ struct Fixed {
 
 impl Fixed {
     fn new(manifest: &str, options: &str) -> Self {
-        let repository = Repository::new(&[("redis.yaml", manifest)]);
+        let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("redis.yaml", manifest)]);
         let said = repository.plimsoll(&format!("fix . --suggested {options}")).out;
         Self { repository, said }
     }

@@ -153,7 +153,9 @@ fn suggested_helm_values_use_block_scalars_and_keep_existing_style() {
 #[test]
 fn chart_exporter_is_printed_instead_of_enabled() {
     let Some(repository) = release("fix::an_exporter_is_a_decision", "sentinels", "replicas: 3\n") else { return };
-    let said = repository.plimsoll("fix . --suggested --new --details --profile production").out;
+    let said = repository
+        .plimsoll("fix . --suggested --new --details --profile production --rule exporter-missing,auth-missing")
+        .out;
     assert!(!read(&repository, "values.yaml").contains("exporter"), "{said}");
     assert!(said.contains("      exporter:\n        enabled: true\n        resources:"), "{said}");
     assert!(said.contains("a password needs a planned stop") && !said.contains("auth: true"), "{said}");
@@ -177,7 +179,8 @@ fn fix_command_printed_by_check_repairs_the_stated_number_of_findings() {
         let header = random.pick(&["", "# DO NOT EDIT\n"]);
         let resources =
             random.pick(&["limits: {memory: 1Gi", "requests: {memory: 64Mi", "requests: &shared {memory: 1Gi"]);
-        repository.write("jobs.yaml", &format!("{header}{}", QUEUE.replace("limits: {memory: 1Gi", resources)));
+        let cache = QUEUE.replace("purpose: queue", "purpose: cache").replace("limits: {memory: 1Gi", resources);
+        repository.write("jobs.yaml", &format!("{header}{cache}"));
         while let Some(line) = promise.captures(&repository.check(".").out) {
             let said = repository.plimsoll(&line[1]).out;
             assert!(said.contains(&format!("Fixed {} finding", &line[2])), "{}: {said}", &line[0]);

@@ -167,7 +167,7 @@ fn umbrella_chart_gets_prefixed_values_and_its_subchart_is_unchanged() {
         if key == "redis" {
             let advice = repository.check(".").out;
             assert!(
-                advice.contains("`maxmemory 144mb` in redis.master.configuration (Helm values of shop)"),
+                advice.contains("`maxmemory 85mb` in redis.master.configuration (Helm values of shop)"),
                 "{advice}"
             );
             assert!(advice.contains("redis.master.resources.requests.memory and redis.master.resources.l"), "{advice}");

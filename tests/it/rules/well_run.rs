@@ -33,7 +33,7 @@ fn good_corpus_releases_pass_check_except_for_withdrawn_images() {
     assert_quiet(&corpus.join("official-image-good/objects.yaml"), "baseline");
     // Docker Hub no longer serves the images that this chart names, however well it is set up.
     let chart = corpus.join("bitnami-redis-sentinel-good/objects.yaml");
-    let report = plimsoll(&["check", chart.to_str().unwrap(), "-o", "json"]).json();
+    let report = plimsoll(&["check", chart.to_str().unwrap(), "--profile=baseline", "-o", "json"]).json();
     let findings = report["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] != "info");
     assert_eq!(findings.map(|finding| &finding["rule"]).collect::<Vec<_>>(), ["image-gone"]);
 }

@@ -153,7 +153,7 @@ fn outside_path_is_allowed_if_given_on_the_command_line() {
     case.write("prod/kustomization.yaml", "resources: [../../shared]").is_refused(OUT);
     case.is_judged(". ../shared", 1);
     let case = Case::new(&[("../shared/pod.yaml", POD)]);
-    assert_eq!(case.link("pod.yaml", "../shared/pod.yaml").run("fix . ../shared").code, 0);
+    assert_eq!(case.link("pod.yaml", "../shared/pod.yaml").run("fix . ../shared --new").code, 0);
     assert!(fs::read_to_string(case.repository.root().join("pod.yaml")).unwrap().contains("maxmemory"));
 }
 

@@ -74,7 +74,7 @@ fn plain_generators_and_transformers_are_applied() {
     case.write("patch.yaml", "- {op: replace, path: /spec/containers/0/resources/limits/memory, value: 2Gi}");
     for path in case.list_paths() {
         let answer = case.run_with(&path, "check .");
-        assert!(answer.out.contains("a-cache") && answer.out.contains("1536mb"), "{}{}", answer.out, answer.err);
+        assert!(answer.out.contains("a-cache") && answer.out.contains("969mb"), "{}{}", answer.out, answer.err);
     }
 }
 
