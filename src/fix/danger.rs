@@ -121,7 +121,7 @@ impl Danger {
         let step = match self {
             Self::Harm { step, .. } => step,
             Self::NewFinding(id) => {
-                return format!("add what `plimsoll explain {}` advises to the same change", id.rule);
+                return format!("add what `plimsoll explain {0}` advises to the same change", id.rule);
             }
             Self::DataMayNotFit => "check that its used_memory fits the new size",
             Self::LosesData(Some(Purpose::Queue)) => {

@@ -46,7 +46,7 @@ impl PlannedFixes {
                 break;
             }
         }
-        if !selection.follows_advice && !self.withheld_as_harmful.is_empty() {
+        if !selection.follows_advice && !selection.only_counts_fixes {
             self.list_awaited_advice(set, policies, selection);
         }
     }

@@ -160,6 +160,7 @@ impl PlannedFixes {
             }
         }
         flag_small_limits(&mut runs, &next, policies);
+        refuse_stand_ins(&mut runs, &next, policies);
         // A suggestion in a chart's values, such as the CPU request that follows a limit, can't be applied without
         // rendering the chart again. So only its rule is added.
         for later in plan.unfixed.iter().filter(|unfixed| unfixed.is_in_values) {
@@ -221,6 +222,20 @@ fn flag_small_limits(runs: &mut BTreeMap<DeployedServer, SimulatedRun>, fixed: &
         if let Some(run) = runs.get_mut(&DeployedServer::of_workload(&workload)) {
             let mut limits = workload.workload.servers().filter_map(|server| server.memory.limit_bytes());
             run.has_small_limit |= limits.any(|limit| limit < smallest);
+        }
+    }
+}
+
+/// Withholds the command for a server that another chart has rendered, since it would write nothing.
+fn refuse_stand_ins(runs: &mut BTreeMap<DeployedServer, SimulatedRun>, set: &ManifestSet, policies: &Policies) {
+    if set.rendering_source_file().is_none() {
+        return;
+    }
+    for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
+        if let Some(message) = workload.explain_stand_in()
+            && let Some(planned) = runs.get_mut(&DeployedServer::of_workload(&workload))
+        {
+            planned.run.file_refusal = Some(Diagnostic { message, ..Diagnostic::default() });
         }
     }
 }

@@ -139,7 +139,8 @@ impl PlannedFixes {
                         selection,
                         is_last_round,
                     );
-                    if matches!(step, FixRoundResult::Done) && !reads_values && !self.unfixed.is_empty() {
+                    let shows_advice = !selection.only_counts_fixes && !self.unfixed.is_empty();
+                    if matches!(step, FixRoundResult::Done) && !reads_values && shows_advice {
                         step = self.run_fix_round(set, policies, selection, is_last_round);
                     }
                     starts_over = matches!(step, FixRoundResult::StartOver);

@@ -71,6 +71,8 @@ fn assert_fixed(repository: &Repository, arguments: &str, files: &[(&str, String
     for (name, text) in files {
         repository.write(name, text);
     }
+    let held = repository.plimsoll(&format!("fix {arguments}")).out;
+    assert!(is_real || !held.contains("--workload"), "no command for a server would write anything: {held}");
     let answer = repository.plimsoll(&format!("fix {arguments} --new"));
     let said = format!("{}{}", answer.out, answer.err);
     if is_real {
