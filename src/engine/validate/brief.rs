@@ -41,8 +41,8 @@ pub(super) fn format_brief_finding_warnings(
             is_only_reported_at_admission(finding),
             may_prevent_server_start(finding),
             finding.severity,
-            rules::is_about_memory(&finding.rule),
             can_cause_outage_or_data_loss(finding),
+            rules::is_about_memory(&finding.rule),
         ))
     });
     let reported = [denied.as_slice(), &warned].concat();
