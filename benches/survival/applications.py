@@ -127,7 +127,7 @@ def fix_arguments(binary: Path, case: Case, limit: int) -> list[str]:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "redis.json")
         file.write_text(json.dumps(workload, indent=2))
-        table.plimsoll(binary, "fix", "--no-config", "--profile", case.profile, file)
+        table.plimsoll(binary, "fix", "--new", "--no-config", "--profile", case.profile, file)
         arguments: list[str] = json.loads(file.read_text())["spec"]["template"]["spec"]["containers"][0]["args"]
     return arguments
 

@@ -132,7 +132,7 @@ def set_up(binary: Path, profile: str, load: Load, limit_mib: int) -> Setup:
     with tempfile.TemporaryDirectory() as folder:
         for number, one in enumerate(objects):
             Path(folder, f"{number}.json").write_text(json.dumps(one, indent=2))
-        plimsoll(binary, "fix", *policy, folder)
+        plimsoll(binary, "fix", "--new", *policy, folder)
         master = json.loads(Path(folder, "0.json").read_text())
         findings = json.loads(plimsoll(binary, "check", "-o", "json", *policy, folder))["findings"]
         model = plimsoll(binary, "inspect", folder)
