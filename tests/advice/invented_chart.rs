@@ -72,7 +72,7 @@ fn chart_table_entry_is_used_by_init_check_fix_size_and_generate() {
         ],
     );
 
-    let printed = run("fix .");
+    let printed = run("fix . --new");
     let fixed: Value = serde_saphyr::from_str(&fs::read_to_string(folder.join("cart-values.yaml")).unwrap()).unwrap();
     assert_eq!(fixed["pool"]["lines"], json!(["maxmemory 768mb"]), "{printed}");
     assert_eq!(fixed["pool"]["sizes"]["requests"]["memory"], "1Gi", "{printed}");

@@ -76,7 +76,8 @@ impl Outcome<'_> {
         let harms = new.judge_with_and_suppress_ignored_findings(self.policies, |policies, part| {
             judge_manifest_change(policies, part, before, new.inventory_without_operator_objects())
         });
-        let mut harms = harms.iter().map(|harm| &harm.finding);
+        // A declared queue or store needs consent to any restart or first bound, whichever advice brings it.
+        let mut harms = harms.iter().filter(|harm| !harm.needs_consent).map(|harm| &harm.finding);
         let harm = harms.find(|harm| harm.severity >= Severity::Medium && !self.averts(&harm.rule))?;
         Some(format!("the update does harm by {}: {}", harm.rule, harm.message))
     }

@@ -9,6 +9,9 @@ use crate::support::namespace::Namespace;
 use crate::support::policy::{file_with_only, policy_file};
 use crate::support::releases::{Release, chart_cases, documents, rendered_charts};
 
+/// Under `baseline`, each server of one limit gets the same maxmemory, whether it saves or not.
+const CHECK_BY_RATIO: [&str; 2] = ["check", "--profile=baseline"];
+
 fn case(name: &str) -> Release {
     chart_cases().into_iter().find(|case| case.name == name).unwrap()
 }
@@ -45,10 +48,10 @@ fn complex_start_scripts_get_a_maxmemory_fix_that_states_its_assumptions() {
         ("undeclared-password-file", "` to node.conf", Some("undeclared variables are unset")),
     ] {
         let manifests = text_of(&case(name));
-        let report = run(&["check"], &manifests);
+        let report = run(&CHECK_BY_RATIO, &manifests);
         let [finding] = findings_of(&report, "maxmemory-missing")[..] else { panic!("{name}: {report:#}") };
         assert_eq!(finding["action"], "mutate", "{name}: {finding:#}");
-        assert!(finding["fix"]["patches"].to_string().contains("238mb"), "{name}: {finding:#}");
+        assert!(finding["fix"]["patches"].to_string().contains("384mb"), "{name}: {finding:#}");
         let said = format!("{} {}", finding["message"], finding["fix"]["description"]);
         assert!(said.contains(place), "{name}: {said}");
         let assumed = run(&["inspect"], &manifests)["workloads"][0]["assumed"].to_string();
@@ -138,7 +141,7 @@ fn maxmemory_of_public_charts_matches_truth_json() {
     let truths: Value = serde_json::from_str(&truths).unwrap();
     for release in releases {
         let (name, manifests) = (&release.name, text_of(&release));
-        let (models, report) = (run(&["inspect"], &manifests), run(&["check"], &manifests));
+        let (models, report) = (run(&["inspect"], &manifests), run(&CHECK_BY_RATIO, &manifests));
         assert!(!models.to_string().contains(plimsoll::budget::NEEDS), "{name} spends the budget");
         for truth in truths[name].as_array().unwrap() {
             let (kind, workload) = truth["workload"].as_str().unwrap().split_once('/').unwrap();
@@ -149,7 +152,7 @@ fn maxmemory_of_public_charts_matches_truth_json() {
             let finding = missing.iter().find(|finding| finding["workload"]["name"] == workload);
             let patches =
                 finding.filter(|finding| finding["action"] == "mutate").map(|finding| &finding["fix"]["patches"]);
-            let is_given = patches.is_some_and(|patches| patches.to_string().contains("238mb"));
+            let is_given = patches.is_some_and(|patches| patches.to_string().contains("384mb"));
             assert_eq!(truth["should_get_maxmemory"], is_given, "{name}: {workload}: {finding:#?}");
             if truth["maxmemory_bytes"].as_u64().is_some_and(|bytes| bytes > 0) {
                 let model = models["workloads"].as_array().unwrap().iter().find(|model| model["name"] == workload);

@@ -38,7 +38,7 @@ fn first_maxmemory_cost_depends_on_the_eviction_policy() {
         ("volatile-ttl", "then evicts keys that have a TTL"),
     ] {
         assert_eq!(run(&["try"], &queue(policy), "baseline").matches(cost).count(), 1, "{policy}");
-        let said = run(&["fix"], &queue(policy).replace("celery-broker", "events"), "baseline");
+        let said = run(&["fix", "--new"], &queue(policy).replace("celery-broker", "events"), "baseline");
         assert!(said.matches(cost).count() == 1 && !said.contains(STOPS_WORKERS), "{said}");
     }
 }
@@ -46,7 +46,7 @@ fn first_maxmemory_cost_depends_on_the_eviction_policy() {
 #[test]
 fn a_written_eviction_policy_replaces_the_cost_of_refused_writes() {
     assert_said(&read("buffers"), "cache", ["evicts any key: queues can lose jobs"; 2]);
-    assert!(!run(&["fix"], &read("buffers"), "cache").contains(STOPS_WORKERS));
+    assert!(!run(&["fix", "--new"], &read("buffers"), "cache").contains(STOPS_WORKERS));
 }
 
 #[test]
@@ -57,10 +57,10 @@ fn limit_derived_from_the_request_states_its_cost() {
 #[test]
 fn output_buffer_limit_costs_mention_dropped_subscribers_and_replicas() {
     assert_said(&read("buffers"), "resilient", ["is disconnected and loses messages"; 2]);
-    assert!(!run(&["fix"], &read("buffers"), "resilient").contains("its sync"), "it has no replica");
+    assert!(!run(&["fix", "--new"], &read("buffers"), "resilient").contains("its sync"), "it has no replica");
     let replica = read("buffers").replace("args: [", "args: [--replicaof, master, '6379', ");
     assert_said(&replica, "resilient", ["a replica may never finish its sync", "a replica can't finish its sync"]);
-    let said = run(&["fix"], &replica.replace("limits: {", "limits: {cpu: 100m, "), "resilient");
+    let said = run(&["fix", "--new"], &replica.replace("limits: {", "limits: {cpu: 100m, "), "resilient");
     assert!(said.contains("of writes a second at the CPU limit 100m, it starts over"), "{said}");
 }
 
@@ -69,7 +69,7 @@ fn disabling_snapshots_states_its_cost() {
     let manifest = "apiVersion: v1\nkind: Pod\nmetadata: {name: cache}\nspec:\n  containers:\n  \
                     - {name: redis, image: 'redis:7.4.11', resources: {limits: {memory: 1Gi}}}\n";
     assert_said(manifest, "baseline", ["no snapshots are made"; 2]);
-    assert!(run(&["fix"], manifest, "baseline").contains("remove this when you add a volume"));
+    assert!(run(&["fix", "--new"], manifest, "baseline").contains("remove this when you add a volume"));
 }
 
 #[test]

@@ -101,6 +101,11 @@ fn each_of_the_helm_charts_is_traced_and_fixed_in_its_own_values() {
     let text = repository.check(arguments).out;
     assert!(text.split("\n\n").all(|workload| workload.matches("assuming").count() <= 1), "{text}");
 
+    // Only the chart's own version proves an edit.
+    repository.write(
+        "app/kustomization.yaml",
+        &format!("resources: [../base]\nhelmCharts:\n{}", charts.replace("1.1.0", "1.0.0")),
+    );
     let fixed = repository.plimsoll(&format!("fix {arguments} --new")).out;
     assert_eq!(repository.places(arguments, TOO_LOW), [""; 0], "{fixed}");
     let mut files: Vec<_> =

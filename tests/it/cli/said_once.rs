@@ -130,9 +130,9 @@ fn the_summary_counts_what_fix_repairs_beside_test_data() {
     repository.write("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n");
     repository.write("shop/templates/cache.yaml", &small_step);
     let out = repository.check(".").out;
-    assert!(out.contains("`plimsoll fix .` repairs 5 findings."), "{out}");
+    assert!(out.contains("`plimsoll fix .` repairs 4 findings."), "{out}");
     let fixed = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", "."])).out;
-    assert!(fixed.contains("Fixed 5 findings"), "{fixed}");
+    assert!(fixed.contains("Fixed 4 findings"), "{fixed}");
     let out = repository.check(".").out;
     assert!(out.contains("fix (unsafe)") && !out.contains("` repairs "), "{out}");
 }

@@ -60,7 +60,7 @@ fn a_service_is_made_headless_only_for_a_new_server_with_several_pods() {
         assert!(!fix(&single, "--suggested --new").1.contains("  clusterIP: None"), "{name}");
         let pair = single.replace("  replicas: 1\n", "").replace("  serviceName", "  replicas: 2\n  serviceName");
         let (said, fixed) = fix(&pair, "--suggested");
-        assert!(!fixed.contains("  clusterIP: None") && said.contains("refuses to change spec.clusterIP"), "{said}");
+        assert!(!fixed.contains("  clusterIP: None") && said.contains("the API server refuses"), "{said}");
         assert!(fix(&pair, "--suggested --new").1.contains("  clusterIP: None"), "{name}");
     }
 }

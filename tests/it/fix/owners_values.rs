@@ -75,7 +75,7 @@ spec:
       containers:
         - name: redis
           image: redis:8.8.0
-          command: [sh, -c, exec redis-server --maxmemory-policy noeviction]
+          command: [sh, -c, exec redis-server --maxmemory-policy allkeys-lru]
           resources:
             {{- toYaml .Values.redis.resources | nindent 12 }}
 ";

@@ -79,9 +79,9 @@ fn purpose_annotation_fix_is_unsafe_if_the_operator_copies_it_to_pods() {
     let opstree = json!({"apiVersion": "redis.redis.opstreelabs.in/v1beta2", "kind": "Redis",
         "metadata": {"name": "b"}, "spec": {"kubernetesConfig": {"image": "quay.io/opstree/redis:v7.0.15"}}});
     let repository = Repository::new(&[("plimsoll.toml", QUEUES), ("redis.yaml", &to_yaml(&[failover, opstree]))]);
-    run_in(&repository, "fix .");
+    run_in(&repository, "fix . --new");
     assert_eq!(purposes_in(&repository), ["queue annotation", "none", "queue settings"]);
-    run_in(&repository, "fix . --unsafe");
+    run_in(&repository, "fix . --new --unsafe");
     assert_eq!(purposes_in(&repository), ["queue annotation", "none", "queue annotation"]);
 }
 

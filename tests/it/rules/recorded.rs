@@ -12,7 +12,9 @@ fn each_case_has_its_recorded_findings() {
     let files = list_manifests(&root().join("tests/fixtures/rule-cases"));
     assert_eq!(files.len(), recorded.len());
     for file in files {
-        let report = plimsoll(&["check", file.to_str().unwrap(), "--profile=resilient", "-o", "json"]).json();
+        let report =
+            plimsoll(&["check", file.to_str().unwrap(), "--profile=resilient", "--default-memory=none", "-o", "json"])
+                .json();
         let mut found = Vec::new();
         for finding in report["findings"].as_array().unwrap() {
             let fields = [&finding["workload"]["name"], &finding["rule"], &finding["action"]];

@@ -16,7 +16,7 @@ pub(super) const REHEARSALS: &[Rehearsal] = &[
     Rehearsal {
         name: "whole-run-evicting",
         rule: "maxmemory-above-ratio",
-        says: &["raise the memory limit and request"],
+        says: &["add --memory to its command"],
         shapes: &[Shape::Single],
         spoil: |files| {
             forget_purpose(files);
