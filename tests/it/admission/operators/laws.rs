@@ -113,9 +113,9 @@ fn children_are_neither_patched_nor_denied() {
 #[test]
 fn check_shows_the_patch_that_admission_makes() {
     let file = "tests/fixtures/operators/to-fix.yaml";
-    let checked = plimsoll(&["check", file, "-o", "json"]);
+    let checked = plimsoll(&["check", file, "--profile=baseline", "-o", "json"]);
     let checked: Value = serde_json::from_str(&checked.out).unwrap();
-    let mut shop = Shop::under(Policies::profile("bounded").unwrap());
+    let mut shop = Shop::under(Policies::profile("baseline").unwrap());
     for manifest in resources_to_fix() {
         let admitted = shop.0.decide(Hook::Mutate, &Shop::request(&manifest, None));
         let stored = shop.create(&manifest).stored;
