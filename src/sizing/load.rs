@@ -220,11 +220,17 @@ fn choose_persistence(input: &LoadInput, topology: TopologyKind) -> Result<Persi
     let must_persist =
         matches!(input.profile, SizingProfile::Production | SizingProfile::Resilient | SizingProfile::Bounded)
             && matches!(topology, TopologyKind::Replication | TopologyKind::Sentinel);
+    // `bounded` admits a cache that comes back empty, since it fills again.
+    let may_start_empty = input.profile == SizingProfile::Bounded
+        && purpose.is_none_or(|purpose| purpose == Purpose::Cache)
+        && input.eviction_policy.as_ref().is_none_or(|policy| policy.starts_with("allkeys-"));
     match (input.persistence, purpose) {
         (Some(persistence), Some(purpose)) if !is_persistence_suitable(purpose, persistence) => {
             Err(LoadError::UnsuitablePersistence)
         }
-        (Some(PersistenceKind::None), _) if must_persist => Err(LoadError::MasterWithoutPersistence),
+        (Some(PersistenceKind::None), _) if must_persist && !may_start_empty => {
+            Err(LoadError::MasterWithoutPersistence)
+        }
         (Some(persistence), _) => Ok(persistence),
         (None, Some(Purpose::Cache)) if must_persist => Ok(PersistenceKind::Rdb),
         (None, Some(Purpose::Cache)) => Ok(PersistenceKind::None),

@@ -41,6 +41,16 @@ fn size_reports_the_memory_breakdown_and_a_limit_that_covers_it() {
     assert_eq!((&cache["limitBytes"], &cache["claim"]), (&json!(1024 * MIB), &Value::Null));
 }
 
+#[test]
+fn replicas_without_persistence_are_sized_only_for_a_cache() {
+    for (options, code) in
+        [("", 0), ("--purpose cache", 0), ("--maxmemory-policy noeviction", 2), ("--profile resilient", 2)]
+    {
+        let answer = size(format!("--data 1Gi --persistence none --topology replication {options}").trim_end());
+        assert_eq!(answer.code, code, "{options}: {}", answer.err);
+    }
+}
+
 /// Returns a well-run release with the sizes of a fragment in place of its own.
 fn resized(release: &str, fragment: &Value) -> String {
     let pod = &fragment["spec"]["template"]["spec"];
