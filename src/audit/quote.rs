@@ -1,6 +1,6 @@
 //! Makes a Kubernetes message safe to print in an audit: one line of limited length, without passwords.
 
-use crate::kubernetes::to_printable_line;
+use crate::kubernetes::{hide_webhook_tokens, to_printable_line};
 
 const MAX_CHARS: usize = 400;
 
@@ -42,7 +42,7 @@ const ERROR_CODES: [&str; 12] = [
 
 /// Returns the message as one line, cut off at `MAX_CHARS` or at the first point where a password may begin.
 pub(super) fn truncate_before_secrets(message: &str) -> String {
-    let line = to_printable_line(message).split_whitespace().collect::<Vec<_>>().join(" ");
+    let line = to_printable_line(&hide_webhook_tokens(message)).split_whitespace().collect::<Vec<_>>().join(" ");
     let lowercase = line.to_ascii_lowercase();
     let mut ends = Vec::from_iter(line.char_indices().nth(MAX_CHARS).map(|(index, _)| index));
     for prefix in SECRET_PREFIXES {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::lists::{ClusterReader, format_innermost_error_source};
 use super::paths::{create_request_builder_if_names_are_valid, is_valid_object_name};
-use crate::kubernetes::{Kind, ObjectRef, parse_json_without_managed_fields};
+use crate::kubernetes::{Kind, ObjectRef, hide_webhook_tokens, parse_json_without_managed_fields};
 
 /// The field manager of the audit's dry runs. The webhook uses it to distinguish them from a user's dry runs.
 pub(crate) const AUDIT_MANAGER: &str = "plimsoll-audit-dry-run";
@@ -94,7 +94,7 @@ fn format_api_error_without_field_values(status: &Status) -> String {
     if status.code != 422 || causes.is_empty() {
         // The first line of Plimsoll's own denial, a 403, names only the object.
         let line_count = if status.code == 403 { 2 } else { 1 };
-        return status.message.lines().take(line_count).collect::<Vec<_>>().join(" ");
+        return hide_webhook_tokens(&status.message).lines().take(line_count).collect::<Vec<_>>().join(" ");
     }
     causes.iter().map(format_status_cause_without_field_value).collect::<Vec<_>>().join("; ")
 }
@@ -139,6 +139,8 @@ mod tests {
         let policy = json!([{"message": "Policy 'a' denied request: no room"}]);
         assert_eq!(format_status(422, "", policy), "Policy 'a' denied request: no room");
         assert_eq!(format_status(403, "exceeded quota: team", json!([])), "exceeded quota: team");
+        let failed_call = format!("Post https://p.s.svc/validate/{}: EOF", "0f".repeat(16));
+        assert_eq!(format_status(500, &failed_call, json!([])), "Post https://p.s.svc/validate/TOKEN: EOF");
         let denial = "Plimsoll refused Pod a.\nauth-missing: no password\n  Fix: add one";
         assert_eq!(format_status(403, denial, json!([])), "Plimsoll refused Pod a. auth-missing: no password");
     }

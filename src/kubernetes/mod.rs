@@ -38,6 +38,7 @@ mod secret;
 mod selector;
 mod snapshot;
 mod tree_size;
+mod webhook_token;
 mod with_masters;
 
 pub(crate) use self::clients::{
@@ -94,4 +95,5 @@ pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys};
 pub(crate) use self::selector::{SelectorOperator, selector_matches_labels, service_selects_labels};
 pub use self::snapshot::Snapshot;
 pub(crate) use self::tree_size::estimate_parsed_json_bytes;
+pub(crate) use self::webhook_token::{WEBHOOK_TOKEN_DIGITS, hide_webhook_tokens, is_webhook_token};
 pub(crate) use self::with_masters::WithMasters;

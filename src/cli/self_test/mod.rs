@@ -21,7 +21,7 @@ use super::manifests::parse_namespace;
 use super::output::print_bytes;
 use crate::audit::{read_webhook_configurations, read_webhook_settings};
 use crate::cluster::ClusterReader;
-use crate::kubernetes::Kind;
+use crate::kubernetes::{Kind, hide_webhook_tokens};
 use crate::patch::plan;
 use crate::policy::{Mode, Policies, WebhookNamespaceSelectors, labels_of};
 
@@ -192,8 +192,8 @@ fn build_request_error(error: &(dyn std::error::Error + 'static)) -> CliError {
 }
 
 impl DryRunResponse {
-    fn error_message(&self) -> &str {
-        self.body.get("message").and_then(Value::as_str).unwrap_or(self.status.as_str())
+    fn error_message(&self) -> String {
+        hide_webhook_tokens(self.body.get("message").and_then(Value::as_str).unwrap_or(self.status.as_str()))
     }
 
     fn find_maxmemory_argument(&self) -> Option<&str> {
