@@ -17,8 +17,8 @@ pub struct Config {
     pub metrics_listen: Option<SocketAddr>,
     /// The source of the server's TLS certificate.
     pub certificate: Certificate,
-    /// A PEM file with the certificate authorities (CAs) that authenticate clients. If `None`, any client that reaches
-    /// the port may send admission requests.
+    /// A PEM file with the certificate authorities (CAs) that authenticate clients. If `None`, no client needs a
+    /// certificate.
     pub client_ca: Option<PathBuf>,
     /// The policies that the server applies.
     pub policies: Policies,

@@ -10,7 +10,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
-use super::certificate::managed::{CertificateFollower, CertificateWatch};
+use super::certificate::managed::{CertificateFollower, CertificateWatch, PathGuard};
 use super::certificate::reload::CertificateReloader;
 use super::certificate::serving::{ServingCertificate, load_client_cert_verifier};
 use super::config::{Config, Limits};
@@ -54,7 +54,8 @@ impl Server {
         let client_verifier = client_ca.as_deref().map(load_client_cert_verifier).transpose()?;
         let acceptor = TlsAcceptor::from(Arc::new(certificate.build_server_config(client_verifier)?));
         let reviewer = Reviewer::with_metrics(policies, lookups, Arc::clone(&metrics), limits.memory_budget);
-        let state = Arc::new(AppState::new(reviewer, Arc::clone(&metrics), &limits));
+        let guard = managed_certificate.as_ref().map(|watch| Arc::new(PathGuard::new(watch)));
+        let state = Arc::new(AppState::new(reviewer, Arc::clone(&metrics), guard.clone(), &limits));
 
         let (reviews_socket, addr) = bind_listener(listen)?;
         let plain_socket = metrics_listen.map(bind_listener).transpose()?;
@@ -84,10 +85,10 @@ impl Server {
         };
 
         let shared_state = Arc::clone(&state);
-        let mut tasks = vec![match managed_certificate {
-            Some(watch) => {
-                tokio::spawn(CertificateFollower::new(watch, certificate.current_certificate(), shared_state).run())
-            }
+        let mut tasks = vec![match managed_certificate.zip(guard) {
+            Some((watch, guard)) => tokio::spawn(
+                CertificateFollower::new(watch, certificate.current_certificate(), shared_state, guard).run(),
+            ),
             None => {
                 tokio::spawn(CertificateReloader::new(certificate, shared_state).run(limits.certificate_poll_interval))
             }

@@ -1,7 +1,7 @@
 //! The HTTP errors that a request can get instead of an `AdmissionReview` response. Each body is one line of text.
 
 use axum::http::StatusCode;
-use axum::http::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
+use axum::http::header::{ALLOW, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use axum::response::{IntoResponse, Response};
 
 use crate::admission::decode::envelope_error::EnvelopeError;
@@ -10,7 +10,7 @@ use crate::admission::review::no_verdict::Unanswered;
 /// The reason why a request is rejected with an HTTP error instead of being reviewed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Refusal {
-    #[error("there is nothing here; POST to /mutate or /validate")]
+    #[error("there is nothing here; POST to /mutate or /validate, with the token if the webhook's path has one")]
     NotFound,
     #[error("only POST is served here")]
     NotPost,
@@ -60,6 +60,9 @@ impl IntoResponse for Refusal {
         if matches!(self, Self::Busy) {
             // The API server honours `Retry-After` and retries the request, within the webhook's timeout.
             response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+        }
+        if matches!(self, Self::NotPost) {
+            response.headers_mut().insert(ALLOW, HeaderValue::from_static("POST"));
         }
         response
     }

@@ -5,40 +5,39 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, HeaderValue};
+use axum::http::{Method, StatusCode};
 use axum::middleware::map_response_with_state;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
+use axum::routing::get;
 use tokio::time::Instant;
 
 use super::deadline::review_timeout_from_query;
 use super::readiness::Readiness;
 use super::refusal::Refusal;
+use crate::admission::certificate::managed::{PathGuard, hook_of_plain_path};
 use crate::admission::config::Limits;
 use crate::admission::limits::bodies::BodyReader;
 use crate::admission::limits::connections::Connection;
 use crate::admission::limits::review_limiter::ReviewLimiter;
 use crate::admission::review::reviewer::Reviewer;
 use crate::admission::telemetry::metrics::{METRICS_CONTENT_TYPE, Metrics};
-use crate::engine::Hook;
 
 /// The state that all request handlers of a server share.
 pub(crate) struct AppState {
     reviewer: Reviewer,
     metrics: Arc<Metrics>,
     readiness: Readiness,
+    /// `None` unless the certificate is managed. The server then answers the plain paths.
+    guard: Option<Arc<PathGuard>>,
     review_limiter: ReviewLimiter,
     body_reader: BodyReader,
 }
 
-/// Builds the router for `/mutate` and `/validate`.
+/// Builds the router of the webhook port. It has one handler, so that no route can get around the check of the path.
 pub(crate) fn webhook_router(state: Arc<AppState>) -> Router {
     Router::new()
-        .route("/mutate", post(handle_mutate))
-        .route("/validate", post(handle_validate))
-        .fallback(async || Refusal::NotFound)
-        .method_not_allowed_fallback(async || Refusal::NotPost)
+        .fallback(handle_review)
         .layer(map_response_with_state(Arc::clone(&state), count_error_response))
         .with_state(state)
 }
@@ -62,12 +61,8 @@ pub(crate) fn probes_and_metrics_router<H: Health>(state: Arc<H>) -> Router {
         .with_state(state)
 }
 
-async fn handle_mutate(State(state): State<Arc<AppState>>, request: Request) -> Result<Response, Refusal> {
-    state.handle_admission_request(Hook::Mutate, request).await
-}
-
-async fn handle_validate(State(state): State<Arc<AppState>>, request: Request) -> Result<Response, Refusal> {
-    state.handle_admission_request(Hook::Validate, request).await
+async fn handle_review(State(state): State<Arc<AppState>>, request: Request) -> Result<Response, Refusal> {
+    state.handle_admission_request(request).await
 }
 
 async fn count_error_response(State(state): State<Arc<AppState>>, response: Response) -> Response {
@@ -98,11 +93,17 @@ impl Health for AppState {
 }
 
 impl AppState {
-    pub(crate) fn new(reviewer: Reviewer, metrics: Arc<Metrics>, limits: &Limits) -> Self {
+    pub(crate) fn new(
+        reviewer: Reviewer,
+        metrics: Arc<Metrics>,
+        guard: Option<Arc<PathGuard>>,
+        limits: &Limits,
+    ) -> Self {
         Self {
             reviewer,
             metrics,
             readiness: Readiness::default(),
+            guard,
             review_limiter: ReviewLimiter::new(limits.max_reviews),
             body_reader: BodyReader::new(limits.memory_budget / 4, limits.max_body_bytes, limits.body_timeout),
         }
@@ -121,8 +122,17 @@ impl AppState {
         &self.readiness
     }
 
-    async fn handle_admission_request(&self, hook: Hook, mut request: Request) -> Result<Response, Refusal> {
+    async fn handle_admission_request(&self, mut request: Request) -> Result<Response, Refusal> {
         let started_at = Instant::now();
+        let path = request.uri().path();
+        let hook = match &self.guard {
+            Some(guard) => guard.find_hook(path).await,
+            None => hook_of_plain_path(path),
+        };
+        let hook = hook.ok_or(Refusal::NotFound)?;
+        if request.method() != Method::POST {
+            return Err(Refusal::NotPost);
+        }
         let timeout = review_timeout_from_query(request.uri().query());
         let connection = request.extensions_mut().remove::<Arc<Connection>>();
         let body = self.body_reader.read(request.into_body()).await?;

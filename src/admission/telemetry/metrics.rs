@@ -189,7 +189,8 @@ impl Metrics {
         let help = "When the serving certificate expires, in seconds since 1970";
         let expiry = self.certificate_expiry.clone();
         registry.register_with_unit("certificate_expiry_timestamp", help, Unit::Seconds, expiry);
-        let help = "1 while the managed certificate's Secret or a caBundle is missing, wrong or unreadable";
+        let help =
+            "1 while the managed certificate's Secret, a caBundle or a webhook's path is missing, wrong or unreadable";
         registry.register("certificate_problem", help, self.certificate_problem.clone());
         registry.register("ready", "1 while /readyz answers 200", self.ready.clone());
         registry.register("reviews_in_flight", "Reviews being answered", self.reviews_in_flight.clone());

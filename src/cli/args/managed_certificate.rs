@@ -18,7 +18,7 @@ pub(crate) struct ManagedCertificateArgs {
     #[arg(long, env = "PLIMSOLL_TLS_SERVICE", value_name = "NAME", value_parser = parse_dns_label)]
     #[arg(requires = "tls_secret", conflicts_with_all = ["tls_cert", "tls_key"])]
     tls_service: Option<String>,
-    /// The name of the mutating and the validating webhook configuration, whose `caBundle` is kept current.
+    /// The name of the mutating and the validating webhook configuration, whose `caBundle` and paths are kept current.
     #[arg(long, env = "PLIMSOLL_WEBHOOK_CONFIGURATION", value_name = "NAME", value_parser = parse_dns_subdomain)]
     #[arg(requires = "tls_secret", conflicts_with_all = ["tls_cert", "tls_key"])]
     webhook_configuration: Option<String>,

@@ -5,6 +5,10 @@ use std::process::Command;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 
 use super::command::root;
 use super::control_plane::{ControlPlane, PATIENCE, Ran, run, tool, wait_until};
@@ -14,6 +18,9 @@ pub(crate) const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/char
 /// The result of `helm package deploy/chart` at the release.
 pub(crate) const RELEASED_CHART: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/installation/plimsoll-0.3.0.tgz");
+/// The same for the last release whose paths had no token.
+pub(crate) const CHART_0_11: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/installation/plimsoll-0.11.0.tgz");
 pub(crate) const SYSTEM: &str = "plimsoll-system";
 pub(crate) const CONFIGURATIONS: [&str; 2] = ["mutatingwebhookconfiguration", "validatingwebhookconfiguration"];
 
@@ -94,16 +101,72 @@ pub(crate) fn install_before_the_chart(cluster: &ControlPlane) {
     cluster.kubectl(&["apply", "-f", made.path().join("secret.yaml").to_str().unwrap()], "").done();
 }
 
+/// Runs the `kubectl` commands that a message prints on lines of their own, and that have `part`.
+#[track_caller]
+pub(crate) fn run_printed(cluster: &ControlPlane, message: &str, part: &str) {
+    let commands = message.lines().filter_map(|line| line.trim().strip_prefix("kubectl "));
+    let commands: Vec<&str> = commands.filter(|command| command.contains(part)).collect();
+    assert!(!commands.is_empty(), "no command with `{part}`: {message}");
+    for command in commands {
+        let words: Vec<&str> = command.split_whitespace().map(|word| word.trim_matches('\'')).collect();
+        cluster.kubectl(&words, "").done();
+    }
+}
+
 /// Returns the `caBundle` of every webhook, or "" for one that has none.
 pub(crate) fn ca_bundles(cluster: &ControlPlane, name: &str) -> Vec<String> {
-    let mut bundles = Vec::new();
+    read_of_each_webhook(cluster, name, "/clientConfig/caBundle")
+}
+
+/// Returns the webhooks' paths without repetitions, and "" for webhooks that have none.
+pub(crate) fn paths(cluster: &ControlPlane, name: &str) -> Vec<String> {
+    let mut paths = read_of_each_webhook(cluster, name, "/clientConfig/service/path");
+    paths.dedup();
+    paths
+}
+
+fn read_of_each_webhook(cluster: &ControlPlane, name: &str, pointer: &str) -> Vec<String> {
+    let mut texts = Vec::new();
     for kind in CONFIGURATIONS {
         for webhook in cluster.get(kind, "default", name)["webhooks"].as_array().unwrap() {
-            bundles.push(webhook["clientConfig"]["caBundle"].as_str().unwrap_or_default().to_owned());
+            texts.push(webhook.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned());
         }
     }
-    bundles
+    texts
 }
+
+/// Waits until every path has the token of the newest CA, and no field manager owns it. Returns the token.
+#[track_caller]
+pub(crate) fn await_token(cluster: &ControlPlane, namespace: &str, name: &str) -> String {
+    wait_until("the token", PATIENCE, || {
+        let secret = cluster.get("secret", namespace, "plimsoll-tls");
+        let bundle = STANDARD.decode(secret["data"]["ca.crt"].as_str().ok_or("no CA")?).unwrap();
+        let digest = Sha256::digest(CertificateDer::from_pem_slice(&bundle).unwrap());
+        let token = format!("{digest:x}")[..32].to_owned();
+        let found = paths(cluster, name);
+        let is_owned = |kind: &&str| {
+            let path = format!("/apis/admissionregistration.k8s.io/v1/{kind}s/{name}");
+            cluster.api.read_text(&path).unwrap().contains("f:path")
+        };
+        if found == [format!("/mutate/{token}"), format!("/validate/{token}")] && !CONFIGURATIONS.iter().any(is_owned) {
+            return Ok(token);
+        }
+        Err(format!("{found:?}"))
+    })
+}
+
+/// Paths that a caller could try without the token.
+pub(crate) const GUESSED_PATHS: [&str; 9] = [
+    "/",
+    "/mutate",
+    "/validate",
+    "/validate?timeout=3s",
+    "/mutate/",
+    "//validate",
+    "/validate/TOKEN",
+    "/mutate/00000000000000000000000000000000",
+    "/validate/e3b0c44298fc1c149afbf4c8996fb924",
+];
 
 /// Lists the objects that are named after Plimsoll, but for namespaces and definitions.
 pub(crate) fn installed_objects(cluster: &ControlPlane) -> Vec<String> {

@@ -8,7 +8,9 @@ use jiff::Timestamp;
 use rustls::sign::CertifiedKey;
 use tokio::time::{Instant, timeout};
 
+use super::guard::{AnsweredPaths, PathGuard};
 use super::objects::CertificateWatch;
+use super::path::hook_of_plain_path;
 use super::state::{Webhook, WebhookTrust};
 use crate::admission::certificate::tls::CurrentCertificate;
 use crate::admission::certificate::validity::{Validity, ValidityStatus};
@@ -63,19 +65,26 @@ impl ReplicaCertificateState {
     }
 }
 
-/// The background task that keeps a server's certificate, readiness and metrics in sync with the Secret.
+/// The background task that keeps a server's certificate, paths, readiness and metrics in sync with the Secret.
 pub(crate) struct CertificateFollower {
     watch: CertificateWatch,
     current: Arc<CurrentCertificate>,
     state: Arc<AppState>,
+    guard: Arc<PathGuard>,
     serving: ReplicaCertificateState,
+    has_plain_path: bool,
 }
 
 impl CertificateFollower {
     /// Creates the task, and marks the server as not ready until it has a certificate that the webhooks trust.
-    pub(crate) fn new(watch: CertificateWatch, current: Arc<CurrentCertificate>, state: Arc<AppState>) -> Self {
+    pub(crate) fn new(
+        watch: CertificateWatch,
+        current: Arc<CurrentCertificate>,
+        state: Arc<AppState>,
+        guard: Arc<PathGuard>,
+    ) -> Self {
         state.readiness().set_certificate_trusted(false);
-        Self { watch, current, state, serving: ReplicaCertificateState::default() }
+        Self { watch, current, state, guard, serving: ReplicaCertificateState::default(), has_plain_path: false }
     }
 
     /// Syncs the served certificate with the Secret forever, and logs problems that persist.
@@ -107,8 +116,10 @@ impl CertificateFollower {
         let Some(webhooks) = self.watch.webhooks() else {
             return watch_error.or_else(|| Some("the API server has not answered yet".to_owned()));
         };
+        self.warn_once_of_plain_paths(&webhooks);
         let (names, now) = (&self.watch.api.names, Timestamp::now().as_second());
         let secret = self.watch.secret();
+        self.guard.set_watched_paths(AnsweredPaths::new(secret.as_ref(), &webhooks, now));
         let stored_pair = secret.as_ref().and_then(|secret| secret.valid_serving_certificate(&names.dns_name(), now));
         let is_usable = stored_pair.is_some();
         if self.serving.update_certificate_and_readiness(stored_pair, &webhooks, now)
@@ -132,10 +143,22 @@ impl CertificateFollower {
             ))
         } else if !is_usable {
             Some(format!("{} holds no valid certificate for {} yet", names.describe_secret(), names.dns_name()))
-        } else if self.serving.webhook_trust_in_served_certificate(&webhooks, now) == WebhookTrust::All {
-            None
-        } else {
+        } else if self.serving.webhook_trust_in_served_certificate(&webhooks, now) != WebhookTrust::All {
             Some(format!("a caBundle in the webhook configurations {} does not trust it", names.configuration))
+        } else if webhooks.iter().any(|webhook| webhook.path.is_empty()) {
+            Some(format!("a webhook in the webhook configurations {} has no path yet", names.configuration))
+        } else {
+            None
         }
+    }
+
+    fn warn_once_of_plain_paths(&mut self, webhooks: &[Webhook]) {
+        let has_plain_path = webhooks.iter().any(|webhook| hook_of_plain_path(&webhook.path).is_some());
+        if has_plain_path && !self.has_plain_path {
+            tracing::warn!(
+                "a webhook's path has no token, so any Pod that reaches this port gets answers; see docs/reference/certificates.md"
+            );
+        }
+        self.has_plain_path = has_plain_path;
     }
 }

@@ -17,7 +17,7 @@ use crate::cluster::{ApiError, Lease, format_replica_id_from_hostname_and_pid};
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 /// The pause before a failed step is retried.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
-/// The maximum number of writes within [`CHECK_INTERVAL`]. A renewal takes three writes, so many more indicate that
+/// The maximum number of writes within [`CHECK_INTERVAL`]. A renewal takes four writes, so many more indicate that
 /// another controller keeps reverting them.
 const MAX_WRITES_PER_INTERVAL: u32 = 30;
 
@@ -152,8 +152,12 @@ impl LeaderTerm {
         let (dns_name, now) = (objects.names.dns_name(), Timestamp::now().as_second());
         let inputs = RenewalInputs { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: &dns_name, now };
         match decide_next_renewal_step(&inputs) {
-            LeaderTask::Idle => return Ok(StepOutcome::Idle(CHECK_INTERVAL)),
+            LeaderTask::Idle => {
+                objects.disown_paths(&configurations).await?;
+                return Ok(StepOutcome::Idle(CHECK_INTERVAL));
+            }
             LeaderTask::WaitForPropagation => {
+                objects.disown_paths(&configurations).await?;
                 return Ok(StepOutcome::Idle(CA_BUNDLE_PROPAGATION_DELAY.saturating_sub(unchanged_for)));
             }
             LeaderTask::AddAuthority { kept, reason } => {
@@ -164,6 +168,10 @@ impl LeaderTerm {
                 objects.publish_ca_bundle(&configurations, &bundle.to_pem()).await?;
                 self.webhooks = None;
                 tracing::info!(authorities = bundle.0.len(), "updated caBundle");
+            }
+            LeaderTask::PublishPaths(changed) => {
+                objects.publish_paths(&configurations, &changed).await?;
+                tracing::info!(webhooks = changed.len(), "updated the paths");
             }
             LeaderTask::IssueCertificate(signer) => {
                 objects.patch_secret(&secret, issue_certificate(&secret, *signer, &dns_name, now)?).await?;
@@ -196,7 +204,7 @@ impl LeaderTerm {
         *count += 1;
         if *count >= MAX_WRITES_PER_INTERVAL {
             tracing::warn!(
-                "another controller keeps changing the Secret or caBundle; remove caBundle and the Secret's data from what it applies"
+                "another controller keeps changing the Secret's data, caBundle or the webhooks' paths; remove them from what it applies"
             );
             sleep_until(*interval_start + CHECK_INTERVAL).await;
         }

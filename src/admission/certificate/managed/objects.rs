@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use hyper::Uri;
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhookConfiguration, ValidatingWebhookConfiguration};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
@@ -16,15 +17,21 @@ use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
 use super::issue::SecretChange;
+use super::path::HOOKS;
 use super::state::{StoredSecret, Webhook};
 use crate::cluster::{
     ApiError, KindWatchState, await_request_with_timeout, create_watch_state_channel, watch_kind_forever,
 };
+use crate::engine::Hook;
 use crate::kubernetes::{array_at, text_at};
 
 /// The timeout for one request to the API server.
 const API_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const CONFIGURATION_KINDS: [&str; 2] = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"];
+const MANAGER: &str = "plimsoll";
+/// The field manager that writes the paths, and then gives them up. Helm 4 could not roll back to plain paths that have
+/// another manager, and would leave the old replicas behind a token.
+const PATH_MANAGER: &str = "plimsoll-paths";
 
 /// The names of the Kubernetes objects that Plimsoll uses to manage its own certificate.
 #[derive(Debug, Clone)]
@@ -66,10 +73,12 @@ fn rbac_advice_for_error(error: &ApiError) -> &'static str {
 }
 
 /// The fields of a webhook configuration that certificate management needs.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct WebhookConfiguration {
     resource_version: String,
     pub(super) webhooks: Vec<Webhook>,
+    /// The other entries of `managedFields`, while it has one of [`PATH_MANAGER`].
+    other_managers: Vec<Value>,
 }
 
 /// An API client for the certificate Secret and the two webhook configurations.
@@ -102,11 +111,11 @@ impl CertificateClient {
     /// webhooks.
     pub(super) async fn read_webhook_configurations(&self) -> Result<Vec<WebhookConfiguration>, RequestError> {
         let mut configurations = Vec::new();
-        for (api, kind) in self.configurations.iter().zip(CONFIGURATION_KINDS) {
+        for ((api, kind), hook) in self.configurations.iter().zip(CONFIGURATION_KINDS).zip(HOOKS) {
             let object = await_request_with_timeout(API_REQUEST_TIMEOUT, api.get_opt(&self.names.configuration)).await;
             configurations.push(match object.map_err(|error| self.configuration_error("get", kind, error))? {
-                Some(object) => to_webhook_configuration(&object),
-                None => WebhookConfiguration { resource_version: String::new(), webhooks: Vec::new() },
+                Some(object) => to_webhook_configuration(&object, hook),
+                None => WebhookConfiguration::default(),
             });
         }
         Ok(configurations)
@@ -122,31 +131,68 @@ impl CertificateClient {
         let patch = Patch::Merge(json!({"metadata": metadata, "data": data}));
         let written = await_request_with_timeout(
             API_REQUEST_TIMEOUT,
-            self.secrets.patch(&self.names.secret, &patch_params(), &patch),
+            self.secrets.patch(&self.names.secret, &patch_params(MANAGER), &patch),
         )
         .await;
         written.map(drop).map_err(|error| self.secret_error("patch", error))
     }
 
-    /// Sets the `caBundle` of every webhook to `pem`. A configuration that has changed since it was read fails with a
-    /// conflict. The second configuration is patched even if the first fails.
+    /// Sets the `caBundle` of every webhook to `pem`.
     pub(super) async fn publish_ca_bundle(
         &self,
         configurations: &[WebhookConfiguration],
         pem: &str,
     ) -> Result<(), RequestError> {
         let client_config = json!({"caBundle": STANDARD.encode(pem)});
-        let mut result = Ok(());
-        for ((api, kind), configuration) in self.configurations.iter().zip(CONFIGURATION_KINDS).zip(configurations) {
-            if configuration.webhooks.iter().all(|webhook| webhook.ca_bundle == pem.as_bytes()) {
-                continue;
-            }
+        self.patch_configurations(configurations, MANAGER, |configuration| {
             let mut webhooks = Vec::new();
-            for webhook in &configuration.webhooks {
+            for webhook in configuration.webhooks.iter().filter(|webhook| webhook.ca_bundle != pem.as_bytes()) {
                 webhooks.push(json!({"name": webhook.name, "clientConfig": client_config}));
             }
-            let patch = json!({"metadata": {"resourceVersion": configuration.resource_version}, "webhooks": webhooks});
-            let (params, patch) = (patch_params(), Patch::Strategic(patch));
+            (!webhooks.is_empty()).then(|| json!({"webhooks": webhooks}))
+        })
+        .await
+    }
+
+    /// Writes the paths of the `changed` webhooks.
+    pub(super) async fn publish_paths(
+        &self,
+        configurations: &[WebhookConfiguration],
+        changed: &[Webhook],
+    ) -> Result<(), RequestError> {
+        self.patch_configurations(configurations, PATH_MANAGER, |configuration| {
+            let hook = configuration.webhooks.first()?.hook;
+            let mut webhooks = Vec::new();
+            for webhook in changed.iter().filter(|webhook| webhook.hook == hook) {
+                webhooks.push(json!({"name": webhook.name, "clientConfig": {"service": {"path": webhook.path}}}));
+            }
+            (!webhooks.is_empty()).then(|| json!({"webhooks": webhooks}))
+        })
+        .await
+    }
+
+    /// Removes the entry of [`PATH_MANAGER`] from `managedFields`, where there is one.
+    pub(super) async fn disown_paths(&self, configurations: &[WebhookConfiguration]) -> Result<(), RequestError> {
+        self.patch_configurations(configurations, MANAGER, |configuration| {
+            let others = &configuration.other_managers;
+            (!others.is_empty()).then(|| json!({"metadata": {"managedFields": others}}))
+        })
+        .await
+    }
+
+    /// Sends the strategic merge patch that `build_patch` returns for each configuration. One that has changed since it
+    /// was read fails with a conflict. The second configuration is patched even if the first fails.
+    async fn patch_configurations(
+        &self,
+        configurations: &[WebhookConfiguration],
+        manager: &str,
+        build_patch: impl Fn(&WebhookConfiguration) -> Option<Value>,
+    ) -> Result<(), RequestError> {
+        let mut result = Ok(());
+        for ((api, kind), configuration) in self.configurations.iter().zip(CONFIGURATION_KINDS).zip(configurations) {
+            let Some(mut patch) = build_patch(configuration) else { continue };
+            patch["metadata"]["resourceVersion"] = json!(configuration.resource_version);
+            let (params, patch) = (patch_params(manager), Patch::Strategic(patch));
             if let Err(error) =
                 await_request_with_timeout(API_REQUEST_TIMEOUT, api.patch(&self.names.configuration, &params, &patch))
                     .await
@@ -186,10 +232,13 @@ impl CertificateWatch {
         tasks.spawn(watch_kind_forever(objects.secrets.clone(), config, sender, |secret| {
             Some(to_stored_secret(secret))
         }));
-        let configurations = objects.configurations.clone().map(|api| {
+        let [mutating, validating] = objects.configurations.clone();
+        let configurations = [(mutating, Hook::Mutate), (validating, Hook::Validate)].map(|(api, hook)| {
             let (sender, receiver) = create_watch_state_channel();
             let config = watch_config_for_name(&objects.names.configuration);
-            tasks.spawn(watch_kind_forever(api, config, sender, |object| Some(to_webhook_configuration(object))));
+            tasks.spawn(watch_kind_forever(api, config, sender, move |object| {
+                Some(to_webhook_configuration(object, hook))
+            }));
             receiver
         });
         Self { api: objects, secret, configurations, _tasks: Arc::new(tasks) }
@@ -247,8 +296,8 @@ fn watch_config_for_name(name: &str) -> watcher::Config {
     watcher::Config::default().fields(&format!("metadata.name={name}"))
 }
 
-fn patch_params() -> PatchParams {
-    PatchParams { field_manager: Some("plimsoll".to_owned()), ..PatchParams::default() }
+fn patch_params(manager: &str) -> PatchParams {
+    PatchParams { field_manager: Some(manager.to_owned()), ..PatchParams::default() }
 }
 
 fn to_stored_secret(secret: &Secret) -> StoredSecret {
@@ -260,11 +309,20 @@ fn to_stored_secret(secret: &Secret) -> StoredSecret {
     }
 }
 
-fn to_webhook_configuration(object: &DynamicObject) -> WebhookConfiguration {
+fn to_webhook_configuration(object: &DynamicObject, hook: Hook) -> WebhookConfiguration {
     let mut webhooks = Vec::new();
     for webhook in array_at(&object.data, "/webhooks") {
-        let ca_bundle = STANDARD.decode(text_at(webhook, "/clientConfig/caBundle")).unwrap_or_default();
-        webhooks.push(Webhook { name: text_at(webhook, "/name").to_owned(), ca_bundle });
+        let url = text_at(webhook, "/clientConfig/url").parse::<Uri>().ok();
+        webhooks.push(Webhook {
+            name: text_at(webhook, "/name").to_owned(),
+            hook,
+            ca_bundle: STANDARD.decode(text_at(webhook, "/clientConfig/caBundle")).unwrap_or_default(),
+            path: url.as_ref().map_or(text_at(webhook, "/clientConfig/service/path"), Uri::path).to_owned(),
+            has_service: url.is_none(),
+        });
     }
-    WebhookConfiguration { resource_version: object.resource_version().unwrap_or_default(), webhooks }
+    let (own, others): (Vec<_>, Vec<_>) =
+        object.managed_fields().iter().partition(|entry| entry.manager.as_deref() == Some(PATH_MANAGER));
+    let other_managers = if own.is_empty() { Vec::new() } else { others.iter().map(|entry| json!(entry)).collect() };
+    WebhookConfiguration { resource_version: object.resource_version().unwrap_or_default(), webhooks, other_managers }
 }

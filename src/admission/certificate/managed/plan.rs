@@ -1,18 +1,22 @@
 //! Decides the next step of certificate management from the Secret, the webhooks and the current time.
 //!
 //! A renewal adds a new CA, publishes the old and the new CA in each `caBundle`, waits, issues the serving certificate,
-//! and later drops the old CA. Every step is derived from the stored objects, so another replica can take over at any
-//! point. A repair follows the same sequence, starting at the first step whose result is missing.
+//! publishes the new CA's paths, and later drops the old CA. Every step is derived from the stored objects, so another
+//! replica can take over at any point. A repair follows the same sequence, starting at the first step whose result is
+//! missing.
 
 use std::slice;
 use std::time::Duration;
 
+use rustls::sign::CertifiedKey;
+
+use super::path::{hook_of_token_path, token_path};
 use super::state::{Signer, StoredSecret, Webhook};
-use super::x509::{CaBundle, is_trusted_by};
+use super::x509::{Authority, CaBundle, is_trusted_by};
 use crate::admission::certificate::validity::Validity;
 
-/// The time allowed for a new `caBundle` to reach every API server. API servers watch the webhook configurations, so an
-/// update usually takes milliseconds.
+/// The time allowed for a new `caBundle` or path to reach every API server. API servers watch the webhook
+/// configurations, so an update usually takes milliseconds.
 pub(super) const CA_BUNDLE_PROPAGATION_DELAY: Duration = Duration::from_secs(15);
 /// The time for which a replaced CA stays trusted, because a replica that can't reach the API server still serves the
 /// old certificate.
@@ -39,13 +43,15 @@ pub(super) enum LeaderTask {
     AddAuthority { kept: CaBundle, reason: &'static str },
     /// Write these CAs into the `caBundle` of every webhook.
     PublishCaBundle(CaBundle),
-    /// Wait for the new `caBundle` to reach every API server.
+    /// Write the paths of these webhooks.
+    PublishPaths(Vec<Webhook>),
+    /// Wait for the new `caBundle` or path to reach every API server.
     WaitForPropagation,
     /// Issue a new serving certificate with this CA, and store the certificate in the Secret.
     IssueCertificate(Box<Signer>),
     /// Remove the replaced CAs from `ca.crt`, and keep only this bundle.
     DropOldAuthorities(CaBundle),
-    /// The certificate and every `caBundle` are up to date.
+    /// The certificate and every `caBundle` and path are up to date.
     Idle,
 }
 
@@ -60,14 +66,18 @@ pub(super) fn decide_next_renewal_step(inputs: &RenewalInputs<'_>) -> LeaderTask
         }
         return LeaderTask::AddAuthority { kept: bundle, reason: "the Secret holds no usable authority" };
     };
+    let pair = secret.valid_serving_certificate(dns_name, now);
+    // Paths come before `caBundle`, which makes replicas ready.
+    let issuer = pair.as_ref().and_then(|pair| find_own_issuer(pair, &bundle, now));
+    let changed = list_webhooks_with_new_paths(webhooks, issuer, &signer.authority);
+    if !changed.is_empty() {
+        return LeaderTask::PublishPaths(changed);
+    }
     let pem = bundle.to_pem();
     if webhooks.iter().any(|webhook| webhook.ca_bundle != pem.as_bytes()) {
         return LeaderTask::PublishCaBundle(bundle);
     }
-    let pair = secret
-        .valid_serving_certificate(dns_name, now)
-        .filter(|pair| is_trusted_by(pair, slice::from_ref(&signer.authority), now));
-    let Some(pair) = pair else {
+    let Some(pair) = pair.filter(|pair| is_trusted_by(pair, slice::from_ref(&signer.authority), now)) else {
         // If the bundle has only one CA, no older certificate is trusted, so waiting would protect no request.
         let should_wait = bundle.0.len() > 1 && !webhooks.is_empty() && unchanged_for < CA_BUNDLE_PROPAGATION_DELAY;
         return if should_wait {
@@ -88,7 +98,33 @@ pub(super) fn decide_next_renewal_step(inputs: &RenewalInputs<'_>) -> LeaderTask
     let has_predecessor =
         bundle.0.iter().any(|authority| authority.is_issued_by_plimsoll && *authority != signer.authority);
     if has_predecessor && now >= validity.not_before.saturating_add(BACKDATING_SECONDS + CA_OVERLAP_SECONDS) {
+        // A token goes with its CA, and an API server may still call the path that was just replaced.
+        if unchanged_for < CA_BUNDLE_PROPAGATION_DELAY {
+            return LeaderTask::WaitForPropagation;
+        }
         return LeaderTask::DropOldAuthorities(CaBundle(vec![signer.authority]));
     }
     LeaderTask::Idle
+}
+
+/// Returns the CA of Plimsoll's that signed the serving certificate.
+fn find_own_issuer<'a>(pair: &CertifiedKey, bundle: &'a CaBundle, now: i64) -> Option<&'a Authority> {
+    let mut own = bundle.0.iter().filter(|authority| authority.is_issued_by_plimsoll);
+    own.find(|authority| is_trusted_by(pair, slice::from_ref(*authority), now))
+}
+
+/// Returns the webhooks whose path is absent or holds another token than that of `issuer`, with their new paths. While
+/// there is no issuer, a token stays, and an absent path gets that of the `signer` which is about to issue.
+///
+/// A plain path always stays, because replicas that know no tokens may serve it.
+fn list_webhooks_with_new_paths(webhooks: &[Webhook], issuer: Option<&Authority>, signer: &Authority) -> Vec<Webhook> {
+    let mut changed = Vec::new();
+    for webhook in webhooks {
+        let path = token_path(webhook.hook, issuer.unwrap_or(signer));
+        let is_outdated = issuer.is_some() && hook_of_token_path(&webhook.path).is_some() && webhook.path != path;
+        if webhook.has_service && (webhook.path.is_empty() || is_outdated) {
+            changed.push(Webhook { path, ..webhook.clone() });
+        }
+    }
+    changed
 }

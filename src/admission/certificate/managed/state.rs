@@ -1,5 +1,5 @@
-//! The data types for the certificate Secret and for each webhook's `caBundle`. Types that contain private keys do not
-//! implement `Debug`, so that a key can't be logged.
+//! The data types for the certificate Secret and for each webhook's `caBundle` and path. Types that contain private keys
+//! or tokens do not implement `Debug`, so that neither can be logged.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +8,7 @@ use rustls::sign::CertifiedKey;
 
 use super::x509::{Authority, CaBundle, is_trusted_by, parse_valid_certificate_and_key};
 use crate::admission::certificate::validity::ValidityStatus;
+use crate::engine::Hook;
 
 /// The Secret's entry with the CA certificates that every webhook's `caBundle` must contain.
 pub(super) const CA_CRT: &str = "ca.crt";
@@ -71,11 +72,16 @@ impl StoredSecret {
 }
 
 /// One webhook of a mutating or validating webhook configuration.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub(super) struct Webhook {
     pub(super) name: String,
+    pub(super) hook: Hook,
     /// The webhook's `clientConfig.caBundle` as PEM; empty if the field is not set.
     pub(super) ca_bundle: Vec<u8>,
+    /// The path at which the API server calls the webhook; empty if it is not set.
+    pub(super) path: String,
+    /// False if the webhook names a URL instead, which Plimsoll never changes.
+    pub(super) has_service: bool,
 }
 
 /// The share of webhooks whose `caBundle` trusts a serving certificate.

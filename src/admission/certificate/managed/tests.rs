@@ -5,10 +5,12 @@ use std::time::Duration;
 use rustls::sign::CertifiedKey;
 
 use super::follower::ReplicaCertificateState;
+use super::guard::AnsweredPaths;
 use super::issue::{
     CA_LIFETIME_SECONDS, SecretChange, build_change_replacing_ca_bundle, generate_certificate_authority,
     issue_certificate,
 };
+use super::path::{HOOKS, plain_path, token_path};
 use super::plan::{
     CA_BUNDLE_PROPAGATION_DELAY, CA_OVERLAP_SECONDS, LeaderTask, RenewalInputs, decide_next_renewal_step,
 };
@@ -16,10 +18,11 @@ use super::state::{
     CA_CRT, CA_KEY, RENEW_ANNOTATION, RENEWED_ANNOTATION, StoredSecret, TLS_CRT, TLS_KEY, Webhook, WebhookTrust,
 };
 use super::x509::CaBundle;
+use crate::engine::Hook;
 
 const DNS_NAME: &str = "plimsoll.system.svc";
 const DAY: i64 = 24 * 60 * 60;
-const RENEWAL_STEPS: [&str; 4] = ["add", "publish", "wait", "issue"];
+const RENEWAL_STEPS: [&str; 5] = ["add", "publish", "wait", "issue", "paths"];
 
 struct Cluster {
     secret: StoredSecret,
@@ -30,13 +33,19 @@ struct Cluster {
     unchanged_for: Duration,
     now: i64,
     replica: ReplicaCertificateState,
-    /// The steps after which an API server would have rejected the replica's certificate.
+    /// The steps after which an API server would have rejected the replica's certificate, or got a 404.
     refused_after: Vec<&'static str>,
 }
 
 impl Cluster {
     fn empty() -> Self {
-        let webhooks = ["mutate", "validate"].map(|name| Webhook { name: name.to_owned(), ca_bundle: Vec::new() });
+        let webhooks = HOOKS.map(|hook| Webhook {
+            name: format!("{hook:?}"),
+            hook,
+            ca_bundle: Vec::new(),
+            path: String::new(),
+            has_service: true,
+        });
         Self {
             secret: StoredSecret::default(),
             webhooks: webhooks.to_vec(),
@@ -92,13 +101,22 @@ impl Cluster {
                 self.set_ca_bundles(&bundle.to_pem());
                 "publish"
             }
+            LeaderTask::PublishPaths(changed) => {
+                for webhook in changed {
+                    let index = usize::from(webhook.hook == Hook::Validate);
+                    self.webhooks[index] = webhook;
+                }
+                self.unchanged_for = Duration::ZERO;
+                "paths"
+            }
             LeaderTask::WaitForPropagation => {
                 self.advance_clock(CA_BUNDLE_PROPAGATION_DELAY.as_secs().try_into().unwrap());
                 "wait"
             }
         };
         self.sync_replica();
-        if !self.replica.pair.as_ref().is_some_and(|pair| self.is_trusted_by_all_api_servers(pair)) {
+        let is_trusted = self.replica.pair.as_ref().is_some_and(|pair| self.is_trusted_by_all_api_servers(pair));
+        if !is_trusted || !self.webhooks.iter().chain(&self.propagated).all(|webhook| self.answers(&webhook.path)) {
             self.refused_after.push(name);
         }
         Some(name)
@@ -138,6 +156,21 @@ impl Cluster {
             .all(|webhooks| WebhookTrust::for_certificate(pair, webhooks, self.now) == WebhookTrust::All)
     }
 
+    fn answers(&self, path: &str) -> bool {
+        AnsweredPaths::new(Some(&self.secret), &self.webhooks, self.now).find_hook(path).is_some()
+    }
+
+    fn paths(&self) -> Vec<String> {
+        self.webhooks.iter().map(|webhook| webhook.path.clone()).collect()
+    }
+
+    fn set_paths(&mut self, path_of: impl Fn(Hook) -> &'static str) {
+        for webhook in &mut self.webhooks {
+            path_of(webhook.hook).clone_into(&mut webhook.path);
+        }
+        self.propagated.clone_from(&self.webhooks);
+    }
+
     fn served_certificate(&self) -> CertifiedKey {
         self.replica.pair.clone().unwrap()
     }
@@ -156,7 +189,7 @@ fn the_first_start_issues_a_certificate_without_waiting() {
     let mut cluster = Cluster::empty();
     cluster.sync_replica();
     assert!(!cluster.replica.is_ready);
-    assert_eq!(cluster.run_steps_until_idle(), ["add", "publish", "issue"]);
+    assert_eq!(cluster.run_steps_until_idle(), ["add", "paths", "publish", "issue"]);
     assert!(cluster.replica.is_ready);
 }
 
@@ -179,15 +212,17 @@ fn renewals_over_ten_years_cause_no_rejected_request() {
 #[test]
 fn a_replaced_authority_is_trusted_for_an_hour() {
     let mut cluster = Cluster::with_issued_certificate();
-    let old = cluster.served_certificate();
+    let (old, old_path) = (cluster.served_certificate(), cluster.paths().remove(0));
     cluster.request_renewal("1");
     assert_eq!(cluster.run_steps_until_idle(), RENEWAL_STEPS);
     assert_eq!(cluster.secret.annotations[RENEWED_ANNOTATION], "1");
     cluster.advance_clock(CA_OVERLAP_SECONDS - 1);
     assert!(cluster.run_steps_until_idle().is_empty() && cluster.is_trusted_by_all_api_servers(&old));
+    assert!(cluster.answers(&old_path) && !cluster.paths().contains(&old_path));
     cluster.advance_clock(1);
     assert_eq!(cluster.run_steps_until_idle(), ["drop", "publish"]);
     assert!(!cluster.is_trusted_by_all_api_servers(&old) && cluster.refused_after.is_empty());
+    assert!(!cluster.answers(&old_path));
 }
 
 #[test]
@@ -271,7 +306,9 @@ fn an_inherited_authority_is_trusted_until_the_first_renewal() {
     let inherited = rcgen::generate_simple_self_signed([DNS_NAME.to_owned()]).unwrap().cert.pem();
     let mut cluster = Cluster::empty();
     cluster.set_ca_bundles(&inherited);
-    assert_eq!(cluster.run_steps_until_idle(), RENEWAL_STEPS);
+    assert_eq!(cluster.run_steps_until_idle(), ["add", "paths", "publish", "wait", "issue"]);
+    let public = CaBundle::parse(inherited.as_bytes(), cluster.now).0.remove(0);
+    assert!(!cluster.answers(&token_path(Hook::Mutate, &public)));
     cluster.advance_clock(200 * DAY);
     assert!(cluster.run_steps_until_idle().is_empty());
     assert!(cluster.webhooks[0].ca_bundle.ends_with(inherited.as_bytes()));
@@ -288,7 +325,7 @@ fn an_expired_authority_is_replaced_without_waiting() {
     cluster.advance_clock(CA_LIFETIME_SECONDS);
     cluster.sync_replica();
     assert!(!cluster.replica.is_ready);
-    assert_eq!(cluster.run_steps_until_idle(), ["add", "publish", "issue"]);
+    assert_eq!(cluster.run_steps_until_idle(), ["add", "publish", "issue", "paths"]);
     assert!(cluster.replica.is_ready && cluster.count_published_authorities() == 1);
 }
 
@@ -305,4 +342,54 @@ fn a_changed_service_name_causes_a_new_certificate() {
     let Cluster { secret, webhooks, unchanged_for, now, .. } = Cluster::with_issued_certificate();
     let inputs = RenewalInputs { secret: &secret, webhooks: &webhooks, unchanged_for, dns_name: "b.system.svc", now };
     assert!(matches!(decide_next_renewal_step(&inputs), LeaderTask::IssueCertificate(_)));
+}
+
+#[test]
+fn only_the_exact_paths_with_a_token_are_answered() {
+    let cluster = Cluster::with_issued_certificate();
+    let answered = AnsweredPaths::new(Some(&cluster.secret), &[], cluster.now);
+    for (path, hook) in cluster.paths().iter().zip(HOOKS) {
+        assert_eq!(answered.find_hook(path), Some(hook));
+        for length in 0..path.len() {
+            assert!(!cluster.answers(&path[..length]), "{length}");
+            assert!(!cluster.answers(&format!("{}x{}", &path[..length], &path[length + 1..])), "{length}");
+        }
+        assert!(!cluster.answers(&format!("{path}/")) && !cluster.answers(&path.to_uppercase()));
+    }
+    assert!(!cluster.answers(&Cluster::with_issued_certificate().paths()[0]));
+    assert!(!Cluster::empty().answers(""));
+}
+
+#[test]
+fn plain_paths_stay_through_a_renewal_and_are_answered_until_they_are_removed() {
+    let mut cluster = Cluster::with_issued_certificate();
+    cluster.set_paths(plain_path);
+    cluster.request_renewal("1");
+    assert_eq!(cluster.run_steps_until_idle(), RENEWAL_STEPS[..4]);
+    assert!(cluster.paths() == ["/mutate", "/validate"] && cluster.refused_after.is_empty());
+    cluster.set_paths(|_| "");
+    cluster.sync_replica();
+    assert!(cluster.replica.is_ready);
+    assert_eq!(cluster.run_steps_until_idle(), ["paths"]);
+    assert!(!cluster.answers("/mutate") && !cluster.answers("/validate"));
+}
+
+#[test]
+fn a_url_is_never_changed() {
+    let mut cluster = Cluster::with_issued_certificate();
+    cluster.webhooks[0].has_service = false;
+    let before = cluster.paths();
+    cluster.request_renewal("1");
+    cluster.run_steps_until_idle();
+    assert!(cluster.paths()[0] == before[0] && cluster.paths()[1] != before[1]);
+}
+
+#[test]
+fn a_leader_that_comes_late_publishes_the_paths_before_it_drops_the_old_token() {
+    let mut cluster = Cluster::with_issued_certificate();
+    cluster.request_renewal("1");
+    while cluster.run_next_step() != Some("issue") {}
+    cluster.advance_clock(DAY);
+    assert_eq!(cluster.run_steps_until_idle(), ["paths", "wait", "drop", "publish"]);
+    assert!(cluster.refused_after.is_empty());
 }

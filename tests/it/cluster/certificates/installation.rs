@@ -1,6 +1,7 @@
 //! Two `serve` processes with a managed certificate, and only the rights that it is documented to need.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::Command;
@@ -8,9 +9,10 @@ use std::sync::Arc;
 
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{ClientConfig, ClientConnection, RootCertStore};
+use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use serde_json::{Value, json};
 
+use crate::support::chart::{GUESSED_PATHS, await_token};
 use crate::support::control_plane::{ControlPlane, PATIENCE, Server, free_port, wait_until};
 use crate::support::plain;
 use crate::support::policy::file_with_only;
@@ -61,9 +63,7 @@ impl Installation {
         installation.kubectl(&["create", "serviceaccount", "plimsoll"]);
         // The API server dials the external name, and verifies the Service's own.
         installation.kubectl(&["create", "service", "externalname", "plimsoll", "--external-name=127.0.0.1"]);
-        for (kind, path) in KINDS.into_iter().zip(["/mutate", "/validate"]) {
-            cluster.apply(name, &installation.configuration(kind, path).to_string());
-        }
+        installation.register();
         let token = installation.kubectl(&["create", "token", "plimsoll", "--duration=2h"]);
         let mut kubeconfig: Value = serde_json::from_str(&fs::read_to_string(cluster.kubeconfig()).unwrap()).unwrap();
         kubeconfig["users"][0]["user"] = json!({"token": token.trim()});
@@ -83,12 +83,19 @@ impl Installation {
         installation
     }
 
-    fn configuration(&self, kind: &str, path: &str) -> Value {
+    /// Applies the configurations as they are shipped, without `caBundle` and paths.
+    pub(super) fn register(&self) {
+        for kind in KINDS {
+            self.cluster.apply(self.name, &self.configuration(kind).to_string());
+        }
+    }
+
+    fn configuration(&self, kind: &str) -> Value {
         let mut webhooks = Vec::new();
         for Replica { port, .. } in &self.replicas {
             webhooks.push(json!({
                 "name": format!("port-{port}.plimsoll.dev"),
-                "clientConfig": {"service": {"namespace": self.name, "name": "plimsoll", "path": path, "port": port}},
+                "clientConfig": {"service": {"namespace": self.name, "name": "plimsoll", "port": port}},
                 "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "resources": ["configmaps"], "operations": ["CREATE"]}],
                 "objectSelector": {"matchLabels": {"reviewed-by": self.name}},
                 "failurePolicy": "Fail", "timeoutSeconds": 30, "sideEffects": "None", "admissionReviewVersions": ["v1"],
@@ -98,7 +105,12 @@ impl Installation {
     }
 
     pub(super) fn grant_rights(&self) {
-        let (name, verbs) = (self.name, ["get", "list", "watch", "patch"]);
+        self.grant_verbs(&["get", "list", "watch", "patch"]);
+    }
+
+    /// Allows these verbs on the Secret and the configurations.
+    pub(super) fn grant_verbs(&self, verbs: &[&str]) {
+        let name = self.name;
         let namespaced = json!([
             {"apiGroups": [""], "resources": ["secrets"], "resourceNames": [SECRET], "verbs": verbs},
             {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "resourceNames": [SECRET], "verbs": ["get", "update"]},
@@ -188,8 +200,46 @@ impl Installation {
         }
     }
 
+    /// Sets the plain paths, as a rollback to 0.11.0 does, or removes the paths, as an upgrade does.
+    pub(super) fn set_plain_paths(&self, are_plain: bool) {
+        for (kind, path) in KINDS.into_iter().zip(["/mutate", "/validate"]) {
+            let value = are_plain.then_some(path);
+            let operations = [0, 1].map(
+                |at| json!({"op": "add", "path": format!("/webhooks/{at}/clientConfig/service/path"), "value": value}),
+            );
+            self.kubectl(&["patch", kind, self.name, "--type=json", "-p", &json!(operations).to_string()]);
+        }
+    }
+
+    #[track_caller]
+    pub(super) fn await_token(&self) -> String {
+        await_token(self.cluster, self.name, self.name)
+    }
+
+    /// Returns the status that a caller other than the API server gets for the head of a request, before it sends the body.
+    pub(super) fn ask(&self, index: usize, method: &str, path: &str, length: usize) -> String {
+        let mut stream = self.connect(index, &self.ca_bundle()).unwrap();
+        write!(stream, "{method} {path} HTTP/1.1\r\nhost: x\r\ncontent-length: {length}\r\n\r\n").unwrap();
+        let line = BufReader::new(stream).lines().next().unwrap().unwrap();
+        line.split(' ').nth(1).unwrap().to_owned()
+    }
+
+    #[track_caller]
+    pub(super) fn assert_guesses_get_404(&self) {
+        for index in [0, 1] {
+            for path in GUESSED_PATHS {
+                assert_eq!(self.ask(index, "POST", path, 100), "404", "{path}");
+            }
+            assert_eq!(self.ask(index, "GET", "/validate", 0), "404");
+        }
+    }
+
     /// Makes a new connection, as an API server with this bundle would, and returns the certificate that is served.
     pub(super) fn shake_hands(&self, index: usize, bundle: &[u8]) -> Result<CertificateDer<'static>, String> {
+        Ok(self.connect(index, bundle)?.conn.peer_certificates().unwrap()[0].clone())
+    }
+
+    fn connect(&self, index: usize, bundle: &[u8]) -> Result<StreamOwned<ClientConnection, TcpStream>, String> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(CertificateDer::pem_slice_iter(bundle).flatten());
         let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
@@ -201,10 +251,10 @@ impl Installation {
         while connection.is_handshaking() {
             connection.complete_io(&mut stream).map_err(|error| error.to_string())?;
         }
-        Ok(connection.peer_certificates().unwrap()[0].clone())
+        Ok(StreamOwned::new(connection, stream))
     }
 
-    /// Causes a new certificate by `change`, and sends requests until both replicas serve it. None may fail.
+    /// Causes a new certificate by `change`, and sends requests until both replicas serve it at its paths. None may fail.
     #[track_caller]
     pub(super) fn assert_lossless(&self, change: impl FnOnce()) {
         let mut bundle = self.ca_bundle();
@@ -218,6 +268,8 @@ impl Installation {
             bundle = self.ca_bundle();
             if served[0] != old && served[0] == served[1] { Ok(()) } else { Err(self.replicas[0].log()) }
         });
+        self.send_requests().unwrap();
+        self.await_token();
         self.send_requests().unwrap();
     }
 }

@@ -1,6 +1,7 @@
 //! The managed certificate on a real API server: first start, renewal, repairs and the takeover of another certificate.
 
 mod installation;
+mod paths;
 mod released;
 
 use std::fs;
@@ -30,11 +31,22 @@ fn a_forced_renewal_loses_no_request_and_logs_no_key() {
     let Some(cluster) = shared("a_forced_renewal_loses_no_request_and_logs_no_key") else { return };
     let installation = Installation::running(cluster, "renewed");
     let first = cluster.get("secret", installation.name, SECRET);
+    let first_token = installation.await_token();
     installation.assert_lossless(|| request_renewal(&installation, "monday"));
     wait_for_renewal(&installation, "monday");
 
     let second = cluster.get("secret", installation.name, SECRET);
+    let second_token = installation.await_token();
+    assert_ne!(first_token, second_token);
+    installation.assert_guesses_get_404();
     let logs: String = installation.replicas.iter().map(Replica::log).collect();
+    let shown =
+        logs.clone() + &installation.replicas[0].metrics() + &installation.kubectl(&["get", "events", "-o=json"]);
+    for token in [first_token, second_token] {
+        // An empty body is a bad request, so the path was accepted.
+        assert_eq!(installation.ask(1, "POST", &format!("/validate/{token}"), 0), "400");
+        assert!(!shown.contains(&token), "{shown}");
+    }
     assert_eq!(logs.matches("issued a new certificate").count(), 2, "{logs}");
     for key in ["ca.key", "tls.key"] {
         assert_ne!(first["data"][key], second["data"][key]);
@@ -98,6 +110,7 @@ fn another_replica_completes_the_renewal_of_a_killed_leader() {
     installation.wait_for_log(leader, "a renewal was requested");
     installation.replicas[leader].server = None;
     wait_for_renewal(&installation, "1");
+    installation.await_token();
     installation.start(leader);
     installation.wait_until_answered();
 }
