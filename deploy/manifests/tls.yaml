@@ -1,5 +1,5 @@
 # For self-managed certificates: an empty Secret that Plimsoll fills, the Lease of the replica that does it, and the right to
-# write `caBundle`. `plimsoll generate manifests` includes this file unless --ca-bundle or --cert-manager is given.
+# write `caBundle` and the paths. `plimsoll generate manifests` includes this file unless --ca-bundle or --cert-manager is given.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -152,6 +152,11 @@ impl ManifestsCommand {
             webhook["clientConfig"]["service"]["namespace"] = json!(namespace);
             if let Some(ca_bundle) = ca_bundle {
                 webhook["clientConfig"]["caBundle"] = json!(ca_bundle);
+            } else if !self.cert_manager
+                && let Some(service) = webhook["clientConfig"]["service"].as_object_mut()
+            {
+                // Plimsoll writes the path with its token. An apply leaves a field alone that it never named.
+                service.shift_remove("path");
             }
             if !self.enforces_in_any_namespace() {
                 make_webhook_fail_open(webhook);

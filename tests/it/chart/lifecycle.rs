@@ -5,17 +5,19 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use serde_json::{Value, json};
 
 use crate::support::chart::{
-    CHART, CONFIGURATIONS, ChartRelease, SYSTEM, await_nothing_installed, ca_bundles, delete_definitions, helms,
-    install_before_the_chart, installed_objects, run_documented,
+    CHART, CHART_0_11, CONFIGURATIONS, ChartRelease, SYSTEM, await_nothing_installed, ca_bundles, delete_definitions,
+    helms, install_before_the_chart, installed_objects, paths, run_documented, run_printed,
 };
 use crate::support::command::plimsoll;
-use crate::support::control_plane::{ControlPlane, PATIENCE, Place, has_controllers, wait_until};
+use crate::support::control_plane::{ControlPlane, PATIENCE, Place, has_controllers, run, wait_until};
 use crate::support::left_out::left_out;
 
 const POLICY: &str =
     "---\n{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: kept}, spec: {priority: 1}}";
 /// Base64, in place of what Plimsoll writes.
 const WRITTEN: &str = "d3JpdHRlbg==";
+const WRITTEN_PATH: &str = "/written";
+const PLAIN_PATHS: [&str; 2] = ["/mutate", "/validate"];
 
 /// A control plane for one of these tests at a time: an installation covers the whole cluster.
 pub(super) fn exclusive(test: &str) -> Option<MutexGuard<'static, ControlPlane>> {
@@ -33,7 +35,7 @@ pub(super) fn exclusive(test: &str) -> Option<MutexGuard<'static, ControlPlane>>
     }
 }
 
-/// Writes the Secret and every `caBundle` under another field manager, as Plimsoll does.
+/// Writes the Secret and every `caBundle` and path under another field manager, as Plimsoll does.
 fn write_certificates(cluster: &ControlPlane) {
     let data = json!({"data": {"tls.crt": WRITTEN}}).to_string();
     cluster.kubectl(&["patch", "secret", "plimsoll-tls", "-n", SYSTEM, "-p", &data], "").done();
@@ -41,6 +43,7 @@ fn write_certificates(cluster: &ControlPlane) {
         let mut configuration = cluster.get(kind, SYSTEM, "plimsoll");
         for webhook in configuration["webhooks"].as_array_mut().unwrap() {
             webhook["clientConfig"]["caBundle"] = json!(WRITTEN);
+            webhook["clientConfig"]["service"]["path"] = json!(WRITTEN_PATH);
         }
         cluster.kubectl(&["replace", "-f", "-"], &configuration.to_string()).done();
     }
@@ -65,12 +68,14 @@ fn upgrades_keep_the_certificates_and_an_uninstall_keeps_only_policies() {
         let release = ChartRelease::usual(&cluster, helm);
         release.install_as_documented();
         assert_eq!(failure_policy(&cluster), "Ignore");
+        assert_eq!(paths(&cluster, "plimsoll"), [""]);
         write_certificates(&cluster);
         release.set("mode=enforce,excludedNamespaces={legacy}");
         assert_eq!(failure_policy(&cluster), "Fail");
         release.run("rollback", &[]).done();
         assert_eq!(failure_policy(&cluster), "Ignore");
         assert!(ca_bundles(&cluster, "plimsoll").iter().all(|bundle| bundle == WRITTEN), "{helm}");
+        assert_eq!(paths(&cluster, "plimsoll"), [WRITTEN_PATH], "{helm}");
         assert_eq!(cluster.get("secret", SYSTEM, "plimsoll-tls")["data"]["tls.crt"], WRITTEN, "{helm}");
 
         cluster.kubectl(&["apply", "-f", "-"], POLICY).done();
@@ -134,8 +139,10 @@ fn the_chart_takes_over_an_installation_with_its_certificate() {
         let release = ChartRelease::usual(&cluster, helm);
         release.take_over();
         assert_eq!(failure_policy(&cluster), "Fail");
+        assert_eq!(paths(&cluster, "plimsoll"), PLAIN_PATHS, "the running replicas know no token");
         // kubectl set these fields: a server-side apply would conflict with it.
         release.set("mode=warn,excludedNamespaces={legacy}");
+        assert_eq!(paths(&cluster, "plimsoll"), [""], "{helm}");
         assert!(certificates(&cluster) == before, "{helm} changed the certificates");
         release.run("uninstall", &[]).done();
         await_nothing_installed(&cluster);
@@ -154,6 +161,10 @@ fn plain_manifest_upgrade_keeps_certificates_and_webhook_removal_keeps_audit() {
     for arguments in [&["generate", "manifests", "--mode=enforce"][..], &["generate", "audit"]] {
         cluster.kubectl(&["apply", "-f", "-"], &plimsoll(arguments).out).done();
     }
+    assert!(paths(&cluster, "plimsoll").contains(&"/mutate".to_owned()), "the running replicas know no token");
+    let mut edit = cluster.command("kubectl", &["edit", &CONFIGURATIONS.join(","), "plimsoll"]);
+    run(edit.env("KUBE_EDITOR", "sed -i.old '/^ *path: /d'"), "").done();
+    assert_eq!(paths(&cluster, "plimsoll"), [""]);
     assert!(certificates(&cluster) == before, "kubectl changed the certificates");
     for part in ["mutatingwebhookconfiguration plimsoll", "delete -l app.kubernetes.io/name=plimsoll "] {
         run_documented(&cluster, "kubectl", "docs/reference/installation.md", part, &[]);
@@ -162,4 +173,43 @@ fn plain_manifest_upgrade_keeps_certificates_and_webhook_removal_keeps_audit() {
     run_documented(&cluster, "kubectl", "docs/reference/installation.md", "app.kubernetes.io/name=plimsoll-audit", &[]);
     await_nothing_installed(&cluster);
     delete_definitions(&cluster);
+}
+
+#[test]
+fn an_upgrade_from_plain_paths_waits_for_the_new_image_and_can_be_rolled_back() {
+    const TEST: &str = "an_upgrade_from_plain_paths_waits_for_the_new_image_and_can_be_rolled_back";
+    let Some(cluster) = exclusive(TEST) else { return };
+    let image =
+        || cluster.get("deployment", SYSTEM, "plimsoll")["spec"]["template"]["spec"]["containers"][0]["image"].take();
+    for helm in helms(TEST) {
+        let release = ChartRelease::usual(&cluster, helm);
+        release.run("install", &[CHART_0_11, "--create-namespace"]).done();
+        let pinned = release.run("upgrade", &[CHART, "--set=image.tag=0.11.0"]);
+        assert!(!pinned.ok && pinned.stderr.contains("needs the image of 0.12.0"), "{}", pinned.stderr);
+        let refused = release.run("upgrade", &[CHART]);
+        assert!(!refused.ok && image() == "plimsoll:0.11.0", "{}", refused.stdout);
+        assert_eq!(paths(&cluster, "plimsoll"), PLAIN_PATHS);
+        run_printed(&cluster, &refused.stderr, "set image");
+        wait_until("the controller to see the image", PATIENCE, || {
+            let deployment = cluster.get("deployment", SYSTEM, "plimsoll");
+            let is_seen = deployment["status"]["observedGeneration"] == deployment["metadata"]["generation"];
+            if is_seen { Ok(()) } else { Err(deployment["status"].to_string()) }
+        });
+        let notes = release.run("upgrade", &[CHART]).done();
+        assert_eq!(paths(&cluster, "plimsoll"), [""], "{helm}");
+        assert_eq!(notes.contains("managedFields"), helm == "helm4", "{notes}");
+        if helm == "helm4" {
+            run_printed(&cluster, &notes, "managedFields");
+        }
+        release.set("image.tag=next");
+
+        release.run("rollback", &["1"]).done();
+        assert_eq!(paths(&cluster, "plimsoll"), PLAIN_PATHS, "{helm}");
+        assert_eq!(image(), "plimsoll:0.11.0", "{helm}");
+        cluster.kubectl(&["delete", &CONFIGURATIONS.join(","), "plimsoll"], "").done();
+        assert!(release.run("upgrade", &[CHART]).stderr.contains("set image"), "{helm}: after the off switch");
+        release.run("uninstall", &[]).done();
+        await_nothing_installed(&cluster);
+        delete_definitions(&cluster);
+    }
 }

@@ -8,7 +8,6 @@ use super::installation::{
 use super::{Node, PATIENCE};
 use crate::support::chart::{CHART, CONFIGURATIONS, ChartRelease, RELEASED_CHART, SYSTEM, delete_definitions, helms};
 use crate::support::control_plane::{ControlPlane, Ran, run, wait_until};
-use crate::support::left_out::left_out;
 use crate::support::statefulset::statefulset;
 
 const LABEL: &str = "plimsoll.dev/mode=enforce";
@@ -37,16 +36,8 @@ fn failure_policies(cluster: &ControlPlane) -> Vec<Value> {
 
 /// Installs the released chart, starts a Redis under it, and upgrades with the same values.
 fn upgrade_from_release<'a>(node: &'a Node, release: &ChartRelease) -> Redis<'a> {
-    let tag = if std::env::var_os("PLIMSOLL_RELEASED_IMAGE").is_some() {
-        ""
-    } else {
-        left_out(
-            "the upgrade",
-            "PLIMSOLL_RELEASED_IMAGE names no image, so this version stands in for the released one",
-        );
-        env!("CARGO_PKG_VERSION")
-    };
-    let values = format!("mode=enforce,replicas=1,image.tag={tag}");
+    // This version stands in for the released image. `node::upgrade` runs a real one.
+    let values = format!("mode=enforce,replicas=1,image.tag={}", env!("CARGO_PKG_VERSION"));
     release.run("install", &[RELEASED_CHART, "--create-namespace", "--set", &values]).done();
     plimsoll(&node.cluster, &["self-test", "--mode=enforce", "--wait=180"]).done();
     let redis = Redis::start(node, "upgraded", MAXMEMORY);
@@ -131,6 +122,8 @@ fn an_upgraded_chart_enforces_one_namespace_at_a_time() {
         if pods.is_empty() { Ok(()) } else { Err(pods) }
     });
     assert!(create_redis(cluster, "pilot", "late").stderr.contains("failed calling webhook"));
+    let failed = plimsoll(cluster, &["self-test", "-n", "pilot"]).stderr;
+    assert!(failed.contains("/TOKEN?"), "{failed}");
     create_redis(cluster, "observed", "late").done();
     uninstall(&release);
     delete_definitions(cluster);

@@ -11,8 +11,8 @@ use tempfile::TempDir;
 
 use super::{BUSY, Node, PATIENCE, start_once};
 use crate::support::chart::{
-    CHART, ChartRelease, SYSTEM, await_nothing_installed, ca_bundles, delete_definitions, helms,
-    install_before_the_chart,
+    CHART, ChartRelease, GUESSED_PATHS, SYSTEM, await_nothing_installed, await_token, ca_bundles, delete_definitions,
+    helms, install_before_the_chart, paths,
 };
 use crate::support::control_plane::{ControlPlane, Server, run, wait_until};
 use crate::support::statefulset::statefulset;
@@ -100,10 +100,10 @@ impl<'a> Redis<'a> {
 
 /// The creates that did not end as a patched set.
 #[derive(Debug, Default)]
-struct Losses {
+pub(super) struct Losses {
     attempts: usize,
-    refused: Vec<String>,
-    unpatched: usize,
+    pub(super) refused: Vec<String>,
+    pub(super) unpatched: usize,
 }
 
 /// `kubectl proxy` on a Unix socket, which reaches into the node's network. A kubectl for each create would be too slow to meet
@@ -135,7 +135,12 @@ impl Proxy {
 }
 
 /// Creates sets with a limit of 128Mi one after the other, until `disturb` has returned. Each should get `maxmemory`.
-fn create_during(cluster: &ControlPlane, namespace: &str, maxmemory: &str, disturb: impl FnOnce() + Send) -> Losses {
+pub(super) fn create_during(
+    cluster: &ControlPlane,
+    namespace: &str,
+    maxmemory: &str,
+    disturb: impl FnOnce() + Send,
+) -> Losses {
     let path = format!("/apis/apps/v1/namespaces/{}/statefulsets", cluster.namespace(namespace));
     let proxy = Proxy::start(cluster);
     let mut losses = Losses::default();
@@ -180,6 +185,54 @@ fn renew(release: &ChartRelease) {
         if pods.iter().all(|pod| expiry(pod) != old_expiry) { Ok(()) } else { Err(old_expiry.clone()) }
     });
     assert!(ca_bundles(cluster, "plimsoll") != old_bundles, "the CA is the old one");
+    if paths(cluster, "plimsoll") != ["/mutate", "/validate"] {
+        await_token(cluster, SYSTEM, "plimsoll");
+    }
+}
+
+/// Deletes the Pod that holds the Lease, and waits until another holds it.
+fn replace_leader(release: &ChartRelease) {
+    let holder = || release.cluster.get("lease", SYSTEM, "plimsoll-tls")["spec"]["holderIdentity"].to_string();
+    let (pods, before) = (await_replicas(release), holder());
+    let mut names = pods.iter().filter_map(|pod| pod["metadata"]["name"].as_str());
+    let leader = names.find(|name| before.contains(name)).unwrap();
+    release.cluster.kubectl(&["delete", "pod", leader, "-n", SYSTEM], "").done();
+    wait_until("another leader", PATIENCE, || {
+        let now = holder();
+        if now != before && now.contains("plimsoll") { Ok(()) } else { Err(now) }
+    });
+    await_replicas(release);
+}
+
+/// Sends a review from another Pod to each replica. Only the path with the token may get an answer.
+#[track_caller]
+pub(super) fn assert_other_pods_get_404(node: &Node, release: &ChartRelease) {
+    const SCRIPT: &str = r#"
+import http.client, json, ssl, sys
+request = {"uid": "1", "operation": "CREATE", "namespace": "default", "userInfo": {"username": "a"},
+           "kind": {"group": "", "version": "v1", "kind": "ConfigMap"},
+           "resource": {"group": "", "version": "v1", "resource": "configmaps"},
+           "object": {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "redis"}}}
+review = json.dumps({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request})
+for path in sys.argv[2:]:
+    connection = http.client.HTTPSConnection(sys.argv[1], 9443, context=ssl._create_unverified_context())
+    connection.request("POST", path, review)
+    print(connection.getresponse().status)
+"#;
+    // The Pod borrows the machine's Python.
+    let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "other"}, "spec": {
+        "containers": [{"name": "other", "image": "pause:tests", "volumeMounts": [{"name": "usr", "mountPath": "/usr", "readOnly": true}]}],
+        "volumes": [{"name": "usr", "hostPath": {"path": "/usr"}}],
+    }});
+    node.cluster.apply("default", &pod.to_string());
+    node.await_pod_ready("default", "other");
+    let with_token = format!("/validate/{}", await_token(&node.cluster, SYSTEM, "plimsoll"));
+    for replica in await_replicas(release) {
+        let address = replica["status"]["podIP"].as_str().unwrap();
+        let exec = ["exec", "-n", "default", "other", "--", "/usr/bin/python3", "-c", SCRIPT, address, &with_token];
+        let statuses = node.cluster.kubectl(&[&exec[..], &GUESSED_PATHS[..]].concat(), "").done();
+        assert_eq!(statuses, format!("200\n{}", "404\n".repeat(GUESSED_PATHS.len())));
+    }
 }
 
 /// Sends SIGKILL to one replica, and waits until it is back.
@@ -211,6 +264,7 @@ fn chart_admits_no_unpatched_redis_during_upgrade_cert_renewal_or_pod_kill() {
     let release = ChartRelease::usual(&node.cluster, helm);
     release.install_as_documented();
     assert_helm_test_proves(&release, "ok, mode observe");
+    assert_other_pods_get_404(node, &release);
     release.set("mode=enforce");
     assert_helm_test_proves(&release, "--maxmemory 632mb");
     let redis = Redis::start(node, "shop", BOUNDED_MAXMEMORY);
@@ -220,7 +274,10 @@ fn chart_admits_no_unpatched_redis_during_upgrade_cert_renewal_or_pod_kill() {
         await_replicas(&release);
     });
     assert!(upgrade.refused.is_empty() && upgrade.unpatched == 0, "upgrade: {upgrade:?}");
-    let renewal = create_during(&node.cluster, "renewal", "55mb", || renew(&release));
+    let renewal = create_during(&node.cluster, "renewal", "55mb", || {
+        replace_leader(&release);
+        renew(&release);
+    });
     assert!(renewal.refused.is_empty() && renewal.unpatched == 0, "renewal: {renewal:?}");
     let kill = create_during(&node.cluster, "kill", "55mb", || kill_replica(node, &release));
     assert_eq!(kill.unpatched, 0, "kill: {kill:?}");
@@ -255,6 +312,8 @@ fn chart_takes_over_a_running_installation_without_downtime() {
         renew(&release);
     });
     assert!(takeover.refused.is_empty() && takeover.unpatched == 0, "{takeover:?}");
+    release.run("upgrade", &[CHART, "--reset-then-reuse-values"]).done();
+    assert_other_pods_get_404(node, &release);
     redis.sync();
     redis.assert_undisturbed();
     uninstall(&release);

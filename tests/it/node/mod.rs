@@ -24,6 +24,7 @@ mod rehearsals;
 mod running;
 mod shapes;
 mod sized;
+mod upgrade;
 
 use std::fs;
 use std::path::{Path, PathBuf};

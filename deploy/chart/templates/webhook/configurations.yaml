@@ -2,6 +2,8 @@
 {{- $name := include "plimsoll.name" . }}
 {{- /* Without the release's namespace, a webhook that is down could refuse its own repair. */}}
 {{- $excluded := concat (list "kube-system" .Release.Namespace) (default list .Values.excludedNamespaces) | uniq }}
+{{- $hasTokens := and (eq .Values.certificates.source "self-managed") (not (include "plimsoll.keepsPlainPaths" .)) }}
+{{- if $hasTokens }}{{ include "plimsoll.requireReplicasThatKnowTokens" . }}{{ end }}
 {{- range .Files.Get "files/manifests/webhooks.yaml" | splitList "\n---" }}
 {{- $configuration := fromYaml . }}
 {{- $stored := dig "webhooks" list (lookup $configuration.apiVersion $configuration.kind "" $name) }}
@@ -13,6 +15,7 @@
   {{- with $.Values.certificates.secret.caBundle }}
     {{- $_ = set $webhook.clientConfig "caBundle" (b64enc .) }}
   {{- end }}
+  {{- if $hasTokens }}{{ $_ = unset $webhook.clientConfig.service "path" }}{{ end }}
   {{- if not (include "plimsoll.enforces" $) }}
     {{- $_ = set $webhook "failurePolicy" "Ignore" }}
     {{- /* It stays registered, so that it has its caBundle when the mode changes. */}}
