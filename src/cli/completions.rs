@@ -6,7 +6,7 @@ use clap::{Args, Command};
 use clap_complete::Shell;
 
 use super::failure::CliError;
-use super::output::print_bytes;
+use super::output::print_data;
 
 /// For which shell.
 #[derive(Debug, Args)]
@@ -21,7 +21,7 @@ impl CompletionsCommand {
     pub(crate) fn run(&self, mut program: Command) -> Result<ExitCode, CliError> {
         let mut script = Vec::new();
         clap_complete::generate(self.shell, &mut program, "plimsoll", &mut script);
-        print_bytes(&script)?;
+        print_data(&script)?;
         Ok(ExitCode::SUCCESS)
     }
 }

@@ -9,7 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::failure::CliError;
-use super::output::print_yaml_document;
+use super::output::{print_yaml_document, stderr};
 use crate::kubernetes::Kind;
 use crate::policy::{EXCEPTION_DAYS, MAX_EXCEPTION_DAYS, Policies};
 
@@ -72,7 +72,7 @@ impl ExceptionCommand {
             ExceptionSubcommand::Create(create) => {
                 print_yaml_document(&create.build_exception(Timestamp::now())?)?;
                 if let Some(warning) = create.format_lifetime_warning() {
-                    let _ = writeln!(std::io::stderr().lock(), "plimsoll: warning: {warning}");
+                    let _ = writeln!(stderr(), "plimsoll: warning: {warning}");
                 }
             }
         }

@@ -14,7 +14,7 @@ use super::args::project::{FileAccess, LoadedProject, ProjectArgs, ProjectInput}
 use super::args::settings::Settings;
 use super::failure::CliError;
 use super::fix_names::{WantedServers, list_ambiguous_servers, resolve_names_in_project, resolve_names_in_stream};
-use super::output::{print_bytes, print_to_stdout};
+use super::output::{print_data, print_to_stdout, styled_stderr};
 use super::progress::{self, ProgressGuard};
 use crate::fix::{
     FixCommandLine, FixRunOutcome, FixSelection, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
@@ -238,7 +238,7 @@ impl FixCommand {
         if self.diff {
             print_to_stdout(|page| outcome.files.iter().try_for_each(|file| write_redacted_diff(page, file)))?;
         } else if let Some(stdin) = stdin {
-            print_bytes(outcome.files.first().map_or(stdin, |file| &file.new_bytes))?;
+            print_data(outcome.files.first().map_or(stdin, |file| &file.new_bytes))?;
         } else {
             outcome.write_files();
             print_diagnostics(&outcome.refused);
@@ -246,7 +246,7 @@ impl FixCommand {
         }
         print_diagnostics(&outcome.refused);
         let width = io::stderr().is_terminal().then(textwrap::termwidth);
-        let mut stderr = BufWriter::new(anstream::stderr().lock());
+        let mut stderr = BufWriter::new(styled_stderr());
         let tense = if self.diff { SummaryTense::WouldFix } else { SummaryTense::Fixed };
         let _ = write_all(&mut Page::new(&mut stderr, width), outcome, tense).and_then(|()| stderr.flush());
         Ok(())

@@ -8,7 +8,7 @@ use clap::{Args, Command};
 use clap_mangen::Man as Page;
 
 use super::failure::CliError;
-use super::output::print_bytes;
+use super::output::print_data;
 
 /// Which pages.
 #[derive(Debug, Args)]
@@ -30,7 +30,7 @@ impl ManCommand {
             write_all_man_pages(&program, folder)?;
         } else {
             let page = render_man_page(find_nested_subcommand(&program, &self.path)?)?;
-            print_bytes(&page)?;
+            print_data(&page)?;
         }
         Ok(ExitCode::SUCCESS)
     }

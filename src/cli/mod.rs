@@ -159,7 +159,7 @@ pub(crate) fn run_with_arguments(arguments: Vec<OsString>) -> ExitCode {
         Ok(code) => code,
         Err(failure) => {
             let _ =
-                writeln!(std::io::stderr(), "plimsoll: {}", to_printable_text_keeping_line_feeds(&failure.to_string()));
+                writeln!(output::stderr(), "plimsoll: {}", to_printable_text_keeping_line_feeds(&failure.to_string()));
             ExitCode::from(failure.exit_code())
         }
     }

@@ -1,7 +1,7 @@
 //! `plimsoll serve`: configures the webhook server from flags and environment variables, and runs it until a signal.
 
 use std::fs;
-use std::io::{self, Write as _};
+use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -18,6 +18,7 @@ use super::CliError;
 use super::args::log::LogArgs;
 use super::args::managed_certificate::ManagedCertificateArgs;
 use super::args::policies::PolicyArgs;
+use super::output::print_json;
 use crate::admission::{Certificate, CertificateLeader, CertificateWatch, Config, Limits, Server, StartError};
 use crate::cluster::{ClusterLookups, Connection, NodeWatch, PolicyWatch, QuotaWatch, WorkloadIndex};
 use crate::kubernetes::Quantity;
@@ -86,8 +87,7 @@ impl ServeCommand {
         let mut policies = self.policies.load_policies()?;
         policies.enforce_label = self.enforce_label.clone().map(Arc::new);
         if self.print_config {
-            let text = serde_json::to_string_pretty(&self).map_err(|error| CliError::Run(error.to_string()))?;
-            writeln!(io::stdout(), "{text}").map_err(|error| CliError::Run(error.to_string()))?;
+            print_json(&self)?;
             return Ok(ExitCode::SUCCESS);
         }
         let certificate = self.choose_tls_certificate()?;

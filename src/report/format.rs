@@ -6,6 +6,7 @@ use clap::ValueEnum;
 use serde::Serialize;
 use serde_json::Value;
 
+use super::log_safe::{Escape, LogSafe};
 use super::page::Page;
 use crate::kubernetes::is_control_or_line_break_or_bidi_char;
 
@@ -44,9 +45,9 @@ pub(crate) fn write<R: ToText + ToJson + ?Sized>(format: Format, report: &R, pag
     }
 }
 
-/// Writes `value` as JSON, and escapes every character that a terminal could interpret as a control code.
-pub(super) fn write_terminal_safe_json(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
-    serde_json::to_writer_pretty(&mut JsonEscapingWriter { out }, value)?;
+/// Writes `value` as JSON, and escapes every character that a terminal or a CI runner could take for a command.
+pub(crate) fn write_terminal_safe_json(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
+    serde_json::to_writer_pretty(&mut JsonEscapingWriter { out: &mut LogSafe::new(&mut *out, Escape::Json) }, value)?;
     writeln!(out)
 }
 

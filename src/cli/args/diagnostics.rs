@@ -1,8 +1,9 @@
 //! Prints errors and notes about input files to standard error.
 
 use std::collections::BTreeSet;
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
+use crate::cli::output::stderr;
 use crate::cli::progress;
 use crate::kubernetes::to_printable_line;
 use crate::policy::Ruleset;
@@ -27,7 +28,7 @@ pub(crate) fn print_all_diagnostics(diagnostics: &[Diagnostic]) {
 }
 
 fn write_diagnostics(diagnostics: &[Diagnostic], max_printed: usize) {
-    let mut stderr = io::stderr().lock();
+    let mut stderr = stderr();
     for diagnostic in diagnostics.iter().take(max_printed) {
         let _ = writeln!(stderr, "plimsoll: {}", to_printable_line(&diagnostic.to_string()));
     }

@@ -2,10 +2,11 @@
 //! line, so a repository's author could inject options.
 
 use std::ffi::OsString;
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::path::Path;
 
 use crate::cli::failure::CliError;
+use crate::cli::output::stderr;
 use crate::kubernetes::to_printable_line;
 
 /// The subcommands that are run on untrusted files.
@@ -35,7 +36,7 @@ pub(crate) fn escape_or_reject_option_like_file_names(mut arguments: Vec<OsStrin
             let help = "rename the file, or put `--` between the options and the paths";
             return Err(CliError::Usage(format!("`{name}` is a file here, and looks like an option; {help}")));
         }
-        let _ = writeln!(io::stderr(), "plimsoll: `{name}` is taken for a changed file, not for an option");
+        let _ = writeln!(stderr(), "plimsoll: `{name}` is taken for a changed file, not for an option");
         files.push(argument.clone());
         *argument = Path::new(".").join(&*argument).into();
     }

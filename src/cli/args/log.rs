@@ -10,6 +10,8 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
+use crate::report::{Escape, LogSafe};
+
 /// How it is written.
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -49,7 +51,9 @@ impl LogArgs {
             LogLevel::Debug => LevelFilter::DEBUG,
         };
         let registry = tracing_subscriber::registry().with(Targets::new().with_target("plimsoll", level));
-        let log = tracing_subscriber::fmt::layer().with_writer(io::stderr).with_target(false);
+        let escape = if matches!(self.log_format, LogFormat::Json) { Escape::Json } else { Escape::Text };
+        let log = tracing_subscriber::fmt::layer().with_writer(move || LogSafe::new(io::stderr(), escape));
+        let log = log.with_target(false);
         let log = log.with_ansi(io::stderr().is_terminal());
         match self.log_format {
             LogFormat::Text => registry.with(log).init(),

@@ -8,6 +8,7 @@ use clap::Args;
 use super::diagnostics::{print_all_diagnostics, print_diagnostics};
 use super::merged_notes::merge_duplicate_notes;
 use crate::cli::failure::CliError;
+use crate::cli::output::stderr;
 use crate::manifests::{ManifestSet, describe_unjudged_objects, summarize_unrelated_notes};
 
 /// Which manifests are read.
@@ -58,7 +59,7 @@ impl ManifestArgs {
         print_manifest_diagnostics(&manifests);
         print_unrelated_notes([&manifests], "check", false);
         if manifests.object_count == 0 && manifests.diagnostics.is_empty() && manifests.notes.is_empty() {
-            let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
+            let _ = writeln!(stderr(), "plimsoll: no Kubernetes object was given");
         }
         Ok(manifests)
     }

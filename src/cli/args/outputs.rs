@@ -14,11 +14,11 @@ use super::formats::FormatArgs;
 use super::links::reject_symlink_in_report_path;
 use crate::check::SourceDetail;
 use crate::cli::failure::CliError;
-use crate::cli::output::print_to_stdout;
+use crate::cli::output::{print_escaped, stderr};
 use crate::cli::progress;
 use crate::report::{
-    ChangesSinceReport, CombinedReport, Difference, DifferenceFormat, Findings, FindingsFormat, FormatOptions, Gate,
-    Overview, Page, ReportText, RunReport, SavedReport, ShortText, ToText,
+    ChangesSinceReport, CombinedReport, Difference, DifferenceFormat, Escape, Findings, FindingsFormat, FormatOptions,
+    Gate, Overview, Page, ReportText, RunReport, SavedReport, ShortText, ToText,
 };
 use crate::rules::Severity;
 
@@ -168,7 +168,7 @@ impl Outputs {
             self.write_to_each_target(|output, page| output.write_findings(&findings, &self.options, page))?;
         }
         if let Some(note) = report.explain_failures_that_webhook_would_admit(gate) {
-            let _ = writeln!(io::stderr(), "plimsoll: {note}");
+            let _ = writeln!(stderr(), "plimsoll: {note}");
         }
         Ok(())
     }
@@ -220,7 +220,7 @@ impl Outputs {
             written.map_err(|error| CliError::Run(format!("{}: {error}", file.display())))?;
         }
         match self.targets.iter().find(|output| output.file.is_none()) {
-            Some(output) => print_to_stdout(|page| write_output(output, page)),
+            Some(output) => print_escaped(output.escape(), |page| write_output(output, page)),
             None => Ok(()),
         }
     }
@@ -238,6 +238,14 @@ impl OutputTarget {
             FindingsFormat::Html => DifferenceFormat::Html,
             FindingsFormat::Github => DifferenceFormat::Github,
             FindingsFormat::Gitlab => DifferenceFormat::Gitlab,
+        }
+    }
+
+    fn escape(&self) -> Escape {
+        match self.format {
+            FindingsFormat::Junit | FindingsFormat::Html => Escape::Markup,
+            FindingsFormat::Github => Escape::Github,
+            _ => Escape::Text,
         }
     }
 

@@ -17,6 +17,7 @@ use super::merged_notes::merge_duplicate_notes_of_renderings;
 use super::settings::{Settings, SettingsArgs};
 use super::text_file;
 use crate::cli::failure::CliError;
+use crate::cli::output::stderr;
 use crate::cli::progress;
 use crate::manifests::{
     BaseCheckout, Capabilities, ChangedFiles, ChartStore, DeployerIgnoreAnnotations, DownloadSettings, Excludes,
@@ -484,7 +485,7 @@ impl ProjectInput {
             || !project.plain.notes.is_empty();
         if project.count_objects() == 0 && !is_explained && self.options.changed.is_none() {
             progress::remove_bar();
-            let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
+            let _ = writeln!(stderr(), "plimsoll: no Kubernetes object was given");
         }
     }
 }

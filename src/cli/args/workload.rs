@@ -1,6 +1,6 @@
 //! The arguments that select workloads in a cluster or in files: one by name, or all that have owned values.
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::cluster::{ClusterArgs, ConnectedCluster, block_on};
 use crate::cli::failure::CliError;
+use crate::cli::output::stderr;
 use crate::cluster::{ListScope, ReadError, item_of_list};
 use crate::engine::PendingAdoption;
 use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, find_controller_owner};
@@ -95,7 +96,7 @@ impl WorkloadArgs {
         });
         if given.workloads.is_empty() {
             given.fail_if_list_is_incomplete()?;
-            let _ = writeln!(io::stderr().lock(), "plimsoll: no workload holds values that Plimsoll wrote");
+            let _ = writeln!(stderr(), "plimsoll: no workload holds values that Plimsoll wrote");
         }
         Ok(given)
     }
@@ -112,7 +113,7 @@ impl WorkloadArgs {
         };
         if workloads.is_empty() {
             let named = if name.is_some() { " of that name" } else { "" };
-            let _ = writeln!(io::stderr().lock(), "plimsoll: there is no Redis workload{named}");
+            let _ = writeln!(stderr(), "plimsoll: there is no Redis workload{named}");
         }
         Ok(workloads)
     }
@@ -293,7 +294,7 @@ impl ObjectsFromFiles {
     fn read(paths: &[PathBuf]) -> Self {
         let mut manifests = Manifests::read_keeping_all_objects(paths);
         for diagnostic in manifests.take_non_failing_warnings().iter().chain(&manifests.diagnostics) {
-            let _ = writeln!(io::stderr().lock(), "plimsoll: {diagnostic}");
+            let _ = writeln!(stderr(), "plimsoll: {diagnostic}");
         }
         let are_complete = manifests.diagnostics.is_empty();
         let objects = manifests.documents.into_iter().map(ManifestDocument::into_object);

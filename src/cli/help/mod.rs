@@ -5,13 +5,16 @@ mod groups;
 mod short;
 
 use std::ffi::OsString;
+use std::io::Write as _;
 
 use clap::error::ErrorKind;
 use clap::{Command, Parser};
 
 pub(super) use self::groups::group_options_under_headings;
+use super::output::styled_stderr;
 
 /// Parses the arguments, or exits with the help or an error. The help is laid out only if it is shown, to save time.
+#[expect(clippy::exit, reason = "it stands in for the exit of clap")]
 pub(super) fn parse_or_exit<P: Parser>(arguments: &[OsString]) -> P {
     let error = match P::try_parse_from(arguments) {
         Ok(parsed) => return parsed,
@@ -26,7 +29,12 @@ pub(super) fn parse_or_exit<P: Parser>(arguments: &[OsString]) -> P {
                 P::command().mut_subcommands(|command| short::limit_short_help_to_common_options(command, "")),
             )
         }
-        _ => error.exit(),
+        ErrorKind::DisplayVersion => error.exit(),
+        _ => {
+            // The error quotes an argument, which may be the name of a file.
+            let _ = write!(styled_stderr(), "{}", error.render().ansi());
+            std::process::exit(error.exit_code())
+        }
     };
     program.try_get_matches_from(arguments).err().unwrap_or(error).exit()
 }

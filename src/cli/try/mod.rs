@@ -7,7 +7,7 @@ mod rendered;
 mod tally;
 mod verdict;
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -15,7 +15,7 @@ use clap::Args;
 use super::args::policies::PolicyArgs;
 use super::args::project::ProjectArgs;
 use super::failure::CliError;
-use super::output::print_text;
+use super::output::{print_text, stderr};
 use crate::report::{Trial, TrialWithSettings};
 
 /// The exit code if the input contains no Kubernetes object.
@@ -74,6 +74,6 @@ impl TryCommand {
 fn hide_panic_messages() {
     std::panic::set_hook(Box::new(|info| {
         let place = info.location().map_or_else(String::new, ToString::to_string);
-        let _ = writeln!(io::stderr(), "plimsoll: internal error at {place}");
+        let _ = writeln!(stderr(), "plimsoll: internal error at {place}");
     }));
 }
