@@ -13,7 +13,7 @@ use super::args::policies::PolicyArgs;
 use super::args::running::{AccessArgs, print_recipients_of_variable};
 use super::args::workload::WorkloadName;
 use super::failure::CliError;
-use super::output::{print_report, print_to_stdout};
+use super::output::{print_report, print_to_stdout, stderr, styled_stderr};
 use super::progress::{self, ProgressGuard};
 use crate::adopt::{AdoptCommand, AdoptionPlan, ApplyTiming, PlanOptions};
 use crate::cluster::{ClusterReader, ReadError};
@@ -88,11 +88,11 @@ impl Adopt {
                 "{flag} asks before it writes, and there is no terminal; {first}add --yes"
             )));
         }
-        let (mut access, mut credentials) = self.access.load_tls_and_credentials()?;
+        let (mut access, mut credentials) = self.access.load_tls_and_credentials(self.target.is_some())?;
         if self.live_secrets {
             access.last_login = self.access.read_secrets_with(&mut credentials);
         }
-        let (mut plan, is_complete) = self.make_plan_and_check_completeness(&mut access, &credentials)?;
+        let (mut plan, is_complete) = self.make_plan_and_check_completeness(&access, &credentials)?;
         print_recipients_of_variable(&access);
         let timing = if self.now { ApplyTiming::Now } else { ApplyTiming::AtRollout };
         let change = if self.undo { plan.summarise_pending_undo() } else { plan.summarise_pending_changes(timing) };
@@ -127,7 +127,7 @@ impl Adopt {
     /// Returns the adoption plan, and true if all kinds of workloads could be listed.
     fn make_plan_and_check_completeness(
         &self,
-        access: &mut ConnectionSettings,
+        access: &ConnectionSettings,
         credentials: &ServerCredentials,
     ) -> Result<(AdoptionPlan, bool), CliError> {
         let name = self.target.as_deref().map(WorkloadName::parse).transpose()?;
@@ -147,9 +147,6 @@ impl Adopt {
                 printed = print_to_stdout(|page| page.write_wrapped(&settings.describe_as_sentence(), 0));
             });
             printed?;
-        }
-        if self.target.is_none() {
-            access.last_login = None;
         }
         progress::start_stage("Reading workloads");
         let mut workloads = set.redis_workloads_with_image_aliases(Some(&policies));
@@ -217,7 +214,7 @@ fn keep_named_workloads(workloads: &mut Vec<ManifestWorkload>, name: &WorkloadNa
 
 /// Prints the plan on the terminal, and returns true if the user confirms the change.
 fn show_plan_and_ask_confirmation(plan: &mut AdoptionPlan, question: &str) -> io::Result<bool> {
-    let mut terminal = anstream::AutoStream::auto(io::stderr());
+    let mut terminal = styled_stderr();
     plan.write_before_question(&mut Page::new(&mut terminal, Some(textwrap::termwidth())))?;
     write!(terminal, "\n{question}? [y/N] ")?;
     terminal.flush()?;
@@ -227,7 +224,7 @@ fn show_plan_and_ask_confirmation(plan: &mut AdoptionPlan, question: &str) -> io
 }
 
 fn print_progress(line: &str) {
-    let _ = writeln!(io::stderr(), "{}", to_printable_line(line));
+    let _ = writeln!(stderr(), "{}", to_printable_line(line));
 }
 
 fn to_pod_listing_failure(error: &ReadError) -> CliError {

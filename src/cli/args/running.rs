@@ -1,5 +1,6 @@
 //! The `--live` arguments, which select the running Redis servers to query, and the credentials for them.
 
+use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,6 +11,7 @@ use serde_json::Value;
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
 use crate::audit::{LiveQueryResults, LiveQuerySettings};
 use crate::cli::failure::CliError;
+use crate::cli::output::stderr;
 use crate::cli::progress;
 use crate::engine::OwnerRelation;
 use crate::kubernetes::{quote_for_shell, to_printable_line};
@@ -54,7 +56,7 @@ pub(crate) struct AccessArgs {
     /// The ACL user of the servers.
     #[arg(long, value_name = "NAME")]
     live_user: Option<String>,
-    /// A file with the password of the servers; the default is `$REDISCLI_AUTH`.
+    /// A file with the password of the servers; the default for one named workload or address is `$REDISCLI_AUTH`.
     #[arg(long, value_name = "FILE")]
     live_password_file: Option<PathBuf>,
     /// A YAML file with a user and password for each namespace, workload or address (docs/audit.md). `$REDISCLI_AUTH` is
@@ -104,15 +106,22 @@ impl RunningArgs {
         &self,
         cluster: Option<&ClusterArgs>,
         workloads: &mut [ManifestWorkload],
-        may_send_variable: bool,
+        is_workload_named: bool,
     ) -> Result<LiveQueryResults, CliError> {
         if !self.should_query_servers() {
             return Ok(LiveQueryResults::default());
         }
-        let ((mut access, mut credentials), addresses) =
-            (self.access.load_tls_and_credentials()?, self.parse_server_addresses()?);
+        let addresses = self.parse_server_addresses()?;
+        let mut recipients: BTreeSet<String> = addresses.iter().map(name_recipient).collect();
+        if self.live {
+            // An address with a workload's name belongs to one of the workloads.
+            recipients = addresses.iter().filter(|address| address.workload.is_none()).map(name_recipient).collect();
+            recipients.extend(workloads.iter().map(|workload| workload.name().to_string()));
+        }
+        let has_one_recipient = recipients.len() <= 1 && (is_workload_named || !self.live);
+        let (mut access, mut credentials) = self.access.load_tls_and_credentials(has_one_recipient)?;
         if self.live_secrets {
-            access.last_login = self.access.read_secrets_with(&mut credentials).filter(|_| may_send_variable);
+            access.last_login = self.access.read_secrets_with(&mut credentials);
         }
         let mut queries: Vec<WorkloadQuery> = workloads.iter().map(build_live_query).collect();
         for address in &addresses {
@@ -188,11 +197,13 @@ impl RunningArgs {
             let hint = "--watch reports on workloads, so write NAMESPACE/NAME=HOST:PORT";
             return Err(CliError::Usage(format!("--live-address: {hint}")));
         }
-        let (files, (access, credentials)) = (self.access.clone(), self.access.load_tls_and_credentials()?);
+        let has_one_recipient = !self.live && addresses.iter().map(name_recipient).collect::<BTreeSet<_>>().len() == 1;
+        let (files, (access, credentials)) =
+            (self.access.clone(), self.access.load_tls_and_credentials(has_one_recipient)?);
         let reload = move || {
             files
                 .can_reread_credential_files()
-                .then(|| files.load_tls_and_credentials().map_err(|error| error.to_string()))
+                .then(|| files.load_quietly(has_one_recipient).map_err(|error| error.to_string()))
         };
         let (forwards, interval) = (self.live, self.live_interval);
         Ok(Some(LiveQuerySettings {
@@ -217,8 +228,17 @@ pub(crate) fn print_recipients_of_variable(settings: &ConnectionSettings) {
             "note: ${PASSWORD_VARIABLE} was sent to {}, since no Secret had a password that works",
             pods.join(", ")
         );
-        progress::hide_bar_while(|| drop(writeln!(std::io::stderr(), "{}", to_printable_line(&note))));
+        print_note(&note);
     }
+}
+
+fn print_note(note: &str) {
+    progress::hide_bar_while(|| drop(writeln!(stderr(), "{}", to_printable_line(note))));
+}
+
+/// Returns the workload of an address, or else the address itself.
+fn name_recipient(address: &ServerAddress) -> String {
+    address.workload.as_ref().unwrap_or(&address.address).clone()
 }
 
 fn build_live_query(workload: &ManifestWorkload) -> WorkloadQuery {
@@ -259,7 +279,7 @@ impl AccessArgs {
             let hint = "write HOST:PORT; a password goes into a file (--live-password-file)";
             return Err(CliError::Usage(format!("--live-address: {hint}")));
         }
-        let (access, credentials) = self.load_tls_and_credentials()?;
+        let (access, credentials) = self.load_tls_and_credentials(true)?;
         let directives: Vec<String> = directives.iter().map(|name| (*name).to_owned()).collect();
         let route = ServerRoute::Address(address.to_owned());
         let target = ServerQuery {
@@ -281,11 +301,34 @@ impl AccessArgs {
         }
     }
 
-    pub(crate) fn load_tls_and_credentials(&self) -> Result<(ConnectionSettings, ServerCredentials), CliError> {
+    /// Loads the files of the options. `$REDISCLI_AUTH` counts only if the user has named the one workload or address
+    /// that is queried: it is often left over from another server, and any Pod can claim to be a Redis.
+    pub(crate) fn load_tls_and_credentials(
+        &self,
+        has_one_recipient: bool,
+    ) -> Result<(ConnectionSettings, ServerCredentials), CliError> {
+        if !has_one_recipient && self.read_password_variable().is_some() {
+            print_note(&format!(
+                "note: ${PASSWORD_VARIABLE} was not used, since it goes only to one named workload or address. For more \
+                 servers, pass --live-secrets, --live-credentials FILE or --live-password-file FILE"
+            ));
+        }
+        self.load_quietly(has_one_recipient)
+    }
+
+    fn load_quietly(&self, has_one_recipient: bool) -> Result<(ConnectionSettings, ServerCredentials), CliError> {
         Ok((
             ConnectionSettings { tls: self.load_tls_settings()?, timeout: self.live_timeout.0, last_login: None },
-            self.load_credentials()?,
+            self.load_credentials(has_one_recipient)?,
         ))
+    }
+
+    /// Returns `$REDISCLI_AUTH`, unless a file gives the passwords.
+    fn read_password_variable(&self) -> Option<RedisPassword> {
+        if self.live_password_file.is_some() || self.live_credentials.is_some() {
+            return None;
+        }
+        std::env::var(PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).map(RedisPassword::from)
     }
 
     /// Applies `--live-secrets`. Returns the login of `$REDISCLI_AUTH`, which a Pod may then get only last.
@@ -299,15 +342,11 @@ impl AccessArgs {
         files.into_iter().flatten().all(|path| path.is_file() || !path.exists())
     }
 
-    fn load_credentials(&self) -> Result<ServerCredentials, CliError> {
+    fn load_credentials(&self, has_one_recipient: bool) -> Result<ServerCredentials, CliError> {
         let password = match &self.live_password_file {
             Some(path) => Some(read_password(path)?),
-            // With `--live-credentials`, a leftover `REDISCLI_AUTH` must not be sent to the servers that the file
-            // omits.
-            None if self.live_credentials.is_some() => None,
-            None => {
-                std::env::var(PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).map(RedisPassword::from)
-            }
+            None if has_one_recipient => self.read_password_variable(),
+            None => None,
         };
         let default = RedisLogin { user: self.live_user.clone(), password };
         let Some(path) = &self.live_credentials else { return Ok(ServerCredentials::with_same_login_for_all(default)) };

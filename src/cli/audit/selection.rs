@@ -92,8 +92,7 @@ impl AuditCommand for AuditSelection<'_> {
             return Ok(LiveQueryResults::default());
         }
         progress::start_stage("Querying servers");
-        let may_send_variable = self.names.len() == 1;
-        let queried = self.running.query_running_servers(self.cluster, workloads, may_send_variable)?;
+        let queried = self.running.query_running_servers(self.cluster, workloads, !self.names.is_empty())?;
         progress::start_stage("Checking workloads");
         Ok(queried)
     }

@@ -60,6 +60,30 @@ fn each_server_gets_its_own_login_and_no_other() {
 }
 
 #[test]
+fn the_password_variable_goes_only_to_one_named_workload_or_address() {
+    let Some(program) = installed("the_password_variable_goes_only_to_one_named_workload_or_address") else { return };
+    let [own, stranger] =
+        ["hush-own", "hush-other"].map(|word| Redis::start(&program, &format!("{CONF}\nrequirepass {word}")));
+    let dump = run_folder("variable").join("dump.json");
+    let sets = ["shop", "other"].map(|namespace| statefulset("cart").namespace(namespace).build());
+    fs::write(&dump, json!({"apiVersion": "v1", "kind": "List", "items": sets}).to_string()).unwrap();
+    for (addresses, is_used) in [
+        (vec![own.address()], true),
+        (vec![format!("shop/cart={}", own.address())], true),
+        (vec![own.address(), stranger.address()], false),
+        (vec![format!("shop/cart={}", own.address()), format!("other/cart={}", stranger.address())], false),
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
+        command.args(["audit", "-o", "json", "--from-dump"]).arg(&dump).env("REDISCLI_AUTH", "hush-own");
+        command.args(addresses.iter().map(|address| format!("--live-address={address}")));
+        let ran = run(&mut command, "");
+        assert_eq!(ran.stdout.contains("a password for"), !is_used, "{addresses:?}: {}{}", ran.stdout, ran.stderr);
+        assert_eq!(ran.stderr.contains("$REDISCLI_AUTH was not used"), !is_used, "{addresses:?}: {}", ran.stderr);
+    }
+    assert!(!got_a_wrong_password(&stranger, "hush-other"));
+}
+
+#[test]
 fn credentials_file_errors_are_located_without_quoting_secrets() {
     let file = run_folder("credentials").join("logins.yaml");
     for (text, words) in [

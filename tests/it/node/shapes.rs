@@ -202,15 +202,19 @@ fn adoption_beside_an_unread_file_lasts_until_it_is_handed_over() {
     ask(node, &namespace, &pod, &["set", "kept", "yes"]);
 
     webhook.cover(&namespace);
-    let adopt = || {
+    let with_variable = |line: &str| {
         let mut command = cluster.place.command(env!("CARGO_BIN_EXE_plimsoll"));
-        command
-            .args(["adopt", "-n", &namespace, "--apply", "--now", "--yes"])
-            .args(TestSettings::recommended().flags());
-        run(command.env("KUBECONFIG", cluster.kubeconfig()).env("REDISCLI_AUTH", OWN_PASSWORD), "").stdout
+        command.args(line.split(' ')).args(["-n", &namespace]).args(TestSettings::recommended().flags());
+        run(command.env("KUBECONFIG", cluster.kubeconfig()).env("REDISCLI_AUTH", OWN_PASSWORD), "")
     };
+    let adopt = || with_variable("adopt sts/cart --apply --now --yes").stdout;
     // The server answers before the kubelet has reported its Pod as running.
     kubectl("rollout status statefulset/cart --timeout=3m").done();
+    for (line, is_used) in [("adopt", false), ("audit --live -o json", false), ("audit cart --live -o json", true)] {
+        let ran = with_variable(line);
+        let is_said = [ran.stdout.contains("a password for"), ran.stderr.contains("$REDISCLI_AUTH was not used")];
+        assert_eq!(is_said, [!is_used; 2], "{line}: {}{}", ran.stdout, ran.stderr);
+    }
     let printed = adopt();
     assert!(printed.contains("rollout restart"), "{printed}");
     deploy(set.clone());
