@@ -5,7 +5,9 @@ use crate::kubernetes::{hide_webhook_tokens, to_printable_line};
 const MAX_CHARS: usize = 400;
 
 /// Texts that may precede a password: a runtime quotes the command that it can't run, and a driver its mount options.
-const SECRET_PREFIXES: [&str; 16] = [
+const SECRET_PREFIXES: [&str; 18] = [
+    "lifecycle hook (",
+    "command '",
     "requirepass ",
     "masterauth ",
     "primaryauth ",

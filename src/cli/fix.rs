@@ -15,6 +15,7 @@ use super::args::settings::Settings;
 use super::failure::CliError;
 use super::fix_names::{WantedServers, list_ambiguous_servers, resolve_names_in_project, resolve_names_in_stream};
 use super::output::{print_data, print_to_stdout, styled_stderr};
+use super::passwords::find_passwords;
 use super::progress::{self, ProgressGuard};
 use crate::fix::{
     FixCommandLine, FixRunOutcome, FixSelection, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
@@ -26,6 +27,7 @@ use crate::manifests::{
 };
 use crate::policy::MemorySize;
 use crate::policy::{Policies, Ruleset};
+use crate::redis::Passwords;
 use crate::report::Page;
 use crate::report::RunSettings;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -86,6 +88,8 @@ struct ComputedFixes {
     outcome: FixRunOutcome,
     /// True if an input that may contain Redis could not be read or rendered.
     has_unread: bool,
+    /// The passwords that a diff must hide.
+    passwords: Passwords,
 }
 
 impl FixCommand {
@@ -127,16 +131,17 @@ impl FixCommand {
         input.exclude_file_from_manifests(settings.file.baseline.as_ref());
         let run_settings = settings.run_settings_with_their_sources(&policies);
         let stdin = read_stdin_if_requested(&input)?;
-        let ComputedFixes { mut outcome, has_unread } = if let Some(bytes) = &stdin {
+        let ComputedFixes { mut outcome, has_unread, passwords } = if let Some(bytes) = &stdin {
             if !self.diff && !self.arguments.names_current_ruleset() {
                 return Err(CliError::Usage(explain_ruleset_of_stream()));
             }
-            fix_stdin_manifests(bytes, &input, &settings, policies, &selection, &self.wanted_servers())?
+            fix_stdin_manifests(bytes, &input, &settings, policies, &selection, &self.wanted_servers(), self.diff)?
         } else {
             self.compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
         };
         outcome.next_runs.add_withheld_findings(&outcome.unfixed);
-        self.output_fixes_and_summary(&mut outcome, &self.describe_command(&input), stdin.as_deref(), &run_settings)?;
+        let command = self.describe_command(&input);
+        self.output_fixes_and_summary(&mut outcome, &command, stdin.as_deref(), &run_settings, &passwords)?;
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
     }
@@ -176,9 +181,10 @@ impl FixCommand {
         let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
             || project.manifest_sets().any(|set| set.unread_redis_count > 0);
         progress::start_stage("Finding fixes");
+        let passwords = if self.diff { find_passwords(project.manifest_sets(), &policies) } else { Passwords::default() };
         let mut outcome = fix_project(&mut project, &editable, &policies, selection);
         outcome.ambiguous = ambiguous;
-        Ok(ComputedFixes { outcome, has_unread })
+        Ok(ComputedFixes { outcome, has_unread, passwords })
     }
 
     fn wanted_servers(&self) -> WantedServers<'_> {
@@ -228,6 +234,7 @@ impl FixCommand {
         command: &FixCommandLine,
         stdin: Option<&[u8]>,
         run_settings: &RunSettings,
+        passwords: &Passwords,
     ) -> Result<(), CliError> {
         outcome.drop_servers_that_got_a_limit();
         // The summary, with the effects on running servers, is printed before the line about the settings.
@@ -236,7 +243,9 @@ impl FixCommand {
             page.write_run_settings(run_settings)
         };
         if self.diff {
-            print_to_stdout(|page| outcome.files.iter().try_for_each(|file| write_redacted_diff(page, file)))?;
+            print_to_stdout(|page| {
+                outcome.files.iter().try_for_each(|file| write_redacted_diff(page, file, passwords))
+            })?;
         } else if let Some(stdin) = stdin {
             print_data(outcome.files.first().map_or(stdin, |file| &file.new_bytes))?;
         } else {
@@ -289,6 +298,7 @@ fn fix_stdin_manifests(
     policies: Policies,
     selection: &FixSelection,
     wanted: &WantedServers,
+    is_diff: bool,
 ) -> Result<ComputedFixes, CliError> {
     let (text, _) = yaml::decode_file(bytes.to_vec()).map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
     let mut set = ManifestSet::from_text(STDIN, &text, input.options.namespace.as_deref());
@@ -303,9 +313,10 @@ fn fix_stdin_manifests(
     print_diagnostics(&mistakes);
     let selection = &resolve_names_in_stream(&set, wanted, selection, &policies)?;
     let waiting = find_servers_awaiting_memory_limit([&set], &policies, selection);
+    let passwords = if is_diff { find_passwords([&set], &policies) } else { Passwords::default() };
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
-    Ok(ComputedFixes { outcome, has_unread: set.unread_redis_count > 0 })
+    Ok(ComputedFixes { outcome, has_unread: set.unread_redis_count > 0, passwords })
 }
 
 /// Resolves a rule id or alias to the current id. Fails for a rule without an automatic fix, except under

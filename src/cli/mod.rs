@@ -21,6 +21,7 @@ mod man;
 mod manifests;
 mod monitoring;
 mod output;
+mod passwords;
 mod policy;
 mod progress;
 mod purposes;

@@ -3,22 +3,22 @@
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::args::workload::{GivenWorkload, WorkloadArgs};
 use super::failure::CliError;
 use super::output::{print_bytes, print_yaml_document};
 use crate::engine::{extend_ignore_annotation, set_ignore_annotation};
 use crate::fix::{OwnedValuesForHelm, convert_owned_values_to_helm_values};
-use crate::kubernetes::{Kind, string_in_map};
+use crate::kubernetes::{Kind, string_in_map, to_printable_line};
 use crate::patch::ownership::{extract_owned_lines, still_owned};
 use crate::patch::resource_lines::{
     OmittedValue, extract_owned_resource_fields, find_last_option_offset, list_values_omitted_for_passwords,
 };
 use crate::patch::{MARK_ANNOTATION, Mark};
 use crate::purpose::{PURPOSE, Purpose};
-use crate::redis::contains_no_literal_password;
-use crate::report::MarkedWorkload;
+use crate::redis::{Passwords, may_hold_password};
+use crate::report::{MarkedWorkload, find_old_and_new_timeout_seconds};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
     FIRST_BOUND_RULE, IGNORE, RESTART_RULE, advise_annotation, find_evicting_maxmemory_policy, has_lasting_volume,
@@ -122,7 +122,7 @@ fn print_notes_on_adoption(given: &GivenWorkload) -> Result<(), CliError> {
 }
 
 fn print_yaml_comment(text: &str) -> Result<(), CliError> {
-    print_bytes(format!("# {text}\n").as_bytes())
+    print_bytes(format!("# {}\n", to_printable_line(text)).as_bytes())
 }
 
 /// Returns the value of the ignore annotation with which a commit of the owned values passes `check --before`.
@@ -171,7 +171,10 @@ fn print_patch_and_list_omitted(given: &GivenWorkload, mut patch: Value) -> Resu
         set_ignore_annotation(&mut annotated, value);
         copy_changed_fields(&mut patch, &given.object, &annotated);
     }
-    let mut by_hand = remove_fields_with_passwords(&mut patch, &still_owned(&given.object));
+    let mut known = Passwords::default();
+    known.add_objects([&*given.object]);
+    given.workload.add_passwords_to(&mut known);
+    let mut by_hand = remove_fields_with_passwords(&mut patch, &still_owned(&given.object), &known);
     by_hand.extend(list_values_omitted_for_passwords(&given.object));
     // Kustomize replaces a custom resource's lists instead of merging them, so the output is not offered as a patch.
     if Kind::of(name).is_some_and(Kind::is_defined_by_crd) {
@@ -209,9 +212,9 @@ fn print_chart_values_and_list_omitted(given: &GivenWorkload) -> Result<Vec<Stri
     Ok(missing)
 }
 
-/// Removes each container's `command`, `args` or `env` from `patch` if the field may contain a password, because a copy
-/// without the password would do harm. Returns the owned values that the user must then add by hand.
-fn remove_fields_with_passwords(patch: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
+/// Removes each container's `command`, `args`, `env` or probe command from `patch` if it may contain a password, because
+/// a copy without the password would do harm. Returns the owned values that the user must then add by hand.
+fn remove_fields_with_passwords(patch: &mut Value, owned: &Mark, known: &Passwords) -> Vec<OmittedValue> {
     let mut by_hand = Vec::new();
     let template = if patch["kind"] == "Pod" { "/spec" } else { "/spec/template/spec" };
     for list in ["containers", "initContainers"] {
@@ -219,14 +222,39 @@ fn remove_fields_with_passwords(patch: &mut Value, owned: &Mark) -> Vec<OmittedV
         for container in containers.into_iter().flatten().filter_map(Value::as_object_mut) {
             for (field, deliveries) in [("command", &["script"][..]), ("args", &["args", "script"]), ("env", &["env:"])]
             {
-                if !container.get(field).is_none_or(contains_no_literal_password) {
+                if container.get(field).is_some_and(|value| may_hold_password(known, value)) {
                     let removed_field = container.shift_remove(field).unwrap_or_default();
                     by_hand.extend(describe_directives_to_add_by_hand(container, deliveries, owned, &removed_field));
+                }
+            }
+            for field in ["livenessProbe", "readinessProbe", "startupProbe"] {
+                if let Some(Value::Object(probe)) = container.get_mut(field)
+                    && probe.contains_key("exec")
+                    && may_hold_password(known, &json!({field: probe}))
+                {
+                    probe.shift_remove("exec");
+                    let name = container.get("name").and_then(Value::as_str).unwrap_or_default();
+                    by_hand.push(describe_probe_to_change_by_hand(name, field, owned));
                 }
             }
         }
     }
     by_hand
+}
+
+fn describe_probe_to_change_by_hand(container: &str, probe: &str, owned: &Mark) -> OmittedValue {
+    let mut step = format!("give its {probe} the command of its livenessProbe");
+    for (key, entry) in &owned.entries {
+        if key.container == container && key.path.starts_with(&format!("{probe}.exec.")) {
+            step = match entry.was.as_ref().and_then(|was| find_old_and_new_timeout_seconds(was, &entry.set)) {
+                Some([was, set]) => format!("raise the timeout in the command of its {probe} from {was} to {set}"),
+                None => format!("copy the command of its {probe} from the cluster"),
+            };
+        }
+    }
+    let advice =
+        format!("container {container}: {step} by hand: the command may contain a password, so it is not shown");
+    OmittedValue { name: format!("the command of {probe}"), advice }
 }
 
 /// Returns instructions for appending by hand the owned directives that `removed_field` of the container contained.
@@ -256,8 +284,6 @@ fn describe_directives_to_add_by_hand(
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -271,7 +297,7 @@ mod tests {
             "spec": {"template": {"spec": {"containers": [container]}}},
         });
         let mut lines = extract_owned_lines(&object).unwrap();
-        let by_hand = remove_fields_with_passwords(&mut lines, &still_owned(&object));
+        let by_hand = remove_fields_with_passwords(&mut lines, &still_owned(&object), &Passwords::default());
         assert!(!lines.to_string().contains("hunter2"), "{lines}");
         assert!(lines["spec"]["template"]["spec"]["containers"][0]["args"].is_null(), "{lines}");
         assert!(by_hand[0].advice.starts_with("container redis: append `--maxmemory 768mb` to its args by hand"));

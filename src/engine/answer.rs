@@ -14,9 +14,9 @@ use super::validate::unbounded::warn_of_unbounded_servers;
 use super::verdict::{Hook, Judged, Request, Verdict};
 use super::{message, planned};
 use crate::patch::ownership::receipt::{compute_receipt_for_update, is_template_and_mark_unchanged};
-use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark};
+use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark, mark_text};
 use crate::patch::resource::{copies_mark_to_pod_templates, exclude_mark_from_pod_templates};
-use crate::patch::{self, plan};
+use crate::patch::{self, MARK_ANNOTATION, plan};
 use crate::policy::Policies;
 use crate::workload::Surroundings;
 
@@ -80,8 +80,13 @@ fn write_receipt(stored: MarkedObject, patched: &mut Arc<Value>, runs_redis: boo
     } else {
         Some(compute_receipt_for_update(stored.object))
     };
-    if receipt != mark.content.receipt {
-        MarkContent { receipt, ..mark.content }.write_to_object(Arc::make_mut(patched));
+    let is_new_receipt = receipt != mark.content.receipt;
+    let content = MarkContent { receipt, ..mark.content };
+    if keeps_ownership && content == stored.mark.content && mark_text(patched).is_some() {
+        // An earlier version may have written the same mark as another text.
+        Arc::make_mut(patched)["metadata"]["annotations"][MARK_ANNOTATION] = mark_text(stored.object).into();
+    } else if is_new_receipt {
+        content.write_to_object(Arc::make_mut(patched));
     }
 }
 

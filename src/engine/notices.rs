@@ -92,9 +92,12 @@ fn find_findings_tied_to_added_directives<'v>(new_values_mark: &Mark, verdict: &
     findings
 }
 
-/// Formats an owned value as `maxmemory of redis to 768mb`. The content of a list or object is omitted, because it may
-/// contain a command line.
+/// Formats an owned value as `maxmemory of redis to 768mb`. A command, a list or an object is only named, because it
+/// may contain a password.
 fn format_owned_value(key: &Key, entry: &Entry) -> String {
+    if key.may_hold_password() {
+        return format!("{} of {}", key.path, key.container);
+    }
     let set = format_scalar(&entry.set).map(|set| format!(" to {set}")).unwrap_or_default();
     let was = match &entry.was {
         Some(was) if !entry.is_directive() => format_scalar(was).map(|was| format!(" (was {was})")).unwrap_or_default(),

@@ -11,10 +11,8 @@ use similar::{Algorithm, ChangeTag, DiffOp, capture_diff_slices, group_diff_ops}
 
 use super::file::{EditedFile, split_concatenated_json_values};
 use crate::kubernetes::{list_differing_fields, to_printable_line};
-use crate::redis::{
-    HIDDEN, Redacted, is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables,
-};
-use crate::report::Page;
+use crate::redis::{HIDDEN, Passwords, Redacted, is_template_line_without_literal_secret};
+use crate::report::{Page, holds_ci_command};
 use crate::yaml::{redact_document, split_documents};
 
 const FILE: Style = Style::new().bold();
@@ -27,10 +25,13 @@ const YAML_EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 /// Lines of context around a change.
 const CONTEXT: usize = 3;
 
+/// A function that redacts a document.
+type Hide<'a> = &'a dyn Fn(&Value) -> Value;
+
 /// Writes the diff of one file. The real lines are compared, and the redacted ones are printed.
-pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<()> {
+pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile, known: &Passwords) -> io::Result<()> {
     let [old, new] = [&file.old_text, &file.new_text].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
-    let hunks = group_diff_ops(capture_diff_slices(Algorithm::Myers, &old, &new), CONTEXT);
+    let hunks = group_diff_ops(compare_lines(&old, &new), CONTEXT);
     let operations = hunks.iter().flatten();
     // A `configMapGenerator` may read any file, such as a redis.conf, so the edited file is not always YAML.
     let is_yaml = Path::new(&*file.name)
@@ -39,18 +40,19 @@ pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile) -> io:
     let redact = if is_yaml { redact_shown_yaml_documents } else { redact_non_yaml_file };
     let old_ranges: Vec<_> = operations.clone().map(DiffOp::old_range).collect();
     let added = operations.filter(|operation| !matches!(operation, DiffOp::Equal { .. }));
+    let hide = |document: &Value| hide_passwords(known, document);
     let texts = [
-        redact(&file.old_text, &old_ranges, hide_passwords),
-        redact(&file.new_text, &added.map(DiffOp::new_range).collect::<Vec<_>>(), hide_passwords),
-        redact(&file.old_text, &old_ranges, hide_passwords_except_in_probes),
+        redact(&file.old_text, &old_ranges, &hide),
+        redact(&file.new_text, &added.map(DiffOp::new_range).collect::<Vec<_>>(), &hide),
+        redact(&file.old_text, &old_ranges, &|document| hide_passwords_except_in_probes(known, document)),
     ];
     let [old_shown, new_shown, with_probes] =
         texts.each_ref().map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
-    // Probes and comments are redacted if they merely might contain a password. Such lines are omitted from the
-    // context, so that the diff still applies.
+    // Probes and comments are redacted if they merely might contain a password, and a CI runner's command is escaped.
+    // Such lines are omitted from the context, so that the diff still applies.
     let is_suspect = |index: usize| {
         let Some(line) = old.get(index).filter(|line| with_probes.get(index) == Some(*line)) else { return false };
-        old_shown.get(index) != Some(line) || redact_password_in_comment(line) != *line
+        old_shown.get(index) != Some(line) || redact_password_in_comment(line) != *line || holds_ci_command(line)
     };
     // `git apply` drops the first folder of a path.
     let needs_folder = file.name.contains('/') && !file.name.starts_with('/') && !file.name.starts_with("./");
@@ -64,10 +66,17 @@ pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile) -> io:
                 Some(index) => old_shown.get(index),
                 None => change.new_index().and_then(|index| new_shown.get(index)),
             };
-            write_diff_line(page, change.tag(), line.copied().unwrap_or(HIDDEN))?;
+            write_diff_line(page, change.tag(), line.copied().unwrap_or(HIDDEN), known)?;
         }
     }
     Ok(())
+}
+
+/// Compares two texts. A line that starts with `::` counts as changed, because a CI runner would obey it as context.
+fn compare_lines(old: &[&str], new: &[&str]) -> Vec<DiffOp> {
+    let old: Vec<_> = old.iter().map(|line| (*line, false)).collect();
+    let new: Vec<_> = new.iter().map(|line| (*line, line.trim_start().starts_with("::"))).collect();
+    capture_diff_slices(Algorithm::Myers, &old, &new)
 }
 
 /// Splits a hunk so that its context omits the old lines for which `should_omit_line` is true. The first line after a
@@ -96,13 +105,13 @@ fn split_hunk_around_omitted_lines(hunk: &[DiffOp], should_omit_line: impl Fn(us
     hunks
 }
 
-fn write_diff_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()> {
+fn write_diff_line(page: &mut Page<'_>, tag: ChangeTag, line: &str, known: &Passwords) -> io::Result<()> {
     let (marker, style) = match tag {
         ChangeTag::Equal => (' ', Style::new()),
         ChangeTag::Delete => ('-', REMOVED),
         ChangeTag::Insert => ('+', ADDED),
     };
-    let text = redact_password_in_comment(line.strip_suffix('\n').unwrap_or(line));
+    let text = known.hide_in_line(&redact_password_in_comment(line.strip_suffix('\n').unwrap_or(line)));
     // Output to a pipe keeps its tabs and carriage returns, because `patch` needs them.
     let text = if page.width.is_some() { to_printable_line(&text.trim_end().replace('\t', "    ")) } else { text };
     writeln!(page.out, "{style}{marker}{text}{style:#}")?;
@@ -110,7 +119,7 @@ fn write_diff_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Resul
 }
 
 /// Redacts the YAML documents that overlap `shown_lines` (zero-based, ascending). Line numbers are preserved.
-fn redact_shown_yaml_documents(text: &str, shown_lines: &[Range<usize>], hide: fn(&Value) -> Value) -> String {
+fn redact_shown_yaml_documents(text: &str, shown_lines: &[Range<usize>], hide: Hide) -> String {
     let (mut redacted, mut copied) = (String::with_capacity(text.len()), 0);
     for part in split_documents(text.as_bytes()) {
         let written = text.get(part.start..part.end).unwrap_or_default();
@@ -130,7 +139,7 @@ fn redact_shown_yaml_documents(text: &str, shown_lines: &[Range<usize>], hide: f
 }
 
 /// Redacts a file that is not YAML, such as a redis.conf, as if it were a value in a ConfigMap.
-fn redact_non_yaml_file(text: &str, _: &[Range<usize>], _: fn(&Value) -> Value) -> String {
+fn redact_non_yaml_file(text: &str, _: &[Range<usize>], _: Hide) -> String {
     let shown = Redacted::object(&Value::from(text)).into_value();
     let shown = shown.as_str().filter(|shown| shown.lines().count() == text.lines().count());
     shown.map_or_else(|| redact_unparsable_text(text), str::to_owned)
@@ -174,18 +183,17 @@ fn redact_passwords_in_text(text: &str) -> String {
     Redacted::object(&Value::from(text)).value().as_str().unwrap_or(HIDDEN).to_owned()
 }
 
-fn hide_passwords(document: &Value) -> Value {
-    let mut shown = Redacted::object(document).into_value();
-    unredact_secret_names_paths_and_variables(document, &mut shown);
+fn hide_passwords(known: &Passwords, document: &Value) -> Value {
+    let mut shown = Redacted::with(known, document).into_value();
     hide_secret_data(&mut shown, false);
     shown
 }
 
-/// Hides passwords, but keeps the commands of probes. The result is only used to locate those commands, and is never
-/// printed.
-fn hide_passwords_except_in_probes(document: &Value) -> Value {
-    let mut shown = hide_passwords(document);
-    for at in list_differing_fields(document, &shown).iter().filter(|at| at.as_str().contains("Probe/exec")) {
+/// Hides passwords, but keeps the commands of probes and hooks. The result is only used to locate those commands, and
+/// is never printed.
+fn hide_passwords_except_in_probes(known: &Passwords, document: &Value) -> Value {
+    let mut shown = hide_passwords(known, document);
+    for at in list_differing_fields(document, &shown).iter().filter(|at| at.as_str().contains("/exec/command")) {
         if let Some((slot, written)) = shown.pointer_mut(at.as_str()).zip(at.find(document)) {
             slot.clone_from(written);
         }
@@ -227,7 +235,9 @@ fn hide_secret_data(value: &mut Value, is_secret: bool) {
 fn redact_kustomize_patch(patch: &Value, targets_secret: bool) -> Value {
     match patch.as_str() {
         Some(text) if !targets_secret => {
-            redact_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| redact_unparsable_text(text)).into()
+            redact_document(text, HIDDEN, &|patch| hide_passwords(&Passwords::default(), patch))
+                .unwrap_or_else(|| redact_unparsable_text(text))
+                .into()
         }
         _ => Value::Null,
     }

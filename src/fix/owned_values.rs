@@ -6,6 +6,7 @@ use super::helm::apply_value_edits;
 use crate::kubernetes::scalar_to_string;
 use crate::patch::ownership::{ChartValues, chart_values};
 use crate::patch::{AppliedValue, applied_values};
+use crate::redis::probe_argument_may_hold_password;
 use crate::rules::{AdviceStep, ChartKeys};
 use crate::workload::{ChartRelease, DirectiveForm, HelmValueEdit, Workload};
 
@@ -65,6 +66,9 @@ fn to_helm_value_edits(
     release: ChartRelease,
 ) -> Option<Vec<HelmValueEdit>> {
     let AppliedValue { key, entry, .. } = applied;
+    if key.is_probe_argument() && entry.set.as_str().is_some_and(probe_argument_may_hold_password) {
+        return None;
+    }
     let container = workload.containers.iter().find(|container| container.name == key.container)?;
     ChartKeys::for_container(release, workload, container, "")?.translate_step_to_value_edits(&match entry.via {
         Some(_) => AdviceStep::set_directive(&key.path, scalar_to_string(&entry.set)),

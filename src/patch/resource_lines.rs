@@ -3,10 +3,10 @@
 use serde_json::{Value, json};
 
 use super::edit;
-use super::resource::{FieldMark, ResourceDraft};
+use super::resource::{FieldMark, ResourceDraft, mark_key_for_field};
 use crate::kubernetes::{ObjectRef, scalar_to_string};
 use crate::operators::{ResourceField, find_operator_of_resource};
-use crate::redis::contains_no_literal_password;
+use crate::redis::{Passwords, may_hold_password, probe_argument_may_hold_password};
 
 /// Returns a partial manifest with the resource's `apiVersion`, `kind`, name and owned fields; `None` if no value is
 /// owned, or if the object is not an operator's resource. Lists in which the user may have written a password are
@@ -47,6 +47,12 @@ pub(crate) fn list_values_omitted_for_passwords(resource: &Value) -> Vec<Omitted
         )
     });
     for (field, entry) in sensitive_fields {
+        if field.directive_list_pointer().is_none() {
+            let name = field.display_path();
+            let advice = format!("copy {name} from the cluster by hand: it may hold a password, so it is not shown");
+            omitted_values.push(OmittedValue { name, advice });
+            continue;
+        }
         let dashes = if field.is_applied_without_restart() { "" } else { "--" };
         let words = format!("{dashes}{} {}", field.directive_name_or_path_in_block(), scalar_to_string(&entry.set));
         let advice = format!(
@@ -74,7 +80,10 @@ fn read_resource_without_owned_values(resource: &Value) -> Option<Value> {
 }
 
 fn may_contain_password(field: &ResourceField, users_resource: &Value) -> bool {
-    field
-        .directive_list_pointer()
-        .is_some_and(|at| at.find(users_resource).is_some_and(|list| !contains_no_literal_password(list)))
+    if mark_key_for_field(field).is_probe_argument() {
+        let argument = field.read_effective_value(users_resource).unwrap_or_default();
+        return argument.as_str().is_some_and(probe_argument_may_hold_password);
+    }
+    let list = field.directive_list_pointer().and_then(|at| at.find(users_resource));
+    list.is_some_and(|list| may_hold_password(&Passwords::default(), list))
 }

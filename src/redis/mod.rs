@@ -63,10 +63,9 @@ pub(crate) use self::passwords::{
     AnonymousAccess, PasswordForm, evaluate_anonymous_access, is_password_placeholder, parse_user_lines_of_acl_file,
 };
 pub(crate) use self::redacted::{
-    ELLIPSIS, HIDDEN, contains_no_literal_password, find_offset_of_trailing_yaml_key, find_password_free_prefix,
-    is_secret_directive, is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables,
+    ELLIPSIS, HIDDEN, Passwords, Redacted, find_offset_of_trailing_yaml_key, find_password_free_prefix,
+    is_secret_directive, is_template_line_without_literal_secret, may_hold_password, probe_argument_may_hold_password,
 };
-pub(crate) use self::redacted::{Redacted, may_hold_secret};
 pub(crate) use self::refused::has_placeholder;
 pub(crate) use self::rights::{AclDenial, RedisClientTask, find_reason_acl_denies_task_to_user};
 pub use self::server::Server;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::line::split_line;
 use super::loaded::{Applied, Origin};
+use super::redacted::Passwords;
 use super::refused::has_placeholder;
 use super::word::Word;
 
@@ -57,6 +58,19 @@ impl Applied {
             return false;
         };
         own != other && [own, other].iter().all(|password| !password.is_empty() && !has_placeholder(password))
+    }
+
+    /// Adds the literal passwords of this directive to `passwords`.
+    pub(crate) fn add_passwords_to(&self, passwords: &mut Passwords) {
+        let words = self.words.iter().map(Word::unredacted_bytes);
+        let found: Vec<&[u8]> = match &*self.name {
+            "user" => words.filter_map(|rule| rule.strip_prefix(b">")).collect(),
+            "tls-key-file-pass" | "tls-client-key-file-pass" => words.collect(),
+            _ => Vec::from_iter(self.find_plaintext_password_argument()),
+        };
+        for password in found.into_iter().filter(|password| !is_password_placeholder(password)) {
+            passwords.add_text(password);
+        }
     }
 
     /// Returns true if this line is `sentinel <subcommand> …`.

@@ -7,7 +7,6 @@ use crate::kubernetes::ObjectRef;
 use crate::patch::ownership::Record;
 use crate::patch::plan::with_mark_from_applied_plan;
 use crate::patch::{AppliedValue, Key, MARK_ANNOTATION, applied_values};
-use crate::redis::may_hold_secret;
 use crate::workload::{Fact, Workload};
 
 /// A list of workloads, each with the values that its mark records.
@@ -96,7 +95,7 @@ impl MarkedValue {
             holds: applied.holds,
             now: describe_current_value_and_drift(workload, applied),
         };
-        if applied.key.path.contains("Probe.exec.command")
+        if applied.key.is_probe_argument()
             && let Some([was, set]) =
                 entry.was.as_ref().and_then(|was| find_old_and_new_timeout_seconds(was, &entry.set))
         {
@@ -109,7 +108,7 @@ impl MarkedValue {
 
 /// Returns the old and the new timeout in seconds, from the first word in which two versions of a probe's command
 /// differ. The rest of the command may contain a password, so it is never shown.
-fn find_old_and_new_timeout_seconds(old_command: &Value, new_command: &Value) -> Option<[u16; 2]> {
+pub(crate) fn find_old_and_new_timeout_seconds(old_command: &Value, new_command: &Value) -> Option<[u16; 2]> {
     let mut words = old_command.as_str()?.split_whitespace().zip(new_command.as_str()?.split_whitespace());
     let (was, set) = words.find(|(was, set)| was != set)?;
     Some([was.trim_end_matches('s').parse().ok()?, set.trim_end_matches('s').parse().ok()?])
@@ -166,7 +165,7 @@ fn describe_effective_directive(workload: &Workload, key: &Key) -> String {
 
 /// Formats `value`, or a placeholder if the field at `key` may contain a password, as commands and variables may.
 fn format_value_unless_secret(key: &Key, value: &Value) -> String {
-    if may_hold_secret(&key.path) {
+    if key.may_hold_password() {
         return "(hidden: it may hold a password)".to_owned();
     }
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)

@@ -67,7 +67,7 @@ pub(crate) use self::groups::{Group, GroupBy, group};
 pub(crate) use self::inspection::Model;
 pub use self::json::models_schema;
 pub(crate) use self::log_safe::{Escape, LogSafe, holds_ci_command};
-pub(crate) use self::marks::{MarkedWorkload, Marks};
+pub(crate) use self::marks::{MarkedWorkload, Marks, find_old_and_new_timeout_seconds};
 pub(crate) use self::objects::PolicyReportObject;
 pub(crate) use self::overview::Overview;
 pub(crate) use self::page::Page;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::redis::Redacted;
+use crate::redis::{Passwords, Redacted};
 use crate::yaml::Diagnostic;
 
 /// The record of a whole `plimsoll try` run.
@@ -187,10 +187,10 @@ impl Trial {
 impl ObjectChange {
     /// Returns the change with passwords redacted; `None` if `before` and `after` are equal.
     #[must_use]
-    pub(crate) fn between(before: &Value, after: &Value) -> Option<Self> {
+    pub(crate) fn between(before: &Value, after: &Value, known: &Passwords) -> Option<Self> {
         if before == after {
             return None;
         }
-        Some(Self { before: Redacted::object(before), after: Redacted::object(after) })
+        Some(Self { before: Redacted::with(known, before), after: Redacted::with(known, after) })
     }
 }

@@ -14,6 +14,7 @@ use super::storage::Storage;
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown_fact::UnknownFact;
 use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer};
+use crate::redis::Passwords;
 
 /// One workload that runs Redis servers or Sentinels.
 #[derive(Debug, Clone)]
@@ -75,6 +76,15 @@ impl Workload {
     /// The containers that run a Redis server.
     pub fn servers(&self) -> impl Iterator<Item = &Container> {
         self.containers.iter().filter(|container| container.role == Role::Server)
+    }
+
+    /// Adds the passwords that the servers and Sentinels would start with, however they get them.
+    pub(crate) fn add_passwords_to(&self, passwords: &mut Passwords) {
+        for config in self.containers.iter().filter_map(|container| container.config.as_ref()) {
+            for line in config.directives.path_configs.iter().flat_map(|path| &path.loaded.applied) {
+                line.add_passwords_to(passwords);
+            }
+        }
     }
 
     /// The containers that run a server or a Sentinel.

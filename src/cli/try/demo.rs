@@ -11,6 +11,7 @@ use super::verdict::describe_applied_object;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::Manifests;
 use crate::policy::Policies;
+use crate::redis::Passwords;
 use crate::report::{
     ApplyResult, ObjectChange, Remark, StoredAs, Trial, TrialEvent, TrialInput, TrialStage, TriedObject,
 };
@@ -53,14 +54,14 @@ fn keep_config_map(mut objects: Vec<Value>) -> Vec<Value> {
 
 /// Describes an applied object. Its diff leaves out Plimsoll's annotations, and changes that were stored before.
 fn describe_briefly(applied: &ApplyOutcome) -> TriedObject {
-    let mut object = describe_applied_object(FILE, applied);
+    let mut object = describe_applied_object(FILE, applied, &Passwords::default());
     if object.change.take().is_none() {
         return object;
     }
     let mut unmarked = applied.patched.clone();
     unmarked["metadata"] = applied.received["metadata"].clone();
     if !matches!(object.result, ApplyResult::Stored(StoredAs::Unchanged, _)) {
-        object.change = ObjectChange::between(&applied.received, &unmarked);
+        object.change = ObjectChange::between(&applied.received, &unmarked, &Passwords::default());
     } else if applied.object.kind == "StatefulSet" {
         object.remark = Some(Remark::ChangesStored);
     }

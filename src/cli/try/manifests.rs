@@ -8,9 +8,11 @@ use serde_json::Value;
 use super::rendered::ManifestGroup;
 use super::tally::ReviewCounter;
 use super::verdict;
+use crate::cli::passwords::find_passwords;
 use crate::kubernetes::{ObjectRef, Snapshot};
 use crate::manifests::{self, ManifestDocument, ManifestSet};
 use crate::policy::Policies;
+use crate::redis::Passwords;
 use crate::report::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage};
 use crate::sandbox::{ApplyOutcome, SandboxError, SimulatedCluster, helm_order};
 use crate::workload::Workload;
@@ -29,7 +31,9 @@ pub(super) async fn apply_manifests_to_sandbox(
     policies_name: &str,
     groups: Vec<ManifestGroup>,
 ) -> Result<bool, SandboxError> {
-    let sorted = sort_objects_and_add_problems(trial, groups);
+    let sets: Vec<_> = groups.iter().map(|group| ManifestSet::from_documents(group.manifests.documents.clone())).collect();
+    let passwords = find_passwords(&sets, &policies);
+    let sorted = sort_objects_and_add_problems(trial, groups, &sets);
     if sorted.is_empty() {
         trial.add(TrialEvent::NothingToTry);
         return Ok(false);
@@ -63,7 +67,7 @@ pub(super) async fn apply_manifests_to_sandbox(
                 cluster.store_without_admission_unless_secret(object);
             }
         }
-        add_verdicts_to_trial(trial, &tried);
+        add_verdicts_to_trial(trial, &tried, &passwords);
         all_results.extend(tried);
     }
     if !unreviewed_by_kind.is_empty() {
@@ -78,11 +82,11 @@ pub(super) async fn apply_manifests_to_sandbox(
 type SortedGroup = (Option<Arc<str>>, Vec<(Arc<str>, Value)>);
 
 /// Returns the groups that have objects, each in the order of an installation.
-fn sort_objects_and_add_problems(trial: &mut Trial, groups: Vec<ManifestGroup>) -> Vec<SortedGroup> {
+fn sort_objects_and_add_problems(trial: &mut Trial, groups: Vec<ManifestGroup>, sets: &[ManifestSet]) -> Vec<SortedGroup> {
     let (mut sorted, mut unrelated_count) = (Vec::new(), 0);
-    for ManifestGroup { mut manifests, source } in groups {
+    for (ManifestGroup { mut manifests, source }, set) in groups.into_iter().zip(sets) {
         for diagnostic in
-            manifests.take_non_failing_warnings().into_iter().chain(find_api_server_rejections(&manifests.documents))
+            manifests.take_non_failing_warnings().into_iter().chain(find_api_server_rejections(set))
         {
             trial.add(TrialEvent::Problem(diagnostic));
         }
@@ -102,8 +106,7 @@ fn sort_objects_and_add_problems(trial: &mut Trial, groups: Vec<ManifestGroup>) 
 }
 
 /// Finds the values in workloads that a real API server would reject before it calls any webhook.
-fn find_api_server_rejections(documents: &[ManifestDocument]) -> Vec<Diagnostic> {
-    let set = ManifestSet::from_documents(documents.to_vec());
+fn find_api_server_rejections(set: &ManifestSet) -> Vec<Diagnostic> {
     let workloads = set.redis_workloads();
     [
         manifests::report_non_strings_in_string_fields(&workloads),
@@ -146,14 +149,14 @@ fn is_kubernetes_object(value: &Value) -> bool {
 
 /// Adds the verdict of each object to `trial`, in order. Unchanged objects and objects that skipped the webhook are
 /// only counted if there are many.
-fn add_verdicts_to_trial(trial: &mut Trial, results: &[FileAndApplyResult]) {
+fn add_verdicts_to_trial(trial: &mut Trial, results: &[FileAndApplyResult], passwords: &Passwords) {
     let unchanged = results.iter().filter(|(_, applied)| verdict::is_admitted_unchanged_and_silently(applied)).count();
     let skip_reasons: Vec<&str> = results.iter().filter_map(|(_, applied)| applied.skip_reason.as_deref()).collect();
     for (file, applied) in results {
         let is_counted = (unchanged > MAX_LISTED_OBJECTS && verdict::is_admitted_unchanged_and_silently(applied))
             || (skip_reasons.len() > MAX_LISTED_OBJECTS && applied.skip_reason.is_some());
         if !is_counted {
-            trial.object(verdict::describe_applied_object(file, applied));
+            trial.object(verdict::describe_applied_object(file, applied, passwords));
         }
     }
     if unchanged > MAX_LISTED_OBJECTS {

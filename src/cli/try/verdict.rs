@@ -1,5 +1,6 @@
 //! Builds the output of `plimsoll try` for an applied object: its result, warnings, denial and changes.
 
+use crate::redis::Passwords;
 use crate::report::{ApplyResult, Denial, ObjectChange, Remark, StoredAs, TriedObject, WebhookEffect};
 use crate::sandbox::{ApplyOutcome, helm_order};
 
@@ -10,12 +11,12 @@ pub(crate) fn is_admitted_unchanged_and_silently(applied: &ApplyOutcome) -> bool
 }
 
 /// Returns the full output for an applied object, with its warnings and its denial or changes.
-pub(crate) fn describe_applied_object(file: &str, applied: &ApplyOutcome) -> TriedObject {
+pub(crate) fn describe_applied_object(file: &str, applied: &ApplyOutcome, passwords: &Passwords) -> TriedObject {
     let mut object = describe_result_without_details(applied);
     object.warnings.clone_from(&applied.warnings);
     object.denial = describe_denial(file, applied);
     if object.denial.is_none() {
-        object.change = ObjectChange::between(&applied.received, &applied.patched);
+        object.change = ObjectChange::between(&applied.received, &applied.patched, passwords);
     } else if applied.is_fixed && !applied.warnings.is_empty() {
         object.remark = Some(Remark::FixNotStored);
     }

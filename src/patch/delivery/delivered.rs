@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::args;
 use super::directive::Directive;
-use super::env::EnvVariable;
+use super::env::{EnvVariable, hide_password_in_original};
 use super::overlay::{OverlayMount, StoredContainer};
 use super::path::DeliveryPath;
 use super::script::Script;
@@ -66,7 +66,9 @@ impl DeliveredDirectives<'_> {
     pub(crate) fn read_original_env_value_or_command(&self, object: &Value) -> Option<Value> {
         let container = self.find_container(object)?;
         match self.location_in_container(&container) {
-            DirectiveLocation::Env(variable) => variable.read_value_without_owned_directives(object),
+            DirectiveLocation::Env(variable) => {
+                variable.read_value_without_owned_directives(object).map(hide_password_in_original)
+            }
             DirectiveLocation::Args(at) if args::runs_image_default_command(object, at) => self.image_command.cloned(),
             DirectiveLocation::Args(_) | DirectiveLocation::Overlay(_) | DirectiveLocation::Script(_) => None,
         }
@@ -77,13 +79,20 @@ impl DeliveredDirectives<'_> {
     pub(crate) fn is_overridden_by_user(
         &self,
         object: &Value,
+        stored: &Value,
         directive_name: &str,
         original_env_value: Option<&Value>,
     ) -> bool {
         let Some(container) = self.find_container(object) else { return false };
         match self.location_in_container(&container) {
             DirectiveLocation::Args(at) => args::has_option_named(object, at, directive_name),
-            DirectiveLocation::Env(variable) => !variable.is_users_text_unchanged(object, original_env_value),
+            DirectiveLocation::Env(variable) => {
+                let before = self.find_container(stored).and_then(|container| {
+                    EnvVariable { container: &container, ..variable }.read_value_without_owned_directives(stored)
+                });
+                let stored_text = before.as_ref().and_then(Value::as_str).unwrap_or_default();
+                !variable.is_users_text_unchanged(object, original_env_value, stored_text)
+            }
             DirectiveLocation::Overlay(_) | DirectiveLocation::Script(_) => false,
         }
     }

@@ -8,9 +8,26 @@ use super::list::insert_into_list;
 use super::tail::{DirectiveSyntax, Tail};
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
-use crate::redis::arguments_may_set_directive;
+use crate::redis::{HIDDEN, Passwords, arguments_may_set_directive, may_hold_password};
 
 static EMPTY: Value = Value::String(String::new());
+
+/// Returns the user's text in a variable as a mark records it. If it may hold a password, only its trailing white space
+/// is kept: the variable itself still has the rest.
+pub(crate) fn hide_password_in_original(original: Value) -> Value {
+    match original.as_str() {
+        Some(text) if !text.starts_with(HIDDEN) && may_hold_password(&Passwords::default(), &original) => {
+            format!("{HIDDEN}{}", &text[text.trim_end().len()..]).into()
+        }
+        _ => original,
+    }
+}
+
+/// Reverses [`hide_password_in_original`]; `None` if `original` is not hidden.
+fn restore_hidden_original(original: Option<&Value>, users_text: &str) -> Option<Value> {
+    let end = original?.as_str()?.strip_prefix(HIDDEN).filter(|end| end.trim().is_empty())?;
+    Some(format!("{}{end}", users_text.trim_end()).into())
+}
 
 /// An environment variable of a container, with the owned directives in its value.
 pub(crate) struct EnvVariable<'a> {
@@ -98,7 +115,15 @@ impl EnvVariable<'_> {
 
     /// Returns true if the user's text in the variable still equals `original_value`, the value from before Plimsoll added
     /// directives. `original_value` is `None` if the variable did not exist.
-    pub(crate) fn is_users_text_unchanged(&self, object: &Value, original_value: Option<&Value>) -> bool {
+    /// `stored_text` stands in for an original that is hidden.
+    pub(crate) fn is_users_text_unchanged(
+        &self,
+        object: &Value,
+        original_value: Option<&Value>,
+        stored_text: &str,
+    ) -> bool {
+        let restored = restore_hidden_original(original_value, stored_text);
+        let original_value = restored.as_ref().or(original_value);
         let users_text = self.read_value_without_owned_directives(object);
         if !self.has_any_owned_directive(object) {
             return users_text.as_ref() == original_value;
@@ -116,7 +141,10 @@ impl EnvVariable<'_> {
         let Some(mut tail) = self.split_trailing_directives(object) else { return };
         tail.remove_directive(directive.name);
         let text = tail.format_whole_text();
-        let original_text = original_value.and_then(Value::as_str).filter(|was| was.trim_end() == text);
+        let is_last = !self.owned.iter().any(|owned| tail.find_directive_index(owned.name).is_some());
+        let restored = if is_last { restore_hidden_original(original_value, &text) } else { None };
+        let original_text =
+            restored.as_ref().or(original_value).and_then(Value::as_str).filter(|was| was.trim_end() == text);
         if text.is_empty() && self.uses_value_from(object, index) {
             // A merge puts the user's new `valueFrom` beside the owned `value`.
             edit::remove(object, &self.container.key("env").key(index).key("value"));

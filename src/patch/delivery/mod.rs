@@ -6,7 +6,7 @@ mod args;
 pub(crate) mod config_map;
 pub(crate) mod delivered;
 pub(crate) mod directive;
-mod env;
+pub(super) mod env;
 mod list;
 pub(crate) mod overlay;
 pub(crate) mod path;

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::directive::Directive;
-use super::env::EnvVariable;
+use super::env::{EnvVariable, hide_password_in_original};
 use super::path::DeliveryPath;
 use super::script::Script;
 use super::{args, overlay};
@@ -46,7 +46,7 @@ pub(crate) fn add_directive_to_server(
         }
         Delivery::Env(name) => {
             let variable = EnvVariable { container: &server.at, name, owned: &[] };
-            let was = variable.read_value_without_owned_directives(object);
+            let was = variable.read_value_without_owned_directives(object).map(hide_password_in_original);
             variable.append_directive(object, directive)?;
             Some(AddedDirective { path: DeliveryPath::Env(name.clone()), was, is_changed: true })
         }

@@ -2,8 +2,11 @@
 
 use serde_json::{Map, Value, json};
 
-use super::mark::{ANNOTATION, Mark, parse_mark_entry};
+use super::mark::{ANNOTATION, Key, Mark, parse_mark_entry};
+use super::owned::read_field_at_key;
+use super::probe_argument::{expand_from_mark, shorten_for_mark};
 use crate::kubernetes::{Pointer, estimate_parsed_json_bytes, parse_json_without_managed_fields, string_in_map};
+use crate::operators::ResourceField;
 use crate::patch::edit;
 
 const VERSION: u64 = 1;
@@ -42,6 +45,13 @@ impl MarkContent {
         if has_too_many_directives(&content.listed) {
             content.listed = Mark::default();
         }
+        for (key, entry) in &mut content.listed.entries {
+            if entry.was.as_ref().is_some_and(Value::is_object)
+                && let Some(expanded) = read_argument(object, key).and_then(|now| expand_from_mark(&now, entry))
+            {
+                *entry = expanded;
+            }
+        }
         content
     }
 
@@ -55,7 +65,8 @@ impl MarkContent {
         }
         let mut members = Map::from_iter([("v".to_owned(), Value::from(VERSION))]);
         for (key, entry) in &self.listed.entries {
-            members.insert(format!("{}/{}", key.container, key.path), json!(entry));
+            let short = shorten_for_mark(key, entry);
+            members.insert(format!("{}/{}", key.container, key.path), json!(short.as_ref().unwrap_or(entry)));
         }
         members.extend(self.record.clone().map(|record| (RECORD_KEY.to_owned(), record)));
         members.extend(self.receipt.clone().map(|receipt| (RECEIPT_KEY.to_owned(), receipt)));
@@ -84,6 +95,13 @@ impl Mark {
     pub fn remove(object: &mut Value) {
         MarkContent::default().write_to_object(object);
     }
+}
+
+/// Returns the probe's argument that `key` names in a workload or in an operator's resource.
+fn read_argument(object: &Value, key: &Key) -> Option<Value> {
+    let in_container = read_field_at_key(object, key).cloned();
+    in_container
+        .or_else(|| ResourceField::from_mark_entry(&key.container, &key.path, None)?.read_effective_value(object))
 }
 
 /// Returns the unparsed mark of an object, for a comparison or a digest.
@@ -115,7 +133,7 @@ fn has_too_many_directives(mark: &Mark) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::patch::{Entry, Key};
+    use crate::patch::Entry;
     use crate::rules::OwnedMaxmemory;
 
     #[test]

@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use super::takeover::extract_owned_lines;
 use crate::kubernetes::{Pointer, array_at};
 use crate::patch::container_path;
-use crate::redis::Redacted;
+use crate::redis::{Passwords, may_hold_password};
 use crate::workload::find_values_section;
 
 /// The container fields that a chart copies whole from its values, each with the name of its Helm value.
@@ -59,7 +59,7 @@ impl ChartValues {
     ) {
         for field in fields.keys().filter(|field| *field != "name") {
             let value = at.key(field).find(object).unwrap_or(&Value::Null);
-            let has_no_secret = Redacted::object(value).value() == value;
+            let has_no_secret = !may_hold_password(&Passwords::default(), &json!({field: value}));
             match HELM_VALUE_NAMES
                 .iter()
                 .find(|(container_field, _)| container_field == field)

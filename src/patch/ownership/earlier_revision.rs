@@ -9,11 +9,11 @@
 
 use serde_json::{Value, json};
 
-use super::digests::TemplateDigests;
 use super::mark::{Key, Mark, parse_mark_entry};
 use super::marked::MarkedObject;
 use super::owned::has_marked_value;
 use super::rollout::{ObjectStates, Rollout, roll_out};
+use super::template_digests::TemplateDigests;
 
 /// An earlier revision of a workload.
 #[derive(Debug, Clone)]

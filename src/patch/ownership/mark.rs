@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::kubernetes::Quantity;
+use crate::patch::delivery::env::hide_password_in_original;
 use crate::rules::maxmemory::size;
 use crate::rules::{Derived, OwnedMaxmemory, OwnedValue, OwnedValues};
 
@@ -45,6 +46,16 @@ impl Key {
         Self { container: container.to_owned(), path: name.to_owned() }
     }
 
+    /// Returns true if the key names a part of a command or a variable, whose value no output may show.
+    pub(crate) fn may_hold_password(&self) -> bool {
+        self.path.split('.').any(|field| ["command", "args", "env"].contains(&field))
+    }
+
+    /// Returns true if the key names an argument of a probe's command, in a container or in an operator's resource.
+    pub(crate) fn is_probe_argument(&self) -> bool {
+        self.path.contains("Probe.exec.command.")
+    }
+
     /// Returns true if the key names a resource request or limit.
     pub(crate) fn is_request_or_limit(&self) -> bool {
         self.path.starts_with("resources.")
@@ -60,7 +71,7 @@ pub struct Entry {
     /// The value that Plimsoll wrote.
     pub set: Value,
     /// The user's value, if Plimsoll replaced one. For delivery by `args`, the image's default command, if Plimsoll
-    /// wrote that command too.
+    /// wrote that command too. For delivery by a variable, the user's text in it, unless that may hold a password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) was: Option<Value>,
     /// The memory limit from which the directive's value was computed, if any.
@@ -101,7 +112,11 @@ impl Mark {
 pub(super) fn parse_mark_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
     let (container, path) = key.split_once('/')?;
     let key = Key { container: container.to_owned(), path: path.to_owned() };
-    Some((key, serde_json::from_value(value).ok()?))
+    let mut entry: Entry = serde_json::from_value(value).ok()?;
+    if entry.via.as_deref().is_some_and(|via| via.starts_with("env:")) {
+        entry.was = entry.was.map(hide_password_in_original);
+    }
+    Some((key, entry))
 }
 
 impl Entry {

@@ -10,6 +10,7 @@ pub(crate) mod mark;
 mod marked;
 pub(crate) mod order;
 pub(crate) mod owned;
+pub(super) mod probe_argument;
 pub(crate) mod receipt;
 mod record;
 pub(crate) mod report;
@@ -20,6 +21,7 @@ mod rollout;
 pub(super) mod startup_probe;
 mod takeover;
 mod template;
+mod template_digests;
 mod update;
 
 pub(crate) use self::annotation::{MarkContent, mark_text};

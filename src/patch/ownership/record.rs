@@ -12,14 +12,15 @@
 //! [findings](RolloutFindings) of the newest rollout.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::annotation::MarkContent;
-use super::digests::TemplateDigests;
 use super::earlier_revision::EarlierRevision;
 use super::mark::{Key, Mark};
 use super::marked::MarkedObject;
-use crate::kubernetes::array_at;
+use super::template_digests::TemplateDigests;
+use crate::kubernetes::{array_at, text_at};
+use crate::patch::delivery::env::hide_password_in_original;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::ExternalSetting;
 
@@ -132,6 +133,14 @@ impl Record {
         }
         let replaced = replaced.to_json();
         self.replaced_revisions.retain(|revision| revision.get("template") != replaced.get("template"));
+        // An older mark may repeat a password in a variable's text.
+        for entry in self.replaced_revisions.iter_mut().filter_map(Value::as_object_mut).flat_map(Map::values_mut) {
+            if text_at(entry, "/via").starts_with("env:")
+                && let Some(was) = entry.get_mut("was")
+            {
+                *was = hide_password_in_original(was.take());
+            }
+        }
         self.replaced_revisions.insert(0, replaced);
         self.replaced_revisions.truncate(MAX_REVISIONS);
         self.truncated_to_size_limit()

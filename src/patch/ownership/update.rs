@@ -111,7 +111,7 @@ fn restore_owned_directive(copy: &mut Value, stored: &Value, owned: &Mark, key: 
     else {
         return false;
     };
-    !delivered.is_overridden_by_user(copy, directive.name, entry.was.as_ref())
+    !delivered.is_overridden_by_user(copy, stored, directive.name, entry.was.as_ref())
         && delivered.restore_directive_from_stored(copy, stored, directive).is_ok()
         && delivered.contains_directive(copy, directive)
 }

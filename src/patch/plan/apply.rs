@@ -5,13 +5,13 @@ use serde_json::Value;
 
 use super::format::{ContainerPlan, Plan};
 use super::guards::{can_replace_with_planned_value, digest_command_line_and_deliveries, read_short_image_name};
-use super::probe_argument;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::text_at;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
 use crate::patch::ownership::owned::{
     directives_with_same_delivery, entry_as_directive, has_marked_value, read_field_at_key,
 };
+use crate::patch::ownership::probe_argument;
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, follow_limits, revert_owned_values};
 use crate::patch::{container_path, edit};
 use crate::rules::maxmemory::resilient::ForkBehavior;
@@ -40,7 +40,8 @@ fn apply_planned_fields(object: &mut Value, container_name: &str, container_plan
     for (path, entry) in container_plan.values.iter().filter(|(_, entry)| !entry.is_directive()) {
         let key = Key { container: container_name.to_owned(), path: path.clone() };
         if probe_argument::is_probe_argument_path(path) {
-            applicable.extend(probe_argument::to_unredacted_mark_entry(object, &key, entry).map(|entry| (key, entry)));
+            let argument = read_field_at_key(object, &key).unwrap_or(&Value::Null);
+            applicable.extend(probe_argument::to_unredacted_mark_entry(argument, entry).map(|entry| (key, entry)));
         } else if can_replace_with_planned_value(object, &key, entry) {
             applicable.push((key, entry.clone()));
         }

@@ -10,9 +10,9 @@ use super::apply::{apply_plan, read_memory_limit};
 use super::format::{ContainerPlan, PLAN, Plan, pod_annotations_pointer};
 use super::guards::{digest_command_line_and_deliveries, read_short_image_name};
 use super::memory::{PLAN_MEMORY, format_plan_memory_annotation_for_cel};
-use super::probe_argument;
 use crate::kubernetes::{Pointer, json};
 use crate::patch::ownership::mark::{Entry, Mark};
+use crate::patch::ownership::probe_argument;
 use crate::patch::ownership::{has_marked_value, have_same_pod_template, revert_owned_values, still_owned};
 use crate::patch::{container_path, edit};
 

@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::guards::default_of_probe_setting;
-use super::probe_argument;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Pointer, parse_json_without_managed_fields};
 use crate::patch::container_path;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
+use crate::patch::ownership::probe_argument;
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, startup_probe};
 use crate::redis::EMPTY_WORD;
 use crate::rules;

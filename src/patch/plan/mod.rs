@@ -11,7 +11,6 @@ mod guards;
 mod memory;
 mod missed;
 mod pod;
-mod probe_argument;
 
 pub(crate) use self::convert::{
     expand_plan_if_present, has_expanded_plan, has_plan, move_owned_values_into_new_plan,

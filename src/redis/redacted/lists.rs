@@ -8,7 +8,7 @@ use super::words::name_suggests_secret;
 
 /// Returns true if a list of arguments, directives or variables contains no password. It may refer to a variable or
 /// file that has a password.
-pub(crate) fn contains_no_literal_password(list: &Value) -> bool {
+pub(super) fn contains_no_literal_password(list: &Value) -> bool {
     let Some(list) = list.as_array() else { return redact_secrets_in_json(list) == *list };
     let mut doubtful = Vec::new();
     for option in list.chunk_by(|_, next| next.as_str().is_some_and(|word| !word.starts_with("--"))) {

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::probe::redact_probe_passwords_and_header_values;
+use super::probe::{is_probe_or_hook, redact_probe_passwords_and_header_values};
 use super::references::takes_all_passwords_from_variables_or_files;
 use super::renames::{RENAME, RenameCommandScanner};
 use super::words::{
@@ -12,6 +12,9 @@ use super::words::{
 /// The annotation in which `kubectl apply` stores the whole manifest on one line, including its passwords. Its value is
 /// always redacted.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+/// The most harmless names in one line that are examined. The next one counts as a secret's.
+const MAX_NAMES: usize = 64;
 
 /// Returns a copy of `value` with the same structure, in which the secrets are replaced.
 pub(super) fn redact_secrets_in_json(value: &Value) -> Value {
@@ -36,7 +39,15 @@ fn redact_secrets_in_object_fields(map: &Map<String, Value>) -> Map<String, Valu
             // In a RedisFailover's `customCommandRenames`, `to` is the new name of a command, which acts as a password.
             Value::String(name) if key == "to" && map.contains_key("from") && !name.is_empty() => HIDDEN.into(),
             value if key == RENAME => redact_new_names_in_rename_command_value(value),
-            Value::Object(_) if key.ends_with("Probe") => redact_probe_passwords_and_header_values(value),
+            Value::Object(members) if is_probe_or_hook(key) => {
+                let mut probe = redact_probe_passwords_and_header_values(value);
+                // A chart's values may have a script under any key.
+                for field in members.keys().filter(|field| *field != "exec") {
+                    let shown = redact_secrets_in_json(&probe[field]);
+                    probe[field] = shown;
+                }
+                probe
+            }
             value => redact_secrets_in_json(value),
         };
         shown.insert(key.clone(), value);
@@ -92,7 +103,7 @@ fn redact_secrets_in_array_or_argument_list(list: &[Value]) -> Value {
 /// with such a word is hidden completely, because the password may precede the word.
 fn redact_line_from_first_possible_secret(text: &str) -> String {
     let lower = text.to_ascii_lowercase(); // ASCII lowercasing keeps all byte offsets.
-    if lower.trim_start().starts_with(['{', '[']) && name_suggests_secret(text) {
+    if lower.trim_start().starts_with(['{', '[']) && find_end_of_first_secret_name(&lower).is_some() {
         return HIDDEN.to_owned();
     }
     let password =
@@ -110,12 +121,7 @@ fn redact_line_from_first_possible_secret(text: &str) -> String {
 /// Returns the byte offset at which the first password in `lowercase_line` may begin; `None` if no word of the line
 /// indicates a password.
 fn find_offset_of_possible_password(lowercase_line: &str) -> Option<usize> {
-    let mut starts = Vec::new();
-    for part in SECRET_NAME_PARTS {
-        starts.extend(
-            lowercase_line.find(part).map(|offset| find_end_of_identifier(lowercase_line, offset + part.len())),
-        );
-    }
+    let mut starts = Vec::from_iter(find_end_of_first_secret_name(lowercase_line));
     for option in PASSWORD_OPTIONS_IN_SCRIPT {
         starts.extend(lowercase_line.find(option).map(|offset| offset + option.len()));
     }
@@ -124,6 +130,38 @@ fn find_offset_of_possible_password(lowercase_line: &str) -> Option<usize> {
         starts.push(lowercase_line.len() - directive.len() + "user".len());
     }
     starts.into_iter().min()
+}
+
+/// Returns the byte offset after the first word of `lowercase_line` that names a secret.
+fn find_end_of_first_secret_name(lowercase_line: &str) -> Option<usize> {
+    let mut ends = Vec::new();
+    for part in SECRET_NAME_PARTS {
+        for (index, (start, _)) in lowercase_line.match_indices(part).enumerate() {
+            let end = find_end_of_identifier(lowercase_line, start + part.len());
+            if index == MAX_NAMES || !is_inside_harmless_name(&lowercase_line[..start], &lowercase_line[end..]) {
+                ends.push(end);
+                break;
+            }
+        }
+    }
+    ends.into_iter().min()
+}
+
+/// Returns true if a word such as `token`, between `before` and `after`, is only a part of a longer name such as
+/// `token-store`, which is no option, key, script or directive that a secret may follow.
+fn is_inside_harmless_name(before: &str, after: &str) -> bool {
+    let is_name_letter = |letter: char| letter.is_ascii_alphanumeric() || "-_./".contains(letter);
+    let (lead, rest) = (before.trim_end_matches(is_name_letter), after.trim_start_matches(is_name_letter));
+    let is_option = before[lead.len()..].starts_with('-');
+    let is_script = after[..after.len() - rest.len()].rsplit_once('.').is_some_and(|(_, extension)| extension == "sh");
+    let is_directive = lead.trim().is_empty() && rest.starts_with([' ', '\t']);
+    let next = rest.trim_start_matches(['"', '\'', ' ']);
+    // A port, a tag or the entry of a mark may follow a name's colon.
+    let is_key = next.starts_with('=')
+        || next
+            .strip_prefix(':')
+            .is_some_and(|value| !value.starts_with(|first: char| first.is_ascii_digit() || first == '{'));
+    after.starts_with(['-', '.', '/']) && !(is_option || is_script || is_directive || is_key)
 }
 
 /// Returns the byte offset at which the identifier at `offset` ends. A name such as `REDIS_PASSWORD_FILE` continues
@@ -176,6 +214,13 @@ mod tests {
         assert_hides_password(&json!({"args": ["--requirepass", "--hunter2", "--port", "6379"]}));
         assert_hides_password(&json!({"annotations": {"mine": "{\"value\":\"hunter2\",\"name\":\"REDIS_PASSWORD\"}"}}));
         assert_hides_password(&json!({"tls.key": "-----BEGIN PRIVATE KEY-----\nhunter2\n"}));
+        for line in
+            ["secret-key hunter2", "a secret.key: hunter2", "--token-value hunter2", "sh /password-set.sh hunter2"]
+        {
+            assert_hides_password(&json!(line));
+        }
+        assert_hides_password(&json!({"preStop": {"exec": {"command": ["redis-cli", "auth", "hunter2"]}}}));
+        assert_hides_password(&json!({"args": ["--primaryauth", "hunter2"]}));
         assert_hides_password(&json!({"spec": {"password": "hunter2"}}));
     }
 
@@ -187,6 +232,9 @@ mod tests {
             "automountServiceAccountToken": false,
             "value": "https://cart:6379/0",
             "replicas": 2,
+            "names": ["token-store", "secrets-cache:6379", "registry/token-store:7.4", "auth-token"],
+            "script": "exec redis-server --replicaof token-store-0.token-store 6379",
+            "mark": r#"{"v":1,"token-store/maxmemory":{"via":"args","set":"768mb"}}"#,
         });
         assert_eq!(redact_secrets_in_json(&plain), plain);
     }

@@ -15,6 +15,17 @@ const COMMAND_KEYWORDS: [&str; 7] = ["if", "then", "else", "do", "while", "until
 /// after an option, a script or another number.
 const WORDS_BEFORE_NUMBER: [&str; 4] = ["timeout", "sleep", "exit", "eq"];
 
+/// Returns true for the key of a probe or a lifecycle hook, which have the same handlers.
+pub(super) fn is_probe_or_hook(key: &str) -> bool {
+    key.ends_with("Probe") || matches!(key, "postStart" | "preStop")
+}
+
+/// Returns true unless one argument of a probe's command, such as its script, is known to hold no password.
+pub(crate) fn probe_argument_may_hold_password(text: &str) -> bool {
+    let text = text.replace("${", "$");
+    redact_from_first_possible_password(&text, "-c") != text
+}
+
 /// Returns a copy of a container's `probe` with possible passwords in its command, and all HTTP header values,
 /// redacted.
 pub(super) fn redact_probe_passwords_and_header_values(probe: &Value) -> Value {
@@ -61,8 +72,11 @@ fn redact_from_first_possible_password(text: &str, previous_word: &str) -> Strin
         let end = piece.get(word.len()..).unwrap_or_default();
         if !word.is_empty() {
             let is_assigned = begins_command && end == "=" && has_only_alphanumerics_and_underscores(word);
-            if !is_assigned && !is_certainly_not_password(word, previous_word) {
-                let kept = text.get(..offset).unwrap_or_default().trim_end_matches(['"', '\'']);
+            let before = text.get(..offset).unwrap_or_default();
+            // In single quotes, `$word` is no variable.
+            let is_quoted_password = before.ends_with(" '") && PROBE_PASSWORD_OPTIONS.contains(&previous_word);
+            if is_quoted_password && word != "$" || !is_assigned && !is_certainly_not_password(word, previous_word) {
+                let kept = before.trim_end_matches(['"', '\'']);
                 return format!("{kept}{HIDDEN}");
             }
             previous_word = word;
@@ -131,6 +145,7 @@ mod tests {
             &json!(["sh", "-c", "redis-cli -a\"x y\" ping"]),
             &json!(["sh", "-c", "redis-cli -a(redacted)"]),
         );
+        assert_redacts_to(&json!(["sh", "-c", "redis-cli -a '$x'"]), &json!(["sh", "-c", "redis-cli -a (redacted)"]));
         assert_redacts_to(&json!(["sh", "-c", "redis-cli -ax ping"]), &json!(["sh", "-c", "redis-cli (redacted)"]));
         assert_redacts_to(&json!(["sh", "-c", "P=x; redis-cli -a $P ping"]), &json!(["sh", "-c", "P=(redacted)"]));
         assert_redacts_to(&json!(["sh", "-c", "echo 12345 | redis-cli -x auth"]), &json!(["sh", "-c", "(redacted)"]));

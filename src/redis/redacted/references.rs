@@ -29,7 +29,7 @@ pub(super) fn takes_all_passwords_from_variables_or_files(line: &str) -> bool {
 }
 
 /// Returns true for `${NAME}`, `$(NAME)`, a `$NAME` whose name indicates a password, and the start of `$(cat FILE)`.
-fn is_variable_reference_or_start_of_cat_substitution(word: &str) -> bool {
+pub(super) fn is_variable_reference_or_start_of_cat_substitution(word: &str) -> bool {
     let Some(rest) = word.trim_matches(['"', ';']).strip_prefix('$') else { return false };
     if matches!(rest, "(cat" | "(<") {
         return true;

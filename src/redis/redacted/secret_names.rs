@@ -4,10 +4,10 @@
 use serde_json::Value;
 
 use super::lists::is_variable_reference_in_parens_or_braces;
-use super::probe::redact_probe_passwords_and_header_values;
+use super::probe::{is_probe_or_hook, redact_probe_passwords_and_header_values};
 
 /// Copies variable references and the names of Secrets and files from `original` back into its `redacted` form.
-pub(crate) fn unredact_secret_names_paths_and_variables(original: &Value, redacted: &mut Value) {
+pub(super) fn unredact_secret_names_paths_and_variables(original: &Value, redacted: &mut Value) {
     match (original, redacted) {
         (Value::Object(members), Value::Object(redacted)) => {
             for (key, member) in members {
@@ -37,10 +37,10 @@ pub(crate) fn unredact_secret_names_paths_and_variables(original: &Value, redact
 /// Returns true if the `value` of the key or variable `name` is safe to show: it names a Secret or a file, allows an
 /// empty password, or is an exec probe without a literal password.
 fn is_secret_reference_or_free_of_passwords(name: &str, value: &Value) -> bool {
-    let name = name.to_ascii_lowercase();
     let Some(text) = value.as_str() else {
-        return name.ends_with("probe") && is_exec_probe_without_literal_password(value);
+        return is_probe_or_hook(name) && is_exec_probe_without_literal_password(value);
     };
+    let name = name.to_ascii_lowercase();
     let is_file = name.ends_with("file") && text.starts_with('/');
     is_file || ["existingsecret", "secretname", "allow_empty"].iter().any(|part| name.contains(part))
 }
@@ -72,13 +72,11 @@ pub(crate) fn is_template_line_without_literal_secret(line: &str) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{is_template_line_without_literal_secret, unredact_secret_names_paths_and_variables};
+    use super::is_template_line_without_literal_secret;
     use crate::redis::Redacted;
 
     fn redact_and_restore(written: &Value) -> Value {
-        let mut shown = Redacted::object(written).into_value();
-        unredact_secret_names_paths_and_variables(written, &mut shown);
-        shown
+        Redacted::object(written).into_value()
     }
 
     fn probe(script: &str) -> Value {

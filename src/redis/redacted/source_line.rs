@@ -140,13 +140,17 @@ fn predict_word_kind_after_text(text: &str) -> NextWordKind {
     }
 }
 
+/// Returns true for a field whose value is never a password.
+pub(super) fn is_safe_field(key: &str) -> bool {
+    is_in_space_separated_list(SAFE_FIELDS, key)
+        || SAFE_FIELD_SUFFIXES.split(' ').any(|end| key.ends_with(end))
+        || key.starts_with("app.kubernetes.io/")
+}
+
 fn predict_word_kind_after_yaml_key(key: &str, current_kind: NextWordKind) -> NextWordKind {
     if suggests_that_password_follows(key) && key != "a" {
         NextWordKind::Password
-    } else if is_in_space_separated_list(SAFE_FIELDS, key)
-        || SAFE_FIELD_SUFFIXES.split(' ').any(|end| key.ends_with(end))
-        || key.starts_with("app.kubernetes.io/")
-    {
+    } else if is_safe_field(key) {
         NextWordKind::Field
     } else if key == "value" {
         if current_kind == NextWordKind::MaybePassword { NextWordKind::Password } else { NextWordKind::Variable }

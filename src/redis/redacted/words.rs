@@ -4,9 +4,10 @@
 pub(crate) const HIDDEN: &str = "(redacted)";
 
 /// The lower-case substrings that indicate a password in a name or a line.
-pub(super) const SECRET_NAME_PARTS: [&str; 14] = [
-    "requirepass",
+pub(super) const SECRET_NAME_PARTS: [&str; 15] = [
+    "requirepas", // Also the commonest typing mistake.
     "masterauth",
+    "primaryauth",
     "masteruser",
     "auth-pass",
     "auth-user",
@@ -109,24 +110,22 @@ pub(super) const SAFE_PROBE_WORDS: [&str; 77] = [
     "masters",
 ];
 
-/// The fields of a container that can contain a password in plain text.
-const FIELDS: [&str; 3] = ["command", "args", "env"];
-
 /// Returns true if `name` contains a word that indicates a secret, such as `password` or `token`.
 pub(super) fn name_suggests_secret(name: &str) -> bool {
     let name = name.to_lowercase();
     SECRET_NAME_PARTS.iter().any(|part| name.contains(part))
 }
 
+/// Returns true if a variable's name says that it holds the password itself, as `REDIS_PW` and `REDISCLI_AUTH` do.
+pub(super) fn is_password_variable_name(name: &str) -> bool {
+    let last = name.rsplit('_').next().unwrap_or_default();
+    let is_password = ["PW", "PASS", "AUTH", "PASSWD", "PASSWORD"].iter().any(|end| last.ends_with(end));
+    is_password && last != "BYPASS" && !name.contains("ALLOW_EMPTY")
+}
+
 /// Returns true if the value of the command-line option may be a password.
 pub(super) fn option_value_may_be_secret(option: &str) -> bool {
     PASSWORD_OPTIONS.contains(&option) || name_suggests_secret(option)
-}
-
-/// Returns true if the value at `path` in a container, such as `args.0`, may be a password.
-#[must_use]
-pub(crate) fn may_hold_secret(path: &str) -> bool {
-    path.split('.').any(|field| FIELDS.contains(&field))
 }
 
 /// Returns true if the value of the directive `name` must not be shown, because it may contain credentials.
@@ -137,7 +136,13 @@ pub(crate) fn is_secret_directive(name: &str) -> bool {
     }
     matches!(
         name,
-        "requirepass" | "masterauth" | "masteruser" | "user" | "tls-key-file-pass" | "tls-client-key-file-pass"
+        "requirepass"
+            | "masterauth"
+            | "primaryauth"
+            | "masteruser"
+            | "user"
+            | "tls-key-file-pass"
+            | "tls-client-key-file-pass"
     ) || name.contains("auth-pass")
         || name.contains("auth-user")
         || name.contains("sentinel-pass")

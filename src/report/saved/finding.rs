@@ -6,10 +6,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::engine::MessageWithAssumptions;
-use crate::kubernetes::{ObjectRef, Pointer};
+use crate::kubernetes::{ObjectRef, Pointer, array_at, text_at};
 use crate::policy::Action;
-use crate::redis::Redacted;
-use crate::report::{CheckedFinding, Gate, TextEdit};
+use crate::redis::{Passwords, may_hold_password, probe_argument_may_hold_password};
+use crate::report::{CheckedFinding, CheckedWorkload, Gate, TextEdit};
 use crate::rules::{
     Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, Rank, Severity, UNKNOWN_FACT, Urgency,
 };
@@ -148,7 +148,8 @@ pub(crate) struct SavedEdit {
 impl SavedFinding {
     /// Converts a finding into its saved form. `workload_location` is `None` unless the finding's workload is in a
     /// file.
-    pub(super) fn new(checked: &CheckedFinding, workload_location: Option<&Location>, position_in_run: usize) -> Self {
+    pub(super) fn new(checked: &CheckedFinding, workload: Option<&CheckedWorkload>, position_in_run: usize) -> Self {
+        let workload_location = workload.and_then(|workload| workload.spot.as_ref());
         let judged = &checked.judged;
         let finding = &judged.finding;
         let related = finding.related.iter().zip(&checked.related).map(|(related, spot)| SavedRelated {
@@ -179,7 +180,7 @@ impl SavedFinding {
             end_column: spot.map(|spot| spot.span.end.column),
             related: related.collect(),
             needs: finding.needs.as_ref().map(ToString::to_string),
-            fix: finding.fix.as_ref().map(|fix| SavedFix::new(fix, checked)),
+            fix: finding.fix.as_ref().map(|fix| SavedFix::new(fix, checked, workload)),
             action: judged.action,
             suppressed_by: judged.suppressed_by.clone(),
             counts_as: checked.judged.counted_action,
@@ -288,9 +289,9 @@ impl SavedFix {
     /// Converts a fix into its saved form. If the patches would reveal a password, for example by appending to an
     /// environment variable that contains one, all patches and edits are omitted: applying a redacted patch would do
     /// harm.
-    fn new(fix: &Fix, checked: &CheckedFinding) -> Self {
+    fn new(fix: &Fix, checked: &CheckedFinding, workload: Option<&CheckedWorkload>) -> Self {
         let patches = json!(checked.judged.patches);
-        let has_no_secret = *Redacted::object(&patches).value() == patches;
+        let has_no_secret = !may_repeat_password(&patches, workload);
         Self {
             applicability: fix.applicability,
             description: fix.description.clone(),
@@ -302,6 +303,27 @@ impl SavedFix {
             order: None,
         }
     }
+}
+
+/// Returns true if a value that the patches write may contain a password.
+fn may_repeat_password(patches: &Value, workload: Option<&CheckedWorkload>) -> bool {
+    let operations = array_at(patches, "").iter().flat_map(|patch| array_at(patch, "/patch"));
+    let mut values = Vec::new();
+    for operation in operations {
+        let (path, value) = (text_at(operation, "/path"), &operation["value"]);
+        if path.contains("/exec/command/") && value.as_str().is_some_and(probe_argument_may_hold_password) {
+            return true;
+        }
+        // The value's key shows whether it is a probe.
+        values.push(json!({path.rsplit('/').next().unwrap_or_default(): value}));
+    }
+    let mut known = Passwords::default();
+    if let Some(checked) = workload
+        && !values.is_empty()
+    {
+        checked.workload.add_passwords_to(&mut known);
+    }
+    values.iter().any(|value| may_hold_password(&known, value))
 }
 
 impl SavedEdit {

@@ -8,10 +8,10 @@ pub(super) fn list_saved_findings_fatal_first(report: &RunReport) -> Vec<SavedFi
     let workload_findings = report
         .workloads
         .iter()
-        .flat_map(|workload| workload.findings.iter().map(move |checked| (checked, workload.spot.as_ref())));
+        .flat_map(|workload| workload.findings.iter().map(move |checked| (checked, Some(workload))));
     let mut findings = Vec::new();
-    for (checked, spot) in workload_findings.chain(report.exceptions.iter().map(|checked| (checked, None))) {
-        findings.push(SavedFinding::new(checked, spot, findings.len()));
+    for (checked, workload) in workload_findings.chain(report.exceptions.iter().map(|checked| (checked, None))) {
+        findings.push(SavedFinding::new(checked, workload, findings.len()));
     }
     findings.sort_by_cached_key(|finding| !finding.is_fatal());
 

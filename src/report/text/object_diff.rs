@@ -91,11 +91,12 @@ fn measure_indent(text: &str) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::redis::Passwords;
     use serde_json::{Value, json};
 
     fn format_diff(before: &Value, after: &Value) -> String {
         let mut out = Vec::new();
-        let change = ObjectChange::between(before, after).unwrap();
+        let change = ObjectChange::between(before, after, &Passwords::default()).unwrap();
         write_diff(&mut Page::new(&mut out, Some(80)), &change).unwrap();
         anstream::adapter::strip_str(std::str::from_utf8(&out).unwrap()).to_string()
     }
@@ -104,7 +105,7 @@ mod tests {
     fn hides_a_change_next_to_a_password() {
         let text = |seconds: u8| json!({"probe": format!("REDISCLI_AUTH=hunter2 timeout {seconds} redis-cli ping")});
         assert_eq!(format_diff(&text(1), &text(5)), "    (the change is next to a password: not shown)\n");
-        assert!(ObjectChange::between(&text(1), &text(1)).is_none());
+        assert!(ObjectChange::between(&text(1), &text(1), &Passwords::default()).is_none());
     }
 
     #[test]

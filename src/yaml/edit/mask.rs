@@ -12,7 +12,7 @@ use super::node::{Scalar, SourceNode, SourceNodeKind, SourceTree};
 /// Redacts a YAML text: `redact` maps the document's JSON value to its redacted form, and each changed scalar is
 /// rewritten. A scalar whose lines can't be rewritten one by one gets `placeholder` on each line. Returns `None` if the
 /// text is not exactly one document.
-pub(crate) fn redact_document(text: &str, placeholder: &str, redact: fn(&Value) -> Value) -> Option<String> {
+pub(crate) fn redact_document(text: &str, placeholder: &str, redact: &dyn Fn(&Value) -> Value) -> Option<String> {
     let root = SourceTree::parse(text)?.root;
     let redacted = redact(&node_to_json_with_unresolved_scalars(&root));
     let mut mask = YamlRedactor { text, placeholder, secret_anchors: BTreeSet::new(), splices: Vec::new() };

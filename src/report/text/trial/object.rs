@@ -124,7 +124,8 @@ mod tests {
     fn prints_no_terminal_control_characters() {
         let bell = "a\u{1b}]0;title\u{7}b";
         let (before, after) = (json!({"text": "one\n"}), json!({"text": format!("one\n{bell}\n"), "more": bell}));
-        let mut object = object(vec![bell.to_owned()], ObjectChange::between(&before, &after));
+        let mut object =
+            object(vec![bell.to_owned()], ObjectChange::between(&before, &after, &crate::redis::Passwords::default()));
         object.name = bell.to_owned();
         let mut out = Vec::new();
         write_apply_result(&mut Page::new(&mut out, Some(80)), &object).unwrap();
