@@ -1,164 +1,175 @@
 //! Passwords are never shown: hostile ones, in every place where one can stand, leave no trace in anything that we print.
+//! `cluster::events` looks for them in Events, logs and metrics.
 
 use std::fmt::Write as _;
+use std::fs;
 use std::sync::Arc;
 
 use plimsoll::engine::Hook;
+use plimsoll::patch::MARK_ANNOTATION;
 use plimsoll::workload::Workload;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
+use crate::support::command::piped;
 use crate::support::namespace::Namespace;
+use crate::support::passwords::{CANARY, releases};
+use crate::support::repository::Repository;
 use crate::support::settings::TestSettings;
 use crate::support::statefulset::statefulset;
 
-/// What no output may hold.
-const CANARY: &str = "CANARY7";
+const CONTAINER: &str = "/spec/template/spec/containers/0";
 
-/// Where a password stands: the lines of a redis.conf, the words of `args`, the environment, a probe, a start script.
-fn places(password: &str) -> Vec<(&'static str, Value)> {
-    let quoted = format!("\"{password}\"");
-    let mut places = Vec::new();
-    for line in [
-        format!("requirepass {password}"),
-        format!("REQUIREPASS {quoted}"),
-        format!("masterauth {password}"),
-        format!("masteruser {password} extra"),
-        format!("user default on >{password} ~* +@all"),
-        format!("user {quoted} on nopass nonsense{password}"),
-        format!("tls-key-file-pass {password}"),
-        format!("sentinel auth-pass main {password}"),
-        format!("requirepass={password}"),
-        format!("requirepass: {password}"),
-        format!("requirepas {password}"),
-        format!("requirepass '{password}' {password}"),
-        format!("\"requirepass {password}\""),
-        format!("requirepass \"{password}"),
-    ] {
-        places.push(("redis.conf", json!(format!("maxmemory 100mb\n{line}\nappendonly maybe\n"))));
-    }
-    for words in [
-        json!(["--requirepass", password]),
-        json!([format!("--requirepass {password}")]),
-        json!([format!("--requirepass={password}")]),
-        json!([format!("-requirepass {password}")]),
-        json!(["--masterauth", password, "--requirepass", password, "--maxmemory", "1gb"]),
-        json!(["--user", format!("default on >{password}")]),
-        json!(["--user", "default", "on", format!(">{password}"), "~*", "+@all"]),
-        json!(["--requirepass", password, "--maxmemory", "512Mi"]),
-    ] {
-        places.push(("args", words));
-    }
-    places.push(("env", json!([{"name": "REDIS_PASSWORD", "value": password}])));
-    places.push(("env", json!([{"name": "REDIS_EXTRA_FLAGS", "value": format!("--requirepass {password}")}])));
-    places.push(("env", json!([{"name": "REDIS_ARGS", "value": format!("--requirepass {password}")}])));
-    for command in [
-        json!(["redis-cli", "-a", password, "ping"]),
-        json!(["sh", "-c", format!("redis-cli --no-auth-warning -a {quoted} ping | grep PONG")]),
-        json!(["sh", "-c", format!("REDISCLI_AUTH={quoted} redis-cli ping")]),
-        json!(["redis-cli", "--pass", password, "ping"]),
-        json!(["redis-cli", format!("-a{password}"), "ping"]),
-        json!(["sh", "-c", format!("redis-cli -a{quoted} ping")]),
-        json!(["sh", "-c", format!("P={quoted}; redis-cli -a \"$P\" ping")]),
-        json!(["sh", "-c", format!("echo {quoted} | redis-cli -x auth")]),
-        json!(["sh", "-c", format!("redis-cli --pass={quoted} ping")]),
-        json!(["sh", "-c", "redis-cli -a \"$0\" ping", password]),
-        json!(["redis-cli", "-u", format!("redis://user:{password}@127.0.0.1:6379"), "ping"]),
-    ] {
-        places.push(("probe", command));
-    }
-    places.push((
-        "script",
-        json!(format!("echo requirepass {quoted} >> /data/x.conf\nexec redis-server /data/x.conf\n")),
-    ));
-    places.push(("script", json!(format!("exec redis-server --requirepass {quoted} --maxmemory 1tb\n"))));
-    places
-}
-
-/// A set with one password in it, and the ConfigMap that it mounts.
-fn release(place: &str, holding: &Value) -> [Value; 2] {
-    let mut data = json!({"redis.conf": "maxmemory-policy allkeys-lru\n"});
-    let set = statefulset("cache").namespace("shop").limit("100Mi").request("64Mi");
-    let set = set.volume("conf", "/conf", json!({"configMap": {"name": "conf"}}));
-    let reads_file = ["/conf/redis.conf"];
-    let set = match place {
-        "redis.conf" => {
-            data["redis.conf"] = holding.clone();
-            set.args(&reads_file)
-        }
-        "args" => set.container("args", holding.clone()),
-        "env" => {
-            let is_stack = holding[0]["name"] == "REDIS_ARGS";
-            set.image(if is_stack { "redis-stack:7" } else { "bitnami/redis:8" }).container("env", holding.clone())
-        }
-        "probe" => {
-            let probe = json!({"exec": {"command": holding}, "timeoutSeconds": 1});
-            set.args(&reads_file).container("livenessProbe", probe)
-        }
-        _ => {
-            data["start.sh"] = holding.clone();
-            set.command(&["/bin/sh", "/conf/start.sh"])
-        }
-    };
-    let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "conf", "namespace": "shop"}, "data": data});
-    [map, set.build()]
-}
-
-/// Everything that is said of a release, but for the patch, which goes to the API server alone.
-fn said(profile: &'static str, release: &[Value; 2]) -> String {
+/// Everything that is said of a release or written into its annotations, but for the patch, which goes to the API server alone.
+fn said(mut namespace: Namespace, release: &[Value]) -> String {
     let mut said = String::new();
-    let mut namespace = Namespace::new(TestSettings::profile(profile));
     for object in release {
         let (stored, verdict) = namespace.apply(object, None);
         let judged = namespace.judge(&stored);
-        let findings = judged.iter().chain(&verdict.judged).map(|judged| &judged.finding).collect::<Vec<_>>();
+        for finding in judged.iter().chain(&verdict.judged).map(|judged| &judged.finding) {
+            // The edits of this fix are the patch, which has the probe's whole script.
+            if finding.rule.to_string() == "probe-timeout-short" {
+                write!(said, "{} {:?}", finding.message, finding.fix.as_ref().map(|fix| &fix.description)).unwrap();
+            } else {
+                write!(said, "{finding:?}").unwrap();
+            }
+        }
         let model = Workload::read(&stored, &namespace.snapshot).map(|workload| workload.to_json());
-        write!(
-            said,
-            "{:?} {:?} {:?} {findings:?} {model:?}",
-            verdict.denial, verdict.warnings, verdict.audit_annotations
-        )
-        .unwrap();
-        let again = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(object.clone()), Some(&stored)));
-        write!(said, "{:?}", again.warnings).unwrap();
+        write!(said, "{:?} {:?} {:?} {model:?}", verdict.denial, verdict.warnings, verdict.audit_annotations).unwrap();
+        let mut next = object.clone();
+        if let Some(container) = next.pointer_mut(CONTAINER) {
+            container["workingDir"] = json!("/data");
+        }
+        let rollout = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(next.clone()), Some(&stored)));
+        json_patch::patch(&mut next, &rollout.patch).unwrap();
+        for object in [&*stored, &next] {
+            write!(said, "{} {}", object["metadata"], object["spec"]["template"]["metadata"]).unwrap();
+        }
+        write!(said, "{:?}", rollout.warnings).unwrap();
     }
     said
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 8, failure_persistence: None, rng_seed: proptest::test_runner::RngSeed::Fixed(7), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 8, max_shrink_iters: 0, failure_persistence: None, rng_seed: proptest::test_runner::RngSeed::Fixed(7), ..ProptestConfig::default() })]
     #[test]
     fn passwords_never_appear_in_output(before in "|[ -#%-~][ -~\u{e9}\u{3b1}]{0,6}", after in "[ -~\u{e9}]{0,6}") {
-        let password = format!("{before}{CANARY}{after}");
-        for (place, holding) in places(&password) {
-            // A denial comes without warnings.
-            for profile in ["production", "baseline"] {
-                let said = said(profile, &release(place, &holding));
-                prop_assert!(!said.contains(CANARY), "{place} {holding}: {said}");
+        // A denial comes without warnings.
+        let all = [TestSettings::profile("production"), TestSettings::recommended()].map(TestSettings::policies);
+        let planned = TestSettings::recommended().policies_with(json!({"writeTo": "pods"}));
+        for release in releases(&format!("{before}{CANARY}{after}")) {
+            for policies in all.iter().chain([&planned]) {
+                let said = said(Namespace::under(policies.clone()), &release);
+                prop_assert!(!said.contains(CANARY), "{release:?}: {said}");
             }
         }
     }
 }
 
 #[test]
-fn cli_commands_never_print_a_password() {
-    let mut items = Vec::new();
-    for (number, (place, holding)) in places(&format!("x{CANARY}y")).into_iter().enumerate() {
-        for mut object in release(place, &holding) {
-            object["metadata"]["namespace"] = json!(format!("shop-{number}"));
-            items.push(object);
+fn a_mark_without_the_password_keeps_the_workload_unchanged() {
+    for release in releases("x7y") {
+        let mut namespace = Namespace::new(TestSettings::recommended());
+        for object in &release {
+            let (stored, _) = namespace.apply(object, None);
+            // In `observe`, a value that is not recognised as Plimsoll's own is not written again.
+            namespace.policies = TestSettings::recommended().policies_with(json!({"mode": "observe"}));
+            assert_eq!(namespace.apply(object, Some(&stored)).0, stored);
+            namespace.policies = TestSettings::recommended().policies();
         }
     }
-    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s", "namespace": "shop-1"}, "stringData": {"password": CANARY}});
-    items.push(secret);
-    let list = json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string();
-    let commands =
-        ["check", "check -o json", "check --profile production -o json", "inspect", "inspect -o json", "why", "try"];
-    for command in commands {
-        let words: Vec<&str> = command.split(' ').chain(["-"]).collect();
-        let answer = crate::support::command::piped(&words, list.as_str());
-        assert!(answer.out.len() > 1000, "{command}: {}", answer.out);
-        let mut lines = answer.out.lines().chain(answer.err.lines());
-        assert_eq!(lines.find(|line| line.contains(CANARY)), None, "{command}");
+}
+
+#[test]
+fn a_stored_mark_with_a_password_lasts_until_the_next_rollout() {
+    let script = |seconds: u8| format!("timeout {seconds} redis-cli -a {CANARY} ping");
+    let flags = format!("--requirepass {CANARY}\n");
+    let manifest = statefulset("cart").namespace("shop").image("valkey/valkey:8.1");
+    let manifest = manifest.container("env", json!([{"name": "VALKEY_EXTRA_FLAGS", "value": flags}]));
+    let mut manifest =
+        manifest.container("readinessProbe", json!({"exec": {"command": ["sh", "-c", script(2)]}})).build();
+    let mut namespace = Namespace::new(TestSettings::recommended());
+    let mut stored = Value::clone(&namespace.apply(&manifest, None).0);
+    let text = &mut stored["metadata"]["annotations"][MARK_ANNOTATION];
+    let mut mark: Value = serde_json::from_str(text.as_str().unwrap()).unwrap();
+    assert_eq!(mark["redis/maxmemory"]["was"], "(redacted)\n");
+    mark["redis/maxmemory"]["was"] = json!(flags);
+    mark["redis/readinessProbe.exec.command.2"] = json!({"set": script(5), "was": script(2)});
+    mark["revisions"]["ran"] = json!([{"template": "1", "pod": "2", "redis/maxmemory": mark["redis/maxmemory"]}]);
+    *text = json!(mark.to_string());
+    let stored = Arc::new(stored);
+    assert_eq!(namespace.apply(&manifest, Some(&stored)).0, stored);
+
+    manifest.pointer_mut(CONTAINER).unwrap()["image"] = json!("valkey/valkey:8.1.4");
+    let next = namespace.apply(&manifest, Some(&stored)).0;
+    assert!(!next["metadata"].to_string().contains(CANARY), "{}", next["metadata"]);
+    let [old, new] = [&stored, &next].map(|object| object.pointer(CONTAINER).unwrap());
+    assert_eq!((&old["env"], &old["readinessProbe"]), (&new["env"], &new["readinessProbe"]));
+}
+
+/// Writes each object into a file of its own: as YAML, as one line of JSON, and as the webhook stores it.
+fn write_releases(repository: &Repository) {
+    let mut stored = Vec::new();
+    for (number, release) in releases(&format!("x{CANARY}y")).into_iter().enumerate() {
+        let mut namespace = Namespace::new(TestSettings::recommended());
+        for (index, mut object) in release.into_iter().enumerate() {
+            object["metadata"]["namespace"] = json!(format!("shop-{number}"));
+            repository.write(&format!("yaml/{number}-{index}.yaml"), &serde_saphyr::to_string(&object).unwrap());
+            repository.write(&format!("json/{number}-{index}.json"), &object.to_string());
+            stored.push(Value::clone(&namespace.apply(&object, None).0));
+        }
+    }
+    let metadata = json!({"name": "s", "namespace": "shop-1"});
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"word": CANARY}});
+    repository.write("yaml/secret.yaml", &secret.to_string());
+    repository.write("stored.json", &json!({"apiVersion": "v1", "kind": "List", "items": stored}).to_string());
+    repository.write("plimsoll.toml", &TestSettings::recommended().toml());
+}
+
+#[test]
+fn cli_commands_never_print_a_password() {
+    let repository = Repository::new(&[("out/empty", "")]);
+    write_releases(&repository);
+    let formats = ["short", "json", "sarif", "junit", "markdown", "csv", "html", "github", "gitlab"];
+    let all = |name: &str| formats.map(|format| format!(" -o {format}=out/{name}.{format}")).concat();
+    let mut outputs = Vec::new();
+    for command in [
+        format!("check yaml --details --all -o text{}", all("check")).as_str(),
+        "check json --profile production -o json",
+        format!("audit --from-dump stored.json --details -o text{}", all("audit")).as_str(),
+        format!("report out/check.json -o text{}", all("report")).as_str(),
+        "inspect yaml",
+        "inspect yaml -o json",
+        "try yaml",
+        "policy impact production yaml",
+        "why -A -f stored.json",
+        "why -A -f stored.json -o json",
+        "generate values -A -f stored.json",
+        "generate values -A -f stored.json -o chart",
+        "fix yaml --diff --new",
+        "fix json --diff --new --unsafe",
+        "fix yaml --new --suggested --details",
+    ] {
+        let answer = repository.plimsoll(command);
+        assert!(answer.out.len() > 1000, "{command}: {}{}", answer.out, answer.err);
+        outputs.push((command.to_owned(), answer.out + &answer.err));
+    }
+    for file in fs::read_dir(repository.root().join("out")).unwrap().map(|entry| entry.unwrap().path()) {
+        outputs.push((file.file_name().unwrap().display().to_string(), fs::read_to_string(file).unwrap()));
+    }
+    let mut leaks = Vec::new();
+    for (source, text) in outputs {
+        leaks.extend(text.lines().filter(|line| line.contains(CANARY)).map(|line| format!("{source}: {line}")));
+    }
+    assert!(leaks.is_empty(), "{}", leaks.join("\n"));
+}
+
+#[test]
+fn harmless_names_are_shown() {
+    for name in ["token-store", "secrets-cache", "auth-token"] {
+        let mut set = statefulset(name).namespace(name).build();
+        set.pointer_mut(CONTAINER).unwrap()["name"] = json!(name);
+        let tried = piped(&["try", "-"], set.to_string()).out;
+        assert!(tried.contains(&format!("containers[{name}]")) && !tried.contains("redacted"), "{tried}");
     }
 }

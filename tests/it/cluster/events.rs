@@ -9,7 +9,9 @@ use super::manifests::{Release, list};
 use super::webhook::{BASELINE, Serve, Webhook, with_controllers};
 use crate::support::command::plimsoll;
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
+use crate::support::passwords::{CANARY, releases};
 use crate::support::releases::documents;
+use crate::support::settings::TestSettings;
 
 const ARGO: [&str; 2] = ["--as=system:serviceaccount:argocd:controller", "--as-group=system:masters"];
 
@@ -128,4 +130,35 @@ fn forbidden_events_are_logged_once_and_stop_no_request() {
     });
     let logged = webhook.log().into_iter().filter(|line| line.to_string().contains("--no-events"));
     assert_eq!(logged.count(), 1);
+}
+
+#[test]
+fn no_event_log_or_metric_holds_a_password() {
+    let Some(cluster) = with_controllers("no_event_log_or_metric_holds_a_password") else { return };
+    let webhook =
+        Webhook::start(cluster, "passwords", Serve::from(TestSettings::recommended()).flags(&["--log-level=debug"]));
+    let namespace = webhook.namespace("passwords");
+    let (mut by_person, mut by_account) = (Vec::new(), Vec::new());
+    for mut object in releases(&format!("x{CANARY}y")).into_iter().filter(|release| release.len() == 2).flatten() {
+        object["metadata"]["namespace"] = json!(namespace);
+        // Events are written slowly, so only the workloads whose own text is patched get them.
+        let is_patched = ["timeout 2", "VALKEY_EXTRA_FLAGS"].iter().any(|text| object.to_string().contains(text));
+        let items = if is_patched { &mut by_account } else { &mut by_person };
+        items.push(object);
+    }
+    let create = ["create", "-n", &namespace, "-f", "-"];
+    let [by_person, by_account] =
+        [by_person, by_account].map(|items| json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string());
+    // Some of these are denied.
+    cluster.kubectl(&create, &by_person);
+    cluster.kubectl(&[&create[..], &ARGO].concat(), &by_account).done();
+    sync(cluster, &namespace, &[], &Release::new("last")).done();
+    let events = events_up_to(cluster, &namespace, "last").join("\n");
+    assert!(events.contains("livenessProbe.exec.command.2 of redis"), "{events}");
+    let stored = cluster.list("statefulsets", &namespace).unwrap();
+    assert!(stored.len() > 30, "{}", stored.len());
+    let annotations: Value = stored.iter().map(|set| set["metadata"]["annotations"].clone()).collect();
+    for text in [events, annotations.to_string(), json!(webhook.log()).to_string(), webhook.metrics()] {
+        assert!(!text.contains(CANARY), "{text}");
+    }
 }

@@ -13,6 +13,7 @@ pub(crate) mod growths;
 pub(crate) mod left_out;
 pub(crate) mod namespace;
 pub(crate) mod operators;
+pub(crate) mod passwords;
 pub(crate) mod plain;
 pub(crate) mod plans;
 pub(crate) mod policy;

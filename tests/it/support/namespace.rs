@@ -77,7 +77,7 @@ impl Namespace {
         Self::under(policies_with_only(profile, rules, ""))
     }
 
-    fn under(policies: Policies) -> Self {
+    pub(crate) fn under(policies: Policies) -> Self {
         Self { snapshot: Snapshot::complete([]), policies, known: WorkloadCache::default() }
     }
 
