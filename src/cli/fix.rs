@@ -181,7 +181,8 @@ impl FixCommand {
         let has_unread = project.unjudged.has_message_of_level(MessageLevel::Error)
             || project.manifest_sets().any(|set| set.unread_redis_count > 0);
         progress::start_stage("Finding fixes");
-        let passwords = if self.diff { find_passwords(project.manifest_sets(), &policies) } else { Passwords::default() };
+        let passwords =
+            if self.diff { find_passwords(project.manifest_sets(), &policies) } else { Passwords::default() };
         let mut outcome = fix_project(&mut project, &editable, &policies, selection);
         outcome.ambiguous = ambiguous;
         Ok(ComputedFixes { outcome, has_unread, passwords })

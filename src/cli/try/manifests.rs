@@ -31,7 +31,8 @@ pub(super) async fn apply_manifests_to_sandbox(
     policies_name: &str,
     groups: Vec<ManifestGroup>,
 ) -> Result<bool, SandboxError> {
-    let sets: Vec<_> = groups.iter().map(|group| ManifestSet::from_documents(group.manifests.documents.clone())).collect();
+    let sets: Vec<_> =
+        groups.iter().map(|group| ManifestSet::from_documents(group.manifests.documents.clone())).collect();
     let passwords = find_passwords(&sets, &policies);
     let sorted = sort_objects_and_add_problems(trial, groups, &sets);
     if sorted.is_empty() {
@@ -82,12 +83,14 @@ pub(super) async fn apply_manifests_to_sandbox(
 type SortedGroup = (Option<Arc<str>>, Vec<(Arc<str>, Value)>);
 
 /// Returns the groups that have objects, each in the order of an installation.
-fn sort_objects_and_add_problems(trial: &mut Trial, groups: Vec<ManifestGroup>, sets: &[ManifestSet]) -> Vec<SortedGroup> {
+fn sort_objects_and_add_problems(
+    trial: &mut Trial,
+    groups: Vec<ManifestGroup>,
+    sets: &[ManifestSet],
+) -> Vec<SortedGroup> {
     let (mut sorted, mut unrelated_count) = (Vec::new(), 0);
     for (ManifestGroup { mut manifests, source }, set) in groups.into_iter().zip(sets) {
-        for diagnostic in
-            manifests.take_non_failing_warnings().into_iter().chain(find_api_server_rejections(set))
-        {
+        for diagnostic in manifests.take_non_failing_warnings().into_iter().chain(find_api_server_rejections(set)) {
             trial.add(TrialEvent::Problem(diagnostic));
         }
         for diagnostic in
