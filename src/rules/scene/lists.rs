@@ -14,7 +14,7 @@ use crate::rules::before::WorkloadBeforeChange;
 use crate::rules::context::Context;
 use crate::rules::door::Door;
 use crate::rules::maxmemory::headroom::Writes;
-use crate::workload::{RenderingFacts, Workload};
+use crate::workload::{RenderingFacts, Surroundings, Workload};
 
 /// The context of a rule: one workload with the objects around it.
 pub(crate) struct Scene<'a> {
@@ -24,6 +24,8 @@ pub(crate) struct Scene<'a> {
     /// The workload's Pod template, or JSON null if it has none.
     pub(super) template: &'a Value,
     inventory: &'a dyn Inventory,
+    /// The inventory with the cache for the models of other workloads.
+    pub(super) peers: Surroundings<'a>,
     /// The component that this workload represents, if an operator makes the workload from a custom resource.
     pub(super) component: Option<&'a Component>,
     rendering: Option<&'a RenderingFacts>,
@@ -60,6 +62,7 @@ impl<'a> Scene<'a> {
             object,
             template: workload.template.find(object).unwrap_or(&Value::Null),
             inventory,
+            peers: inventory.into(),
             component: None,
             rendering: None,
             repository: None,
@@ -80,6 +83,7 @@ impl<'a> Scene<'a> {
     pub(crate) fn with_workload_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
         let scene = Scene::new(self.context, workload, self.object, self.inventory);
         Scene {
+            peers: self.peers,
             component: self.component,
             rendering: self.rendering,
             repository: self.repository,
@@ -90,6 +94,11 @@ impl<'a> Scene<'a> {
             has_external_replicas: self.has_external_replicas.clone(),
             ..scene
         }
+    }
+
+    /// Reads other workloads through the cache of `surroundings`, since many rules ask for the same ones.
+    pub(crate) fn with_model_cache(self, surroundings: Surroundings<'a>) -> Self {
+        Self { peers: surroundings.with(self.inventory).with_image_aliases(None), ..self }
     }
 
     /// Marks the scene's workload as a component of an operator's custom resource.

@@ -34,7 +34,7 @@ const CLUSTER_KEYWORDS: [&str; 3] = ["cluster-enabled", "REDIS_NODES", "SETUP_MO
 
 /// Another workload of the same Redis installation, such as its replicas or its Sentinels.
 pub(crate) struct PeerWorkload<'a> {
-    pub(crate) workload: Workload,
+    pub(crate) workload: Arc<Workload>,
     object: &'a Value,
 }
 
@@ -49,7 +49,7 @@ impl PeerWorkload<'_> {
 impl<'a> Scene<'a> {
     /// Returns the scene of another workload of the same Redis installation.
     pub(crate) fn scene_for_peer_workload<'b>(&'b self, peer: &'b PeerWorkload) -> Scene<'b> {
-        Scene::new(self.context(), &peer.workload, peer.object, self.inventory())
+        Scene::new(self.context(), &peer.workload, peer.object, self.inventory()).with_model_cache(self.peers)
     }
 
     /// Returns true if the other workloads of the namespace are known. They are unknown at admission, or if listing
@@ -104,6 +104,9 @@ impl<'a> Scene<'a> {
         if own.sentinels.is_some() || own.watched_by.is_some() || own.topology == Topology::Cluster {
             return None;
         }
+        if own.topology == Topology::Standalone && !self.has_replicas_in_other_workloads() {
+            return None;
+        }
         let candidates = self.list_candidate_workloads(strip_role_suffix(&own.object.name), QUICK_SEARCH_LIMIT);
         let candidates =
             candidates.filter(|other| json::mentions(other, "sentinel") && self.is_other_top_level_workload(other));
@@ -111,8 +114,7 @@ impl<'a> Scene<'a> {
             .take(MAX_MODELS_PER_SEARCH)
             .filter_map(|other| self.parse_peer_workload(other))
             .find(|other| other.workload.sentinels.is_some() && other.has_no_servers_and_no_known_master())?;
-        (own.topology != Topology::Standalone || self.has_replicas_in_other_workloads())
-            .then_some(watcher.workload.object)
+        Some(watcher.workload.object.clone())
     }
 
     /// Lists the manifests of the other workloads that `host` may resolve to.
@@ -303,7 +305,7 @@ impl<'a> Scene<'a> {
     }
 
     fn parse_peer_workload(&self, object: &'a Value) -> Option<PeerWorkload<'a>> {
-        Some(PeerWorkload { workload: Workload::read(object, self.inventory())?, object })
+        Some(PeerWorkload { workload: self.peers.read_draft(object)?, object })
     }
 
     fn list_possible_replica_workloads(&self, limit: usize) -> impl Iterator<Item = &'a Value> {
