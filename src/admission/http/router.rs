@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::deadline::review_timeout_from_query;
 use super::readiness::Readiness;
 use super::refusal::Refusal;
-use crate::admission::certificate::managed::{PathGuard, hook_of_plain_path};
+use crate::admission::certificate::managed::{PathGuard, Route, hook_of_plain_path};
 use crate::admission::config::Limits;
 use crate::admission::limits::bodies::BodyReader;
 use crate::admission::limits::connections::Connection;
@@ -125,11 +125,11 @@ impl AppState {
     async fn handle_admission_request(&self, mut request: Request) -> Result<Response, Refusal> {
         let started_at = Instant::now();
         let path = request.uri().path();
-        let hook = match &self.guard {
-            Some(guard) => guard.find_hook(path).await,
-            None => hook_of_plain_path(path),
+        let route = match &self.guard {
+            Some(guard) => guard.find_route(path).await,
+            None => hook_of_plain_path(path).map(Route::Hook),
         };
-        let hook = hook.ok_or(Refusal::NotFound)?;
+        let route = route.ok_or(Refusal::NotFound)?;
         if request.method() != Method::POST {
             return Err(Refusal::NotPost);
         }
@@ -141,7 +141,11 @@ impl AppState {
         let _active_request = connection.as_ref().map(Connection::begin_request);
         let address = connection.as_ref().map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |connection| connection.address);
         let _review_permit = self.review_limiter.try_acquire(address).ok_or(Refusal::Busy)?;
-        let answer = self.reviewer.answer(hook, &body.bytes, timeout.saturating_sub(started_at.elapsed())).await?;
+        let timeout = timeout.saturating_sub(started_at.elapsed());
+        let answer = match route {
+            Route::Hook(hook) => self.reviewer.answer(hook, &body.bytes, timeout).await?,
+            Route::EitherHook => Box::pin(self.reviewer.answer_either_hook(&body.bytes, timeout)).await?,
+        };
         Ok(([(CONTENT_TYPE, HeaderValue::from_static("application/json"))], answer).into_response())
     }
 }

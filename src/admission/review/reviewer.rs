@@ -102,6 +102,20 @@ impl Reviewer {
     /// # Errors
     /// If the body is not a valid AdmissionReview, or the webhook has no capacity for the review at the moment.
     pub async fn answer(&self, hook: Hook, body: &[u8], timeout: Duration) -> Result<Vec<u8>, Unanswered> {
+        Ok(self.review(hook, body, timeout).await?.1)
+    }
+
+    /// Answers a call that does not tell its hook. Only the mutating hook meets an object that still needs a patch, and
+    /// both accept a verdict without one.
+    pub(crate) async fn answer_either_hook(&self, body: &[u8], timeout: Duration) -> Result<Vec<u8>, Unanswered> {
+        let started_at = Instant::now();
+        match self.review(Hook::Mutate, body, timeout).await? {
+            (Outcome::Patched | Outcome::Denied | Outcome::Failed, answer) => Ok(answer),
+            _ => self.answer(Hook::Validate, body, timeout.saturating_sub(started_at.elapsed())).await,
+        }
+    }
+
+    async fn review(&self, hook: Hook, body: &[u8], timeout: Duration) -> Result<(Outcome, Vec<u8>), Unanswered> {
         let started_at = Instant::now();
         let resources = &self.resources;
         let metrics = &resources.metrics;
@@ -154,7 +168,7 @@ impl Reviewer {
             metrics.count_enforce_preview(preview, &request.namespace);
         }
         log_review(&request, &review, &rule_actions, enforce_preview.as_ref());
-        answer.map_err(|error| EnvelopeError::Unwritable(error).into())
+        Ok((outcome, answer.map_err(EnvelopeError::Unwritable)?))
     }
 }
 

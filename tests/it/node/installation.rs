@@ -230,8 +230,11 @@ for path in sys.argv[2:]:
     for replica in await_replicas(release) {
         let address = replica["status"]["podIP"].as_str().unwrap();
         let exec = ["exec", "-n", "default", "other", "--", "/usr/bin/python3", "-c", SCRIPT, address, &with_token];
-        let statuses = node.cluster.kubectl(&[&exec[..], &GUESSED_PATHS[..]].concat(), "").done();
-        assert_eq!(statuses, format!("200\n{}", "404\n".repeat(GUESSED_PATHS.len())));
+        // Plain paths stay open for a moment after an upgrade.
+        wait_until("404 for each guess", PATIENCE, || {
+            let statuses = node.cluster.kubectl(&[&exec[..], &GUESSED_PATHS[..]].concat(), "").done();
+            if statuses == format!("200\n{}", "404\n".repeat(GUESSED_PATHS.len())) { Ok(()) } else { Err(statuses) }
+        });
     }
 }
 

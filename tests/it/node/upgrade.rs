@@ -30,19 +30,6 @@ fn await_enforcement(release: &ChartRelease) {
     run(&mut self_test, "").done();
 }
 
-/// Makes a change under steady creates. None may pass unpatched, and one may be refused only by a call without a path,
-/// between the removal of the plain paths and the leader's write.
-#[track_caller]
-fn assert_only_calls_without_a_path_fail(cluster: &ControlPlane, namespace: &str, change: impl FnOnce() + Send) {
-    let losses = create_during(cluster, namespace, "96mb", change);
-    eprintln!("{namespace}: {} creates were refused", losses.refused.len());
-    let is_without_path = |answer: &String| answer.contains("the server could not find the requested resource");
-    assert!(
-        losses.unpatched == 0 && losses.refused.len() < 30 && losses.refused.iter().all(is_without_path),
-        "{losses:?}"
-    );
-}
-
 #[track_caller]
 fn assert_lossless(cluster: &ControlPlane, namespace: &str, change: impl FnOnce() + Send) {
     let losses = create_during(cluster, namespace, "96mb", change);
@@ -70,7 +57,7 @@ fn the_printed_upgrade_steps_and_a_rollback_restart_no_redis() {
             cluster.kubectl(&["rollout", "resume", "deployment/plimsoll", "-n", SYSTEM], "").done();
             run_printed(cluster, &refused, "rollout status");
         });
-        assert_only_calls_without_a_path_fail(cluster, &format!("{helm}-upgrade"), || {
+        assert_lossless(cluster, &format!("{helm}-upgrade"), || {
             release.run("upgrade", &upgrade).done();
         });
         assert_helm_test_proves(&release, "ok, mode enforce");
@@ -109,7 +96,7 @@ fn plain_manifests_get_the_token_and_a_second_apply_changes_nothing() {
     cluster.kubectl(&["-n", SYSTEM, "set", "image", "deployment/plimsoll", image], "").done();
     await_replicas(&release);
     let manifests = plimsoll(&["generate", "manifests", "--mode=enforce", "--profile=baseline"]).out;
-    assert_only_calls_without_a_path_fail(cluster, "applied", || drop(apply(&manifests)));
+    assert_lossless(cluster, "applied", || drop(apply(&manifests)));
     assert_other_pods_get_404(node, &release);
 
     let token = await_token(cluster, SYSTEM, "plimsoll");

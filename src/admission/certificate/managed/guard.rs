@@ -1,5 +1,8 @@
 //! Decides which paths a replica with a managed certificate answers: those with the token of one of its own CAs, and
 //! those that its webhook configurations name.
+//!
+//! An upgrade removes the plain paths before the leader can write the new ones, and the API server calls `/` in between.
+//! So `/` is answered together with the plain paths, and all of them for a moment longer than they are registered.
 
 use std::hint::black_box;
 use std::sync::Arc;
@@ -10,7 +13,7 @@ use tokio::sync::{Mutex, Semaphore};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::objects::{CertificateClient, CertificateWatch};
-use super::path::{HOOKS, hook_of_plain_path, hook_of_token_path, token_path};
+use super::path::{HOOKS, Route, hook_of_plain_path, hook_of_token_path, route_without_token, token_path};
 use super::state::{StoredSecret, Webhook};
 use crate::engine::Hook;
 
@@ -20,10 +23,18 @@ const READ_INTERVAL: Duration = Duration::from_millis(200);
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most requests that wait at once, since the unread body of each takes memory.
 const MAX_WAITING: usize = 16;
+/// The time for which an API server may still call a path without a token after its replacement.
+const LATE_CALLS: Duration = Duration::from_secs(3);
 
 /// The paths that a replica answers. It has no `Debug`, so that no token can be logged.
 #[derive(Default)]
-pub(super) struct AnsweredPaths(Vec<(String, Hook)>);
+pub(super) struct AnsweredPaths {
+    paths: Vec<(String, Hook)>,
+    /// True if the API server calls some webhook without a token.
+    is_open: bool,
+    /// The time at which that was last seen to end.
+    closed_at: Option<Instant>,
+}
 
 impl AnsweredPaths {
     pub(super) fn new(secret: Option<&StoredSecret>, webhooks: &[Webhook], now: i64) -> Self {
@@ -40,11 +51,24 @@ impl AnsweredPaths {
                 paths.push(entry);
             }
         }
-        Self(paths)
+        // A new registration has no path either, but can't be called before its `caBundle`, which is written later.
+        let is_open = webhooks.iter().any(|webhook| {
+            hook_of_plain_path(&webhook.path).is_some() || (webhook.path.is_empty() && !webhook.ca_bundle.is_empty())
+        });
+        Self { paths, is_open, closed_at: None }
     }
 
-    pub(super) fn find_hook(&self, path: &str) -> Option<Hook> {
-        self.0.iter().find(|(answered, _)| is_equal_in_constant_time(answered, path)).map(|(_, hook)| *hook)
+    /// Returns these paths as the successor of `previous`.
+    pub(super) fn after(self, previous: &Self, now: Instant) -> Self {
+        Self { closed_at: if previous.is_open { Some(now) } else { previous.closed_at }, ..self }
+    }
+
+    pub(super) fn find_route(&self, path: &str, now: Instant) -> Option<Route> {
+        if let Some((_, hook)) = self.paths.iter().find(|(answered, _)| is_equal_in_constant_time(answered, path)) {
+            return Some(Route::Hook(*hook));
+        }
+        let is_open = self.is_open || self.closed_at.is_some_and(|closed_at| now < closed_at + LATE_CALLS);
+        if is_open { route_without_token(path) } else { None }
     }
 }
 
@@ -57,7 +81,7 @@ fn is_equal_in_constant_time(left: &str, right: &str) -> bool {
     difference == 0 && left.len() == right.len()
 }
 
-/// Finds the hook for the path of a request.
+/// Finds the route for the path of a request.
 pub(crate) struct PathGuard {
     api: CertificateClient,
     watched: ArcSwap<AnsweredPaths>,
@@ -84,22 +108,24 @@ impl PathGuard {
     }
 
     pub(super) fn set_watched_paths(&self, paths: AnsweredPaths) {
-        self.watched.store(Arc::new(paths));
+        self.watched.store(Arc::new(paths.after(&self.watched.load(), Instant::now())));
     }
 
-    /// Returns the hook that is served at this path; `None` if the caller must get no answer.
-    pub(crate) async fn find_hook(&self, path: &str) -> Option<Hook> {
-        if let Some(hook) = self.watched.load().find_hook(path) {
-            return Some(hook);
+    /// Returns what is served at this path; `None` if the caller must get no answer.
+    pub(crate) async fn find_route(&self, path: &str) -> Option<Route> {
+        if let Some(route) = self.watched.load().find_route(path, Instant::now()) {
+            return Some(route);
         }
         // The API server may learn of a renewal or a rollback before this replica's watches do.
-        hook_of_plain_path(path).or_else(|| hook_of_token_path(path))?;
+        if route_without_token(path).is_none() && hook_of_token_path(path).is_none() {
+            return None;
+        }
         let _place = self.waiting.try_acquire().ok()?;
-        timeout(READ_TIMEOUT, self.find_hook_by_reading(path)).await.ok()?
+        timeout(READ_TIMEOUT, self.find_route_by_reading(path)).await.ok()?
     }
 
     /// Looks for the path in a read that starts after this call. Concurrent calls share one read.
-    async fn find_hook_by_reading(&self, path: &str) -> Option<Hook> {
+    async fn find_route_by_reading(&self, path: &str) -> Option<Route> {
         let called_at = Instant::now();
         let mut reads = self.reads.lock().await;
         if reads.last.as_ref().is_none_or(|(started_at, _)| *started_at < called_at) {
@@ -110,6 +136,6 @@ impl PathGuard {
             let webhooks: Vec<Webhook> = configurations.into_iter().flat_map(|each| each.webhooks).collect();
             reads.last = Some((started_at, AnsweredPaths::new(None, &webhooks, 0)));
         }
-        reads.last.as_ref()?.1.find_hook(path)
+        reads.last.as_ref()?.1.find_route(path, called_at)
     }
 }

@@ -28,4 +28,4 @@ pub(crate) use self::follower::CertificateFollower;
 pub(crate) use self::guard::PathGuard;
 pub(crate) use self::leader::CertificateLeader;
 pub(crate) use self::objects::{CertificateNames, CertificateWatch};
-pub(crate) use self::path::hook_of_plain_path;
+pub(crate) use self::path::{Route, hook_of_plain_path};

@@ -9,6 +9,19 @@ use crate::kubernetes::{WEBHOOK_TOKEN_DIGITS, is_webhook_token};
 
 pub(super) const HOOKS: [Hook; 2] = [Hook::Mutate, Hook::Validate];
 
+/// What a path stands for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Route {
+    Hook(Hook),
+    /// `/`, which the API server calls for each webhook whose path is absent.
+    EitherHook,
+}
+
+/// Returns the route of a path that anybody can guess.
+pub(super) fn route_without_token(path: &str) -> Option<Route> {
+    if path == "/" { Some(Route::EitherHook) } else { hook_of_plain_path(path).map(Route::Hook) }
+}
+
 /// Returns the path of a hook without a token.
 pub(super) fn plain_path(hook: Hook) -> &'static str {
     match hook {

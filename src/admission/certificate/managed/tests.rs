@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use rustls::sign::CertifiedKey;
+use tokio::time::Instant;
 
 use super::follower::ReplicaCertificateState;
 use super::guard::AnsweredPaths;
@@ -10,7 +11,7 @@ use super::issue::{
     CA_LIFETIME_SECONDS, SecretChange, build_change_replacing_ca_bundle, generate_certificate_authority,
     issue_certificate,
 };
-use super::path::{HOOKS, plain_path, token_path};
+use super::path::{HOOKS, Route, plain_path, token_path};
 use super::plan::{
     CA_BUNDLE_PROPAGATION_DELAY, CA_OVERLAP_SECONDS, LeaderTask, RenewalInputs, decide_next_renewal_step,
 };
@@ -157,7 +158,7 @@ impl Cluster {
     }
 
     fn answers(&self, path: &str) -> bool {
-        AnsweredPaths::new(Some(&self.secret), &self.webhooks, self.now).find_hook(path).is_some()
+        AnsweredPaths::new(Some(&self.secret), &self.webhooks, self.now).find_route(path, Instant::now()).is_some()
     }
 
     fn paths(&self) -> Vec<String> {
@@ -349,7 +350,7 @@ fn only_the_exact_paths_with_a_token_are_answered() {
     let cluster = Cluster::with_issued_certificate();
     let answered = AnsweredPaths::new(Some(&cluster.secret), &[], cluster.now);
     for (path, hook) in cluster.paths().iter().zip(HOOKS) {
-        assert_eq!(answered.find_hook(path), Some(hook));
+        assert_eq!(answered.find_route(path, Instant::now()), Some(Route::Hook(hook)));
         for length in 0..path.len() {
             assert!(!cluster.answers(&path[..length]), "{length}");
             assert!(!cluster.answers(&format!("{}x{}", &path[..length], &path[length + 1..])), "{length}");
@@ -358,6 +359,36 @@ fn only_the_exact_paths_with_a_token_are_answered() {
     }
     assert!(!cluster.answers(&Cluster::with_issued_certificate().paths()[0]));
     assert!(!Cluster::empty().answers(""));
+}
+
+#[test]
+fn calls_without_a_token_are_answered_until_shortly_after_the_leaders_write() {
+    let (mut cluster, start) = (Cluster::with_issued_certificate(), Instant::now());
+    let read = |cluster: &Cluster| AnsweredPaths::new(Some(&cluster.secret), &cluster.webhooks, cluster.now);
+    assert_eq!(read(&cluster).find_route("/", start), None);
+    cluster.set_paths(plain_path);
+    assert_eq!(read(&cluster).find_route("/", start), Some(Route::EitherHook));
+    cluster.set_paths(|_| "");
+    let absent = read(&cluster);
+    assert_eq!(absent.find_route("/", start), Some(Route::EitherHook));
+
+    cluster.run_steps_until_idle();
+    let written = read(&cluster).after(&absent, start);
+    let later = read(&cluster).after(&written, start + Duration::from_secs(2));
+    for path in ["/", "/mutate", "/validate"] {
+        assert!(later.find_route(path, start + Duration::from_secs(2)).is_some(), "{path}");
+        assert_eq!(later.find_route(path, start + Duration::from_secs(3)), None, "{path}");
+    }
+}
+
+#[test]
+fn a_new_registration_opens_no_path() {
+    let mut cluster = Cluster::with_issued_certificate();
+    cluster.set_paths(|_| "");
+    for webhook in &mut cluster.webhooks {
+        webhook.ca_bundle.clear();
+    }
+    assert!(!cluster.answers("/") && !cluster.answers("/mutate"));
 }
 
 #[test]

@@ -11,16 +11,16 @@ use super::request_renewal;
 use crate::support::chart::paths;
 use crate::support::control_plane::{PATIENCE, shared, wait_until};
 
-/// Goes back to the plain paths while requests are sent. None may fail.
-fn roll_back_under_requests(installation: &Installation) {
+/// Sets or removes the plain paths while requests are sent. None may fail.
+fn switch_under_requests(installation: &Installation, is_plain: bool) {
     thread::scope(|scope| {
-        let rollback = scope.spawn(|| installation.set_plain_paths(true));
-        while !rollback.is_finished() {
+        let switch = scope.spawn(|| installation.set_plain_paths(is_plain));
+        while !switch.is_finished() {
             installation.send_requests().unwrap();
         }
     });
     installation.send_requests().unwrap();
-    assert_eq!(paths(installation.cluster, installation.name), ["/mutate", "/validate"]);
+    assert_eq!(paths(installation.cluster, installation.name) == ["/mutate", "/validate"], is_plain);
 }
 
 #[test]
@@ -29,12 +29,16 @@ fn plain_paths_are_answered_only_while_registered_and_a_new_registration_gets_th
     let Some(cluster) = shared(TEST) else { return };
     let installation = Installation::running(cluster, "plain-paths");
     let token = installation.await_token();
-    roll_back_under_requests(&installation);
+    switch_under_requests(&installation, true);
     installation.wait_for_log(0, "a webhook's path has no token");
 
-    installation.set_plain_paths(false);
+    switch_under_requests(&installation, false);
     assert_eq!(installation.await_token(), token);
-    installation.wait_until_answered();
+    wait_until("the plain paths to close", PATIENCE, || {
+        installation.send_requests().unwrap();
+        let statuses = [0, 1].map(|index| installation.ask(index, "GET", "/mutate", 0));
+        if statuses == ["404", "404"] { Ok(()) } else { Err(statuses.join(" ")) }
+    });
     installation.assert_guesses_get_404();
 
     installation.kubectl(&["delete", &KINDS.join(","), installation.name]);
@@ -97,5 +101,5 @@ fn replicas_with_stale_watches_lose_no_request_in_a_renewal_or_a_rollback() {
     });
     installation.send_requests().unwrap();
     installation.assert_guesses_get_404();
-    roll_back_under_requests(&installation);
+    switch_under_requests(&installation, true);
 }
