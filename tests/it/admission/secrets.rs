@@ -119,6 +119,15 @@ fn write_releases(repository: &Repository) {
             stored.push(Value::clone(&namespace.apply(&object, None).0));
         }
     }
+    // Before, every password was another one.
+    let mut earlier = Vec::new();
+    for (number, release) in releases(&format!("z{CANARY}")).into_iter().enumerate() {
+        for mut object in release {
+            object["metadata"]["namespace"] = json!(format!("shop-{number}"));
+            earlier.push(object);
+        }
+    }
+    repository.write("earlier.json", &json!({"apiVersion": "v1", "kind": "List", "items": earlier}).to_string());
     let metadata = json!({"name": "s", "namespace": "shop-1"});
     let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"word": CANARY}});
     repository.write("yaml/secret.yaml", &secret.to_string());
@@ -138,6 +147,8 @@ fn cli_commands_never_print_a_password() {
         "check json --profile production -o json",
         format!("audit --from-dump stored.json --details -o text{}", all("audit")).as_str(),
         format!("report out/check.json -o text{}", all("report")).as_str(),
+        format!("check yaml --before earlier.json --details -o text{}", all("change")).as_str(),
+        "report diff out/audit.json out/check.json",
         "inspect yaml",
         "inspect yaml -o json",
         "try yaml",

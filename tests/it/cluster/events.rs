@@ -158,7 +158,12 @@ fn no_event_log_or_metric_holds_a_password() {
     let stored = cluster.list("statefulsets", &namespace).unwrap();
     assert!(stored.len() > 30, "{}", stored.len());
     let annotations: Value = stored.iter().map(|set| set["metadata"]["annotations"].clone()).collect();
-    for text in [events, annotations.to_string(), json!(webhook.log()).to_string(), webhook.metrics()] {
+    let [audit, adopt] = [["audit", "--details"], ["adopt", "--live-secrets"]].map(|[command, flag]| {
+        let ran = super::plimsoll(cluster, &[command, flag, "-n", &namespace]);
+        assert!(ran.out.contains("cache-"), "{}", ran.err);
+        ran.out + &ran.err
+    });
+    for text in [audit, adopt, events, annotations.to_string(), json!(webhook.log()).to_string(), webhook.metrics()] {
         assert!(!text.contains(CANARY), "{text}");
     }
 }
