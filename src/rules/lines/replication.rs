@@ -77,8 +77,9 @@ pub(crate) fn build_pre_stop_failover_snippets(scene: &Scene, server: &Container
 ask() {{ {program} -h {host} -p {port} sentinel \"$1\" {master}; }}
 old=$(ask get-master-addr-by-name)
 sleep 1
-ask failover | grep -q OK || exit 0
 for second in $(seq {wait}); do
+  if [ -z \"$started\" ]; then started=$(ask failover | grep OK); fi
+  if [ -z \"$started\" ] && [ $second -ge 10 ]; then exit 0; fi
   new=$(ask get-master-addr-by-name)
   if [ -n \"$new\" ] && [ \"$new\" != \"$old\" ]; then break; fi
   sleep 1

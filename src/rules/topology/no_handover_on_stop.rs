@@ -62,8 +62,9 @@ rule! {
     ///                 ask() { redis-cli -h 127.0.0.1 -p 26379 sentinel "$1" main; }
     ///                 old=$(ask get-master-addr-by-name)
     ///                 sleep 1
-    ///                 ask failover | grep -q OK || exit 0
     ///                 for second in $(seq 20); do
+    ///                   if [ -z "$started" ]; then started=$(ask failover | grep OK); fi
+    ///                   if [ -z "$started" ] && [ $second -ge 10 ]; then exit 0; fi
     ///                   new=$(ask get-master-addr-by-name)
     ///                   if [ -n "$new" ] && [ "$new" != "$old" ]; then break; fi
     ///                   sleep 1
