@@ -50,8 +50,9 @@ pub(super) enum LookupResponseError {
     Forbidden,
     /// The response exceeds the size limit.
     TooLarge,
-    /// The look-up failed for another reason, such as an unreachable API server. The text is shown to the user as the
-    /// missing input.
+    /// The API server was busy, broken or unreachable, so the next attempt may succeed. The text says why.
+    Failed(String),
+    /// The look-up would fail again for another reason. The text is shown to the user as the missing input.
     Other(String),
 }
 
@@ -93,7 +94,7 @@ impl LookupResponseReader<'_> {
             status if status.is_success() => {}
             StatusCode::NOT_FOUND => return Err(LookupResponseError::NotFound),
             StatusCode::FORBIDDEN => return Err(LookupResponseError::Forbidden),
-            status => return Err(LookupResponseError::Other(ApiError::Answered(status.as_u16()).to_string())),
+            status => return Err(classify_status(status)),
         }
         let (mut body, mut text) = (response.into_body(), Vec::new());
         while let Some(frame) = body.frame().await {
@@ -113,7 +114,18 @@ impl LookupResponseReader<'_> {
     }
 }
 
+fn classify_status(status: StatusCode) -> LookupResponseError {
+    let reason = ApiError::Answered(status.as_u16()).to_string();
+    // 410 ends a list whose next page came too late.
+    let passing = [StatusCode::REQUEST_TIMEOUT, StatusCode::GONE, StatusCode::TOO_MANY_REQUESTS];
+    if status.is_server_error() || passing.contains(&status) {
+        LookupResponseError::Failed(reason)
+    } else {
+        LookupResponseError::Other(reason)
+    }
+}
+
 fn log_and_convert_transport_error(error: &(dyn std::error::Error + 'static)) -> LookupResponseError {
     tracing::debug!(%error, "look-up failed");
-    LookupResponseError::Other(ApiError::from_transport_error(error).to_string())
+    LookupResponseError::Failed(ApiError::from_transport_error(error).to_string())
 }

@@ -11,6 +11,7 @@ use serde_json::Value;
 use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
+use super::api_error::ApiError;
 use super::observed::{KindWatchState, create_watch_state_channel, watch_kind_forever};
 use super::resources::{SMALL_PAGE_SIZE, api_resource_for_kind, to_json_without_unbounded_metadata_fields};
 use super::watched_object::WatchedObject;
@@ -52,6 +53,13 @@ impl QuotaWatch {
         Some(if in_namespace.is_empty() { Seen::Absent } else { Seen::Found(in_namespace) })
     }
 
+    /// Returns true if the watch has never listed, and can't reach the API server.
+    pub(crate) fn has_never_reached_api_server(&self) -> bool {
+        let observed = self.quotas.borrow();
+        observed.objects.is_none()
+            && observed.watch_error.as_ref().is_some_and(|error| matches!(error.cause, ApiError::Unreachable(_)))
+    }
+
     /// Returns the error with which the watch currently fails; `None` if it has no error.
     pub(crate) fn watch_error(&self) -> Option<String> {
         self.quotas.borrow().watch_error.as_ref().map(ToString::to_string)
@@ -63,8 +71,19 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::cluster::ApiError;
     use crate::cluster::observed::WatchError;
+
+    #[tokio::test]
+    async fn tells_a_lack_of_access_from_an_outage() {
+        let (sender, quotas) = create_watch_state_channel();
+        let watch = QuotaWatch { quotas, _tasks: JoinSet::new() };
+        assert!(!watch.has_never_reached_api_server(), "the first list may only be slow");
+        let error = WatchError { resource_url: String::new(), cause: ApiError::Unreachable("refused".to_owned()) };
+        sender.send_modify(|state| state.watch_error = Some(error));
+        assert!(watch.has_never_reached_api_server());
+        sender.send_modify(|state| state.objects = Some(Arc::default()));
+        assert!(!watch.has_never_reached_api_server());
+    }
 
     #[tokio::test]
     async fn does_not_serve_quotas_that_may_be_stale() {

@@ -15,6 +15,7 @@
 //! | `message/` | the texts of warnings and denials |
 //! | `notices` | the messages for clients that don't show warnings |
 //! | `decide`, `answer`, `resolve` | turn a review into its verdict; [`Resolution`] runs the rounds of look-ups |
+//! | `failed_lookups` | answers `try again` to a create that depends on a failed look-up |
 //! | `planned` | expands plans before a review, and stores owned values as a plan after a mutation |
 //! | `simulate` | calls both webhooks for one object, as the API server does |
 //! | `judge/` | findings for manifests and stored objects, outside an admission request: [`judge()`] |
@@ -26,6 +27,7 @@ mod capacity;
 mod changes;
 mod children;
 mod decide;
+mod failed_lookups;
 mod findings;
 mod judge;
 mod late_start;

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::adoption::restore_adoption;
 use super::answer::decide_review_and_add_receipt;
+use super::failed_lookups::ask_to_try_again;
 use super::findings::evaluate::Scope;
 use super::planned;
 use super::request::intent::Intent;
@@ -17,6 +18,7 @@ use super::request::related;
 use super::request::review::Review;
 use super::request::sender::{Client, Sender};
 use super::verdict::{Hook, Request, Verdict};
+use crate::kubernetes::managers::ARGO_CD;
 use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
 use crate::patch::ownership::Update;
 use crate::patch::plan::has_plan;
@@ -132,6 +134,11 @@ impl Resolution {
         self.seen.insert(lookup, seen);
     }
 
+    /// Records that a look-up failed or was late, and may succeed the next time.
+    pub(crate) fn record_failure(&mut self, lookup: Lookup, needs: String) {
+        self.seen.insert_failure(lookup, needs);
+    }
+
     /// Runs all steps and returns the verdict. `fetch` performs each look-up synchronously.
     pub fn finish(&mut self, fetch: &mut dyn FnMut(&Lookup) -> Seen<Vec<Arc<Value>>>) -> Verdict {
         loop {
@@ -191,6 +198,13 @@ impl Resolution {
             .rounds
             .spend_round_and_return_unfetched_lookups(review.list_missing_lookups(&self.policies), &self.seen);
         if missing.is_empty() {
+            // Argo CD takes a refused comparison for one without differences.
+            let is_argo_diff = self.is_dry_run && self.sender.as_ref().is_some_and(|sender| sender.manager == ARGO_CD);
+            if !is_argo_diff
+                && let Some(verdict) = ask_to_try_again(&self.policies, &review, self.seen.failed_lookups())
+            {
+                return Step::Done(Box::new(verdict));
+            }
             let mut verdict = decide_review_and_add_receipt(&self.policies, review, &sent.object);
             verdict.patch.splice(..0, self.adoption_patch.iter().cloned());
             return Step::Done(Box::new(verdict));

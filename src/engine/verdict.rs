@@ -50,7 +50,7 @@ pub enum Operation {
 /// The webhook that the API server calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hook {
-    /// The mutating webhook, which may patch and never denies.
+    /// The mutating webhook, which may patch. It denies only with `try again`, after a failed look-up.
     Mutate,
     /// The validating webhook, which may deny and never patches.
     Validate,
@@ -75,6 +75,8 @@ pub struct Verdict {
     pub judged: Vec<Judged>,
     /// True if the fixes did not converge within the allowed rounds, so nothing was patched.
     pub unsettled: bool,
+    /// True if the denial only says `try again`, because a look-up failed.
+    pub(crate) must_retry: bool,
     /// The controller or operator that created the Redis workload under review; `None` if there is none.
     pub made_by: Option<Maker>,
 }

@@ -1,7 +1,7 @@
 //! Defines the trait that performs a review's look-ups, and an in-memory implementation for `plimsoll try` and tests.
 //!
-//! A look-up never fails: an object that could not be read is [`Seen::Unknown`], with the missing input. The caller
-//! must apply its own timeout.
+//! An object that can't be read, as without the permission, is [`Seen::Unknown`]. A look-up that may succeed the next
+//! time is a [`FailedLookup`]. The caller must apply its own timeout.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -16,15 +16,37 @@ use super::object::ObjectRef;
 /// The future of a running look-up.
 pub type LookupFuture<'a> = Pin<Box<dyn Future<Output = Seen<Vec<Arc<Value>>>> + Send + 'a>>;
 
+/// A look-up that may succeed the next time, such as one that met a busy API server. The text is the missing input.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FailedLookup(pub String);
+
+/// The answer to a look-up, or its failure.
+pub type LookupResult = Result<Seen<Vec<Arc<Value>>>, FailedLookup>;
+
+/// The future of a running look-up that reports its failure.
+pub type TryLookupFuture<'a> = Pin<Box<dyn Future<Output = LookupResult> + Send + 'a>>;
+
+impl FailedLookup {
+    pub(crate) fn into_unknown<T>(self) -> Seen<T> {
+        Seen::Unknown(self.0)
+    }
+}
+
 /// A source of objects, such as the API server. Dropping a returned future cancels the look-up.
 pub trait Lookups: Send + Sync {
-    /// Fetches the objects that `lookup` asks for. The result is never older than the call.
+    /// Fetches the objects that `lookup` asks for. The result is never older than the call, and unknown after a failure.
     fn look(&self, lookup: Lookup) -> LookupFuture<'_>;
 
-    /// Performs a look-up like [`Lookups::look`], but may omit the listed objects that don't mention the text `_name`,
-    /// such as the name of a ConfigMap.
-    fn look_naming(&self, lookup: Lookup, _name: &str) -> LookupFuture<'_> {
-        self.look(lookup)
+    /// Performs a look-up like [`Lookups::look`], but reports a failure. It may omit the listed objects that don't
+    /// mention the text `_name`, such as the name of a ConfigMap.
+    fn try_look(&self, lookup: Lookup, _name: &str) -> TryLookupFuture<'_> {
+        let seen = self.look(lookup);
+        Box::pin(async move { Ok(seen.await) })
+    }
+
+    /// Returns false if the source has no access to its cluster at all, so that no retry would help.
+    fn has_access(&self) -> bool {
+        true
     }
 }
 

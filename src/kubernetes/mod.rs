@@ -67,7 +67,7 @@ pub(crate) use self::layered::Layered;
 pub use self::lookup::Lookup;
 pub(crate) use self::lookup_rounds::LookupRounds;
 #[doc(hidden)]
-pub use self::lookups::{LookupFuture, Lookups, MemoryLookups};
+pub use self::lookups::{FailedLookup, LookupFuture, LookupResult, Lookups, MemoryLookups, TryLookupFuture};
 pub(crate) use self::names::{
     MAX_LABEL_BYTES, is_dns_label, is_dns_subdomain, is_valid_custom_rule_name, may_be_same_namespace,
     strip_kustomize_hash_suffix,

@@ -17,6 +17,8 @@ use crate::budget::Budget;
 #[derive(Debug, Clone, Default)]
 pub struct Snapshot {
     seen: HashMap<Lookup, Seen<Vec<Arc<Value>>>>,
+    /// The look-ups that are unknown only because they failed or were late.
+    failed: Vec<Lookup>,
     is_complete: bool,
     budget: Option<Budget>,
 }
@@ -51,12 +53,24 @@ impl Snapshot {
                 listed.sort_by(|first, second| text_at(first, "/metadata/name").cmp(text_at(second, "/metadata/name")));
             }
         }
-        Self { seen, is_complete: true, budget: None }
+        Self { seen, is_complete: true, ..Self::default() }
     }
 
     /// Records the result of a look-up, replacing an earlier result.
     pub fn insert(&mut self, lookup: Lookup, seen: Seen<Vec<Arc<Value>>>) {
+        self.failed.retain(|failed| *failed != lookup);
         self.seen.insert(lookup, seen);
+    }
+
+    /// Records that a look-up failed or was late. Its result is unknown, with `needs` as the missing input.
+    pub(crate) fn insert_failure(&mut self, lookup: Lookup, needs: String) {
+        self.seen.insert(lookup.clone(), Seen::Unknown(needs));
+        self.failed.push(lookup);
+    }
+
+    /// Returns the look-ups that failed or were late, earliest first. They may succeed the next time.
+    pub(crate) fn failed_lookups(&self) -> &[Lookup] {
+        &self.failed
     }
 
     /// Sets the work and memory budget that is shared by all models built with this snapshot from now on.
@@ -94,11 +108,13 @@ impl Snapshot {
     /// Removes the unknown results, so that those look-ups are tried again.
     pub(crate) fn forget_unknown(&mut self) {
         self.seen.retain(|_, seen| !matches!(seen, Seen::Unknown(_)));
+        self.failed.clear();
     }
 
     /// Removes the result of one look-up.
     pub(crate) fn remove_lookup_result(&mut self, lookup: &Lookup) {
         self.seen.remove(lookup);
+        self.failed.retain(|failed| failed != lookup);
     }
 
     /// Returns the number of look-ups that have a result.

@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: Plimsoll can't read the objects around workloads
           description: >-
-            {{ $value | humanizePercentage }} of the look-ups fail, so fixes and denials that depend on them are skipped.
+            {{ $value | humanizePercentage }} of the look-ups fail, so new servers must try again, or are not fully checked.
             Check Plimsoll's RBAC and the API server's latency.
       - alert: PlimsollSlow
         expr: histogram_quantile(0.99, sum by(hook, le) (rate(plimsoll_review_duration_seconds_bucket{job="plimsoll"}[5m]))) > 1

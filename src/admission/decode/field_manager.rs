@@ -5,7 +5,7 @@ use serde_json::value::RawValue;
 
 use crate::admission::envelope::AdmissionRequest;
 use crate::engine::Sender;
-use crate::kubernetes::managers::TERRAFORM_MANIFEST;
+use crate::kubernetes::managers::{ARGO_CD, TERRAFORM_MANIFEST};
 use crate::kubernetes::{estimate_parsed_json_bytes, parse_json_without_managed_fields};
 
 /// The size of the largest body that is parsed a second time to find the field manager.
@@ -56,7 +56,9 @@ struct Entry<'a> {
 /// Reads the field manager of a request if it can change the answer. Returns `None` for any other request, for a body
 /// above `MAX_BODY_BYTES`, and if the request names no field manager.
 pub(crate) fn read_field_manager(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
+    let is_dry_create = request.dry_run == Some(true) && &*request.operation == "CREATE";
     let matters = &*request.kind.kind == "ConfigMap"
+        || (is_dry_create && memchr::memmem::find(body, ARGO_CD.as_bytes()).is_some())
         || request.sub_resource.as_deref() == Some("resize")
         || request.old_object.is_some_and(|stored| Sender::may_be_marked_or_adopted(stored.get()))
         || memchr::memmem::find(body, TERRAFORM_MANIFEST.as_bytes()).is_some();

@@ -3,7 +3,6 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
@@ -26,7 +25,7 @@ use crate::admission::telemetry::metrics::Metrics;
 use crate::admission::telemetry::preview::{Preview, VerdictWithPreview};
 use crate::cluster::{IndexedLookups, WorkloadIndex};
 use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache};
-use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
+use crate::kubernetes::{FailedLookup, Kind, KindRole, Lookup, LookupResult, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
 /// The maximum number of look-ups in one round, so that one workload can't cause thousands of API requests.
@@ -113,7 +112,7 @@ impl WebhookCall<'_> {
         if has_oversized_name(&request) {
             return Err(ReserveError::TooLarge.into());
         }
-        self.evaluate_request(request).await.map(Some)
+        self.evaluate_request(request, memory_bytes).await.map(Some)
     }
 
     /// Serializes the response that `onError` or `onBudget` prescribes for a call without a verdict.
@@ -149,18 +148,20 @@ impl WebhookCall<'_> {
         };
         let target = vec![Lookup::Object(scale.target.clone())];
         let answers =
-            self.look_up_concurrently(&self.resources.lookups, target, "", &mut self.new_lookup_memory()).await;
-        let Some(stored) = answers.into_iter().find_map(|(_, seen)| seen.found()?.pop()) else { return Ok(None) };
+            self.look_up_concurrently(&self.resources.lookups, target, "", &mut self.new_lookup_memory(0)).await;
+        let Some(stored) = answers.into_iter().find_map(|(_, result)| result.ok()?.found()?.pop()) else {
+            return Ok(None);
+        };
         drop(scale_memory_permit);
         let memory_bytes = json::size(&stored).saturating_mul(OBJECT_MEMORY_FACTOR);
         // This does not wait, because the workload is already in memory and would be uncounted during the wait.
         let _claim = self.resources.memory.try_reserve(&self.request.namespace, memory_bytes)?;
-        self.evaluate_request(scale.into_workload_request(stored)).await.map(Some)
+        self.evaluate_request(scale.into_workload_request(stored), memory_bytes).await.map(Some)
     }
 
     /// Runs the engine on a request, and adds the `enforce` preview if needed. The validating webhook reuses the
     /// look-up results of the mutating webhook for the same request.
-    async fn evaluate_request(&self, request: Request) -> Result<VerdictWithPreview, NoVerdict> {
+    async fn evaluate_request(&self, request: Request, memory_bytes: usize) -> Result<VerdictWithPreview, NoVerdict> {
         let is_dry_run = self.request.dry_run.unwrap_or(false);
         let key = RequestKey::new(&request, is_dry_run);
         let handover = &self.resources.handover;
@@ -168,8 +169,11 @@ impl WebhookCall<'_> {
             (Hook::Validate, Some(key)) => handover.take_results(key, Instant::now()).unwrap_or_default(),
             _ => Snapshot::new(),
         };
-        let mut lookup_memory = self.new_lookup_memory();
+        let mut lookup_memory = self.new_lookup_memory(memory_bytes);
         let (mut verdict, mut seen) = self.run_engine(self.hook, request.clone(), seen, &mut lookup_memory).await?;
+        if verdict.must_retry {
+            return Ok(verdict.into());
+        }
         if verdict.denial.is_some()
             && self.resources.index.get().is_some()
             && remove_lists_served_by_workload_index(&mut seen, &request)
@@ -229,6 +233,9 @@ impl WebhookCall<'_> {
             None => self.run_engine(Hook::Mutate, request.clone(), seen, lookup_memory).await?,
             Some(_) => (Verdict::default(), seen),
         };
+        if mutated.must_retry {
+            return Ok(Preview::failed());
+        }
         if !mutated.patch.is_empty() {
             let (mut object, patch) = (request.object, mutated.patch.clone());
             let apply_patch = move || json_patch::patch(Arc::make_mut(&mut object), &patch).map(|()| object);
@@ -236,7 +243,7 @@ impl WebhookCall<'_> {
             request.object = patched;
         }
         let (validated, _) = self.run_engine(Hook::Validate, request, seen, lookup_memory).await?;
-        Ok(Preview::new(&mutated, &validated))
+        Ok(if validated.must_retry { Preview::failed() } else { Preview::new(&mutated, &validated) })
     }
 
     /// Runs the engine, and performs the look-ups that it asks for, through the workload index if there is one. Returns
@@ -276,14 +283,18 @@ impl WebhookCall<'_> {
             match step {
                 Step::LookUp(lookups) => {
                     let started_at = Instant::now();
-                    for (lookup, seen) in self.look_up_concurrently(source, lookups, &name_filter, lookup_memory).await
-                    {
-                        resolution.record(lookup, seen);
+                    let results = self.look_up_concurrently(source, lookups, &name_filter, lookup_memory).await;
+                    for (lookup, result) in results {
+                        match result {
+                            Ok(seen) => resolution.record(lookup, seen),
+                            Err(FailedLookup(needs)) if source.has_access() => resolution.record_failure(lookup, needs),
+                            Err(failure) => resolution.record(lookup, failure.into_unknown()),
+                        }
                     }
                     time_in_lookups += started_at.elapsed();
-                    // Late look-ups leave facts unknown, and an unknown fact never causes a denial. That is acceptable
-                    // if the API server was slow. If most of the time went elsewhere, the client must retry, so that it
-                    // can't avoid a denial by flooding the webhook.
+                    // An update is decided without its late look-ups. That is acceptable if the API server was slow. If
+                    // most of the time went elsewhere, the client must retry, so that it can't avoid a denial by
+                    // flooding the webhook.
                     if Instant::now() >= self.lookup_deadline() && time_in_lookups < self.timeout / 2 {
                         return Err(Unanswered::Busy.into());
                     }
@@ -320,11 +331,11 @@ impl WebhookCall<'_> {
         self.deadline - self.timeout / 6
     }
 
-    fn new_lookup_memory(&self) -> LookupMemory<'_> {
-        LookupMemory::new(&self.resources.memory, &self.request.namespace)
+    fn new_lookup_memory(&self, review_bytes: usize) -> LookupMemory<'_> {
+        LookupMemory::new(&self.resources.memory, &self.request.namespace, review_bytes)
     }
 
-    /// Performs the `wanted` look-ups concurrently. A result is unknown if it arrives too late, or if the look-up is
+    /// Performs the `wanted` look-ups concurrently. A look-up fails if it is too late, and is unknown if it is
     /// beyond `MAX_LOOKUPS_PER_ROUND`. A list of workloads may omit the items that don't mention `name_filter`.
     async fn look_up_concurrently(
         &self,
@@ -332,44 +343,45 @@ impl WebhookCall<'_> {
         mut wanted: Vec<Lookup>,
         name_filter: &str,
         lookup_memory: &mut LookupMemory<'_>,
-    ) -> Vec<(Lookup, Seen<Vec<Arc<Value>>>)> {
+    ) -> Vec<(Lookup, LookupResult)> {
         let mut running_lookups = JoinSet::new();
         let mut answers = Vec::with_capacity(wanted.len());
         // ConfigMaps go last. A workload can refer to any number of them, and they must not push the look-ups of its
         // Pods and volume claims over the limit.
         wanted.sort_by_key(|lookup| lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration));
         let excess_lookups = wanted.split_off(wanted.len().min(MAX_LOOKUPS_PER_ROUND));
-        answers
-            .extend(excess_lookups.into_iter().map(|lookup| (lookup, Seen::Unknown(NEEDS_FEWER_LOOKUPS.to_owned()))));
+        answers.extend(
+            excess_lookups.into_iter().map(|lookup| (lookup, Ok(Seen::Unknown(NEEDS_FEWER_LOOKUPS.to_owned())))),
+        );
         let mut unstarted = wanted.iter();
         loop {
             for lookup in unstarted.by_ref().take(MAX_CONCURRENT_LOOKUPS - running_lookups.len()) {
                 let (lookups, lookup, name_filter) = (Arc::clone(source), lookup.clone(), name_filter.to_owned());
                 running_lookups.spawn(async move {
-                    let seen = lookups.look_naming(lookup.clone(), &name_filter).await;
-                    (lookup, seen)
+                    let result = lookups.try_look(lookup.clone(), &name_filter).await;
+                    (lookup, result)
                 });
             }
             let Ok(Some(finished)) = timeout_at(self.lookup_deadline(), running_lookups.join_next()).await else {
                 break;
             };
-            let Ok((lookup, mut seen)) = finished else { continue };
+            let Ok((lookup, mut result)) = finished else { continue };
             // Nodes come from a watch that all reviews share, so they don't count against the memory of this review.
             if lookup.kind() != Some(&Kind::NODE) {
-                seen = lookup_memory.reserve_for_result_or_make_unknown(seen);
+                result = result.and_then(|seen| lookup_memory.reserve_for_result_or_make_unknown(seen));
             }
-            self.resources.metrics.count_lookup(match &seen {
-                Seen::Found(_) => "found",
-                Seen::Absent => "absent",
-                Seen::Unknown(_) => "unknown",
+            self.resources.metrics.count_lookup(match &result {
+                Ok(Seen::Found(_)) => "found",
+                Ok(Seen::Absent) => "absent",
+                Ok(Seen::Unknown(_)) | Err(_) => "unknown",
             });
-            answers.push((lookup, seen));
+            answers.push((lookup, result));
         }
         for lookup in wanted {
             if !answers.iter().any(|(answered, _)| *answered == lookup) {
                 self.resources.metrics.count_lookup("late");
                 let needs = "an answer of the API server within the time of the review".to_owned();
-                answers.push((lookup, Seen::Unknown(needs)));
+                answers.push((lookup, Err(FailedLookup(needs))));
             }
         }
         answers

@@ -207,7 +207,7 @@ impl Lookups for FailingLookups {
 }
 
 #[tokio::test(start_paused = true)]
-async fn look_ups_that_hang_or_fail_leave_facts_unknown() {
+async fn look_ups_that_hang_or_fail_make_a_create_try_again() {
     for lookups in [FailingLookups::Panics, FailingLookups::Hangs] {
         let setup = setup("production", lookups);
         let body = review_body(
@@ -216,7 +216,8 @@ async fn look_ups_that_hang_or_fail_leave_facts_unknown() {
             &Value::Null,
         );
         let answer = setup.answer(Hook::Mutate, &body).await;
-        assert_eq!(answer["allowed"], true);
+        assert_eq!((&answer["allowed"], &answer["status"]["code"]), (&json!(false), &json!(403)));
+        assert!(answer["status"]["message"].as_str().unwrap().starts_with("try again: "), "{answer}");
         let metrics_text = setup.metrics.render();
         assert!(metrics_text.contains(r#"plimsoll_lookups_total{result="late"}"#), "{metrics_text}");
     }

@@ -10,7 +10,9 @@ use tokio::sync::OnceCell;
 use super::keys::IndexQuery;
 use super::workloads::WorkloadIndex;
 use crate::kubernetes::capacity::ResourceQuota;
-use crate::kubernetes::{Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, json};
+use crate::kubernetes::{
+    FailedLookup, Kind, Lookup, LookupFuture, LookupResult, Lookups, ObjectRef, Seen, TryLookupFuture, json,
+};
 
 /// The maximum number of index matches of one kind that are fetched by name. For more, a list request is cheaper.
 const MAX_HITS: usize = 48;
@@ -83,43 +85,42 @@ impl IndexedLookups {
         (names.len() <= MAX_HITS).then_some(names)
     }
 
-    async fn fetch_objects_by_name(
-        &self,
-        kind: &Kind,
-        namespace: &str,
-        names: &BTreeSet<String>,
-    ) -> Seen<Vec<Arc<Value>>> {
+    async fn fetch_objects_by_name(&self, kind: &Kind, namespace: &str, names: &BTreeSet<String>) -> LookupResult {
         let hits: Vec<ObjectRef> =
             names.iter().map(|name| ObjectRef::new(kind.api_version, kind.name, namespace, name)).collect();
         let (mut objects, mut remaining_bytes) = (Vec::new(), MAX_BYTES);
         for batch in hits.chunks(FETCH_BATCH_SIZE) {
-            let requests: Vec<_> = batch.iter().map(|hit| self.cluster.look(Lookup::Object(hit.clone()))).collect();
-            for seen in join_all(requests).await {
-                let Seen::Found(found) = seen else {
-                    if seen == Seen::Absent {
-                        continue;
-                    }
-                    return seen;
+            let requests: Vec<_> =
+                batch.iter().map(|hit| self.cluster.try_look(Lookup::Object(hit.clone()), "")).collect();
+            for result in join_all(requests).await {
+                let found = match result? {
+                    Seen::Found(found) => found,
+                    Seen::Absent => continue,
+                    unknown @ Seen::Unknown(_) => return Ok(unknown),
                 };
                 for object in found {
                     let Some(bytes_after) = json::left_after(&object, remaining_bytes) else {
-                        return Seen::Unknown(format!("smaller {} in {namespace}", kind.plural));
+                        return Ok(Seen::Unknown(format!("smaller {} in {namespace}", kind.plural)));
                     };
                     remaining_bytes = bytes_after;
                     objects.push(object);
                 }
             }
         }
-        if objects.is_empty() { Seen::Absent } else { Seen::Found(objects) }
+        Ok(if objects.is_empty() { Seen::Absent } else { Seen::Found(objects) })
     }
 }
 
 impl Lookups for IndexedLookups {
     fn look(&self, lookup: Lookup) -> LookupFuture<'_> {
-        self.look_naming(lookup, "")
+        Box::pin(async move { self.try_look(lookup, "").await.unwrap_or_else(FailedLookup::into_unknown) })
     }
 
-    fn look_naming(&self, lookup: Lookup, name: &str) -> LookupFuture<'_> {
+    fn has_access(&self) -> bool {
+        self.cluster.has_access()
+    }
+
+    fn try_look(&self, lookup: Lookup, name: &str) -> TryLookupFuture<'_> {
         let name = name.to_owned();
         Box::pin(async move {
             if let Lookup::All(kind, namespace) = &lookup
@@ -127,7 +128,7 @@ impl Lookups for IndexedLookups {
             {
                 return self.fetch_objects_by_name(kind, namespace, &names).await;
             }
-            self.cluster.look_naming(lookup, &name).await
+            self.cluster.try_look(lookup, &name).await
         })
     }
 }

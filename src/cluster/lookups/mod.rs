@@ -25,7 +25,10 @@ use super::paths::{
 };
 use super::quota_watch::QuotaWatch;
 use crate::kubernetes::capacity::{reduce_unterminated_pod_to_scheduling_fields, strip_fields_irrelevant_to_quota};
-use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, estimate_parsed_json_bytes, json};
+use crate::kubernetes::{
+    self, FailedLookup, Kind, Lookup, LookupFuture, LookupResult, Lookups, ObjectRef, Seen, TryLookupFuture,
+    estimate_parsed_json_bytes, json,
+};
 
 /// The number of items per page of a list, as in the standard Kubernetes clients.
 const PAGE_ITEMS: usize = 500;
@@ -98,10 +101,10 @@ impl ClusterLookups {
 
     /// Sends a look-up to the API server. A namespaced kind is never read across all namespaces, because any caller of
     /// the webhook can send a review without a namespace.
-    async fn fetch_from_api_server(&self, request: &LookupRequest) -> SeenObjects {
+    async fn fetch_from_api_server(&self, request: &LookupRequest) -> LookupResult {
         let lookup = &request.lookup;
         if lookup.namespace().is_empty() && lookup.kind().is_none_or(|kind| kind.namespaced) {
-            return Seen::Unknown(format!("{}: the object names no namespace", lookup.needs()));
+            return Ok(Seen::Unknown(format!("{}: the object names no namespace", lookup.needs())));
         }
         match lookup {
             Lookup::Object(name) => self.get_object(name).await,
@@ -117,7 +120,7 @@ impl ClusterLookups {
             }
             Lookup::Pods(namespace, labels) => {
                 let (Some(kind), Some(selector)) = (lookup.kind(), format_label_selector_if_valid(labels)) else {
-                    return Seen::Unknown("labels that the API server would accept".to_owned());
+                    return Ok(Seen::Unknown("labels that the API server would accept".to_owned()));
                 };
                 let list = ListParameters {
                     kind,
@@ -131,23 +134,26 @@ impl ClusterLookups {
         }
     }
 
-    async fn get_object(&self, name: &ObjectRef) -> SeenObjects {
+    async fn get_object(&self, name: &ObjectRef) -> LookupResult {
         let requests = Kind::of(name)
             .and_then(|kind| create_request_builder_if_names_are_valid(kind, &name.api_version, &name.namespace));
-        let Some(requests) = requests else { return Seen::Unknown(format!("a look at {name}")) };
+        let Some(requests) = requests else { return Ok(Seen::Unknown(format!("a look at {name}"))) };
         if !is_valid_object_name(&name.name) {
-            return Seen::Unknown(format!("a {} with a name that the API server would accept", name.kind));
+            return Ok(Seen::Unknown(format!("a {} with a name that the API server would accept", name.kind)));
         }
         let mut reader = self.client.wait_for_permit_and_create_reader(&name.namespace).await;
         let text =
             reader.send_and_read_body(requests.get(&name.name, &GetParams::default()), ACCEPT_WHOLE_OBJECTS).await;
-        match text.and_then(|text| parse_object_within_size_limit(&text)) {
+        Ok(match text.and_then(|text| parse_object_within_size_limit(&text)) {
             Ok(object) => Seen::Found(vec![Arc::new(set_version_and_kind(object, &name.api_version, &name.kind))]),
             Err(LookupResponseError::NotFound) => Seen::Absent,
             Err(LookupResponseError::Forbidden) => Seen::Unknown(format!("a look at {name}: {FORBIDDEN}")),
             Err(LookupResponseError::TooLarge) => Seen::Unknown(format!("a look at {name}, which is too large")),
             Err(LookupResponseError::Other(needs)) => Seen::Unknown(format!("a look at {name}: {needs}")),
-        }
+            Err(LookupResponseError::Failed(reason)) => {
+                return Err(FailedLookup(format!("a look at {name}: {reason}")));
+            }
+        })
     }
 
     /// Reads all pages of a list, but for Pods by label only up to the first non-empty page. Workloads are kept only if
@@ -156,14 +162,14 @@ impl ClusterLookups {
         &self,
         request: &LookupRequest,
         list: &ListParameters<'_>,
-    ) -> SeenObjects {
+    ) -> LookupResult {
         let needs = request.lookup.needs();
         let ListParameters { kind, namespace, selector, accept, .. } = list;
         let is_of_node = **kind == Kind::PODS_OF_NODE;
         let is_reduced = is_of_node || [Kind::PODS_OF_NAMESPACE, Kind::ALL_DEPLOYMENTS].contains(kind);
         let requests =
             create_request_builder_if_names_are_valid(kind, kind.api_version, if is_of_node { "" } else { namespace });
-        let Some(requests) = requests else { return Seen::Unknown(needs) };
+        let Some(requests) = requests else { return Ok(Seen::Unknown(needs)) };
         // A list of a node's Pods spans all namespaces, so all such lists share the concurrency limit of the empty
         // namespace name.
         let mut reader = self.client.wait_for_permit_and_create_reader(if is_of_node { "" } else { namespace }).await;
@@ -181,14 +187,14 @@ impl ClusterLookups {
                 Err(error) => return self.classify_list_error_and_record_missing_kind(error, list, &needs),
             };
             let Ok(response) = serde_json::from_slice::<ListResponsePage>(&text) else {
-                return Seen::Unknown(format!("{needs}: the answer holds no items"));
+                return Ok(Seen::Unknown(format!("{needs}: the answer holds no items")));
             };
             for item in response.items.iter().flatten().map(|item| item.get()) {
                 if !request.is_non_workload_or_mentions_redis_and_wanted_name(kind, item) {
                     continue;
                 }
                 let Some(bytes_after) = remaining_bytes.checked_sub(estimate_parsed_json_bytes(item)) else {
-                    return Seen::Unknown(format!("{needs}: they are too large"));
+                    return Ok(Seen::Unknown(format!("{needs}: they are too large")));
                 };
                 let mut object = item_of_list(kind, item);
                 if is_reduced {
@@ -205,23 +211,23 @@ impl ClusterLookups {
             let is_enough = list.page_items == POD_PAGE_ITEMS && !objects.is_empty();
             match response.metadata.token.as_str() {
                 next if !next.is_empty() && !is_enough => next.clone_into(&mut token),
-                _ if objects.is_empty() => return Seen::Absent,
-                _ => return Seen::Found(objects),
+                _ if objects.is_empty() => return Ok(Seen::Absent),
+                _ => return Ok(Seen::Found(objects)),
             }
         }
-        Seen::Unknown(format!("{needs}: there are too many"))
+        Ok(Seen::Unknown(format!("{needs}: there are too many")))
     }
 
-    /// Converts the error of a list request into `Seen::Absent` or `Seen::Unknown`, and remembers a custom resource
+    /// Converts the error of a list request into a result or a failure, and remembers a custom resource
     /// kind that is not installed (404).
     fn classify_list_error_and_record_missing_kind(
         &self,
         error: LookupResponseError,
         list: &ListParameters<'_>,
         lookup_description: &str,
-    ) -> SeenObjects {
+    ) -> LookupResult {
         let kind = list.kind;
-        match error {
+        Ok(match error {
             LookupResponseError::NotFound => {
                 self.missing_kinds.record_not_found_if_custom_resource(kind);
                 Seen::Absent
@@ -235,7 +241,8 @@ impl ClusterLookups {
             LookupResponseError::Forbidden => Seen::Unknown(format!("{lookup_description}: {FORBIDDEN}")),
             LookupResponseError::TooLarge => Seen::Unknown(format!("{lookup_description}: one is too large")),
             LookupResponseError::Other(reason) => Seen::Unknown(format!("{lookup_description}: {reason}")),
-        }
+            LookupResponseError::Failed(reason) => return Err(FailedLookup(format!("{lookup_description}: {reason}"))),
+        })
     }
 }
 
@@ -276,12 +283,16 @@ fn build_not_json_error() -> LookupResponseError {
 
 impl Lookups for ClusterLookups {
     fn look(&self, lookup: Lookup) -> LookupFuture<'_> {
-        self.look_naming(lookup, "")
+        Box::pin(async move { self.try_look(lookup, "").await.unwrap_or_else(FailedLookup::into_unknown) })
     }
 
-    fn look_naming(&self, lookup: Lookup, name: &str) -> LookupFuture<'_> {
+    fn has_access(&self) -> bool {
+        self.quotas.as_ref().is_none_or(|quotas| !quotas.has_never_reached_api_server())
+    }
+
+    fn try_look(&self, lookup: Lookup, name: &str) -> TryLookupFuture<'_> {
         if let Some(objects) = self.look_up_quotas_or_nodes_in_watch_cache(&lookup) {
-            return Box::pin(std::future::ready(objects));
+            return Box::pin(std::future::ready(Ok(objects)));
         }
         let request = LookupRequest { lookup, name_filter: name.to_owned() };
         Box::pin(async move {
@@ -316,14 +327,14 @@ struct Singleflight {
     slots: Mutex<HashMap<LookupRequest, Arc<SharedLookupResult>>>,
 }
 
-type SharedLookupResult = tokio::sync::Mutex<Option<(u64, SeenObjects)>>;
+type SharedLookupResult = tokio::sync::Mutex<Option<(u64, LookupResult)>>;
 
 impl Singleflight {
-    async fn fetch_or_reuse_result_fetched_since_this_call<F: Future<Output = SeenObjects>>(
+    async fn fetch_or_reuse_result_fetched_since_this_call<F: Future<Output = LookupResult>>(
         &self,
         request: &LookupRequest,
         fetch: impl FnOnce() -> F,
-    ) -> SeenObjects {
+    ) -> LookupResult {
         let requested = self.clock.fetch_add(1, Ordering::SeqCst);
         let slot = Arc::clone(self.lock_pending_requests().entry(request.clone()).or_default());
         let waiter = Waiter { singleflight: self, request, slot };

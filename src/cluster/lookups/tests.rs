@@ -46,6 +46,18 @@ async fn only_a_404_means_absent() {
 }
 
 #[tokio::test]
+async fn only_an_error_that_may_pass_is_a_failure() {
+    for (code, may_pass) in
+        [(400, false), (401, false), (403, false), (410, true), (429, true), (500, true), (504, true)]
+    {
+        let lookups = build_mock_lookups(move |_| status(code));
+        for lookup in [config_map("a"), Lookup::All(&Kind::LIMIT_RANGE, "shop".to_owned())] {
+            assert_eq!(lookups.try_look(lookup, "").await.is_err(), may_pass, "{code}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn sends_no_request_for_an_invalid_name_or_label() {
     let lookups = build_mock_lookups(|path| panic!("asked for {path}"));
     for name in ["../secrets/x", "..", "a?watch=1", "", "A"] {
@@ -87,7 +99,7 @@ async fn keeps_only_redis_workloads_that_contain_the_name() {
         found.found().unwrap().iter().map(|set| ObjectRef::of(set).name).collect()
     };
     assert_eq!(names(lookups.look(sets()).await), ["a", "c"]);
-    let naming = lookups.look_naming(sets(), "conf").await;
+    let naming = lookups.try_look(sets(), "conf").await.unwrap();
     assert!(naming.clone().found().unwrap()[0]["metadata"]["managedFields"].is_null());
     assert_eq!(names(naming), ["a"]);
 }
@@ -165,13 +177,13 @@ async fn callers_during_a_request_share_the_next_request() {
             let number = fetched.fetch_add(1, Ordering::SeqCst);
             let mut gate = gate.clone();
             let _ = gate.wait_for(|open| *open).await;
-            Seen::Unknown(number.to_string())
+            Ok(Seen::Unknown(number.to_string()))
         })
     };
     let opened = async { open.send(true).unwrap() };
     let (first, second, third, ()) = tokio::join!(ask(), ask(), ask(), opened);
-    assert_eq!(first, Seen::Unknown("0".to_owned()));
-    assert_eq!((second, third), (Seen::Unknown("1".to_owned()), Seen::Unknown("1".to_owned())));
+    assert_eq!(first, Ok(Seen::Unknown("0".to_owned())));
+    assert_eq!((second, third), (Ok(Seen::Unknown("1".to_owned())), Ok(Seen::Unknown("1".to_owned()))));
     assert!(singleflight.lock_pending_requests().is_empty());
 }
 

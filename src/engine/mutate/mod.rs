@@ -14,7 +14,7 @@ pub(super) mod pod;
 pub(super) mod prior_maxmemory;
 mod record;
 mod resubmitted;
-mod service;
+pub(super) mod service;
 mod template;
 mod unread_config;
 mod workload;
