@@ -26,6 +26,7 @@ mod doors;
 mod harm;
 mod known;
 mod lasting;
+mod lookups;
 mod quotes;
 mod sequences;
 mod shapes;

@@ -1,5 +1,6 @@
 //! What an audit makes of an API server that is busy, slow, forgetful or gone: it says all that is true, and nothing else.
 
+mod late_lookups;
 mod proxy;
 
 use std::collections::BTreeSet;
