@@ -1,10 +1,11 @@
 # docs/install.md describes installing, upgrading and uninstalling.
 
 # observe: log and count findings. warn: also warn users. enforce: patch and deny as the policies say.
-# Under enforce, creates and updates of Redis workloads are refused while no replica answers.
+# Under enforce, creates and updates of Redis workloads are refused while no replica answers. Otherwise only rollouts of
+# workloads that hold Plimsoll's values are.
 mode: observe
 # Enforce only in the namespaces with this label, such as plimsoll.dev/mode=enforce. The others keep the mode above, which must be
-# observe or warn, and nothing in them is refused while no replica answers.
+# observe or warn.
 enforceLabel: ""
 # The profile for workloads that no RedisPolicy matches: baseline, bounded, production, resilient or cache.
 profile: bounded

@@ -45,6 +45,15 @@ has-mark:
 had-mark:
   about: The stored object has Plimsoll's mark.
   cel: "'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})"
+had-values:
+  about: The stored mark lists a value that Plimsoll wrote. One that it still waits to write, or that only an earlier revision had, does not count.
+  cel: >-
+    oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('').matches(
+    '^[{]"v":1(,"[^"]*":[{]"set":null[}])*,"[^"]*/[^"]*":[{]"(via|set":[^n])')
+changes-template:
+  about: The update changes the Pod template, or the spec of an operator's resource.
+  cel: >-
+    object.?spec.?template.orValue(object.?spec.orValue(null)) != oldObject.?spec.?template.orValue(oldObject.?spec.orValue(null))
 may-have-missed-patch:
   about: The object is new and has no mark, or still has the stored mark.
   cel: oldObject == null && !$has-mark || oldObject != null && $has-mark && $keeps-mark

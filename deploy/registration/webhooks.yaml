@@ -1,4 +1,4 @@
-# The table of the webhooks, as under `enforce`. `make bless` writes deploy/manifests/webhooks.yaml and the tables of
+# The table of the webhooks, before a mode is applied. `make bless` writes deploy/manifests/webhooks.yaml and the tables of
 # docs/reference/webhooks.md from it.
 #
 # A webhook is asked if all its conditions hold. Each is an entry of `conditions.yaml`, or `NAME: EXPRESSION` over such entries.
@@ -43,8 +43,8 @@ resources:
   policies:
     plimsoll.dev/*: [redispolicies, redispolicyexceptions]
 
-# A webhook's name begins with that of its resources. Unless it is asked `once`, a mutating webhook is asked again if a later one
-# changes the object, so that an added sidecar or limit is judged too.
+# A webhook's name begins with that of its resources, and `also` names further ones. Unless it is asked `once`, a mutating webhook is
+# asked again if a later one changes the object, so that an added sidecar or limit is judged too.
 mutating:
   - name: workloads.mutate
     about: Patches workloads.
@@ -62,6 +62,21 @@ mutating:
       - not-being-deleted
       - has-containers
       - may-be-redis: $may-have-missed-patch && $workload-fails-closed
+      - not-argo-diff
+  # It mutates, because a validating webhook comes too late: the API server may already have called the update invalid, and Flux
+  # with `force` then deletes the workload. A changed mark does not excuse it, since a manifest may bring an old one along.
+  - name: workloads.retry-unenforced
+    about: >-
+      Outside enforced namespaces, keeps a rollout from dropping what Plimsoll wrote. It also covers custom workloads and operators'
+      resources.
+    also: [custom-workloads, resources]
+    failurePolicy: Fail
+    operations: [UPDATE]
+    once: true
+    conditions:
+      - not-being-deleted
+      - had-values
+      - changes-template
       - not-argo-diff
   # The open webhook comes first: after the other's patch an update may look unchanged, and would be sent twice.
   - name: custom-workloads.mutate-open

@@ -35,13 +35,14 @@ const SELF_MANAGED_ARGS: [&str; 3] =
     ["--tls-secret=plimsoll-tls", "--tls-service=plimsoll", "--webhook-configuration=plimsoll"];
 const CERTIFICATES: &str = "certificates as PEM";
 const RETRY_WEBHOOK: &str = "workloads.retry.plimsoll.dev";
+const UNENFORCED_RETRY_WEBHOOK: &str = "workloads.retry-unenforced.plimsoll.dev";
 const POD: &str = "/spec/template/spec";
 const CONTAINER: &str = "/spec/template/spec/containers/0";
 
 /// The arguments of `generate manifests`.
 #[derive(Debug, Args)]
 pub(crate) struct ManifestsCommand {
-    /// How far Plimsoll may go. Under `observe` and `warn` nothing is stopped, not even while Plimsoll is away.
+    /// How far Plimsoll may go. Under `observe` and `warn`, its absence stops only rollouts that could drop its values.
     #[arg(long, value_name = "MODE", value_enum)]
     mode: ModeArg,
     /// Enforce in the namespaces with this label, such as plimsoll.dev/mode=enforce. The others keep --mode.
@@ -119,7 +120,7 @@ impl ManifestsCommand {
             } else if object["webhooks"].is_array() {
                 self.configure_webhooks(object, bundle.as_deref());
             } else if object["kind"] == "PodDisruptionBudget" && !self.enforces_in_any_namespace() {
-                // Requests are admitted while Plimsoll is down, so the PodDisruptionBudget need not block a node drain.
+                // Nearly all requests pass while Plimsoll is down, so a node drain need not wait.
                 object["spec"]["maxUnavailable"] = json!("100%");
             }
         }
@@ -158,20 +159,21 @@ impl ManifestsCommand {
                 // Plimsoll writes the path with its token. An apply leaves a field alone that it never named.
                 service.shift_remove("path");
             }
-            if !self.enforces_in_any_namespace() {
-                make_webhook_fail_open(webhook);
-            }
             for requirement in array_items_mut(webhook, "/namespaceSelector/matchExpressions") {
                 if requirement["key"] == "kubernetes.io/metadata.name" {
                     requirement["values"] = json!(excluded);
                 }
             }
         }
-        if let Some(label) = &self.enforce_label
-            && let Some(webhooks) = configuration["webhooks"].as_array_mut()
-        {
+        let Some(webhooks) = configuration["webhooks"].as_array_mut() else { return };
+        if let Some(label) = &self.enforce_label {
             *webhooks = fail_closed_only_in_labelled_namespaces(std::mem::take(webhooks), label);
+            return;
         }
+        if !self.enforces_in_any_namespace() {
+            fail_closed_only_for_owned_values(webhooks);
+        }
+        idle_unenforced_retry(webhooks);
     }
 }
 
@@ -258,29 +260,50 @@ fn parse_builtin_manifest(yaml: &str) -> Result<Vec<Value>, CliError> {
     serde_saphyr::from_multiple(yaml).map_err(|error| CliError::Run(format!("a built-in manifest is invalid: {error}")))
 }
 
-/// Makes the API server admit requests when the webhook does not answer. The retry webhook loses its rules but stays
-/// registered, so that it keeps its `caBundle`.
-fn make_webhook_fail_open(webhook: &mut Value) {
-    webhook["failurePolicy"] = json!("Ignore");
-    if webhook["name"] == RETRY_WEBHOOK
-        && let Some(fields) = webhook.as_object_mut()
-    {
-        fields.shift_remove("rules");
+/// Makes the API server admit requests when the webhook does not answer, except for rollouts that could drop owned
+/// values. The retry webhook takes that job, because every installation has it, with its `caBundle`.
+fn fail_closed_only_for_owned_values(webhooks: &mut [Value]) {
+    let unenforced = webhooks.iter().find(|webhook| webhook["name"] == UNENFORCED_RETRY_WEBHOOK).cloned();
+    for webhook in webhooks {
+        if webhook["name"] == RETRY_WEBHOOK
+            && let Some(unenforced) = &unenforced
+        {
+            webhook["rules"] = unenforced["rules"].clone();
+            webhook["matchConditions"] = unenforced["matchConditions"].clone();
+        } else {
+            webhook["failurePolicy"] = json!("Ignore");
+        }
+    }
+}
+
+/// Takes the rules from the webhook that only an enforce label needs. It stays registered, so that it has its
+/// `caBundle` and its path when a label is chosen.
+fn idle_unenforced_retry(webhooks: &mut [Value]) {
+    for webhook in webhooks {
+        if webhook["name"] == UNENFORCED_RETRY_WEBHOOK
+            && let Some(fields) = webhook.as_object_mut()
+        {
+            fields.insert("failurePolicy".to_owned(), json!("Ignore"));
+            fields.shift_remove("rules");
+        }
     }
 }
 
 /// Restricts each webhook that fails closed to the labelled namespaces, and adds a copy that fails open for the others.
+/// The retry webhook has a counterpart of its own there.
 fn fail_closed_only_in_labelled_namespaces(webhooks: Vec<Value>, label: &EnforceLabel) -> Vec<Value> {
     let mut scoped = Vec::new();
     for mut webhook in webhooks {
         if webhook["failurePolicy"] != "Fail" {
             scoped.push(webhook);
-            continue;
-        }
-        scoped.push(add_namespace_selector_requirement(webhook.clone(), "In", label));
-        if webhook["name"] != RETRY_WEBHOOK {
+        } else if webhook["name"] == RETRY_WEBHOOK {
+            scoped.push(add_namespace_selector_requirement(webhook, "In", label));
+        } else if webhook["name"] == UNENFORCED_RETRY_WEBHOOK {
+            scoped.push(add_namespace_selector_requirement(webhook, "NotIn", label));
+        } else {
+            scoped.push(add_namespace_selector_requirement(webhook.clone(), "In", label));
             webhook["name"] = json!(text_at(&webhook, "/name").replace(".plimsoll.dev", "-unenforced.plimsoll.dev"));
-            make_webhook_fail_open(&mut webhook);
+            webhook["failurePolicy"] = json!("Ignore");
             scoped.push(add_namespace_selector_requirement(webhook, "NotIn", label));
         }
     }

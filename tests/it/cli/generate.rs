@@ -16,8 +16,8 @@ fn manifests(options: &[&str]) -> Vec<Value> {
 }
 
 #[test]
-fn webhooks_fail_closed_only_in_enforce_mode() {
-    for (mode, stopping) in [("observe", 0), ("warn", 0), ("enforce", 7)] {
+fn only_one_webhook_fails_closed_outside_enforce_mode() {
+    for (mode, stopping) in [("observe", 1), ("warn", 1), ("enforce", 7)] {
         let objects = manifests(&["--mode", mode]);
         let webhooks = objects.iter().filter_map(|object| object["webhooks"].as_array()).flatten();
         assert_eq!(webhooks.filter(|webhook| webhook["failurePolicy"] != "Ignore").count(), stopping, "{mode}");

@@ -1,4 +1,4 @@
-//! `--enforce-label` on a real API server: the labelled namespaces are enforced, and no other depends on the webhook.
+//! `--enforce-label` on a real API server: the labelled namespaces are enforced, and no other needs the webhook for a create.
 
 use serde_json::{Value, json};
 

@@ -3,6 +3,7 @@
 mod audit;
 mod bad_config_maps;
 mod bounded;
+mod bypass;
 mod certificates;
 mod claims;
 mod condition_cost;

@@ -133,7 +133,9 @@ fn webhooks_match_the_same_requests_as_in_the_released_chart() {
     let mut released_policies = register("released", RELEASED_CHART, "mode=enforce");
     // The released chart lacks this webhook, which must fail open and get the same resizes as the validating one.
     released_policies.insert("resize.mutate".to_owned(), "Ignore".into());
-    assert_eq!(register("current", CHART, "mode=enforce"), released_policies);
+    let mut current_policies = register("current", CHART, "mode=enforce");
+    assert_eq!(current_policies.remove("workloads.retry-unenforced").unwrap(), "Ignore", "it is idle under enforce");
+    assert_eq!(current_policies, released_policies);
     let labelled_policies = register("labelled", CHART, "enforceLabel=wave=1");
     let objects = fixtures();
     for namespace in &namespaces {

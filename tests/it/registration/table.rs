@@ -16,6 +16,9 @@ pub(super) struct Table {
 pub(super) struct Webhook {
     pub(super) name: String,
     pub(super) about: String,
+    /// Resources besides those that the name begins with.
+    #[serde(default)]
+    pub(super) also: Vec<String>,
     pub(super) failure_policy: String,
     #[serde(default = "create_and_update")]
     pub(super) operations: Vec<String>,

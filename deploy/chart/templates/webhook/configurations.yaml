@@ -8,6 +8,10 @@
 {{- $configuration := fromYaml . }}
 {{- $stored := dig "webhooks" list (lookup $configuration.apiVersion $configuration.kind "" $name) }}
 {{- $webhooks := list }}
+{{- $unenforcedRetry := dict }}
+{{- range $configuration.webhooks }}
+  {{- if eq .name "workloads.retry-unenforced.plimsoll.dev" }}{{ $unenforcedRetry = deepCopy . }}{{ end }}
+{{- end }}
 {{- range $webhook := $configuration.webhooks }}
   {{- $_ := set $webhook.clientConfig.service "name" $name }}
   {{- $_ = set $webhook.clientConfig.service "namespace" $.Release.Namespace }}
@@ -16,10 +20,21 @@
     {{- $_ = set $webhook.clientConfig "caBundle" (b64enc .) }}
   {{- end }}
   {{- if $hasTokens }}{{ $_ = unset $webhook.clientConfig.service "path" }}{{ end }}
-  {{- if not (include "plimsoll.enforces" $) }}
-    {{- $_ = set $webhook "failurePolicy" "Ignore" }}
-    {{- /* It stays registered, so that it has its caBundle when the mode changes. */}}
-    {{- if eq $webhook.name "workloads.retry.plimsoll.dev" }}{{ $_ = unset $webhook "rules" }}{{ end }}
+  {{- /* An added webhook lacks its caBundle and path for a moment. So each that fails closed is registered in every mode. */}}
+  {{- $isRetry := eq $webhook.name "workloads.retry.plimsoll.dev" }}
+  {{- $isUnenforcedRetry := eq $webhook.name "workloads.retry-unenforced.plimsoll.dev" }}
+  {{- if $isUnenforcedRetry }}
+    {{- if not $.Values.enforceLabel }}
+      {{- $_ = set $webhook "failurePolicy" "Ignore" }}
+      {{- $_ = unset $webhook "rules" }}
+    {{- end }}
+  {{- else if not (include "plimsoll.enforces" $) }}
+    {{- if $isRetry }}
+      {{- $_ = set $webhook "rules" $unenforcedRetry.rules }}
+      {{- $_ = set $webhook "matchConditions" $unenforcedRetry.matchConditions }}
+    {{- else }}
+      {{- $_ = set $webhook "failurePolicy" "Ignore" }}
+    {{- end }}
   {{- end }}
   {{- range dig "namespaceSelector" "matchExpressions" list $webhook }}
     {{- if eq .key "kubernetes.io/metadata.name" }}{{ $_ = set . "values" $excluded }}{{ end }}
@@ -27,14 +42,14 @@
   {{- $webhooks = append $webhooks $webhook }}
   {{- /* It fails closed only in the labelled namespaces. A copy that fails open gets the same requests of the others. */}}
   {{- if and $.Values.enforceLabel (eq $webhook.failurePolicy "Fail") }}
-    {{- if ne $webhook.name "workloads.retry.plimsoll.dev" }}
+    {{- if not (or $isRetry $isUnenforcedRetry) }}
       {{- $copy := deepCopy $webhook }}
       {{- $_ = set $copy "name" (replace ".plimsoll.dev" "-unenforced.plimsoll.dev" $webhook.name) }}
       {{- $_ = set $copy "failurePolicy" "Ignore" }}
       {{- include "plimsoll.selectNamespaces" (list $copy "NotIn" $.Values.enforceLabel) }}
       {{- $webhooks = append $webhooks $copy }}
     {{- end }}
-    {{- include "plimsoll.selectNamespaces" (list $webhook "In" $.Values.enforceLabel) }}
+    {{- include "plimsoll.selectNamespaces" (list $webhook (ternary "NotIn" "In" $isUnenforcedRetry) $.Values.enforceLabel) }}
   {{- end }}
 {{- end }}
 {{- /* What AKS has added stays: a server-side apply that removed it would conflict. */}}

@@ -17,7 +17,7 @@ kind: PodDisruptionBudget
 metadata:
   {{- include "plimsoll.metadata" (list . "plimsoll" "") | nindent 2 }}
 spec:
-  # Only under enforce does a request need a replica.
+  # Where nothing is enforced, hardly a request needs a replica.
   maxUnavailable: {{ include "plimsoll.enforces" . | empty | ternary "100%" 1 }}
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
