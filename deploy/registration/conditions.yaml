@@ -5,9 +5,10 @@
 # a container, `a` an argument, `e` a variable, and `length` the number of characters in all arguments.
 #
 # A condition may cost 1,000,000 units. Above that the API server refuses the object, or skips a webhook that fails open. So a
-# search first bounds the totals over all containers, and sends a larger object to Plimsoll: 2,000 arguments, ports and variables at
-# about 100 units each, and 2,000,000 characters of arguments. The longer these are, the coarser the search: patterns (7 units a
-# character) up to 32,768 characters, seven `contains` (0.1 each) up to 700,000, and then three.
+# search first bounds the totals over all containers, and sends a larger object to Plimsoll, by a webhook that fails open
+# unless `shows-a-server` holds. The bounds are 2,000 arguments, ports and variables at about 100 units each, and 2,000,000
+# characters of arguments. The longer these are, the coarser the search: patterns (7 units a character) up to 32,768 characters, seven
+# `contains` (0.1 each) up to 700,000, and then three.
 #
 # The API server evaluates every condition of a webhook, even after one is false. So the built-in workloads have their long tests in
 # one expression, behind `guard`.
@@ -113,16 +114,16 @@ mentions-redis-beyond-clients:
     $image-names-redis || $has-redis-port || ($arguments).exists(a, $argument-starts-server) || $has-server-variable))))
 shows-a-server:
   about: >-
-    Plimsoll has patched the workload before, a running container shows a server, or the workload is too large to search. A word in a
-    label, or in a name such as redis-sync, is no reason to refuse a workload.
+    Plimsoll has patched the workload before, or a running container shows a server. A word in a label, or in a name such as redis-sync,
+    is no reason to refuse a workload. Nor is its size: what is too large to search shows nothing.
   cel: >-
     (oldObject != null && $had-mark) ||
-    [$pod.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init, size($containers) + size(init) > 64 ||
-    [$containers + init.filter(c, $is-sidecar)].exists(running,
-    running.map(c, [$nullable-arguments, c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 ||
-    running.map(c, $nullable-argument-length).sum() > 32768 ||
-    running.exists(c, $has-server-name || $has-server-image || $has-nullable-redis-port || $has-server-argument ||
-    (c.?env.orValue(null) != null && $env-configures-server))))
+    [$pod.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init, size($containers) + size(init) <= 500 &&
+    [$containers + init.filter(c, $is-sidecar)].exists(running, running.exists(c, $has-server-name || $has-server-image) || (
+    size(running) <= 64 &&
+    running.map(c, [$nullable-arguments, c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 &&
+    (running.exists(c, $has-nullable-redis-port) || (running.map(c, $nullable-argument-length).sum() <= 32768 &&
+    running.exists(c, $has-server-argument || (c.?env.orValue(null) != null && $env-configures-server)))))))
 workload-fails-closed:
   about: The request may start a Redis server.
   cel: $guard && $mentions-redis-beyond-clients && $changes-spec-or-mark && $shows-a-server
@@ -216,10 +217,10 @@ image-names-redis:
   about: The image mentions Redis.
   cel: c.?image.orValue('').matches('$servers')
 has-server-image:
-  about: The image is named as servers are, unlike redis-sync, or its name is too long to search.
+  about: The image is named as servers are, unlike redis-sync.
   cel: >-
-    [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-    '($servers)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))')))
+    [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+    '($servers)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))
 has-client-image:
   about: The image is that of an exporter, a proxy or a known tool.
   cel: >-

@@ -17,6 +17,7 @@
 //! | `decide`, `answer`, `resolve` | turn a review into its verdict; [`Resolution`] runs the rounds of look-ups |
 //! | `failed_lookups` | answers `try again` to a create that depends on a failed look-up |
 //! | `planned` | expands plans before a review, and stores owned values as a plan after a mutation |
+//! | `signs` | whether an object that is too large to review shows a server |
 //! | `simulate` | calls both webhooks for one object, as the API server does |
 //! | `judge/` | findings for manifests and stored objects, outside an admission request: [`judge()`] |
 
@@ -42,6 +43,7 @@ mod request;
 mod resize;
 mod resolve;
 mod resource;
+mod signs;
 mod simulate;
 #[cfg(test)]
 pub(crate) mod testing;
@@ -84,6 +86,7 @@ pub(crate) use self::request::related::is_externally_reachable_service;
 pub(crate) use self::request::sender::Sender;
 #[doc(hidden)]
 pub use self::resolve::{Resolution, Step, WorkloadCache};
+pub(crate) use self::signs::has_sign_of_redis;
 pub(crate) use self::simulate::{
     Outcome, Simulation, simulate_admission, with_adopt_annotation, without_recorded_limits,
 };

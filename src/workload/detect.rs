@@ -133,6 +133,14 @@ pub(crate) fn is_exporter_proxy_or_tool_image(image: &str) -> bool {
         || NON_SERVER_IMAGES.contains(&name)
 }
 
+/// Returns true if a container's name or its image alone suggests a server.
+pub(crate) fn is_named_like_server(name: &str, image: &str) -> bool {
+    image.contains("dragonflydb/dragonfly")
+        || flavours::default_role_of_image(image).is_some()
+        || name_suggests_only_a_redis_server(image_name(image))
+        || (name_suggests_only_a_redis_server(name) && !is_exporter_proxy_or_tool_image(image))
+}
+
 fn find_role_from_image_and_program(container: &Value, process: &ContainerProcess) -> Role {
     let image = text_at(container, "/image");
     let name = image_name(image);
@@ -254,7 +262,7 @@ fn guess_role_if_script_shows_no_server_start(image: &str, container: &Value, pr
 
 /// Returns true if a command of the script runs a server program. A mere mention, as in a client's arguments, does not
 /// count.
-fn script_runs_server_or_sentinel(script: &str) -> bool {
+pub(crate) fn script_runs_server_or_sentinel(script: &str) -> bool {
     script_runs_program(script, is_server_or_sentinel_program_name)
 }
 

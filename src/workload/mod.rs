@@ -71,6 +71,7 @@ pub(crate) use self::config::OptionAppendTarget;
 pub(crate) use self::config::load::ExecutionPathConfig;
 pub(crate) use self::config::{ConfigProblem, Persistence};
 pub(crate) use self::delivery_kinds::{Delivery, Overlay};
+pub(crate) use self::detect::{is_named_like_server, script_runs_server_or_sentinel};
 pub(crate) use self::dragonfly_flags::DragonflyFlags;
 pub(crate) use self::external_settings::ExternalSetting;
 #[doc(hidden)]

@@ -7,7 +7,7 @@ use super::policy_review::is_for_policy_or_exception;
 use crate::admission::decode::outline::{is_pod_template_unchanged, is_update_during_deletion};
 use crate::admission::envelope::{self, AdmissionRequest};
 use crate::admission::limits::memory::MemoryBudget;
-use crate::engine::{Hook, Verdict};
+use crate::engine::{Hook, Verdict, has_sign_of_redis};
 use crate::kubernetes::estimate_parsed_json_bytes;
 use crate::policy::{OnBudget, OnError, Policies};
 
@@ -35,14 +35,15 @@ pub(crate) fn estimate_review_memory(request: &AdmissionRequest<'_>) -> usize {
 
 impl UncheckedRequest<'_> {
     /// Serializes the response for a request without a verdict. The mutating webhook always allows such a request,
-    /// because the validating webhook runs afterwards and can still deny it.
+    /// because the validating webhook runs afterwards and can still deny it. An object without a sign of Redis is
+    /// never denied.
     pub(crate) fn serialize_fallback_response(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
         let uid = &self.request.uid;
         let is_denied = match error {
             NoVerdict::OverBudget(_) => self.should_deny_request_over_budget(),
             _ => self.policies.on_error(&self.request.namespace) == OnError::Deny,
         };
-        if self.hook == Hook::Mutate || !is_denied {
+        if self.hook == Hook::Mutate || !is_denied || !self.shows_redis() {
             let warnings = vec![format!("{error}: it was not checked")];
             return envelope::write_verdict(uid, &Verdict { warnings, ..Verdict::default() });
         }
@@ -67,6 +68,11 @@ impl UncheckedRequest<'_> {
             && self.fits_memory_budget(self.request.old_object)
             && !is_update_during_deletion(self.request)
             && !(is_pod_template_unchanged(self.request) && self.fits_memory_budget(self.request.object))
+    }
+
+    fn shows_redis(&self) -> bool {
+        let kind = &self.request.kind;
+        self.request.object.is_some_and(|object| has_sign_of_redis(&kind.group, &kind.kind, object))
     }
 
     fn fits_memory_budget(&self, object: Option<&RawValue>) -> bool {
@@ -96,11 +102,12 @@ mod tests {
             .clone()
     }
 
-    /// Returns the AdmissionReview of an update from `old` to `object`.
+    /// Returns the AdmissionReview of an update from `old` to `object`. Its kind is a sign of Redis.
     fn update_body(object: &str, old: &str) -> String {
         let head =
             r#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":"u-1","namespace":"shop""#;
-        format!(r#"{head},"operation":"UPDATE","object":{object},"oldObject":{old}}}}}"#)
+        let kind = r#"{"group":"valkey.io","version":"v1alpha1","kind":"ValkeyCluster"}"#;
+        format!(r#"{head},"kind":{kind},"operation":"UPDATE","object":{object},"oldObject":{old}}}}}"#)
     }
 
     #[test]

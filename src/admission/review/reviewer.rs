@@ -230,7 +230,8 @@ mod tests {
     #[tokio::test]
     async fn denies_an_object_over_the_memory_budget_without_parsing_it() {
         let reviewer = reviewer_with_policy("{onBudget: deny}");
-        let huge = format!(r#"{{"kind":"redis","spec":{{"template":[{}0]}}}}"#, "0,".repeat(1_000_000));
+        let template = r#"{"spec":{"containers":[{"image":"redis"}]}}"#;
+        let huge = format!(r#"{{"spec":{{"template":{template},"padding":[{}0]}}}}"#, "0,".repeat(1_000_000));
         let body = format!(
             r#"{{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{{"uid":"u-1","operation":"CREATE","object":{huge}}}}}"#
         );

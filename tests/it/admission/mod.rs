@@ -19,6 +19,7 @@ mod hardened;
 mod hostile;
 mod images;
 mod kinds;
+mod large_objects;
 mod listening;
 mod lives;
 mod looked_up;

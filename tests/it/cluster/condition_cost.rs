@@ -35,10 +35,15 @@ fn match_conditions_stay_within_the_cost_limit_for_large_non_redis_workloads() {
     // Beyond the bounds the API server asks Plimsoll, which admits a stranger.
     create(&stranger(1, (2001, "", 1), 0)).done();
     webhook.kill();
-    for object in
-        [stranger(6, (100, NEAR_MISS, 1000), 0), stranger(64, (0, "", 0), 250), stranger(64, (100, "sentinel", 100), 0)]
-    {
-        let ran = create(&object);
+    // Size alone fails open, as for a body that is over the webhook's limit. A server's name still fails closed.
+    for object in [
+        stranger(6, (100, NEAR_MISS, 1000), 0),
+        stranger(64, (0, "", 0), 250),
+        stranger(64, (100, "sentinel", 100), 0),
+        stranger(500, (0, "", 0), 0),
+    ] {
+        create(&object).done();
+        let ran = create(&object.replace(&format!("c{:062}", 5), "redis"));
         assert!(ran.stderr.contains("failed calling webhook"), "{}", ran.stderr);
     }
     // The search succeeds only at the last container, and the signs of a server are then looked for in the same expression.

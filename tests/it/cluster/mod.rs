@@ -25,6 +25,7 @@ mod impact;
 mod index;
 mod kinds;
 mod kubeconfigs;
+mod large_objects;
 mod lookups;
 mod low_requests;
 pub(crate) mod manifests;

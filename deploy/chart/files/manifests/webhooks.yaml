@@ -128,19 +128,19 @@ webhooks:
           request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) && ((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))))))
       - name: not-argo-diff
         expression: >-
           !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
@@ -265,19 +265,19 @@ webhooks:
           request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) || !((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))))))
   # Patches custom workloads that may start a server.
   - name: custom-workloads.mutate.plimsoll.dev
     clientConfig:
@@ -340,19 +340,19 @@ webhooks:
         expression: >-
           (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))))
   # Patches operators' resources where no server would start.
   - name: resources.mutate-open.plimsoll.dev
     clientConfig:
@@ -645,19 +645,19 @@ webhooks:
           request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) && ((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))))))
       - name: not-argo-diff
         expression: >-
           !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
@@ -727,19 +727,19 @@ webhooks:
           request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) || !((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))))))
       - name: not-argo-diff
         expression: >-
           !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
@@ -804,19 +804,19 @@ webhooks:
         expression: >-
           (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))))
   # Judges the other custom workloads that mention Redis.
   - name: custom-workloads.validate-open.plimsoll.dev
     clientConfig:
@@ -876,19 +876,19 @@ webhooks:
           request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) || !((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))))))
   # Judges the controllers that somebody applies, and that may start a server.
   - name: controllers.validate.plimsoll.dev
     clientConfig:
@@ -962,19 +962,19 @@ webhooks:
           request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) && ((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))))))
       - name: not-argo-diff
         expression: >-
           !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
@@ -1053,19 +1053,19 @@ webhooks:
           request.userInfo.?username.orValue('').matches('^system:serviceaccount:(velero|openshift-adp):velero')) || !((oldObject != null &&
           'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
-          size(object.spec.template.spec.containers) + size(init) > 64 || [object.spec.template.spec.containers + init.filter(c,
-          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.map(c, [c.?command.orValue(null), c.?args.orValue(null),
-          c.?ports.orValue(null), c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() > 2000 || running.map(c,
-          [c.?command.orValue(null), c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 :
-          size(string(a))).sum()).sum()).sum() > 32768 || running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel',
-          'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
-          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || [c.?command.orValue(null),
-          c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          size(object.spec.template.spec.containers) + size(init) <= 500 && [object.spec.template.spec.containers + init.filter(c,
+          c.?restartPolicy.orValue('') == 'Always')].exists(running, running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb',
+          'sentinel', 'redis-server', 'redis-master'] || [c.?image.orValue(null)].exists(t, t != null && size(t) <= 256 && t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) || (
+          size(running) <= 64 && running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null),
+          c.?env.orValue(null)].map(l, l == null ? 0 : size(l)).sum()).sum() <= 2000 && (running.exists(c, c.?ports.orValue(null) != null &&
+          c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) || (running.map(c, [c.?command.orValue(null),
+          c.?args.orValue(null)].map(l, l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() <= 32768 &&
+          running.exists(c, [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
           string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') || (has(c.volumeMounts) &&
           string(a).contains('.sh'))))) || (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))))))
       - name: not-argo-diff
         expression: >-
           !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
