@@ -1,5 +1,5 @@
 # For a first installation: the values and findings of resilient, with few refusals. It refuses only a server that can't work,
-# a new one that it can't bound, and a governing Service with a cluster IP where Pods' names are used.
+# a new one that it can't bound, an update that loses its data, and a governing Service with a cluster IP where Pods' names are used.
 apiVersion: plimsoll.dev/v1alpha1
 kind: RedisPolicy
 metadata:

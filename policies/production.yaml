@@ -63,6 +63,7 @@ spec:
     empty-master-wipes-replicas: deny
     persistence-off: warn
     data-on-memory-volume: deny
+    aof-enabled-over-rdb: deny
     snapshot-not-kept: off
     queue-not-durable: {action: warn, severities: {high: deny}}
     file-missing: deny

@@ -16,7 +16,7 @@ use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
 use crate::report::{DataOutcome, RedisChange};
 use crate::rules::{
-    FIRST_BOUND_RULE, RESTART_RULE, Transition, WorkloadBeforeChange, find_volume_shared_during_rollout,
+    AOF_RULE, FIRST_BOUND_RULE, RESTART_RULE, Transition, WorkloadBeforeChange, find_volume_shared_during_rollout,
     has_dormant_eviction_policy,
 };
 
@@ -33,9 +33,13 @@ pub(crate) struct JudgedEdit {
 }
 
 impl JudgedEdit {
-    /// Returns the value of the ignore annotation that accepts the harms which need consent, and no others.
+    /// Returns the value of the ignore annotation that accepts the harms which need consent or a step that files
+    /// can't show, and no others.
     pub(crate) fn find_accepting_annotation(&self, edited: &ManifestWorkload) -> Option<String> {
-        let harms = self.harms.iter().filter(|harm| harm.needs_consent && harm.suppressed_by.is_none());
+        let harms = self
+            .harms
+            .iter()
+            .filter(|harm| (harm.needs_consent || harm.finding.rule == *AOF_RULE) && harm.suppressed_by.is_none());
         let rule_ids: Vec<&str> = harms.map(|harm| harm.finding.rule.as_str()).collect();
         extend_ignore_annotation(edited.written_object(), &rule_ids)
     }

@@ -12,7 +12,7 @@ use crate::change::RandomFieldDetector;
 use crate::engine::{extend_ignore_annotation, set_ignore_annotation};
 use crate::manifests::{DocumentId, ManifestSet};
 use crate::policy::Policies;
-use crate::rules::IGNORE;
+use crate::rules::{AOF_RULE, AOF_WRITTEN, IGNORE};
 
 impl FixSelection {
     /// Returns true if the user has named the servers, and has sized them or taken the printed steps.
@@ -71,6 +71,11 @@ impl AppliedFileFix {
             "so that this passes `check --before`, annotate the workload or its release with `{IGNORE}: {value}` and a \
              `{IGNORE}-reason`, or add an `[[ignore]]` to plimsoll.toml. Remove that after the deploy"
         ));
+        if value.split(", ").any(|rule| rule == AOF_RULE) {
+            self.add_note(format!(
+                "before you deploy, set `{AOF_WRITTEN}` on the running workload, as the page of {AOF_RULE} shows"
+            ));
+        }
     }
 
     fn add_note(&mut self, note: String) {

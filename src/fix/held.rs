@@ -12,7 +12,7 @@ use super::selection::format_workload_argument;
 use super::server::{Ambiguity, AmbiguousServers, DeployedServer, Instance, list_instances};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::report::Page;
-use crate::rules::Precaution;
+use crate::rules::{AOF_RULE, Precaution};
 
 /// The command line of a run, from which the commands that go on are built.
 #[derive(Default)]
@@ -106,6 +106,10 @@ impl HeldServer<'_> {
     /// Lists the steps before the server's command, apart from the measurement if that `is_printed` with its size.
     fn list_steps(&self, is_printed: bool) -> Vec<String> {
         let mut taken = Vec::from_iter(is_printed.then_some(Precaution::CheckUsedMemory));
+        // The step of this harm includes the precaution, and goes on to the confirmation that the webhook needs.
+        if self.run.is_some_and(|run| run.dangers.iter().any(is_aof_switch)) {
+            taken.push(Precaution::TurnOnAof);
+        }
         let mut steps = Vec::new();
         for finding in self.findings.iter().filter(|finding| finding.has_manual_step) {
             let mut instructions = Vec::new();
@@ -125,7 +129,7 @@ impl HeldServer<'_> {
         if let Some(run) = self.run {
             dangers.extend(run.dangers.iter().filter(|danger| match danger {
                 // The precautions of advice are the steps for the harm that it does.
-                Danger::Harm { .. } => !has_advice,
+                Danger::Harm { .. } => !has_advice || is_aof_switch(danger),
                 Danger::NewFinding(id) => !run.writes_rule(&id.rule),
                 _ => danger.can_be_written_after_manual_step(),
             }));
@@ -168,6 +172,10 @@ impl HeldServer<'_> {
         }
         Ok(())
     }
+}
+
+fn is_aof_switch(danger: &Danger) -> bool {
+    matches!(danger, Danger::Harm { id, .. } if id.rule == AOF_RULE)
 }
 
 fn write_measurements(page: &mut Page<'_>, check: Option<&MemoryUsageCheck>, instances: &[Instance]) -> io::Result<()> {

@@ -3,14 +3,12 @@
 
 use std::io;
 
-use crate::kubernetes::{Quantity, array_at, quote_for_shell, text_at, to_printable_line};
+use crate::kubernetes::{Quantity, quote_for_shell, to_printable_line};
 use crate::manifests::ManifestWorkload;
 use crate::report::Page;
 use crate::rules::maxmemory::size;
-use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, Tristate, find_evicting_maxmemory_policy};
+use crate::rules::{Context, Derivation, Door, ExecPassword, Lifecycle, Scene, find_evicting_maxmemory_policy};
 use crate::workload::{Container, Topology};
-
-const DEFAULT_PORT: u16 = 6379;
 
 /// An upper bound that an edit puts on the data size of a server. Amounts are in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -149,42 +147,17 @@ fn format_exec_arguments(workload: &ManifestWorkload, server: &Container, is_nam
     }
     let context = Context::new(Door::Files, Lifecycle::MayHoldData, Derivation::default());
     let scene = Scene::new(&context, &workload.workload, workload.object(), workload.inventory());
-    let auth = scene.ports_and_auth(server);
-    let program = ["valkey", "keydb"].into_iter().find(|product| server.image.contains(product)).unwrap_or("redis");
-    let client = match auth.port.number()? {
-        DEFAULT_PORT => format!("{program}-cli"),
-        port => format!("{program}-cli -p {port}"),
-    };
-    let has_cli_password =
-        array_at(scene.container_json(server), "/env").iter().any(|entry| entry["name"] == "REDISCLI_AUTH");
-    let (flags, query) = match (auth.password, find_password_shell_expression(&scene, server)) {
-        _ if has_cli_password => ("", format!("{client} info memory")),
-        (Tristate::No, _) | (Tristate::Unknown, None) => ("", format!("{client} info memory")),
-        (_, Some(password)) => ("", format!("sh -c 'REDISCLI_AUTH=\"{password}\" {client} info memory'")),
-        (Tristate::Yes, None) => (" -it", format!("{client} --askpass info memory")),
+    let (client, password) = scene.find_exec_client(server)?;
+    let (flags, query) = match password {
+        ExecPassword::NotNeeded => ("", format!("{client} info memory")),
+        ExecPassword::Expression(password) => {
+            ("", format!("sh -c 'REDISCLI_AUTH=\"{password}\" {client} info memory'"))
+        }
+        ExecPassword::Typed => (" -it", format!("{client} --askpass info memory")),
     };
     let name = if is_name_guessed { "NAME" } else { &object.name };
     let target = if is_one_server { format!("{}/{name}", object.kind.to_lowercase()) } else { "POD".to_owned() };
     Some(format!("exec{flags} {} -c {} -- {query}", quote_for_shell(&target), quote_for_shell(&server.name)))
-}
-
-/// Returns a shell expression for the server's password; `None` unless exactly one environment variable may provide it.
-fn find_password_shell_expression(scene: &Scene, server: &Container) -> Option<String> {
-    let mut expressions = Vec::new();
-    for entry in array_at(scene.container_json(server), "/env") {
-        let name = text_at(entry, "/name");
-        let upper = name.to_ascii_uppercase();
-        let is_for_others = ["SENTINEL", "MASTER", "PRIMARY", "ALLOW_EMPTY"].iter().any(|word| upper.contains(word));
-        if is_for_others || !name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_') {
-            continue;
-        }
-        if upper.ends_with("PASSWORD_FILE") {
-            expressions.push(format!("$(cat \"${name}\")"));
-        } else if ["PASSWORD", "PASS", "AUTH"].iter().any(|end| upper.ends_with(end)) {
-            expressions.push(format!("${name}"));
-        }
-    }
-    if expressions.len() == 1 { expressions.pop() } else { None }
 }
 
 #[cfg(test)]

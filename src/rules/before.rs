@@ -13,7 +13,9 @@ use crate::workload::Workload;
 pub(crate) struct WorkloadBeforeChange<'a> {
     pub(crate) workload: &'a Workload,
     pub(crate) object: &'a Value,
-    /// The other objects before the change. An admission request changes none of them.
+    /// The stored custom resource if an operator makes the workload from one, and otherwise `object`.
+    pub(crate) resource: &'a Value,
+    /// The other objects before the change. The update of a workload changes none of them.
     pub(crate) inventory: &'a dyn Inventory,
     /// True if the change removes the workload. The scene then has the old workload, with the new inventory.
     pub(crate) is_removed: bool,
@@ -47,6 +49,14 @@ pub(crate) enum ChangeHarm {
 
 impl<'a> WorkloadBeforeChange<'a> {
     pub(crate) fn new(workload: &'a Workload, object: &'a Value, inventory: &'a dyn Inventory) -> Self {
-        Self { workload, object, inventory, is_removed: false, other_releases: None, transition: None }
+        Self {
+            workload,
+            object,
+            resource: object,
+            inventory,
+            is_removed: false,
+            other_releases: None,
+            transition: None,
+        }
     }
 }

@@ -10,6 +10,8 @@ pub(crate) const IGNORE: &str = "plimsoll.dev/ignore";
 pub(crate) const RESTART_RULE: &str = "data-left-behind";
 /// The rule that reports the first limit of a declared queue or store, and a first maxmemory that makes it evict.
 pub(crate) const FIRST_BOUND_RULE: &str = "memory-limit-below-data";
+/// The rule that reports turning the append-only file on. The webhook takes another annotation for it.
+pub(crate) const AOF_RULE: &str = "aof-enabled-over-rdb";
 
 /// Returns true if the server has an eviction policy that its first maxmemory would put into effect.
 pub(crate) fn has_dormant_eviction_policy(server: &Container) -> bool {

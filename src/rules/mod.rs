@@ -81,7 +81,7 @@ pub(crate) use self::chart_fix::{ChartFix, HelmAdvice};
 pub(crate) use self::chart_values::ChartKeys;
 pub(crate) use self::configured::ConfiguredRule;
 pub(crate) use self::consent::{
-    FIRST_BOUND_RULE, IGNORE, RESTART_RULE, advise_annotation, has_dormant_eviction_policy,
+    AOF_RULE, FIRST_BOUND_RULE, IGNORE, RESTART_RULE, advise_annotation, has_dormant_eviction_policy,
 };
 pub(crate) use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub(crate) use self::cost::{FixSideEffect, MAXMEMORY_POLICY};
@@ -131,9 +131,9 @@ pub(crate) use self::resource_fix::ResourceFix;
 pub(crate) use self::rule_id::RuleId;
 pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{
-    BusProtectionCause, ClientEndpoint, DataCompatibility, DurableVolume, MemoryAutoscaler, Port, PredictedDataOutcome,
-    Scene, ServerChange, StartVariant, Tristate, find_evicting_maxmemory_policy, find_volume_shared_during_rollout,
-    may_expose_workload_externally, new_release_refuses_old_rdb_format,
+    AOF_WRITTEN, BusProtectionCause, ClientEndpoint, DataCompatibility, DurableVolume, ExecPassword, MemoryAutoscaler,
+    Port, PredictedDataOutcome, Scene, ServerChange, StartVariant, Tristate, find_evicting_maxmemory_policy,
+    find_volume_shared_during_rollout, may_expose_workload_externally, new_release_refuses_old_rdb_format,
 };
 pub(crate) use self::step::AdviceStep;
 pub(crate) use self::step_edits::SuggestionTarget;

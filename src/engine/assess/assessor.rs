@@ -67,8 +67,8 @@ pub(crate) enum ComparisonBase<'a> {
     Nothing,
     /// The stored object, which a request updates.
     Stored,
-    /// The workload in an earlier version of the manifest files.
-    Files(WorkloadBeforeChange<'a>),
+    /// The workload in an earlier version of the manifest files, or with the stored version of a ConfigMap.
+    Given(WorkloadBeforeChange<'a>),
 }
 
 /// The model of a Pod or revision that remains after its workload was deleted.
@@ -166,14 +166,12 @@ impl<'p, 'a> Assessor<'p, 'a> {
     pub(super) fn find_component_before_change(&self, component: &ComponentModel) -> Option<WorkloadBeforeChange<'a>> {
         match self.comparison_base {
             ComparisonBase::Nothing => None,
-            ComparisonBase::Files(before) => Some(before),
+            ComparisonBase::Given(before) => Some(before),
             ComparisonBase::Stored => {
                 let old = find_component(self.old_components, component.name())?;
-                Some(WorkloadBeforeChange::new(
-                    &old.model,
-                    old.object(self.prior_object()?),
-                    self.surroundings.inventory,
-                ))
+                let resource = self.prior_object()?;
+                let before = WorkloadBeforeChange::new(&old.model, old.object(resource), self.surroundings.inventory);
+                Some(WorkloadBeforeChange { resource, ..before })
             }
         }
     }
@@ -217,7 +215,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             }
         };
         let old = match self.comparison_base {
-            ComparisonBase::Files(before) if !before.is_removed => Some(before.workload),
+            ComparisonBase::Given(before) if !before.is_removed => Some(before.workload),
             _ => find_component(self.old_components, component.name()).map(|old| &*old.model),
         };
         Context::new(

@@ -11,8 +11,8 @@ use crate::kubernetes::{Place, text_at};
 use crate::policy::{Action, CustomRuleInput, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
-    Door, Edit, Harm, Identity, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation, ViolationMessage,
-    ViolationRemark,
+    Door, Edit, Harm, Identity, Scene, SettingGroup, Severity, Strongest, UNKNOWN_FACT, Urgency, Violation,
+    ViolationMessage, ViolationRemark,
 };
 use crate::workload::{Container, FactName, Needs, Workload};
 
@@ -37,6 +37,8 @@ pub(crate) enum Scope<'a> {
     FailedStart,
     /// The rules that compare the manifests before and after a change.
     Changes,
+    /// The rules that compare a workload before and after a change, and may deny the update of its ConfigMap.
+    ConfigMapUpdate,
 }
 
 impl Scope<'_> {
@@ -52,6 +54,7 @@ impl Scope<'_> {
             Self::Staged => rule.stage.is_some(),
             Self::Denying => setting.denies_findings_of_some_severity(),
             Self::FailedStart => setting.info.harm == Some(Harm::FailedStart) && setting.info.finds_more_in_files(),
+            Self::ConfigMapUpdate => rule.change_harm.is_some() && rule.at_config_map == Strongest::Deny,
             Self::Patching => {
                 rule.reported_with.is_some()
                     || setting.actions_match_for_any_severity(|response| response.action == Action::Mutate)

@@ -32,7 +32,7 @@ pub(crate) fn judge_manifest_change(
         door: Door::Files,
         scope: Scope::Changes,
         lifecycle: Lifecycle::MayHoldData,
-        comparison_base: ComparisonBase::Files(before),
+        comparison_base: ComparisonBase::Given(before),
         ..Assessor::new(policies, Surroundings::from(inventory))
     };
     let is_update = !before.is_removed && before.workload.object == changed.workload.object;

@@ -14,11 +14,12 @@ use crate::operators::{ResourceOperator, find_operator_of_resource};
 use crate::patch::resource::{exclude_annotation_from_pod_templates, read_annotation_if_copied_to_pods};
 use crate::policy::Mode;
 use crate::purpose::PURPOSE;
-use crate::rules::{ADOPT, IGNORE, MEASURED_ANNOTATION};
+use crate::rules::{ADOPT, AOF_WRITTEN, IGNORE, MEASURED_ANNOTATION};
 
 /// Plimsoll's annotations that take effect without a Pod restart. The opt-out annotation is not among them, because a
 /// server loses the values that the operator has sent to it only when it restarts.
-const ANNOTATIONS_NEEDING_NO_RESTART: [&str; 5] = [PURPOSE, IGNORE, IGNORE_REASON, ADOPT, MEASURED_ANNOTATION];
+const ANNOTATIONS_NEEDING_NO_RESTART: [&str; 6] =
+    [PURPOSE, IGNORE, IGNORE_REASON, ADOPT, MEASURED_ANNOTATION, AOF_WRITTEN];
 
 impl Assessor<'_, '_> {
     /// Returns true if the resource has not opted out, and its policy is in `enforce` mode.

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::bad_config_map::is_in_reviewed_config_map;
 use super::ratchet::RequestFindings;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::Assessor;
+use crate::engine::assess::assessor::{Assessor, ComparisonBase};
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
 use crate::engine::mutate::denied_maxmemory::{find_excessive_external_maxmemory, is_denied_by_policy};
@@ -22,7 +22,7 @@ use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, scalar_to_string};
 use crate::patch::{Key, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Door, Fix, Lifecycle};
+use crate::rules::{Door, Fix, Lifecycle, WorkloadBeforeChange};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the findings on the workloads that use a ConfigMap, Service or claim, before and after the request.
@@ -81,16 +81,36 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
             Assessor { surroundings: before, ..assessor }.assess(Resource { object, components: &prior_components });
         findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         if review.kind == RequestKind::ConfigMap && workload.operator.is_none() {
-            // An edit of the ConfigMap may remove a file or a key that the Pods need to start.
-            let assessor = Assessor { door: Door::Files, scope: Scope::FailedStart, ..assessor };
-            add_or_replace(&mut findings.current, assessor.assess(resource));
-            let prior_assessments = Assessor { surroundings: before, ..assessor }
-                .assess(Resource { object, components: &prior_components });
-            findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
+            let prior = Resource { object, components: &prior_components };
+            add_findings_of_config_map_edit(review, &assessor, before, [prior, resource], &mut findings);
         }
     }
     add_findings_of_resources_behind_service(policies, review, before, review.surroundings.with(&after), &mut findings);
     findings
+}
+
+/// Adds the findings that only the edit of a ConfigMap shows. The resources are the workload before and after it.
+fn add_findings_of_config_map_edit<'a>(
+    review: &Review,
+    assessor: &Assessor<'a, '_>,
+    before: Surroundings,
+    [prior, resource]: [Resource; 2],
+    findings: &mut RequestFindings<'a>,
+) {
+    // The edit may remove a file or a key that the Pods need to start.
+    let start = Assessor { door: Door::Files, scope: Scope::FailedStart, ..*assessor };
+    add_or_replace(&mut findings.current, start.assess(resource));
+    let prior_assessments = Assessor { surroundings: before, ..start }.assess(prior);
+    findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
+    // A create doesn't show what the running servers have loaded.
+    if review.request.operation == Operation::Update
+        && let Some(old) = prior.components.first()
+    {
+        let comparison_base =
+            ComparisonBase::Given(WorkloadBeforeChange::new(&old.model, prior.object, before.inventory));
+        let update = Assessor { scope: Scope::ConfigMapUpdate, comparison_base, ..*assessor };
+        add_or_replace(&mut findings.current, update.assess(resource));
+    }
 }
 
 fn add_or_replace<'a>(assessments: &mut Vec<Assessment<'a>>, new: Vec<Assessment<'a>>) {

@@ -22,6 +22,8 @@ enum SnippetTarget {
     NewObject,
     /// The snippet is for a shell, a client or a Helm chart's values, and not for the workload's manifest.
     OutsideManifest,
+    /// The snippet has commands for the running workload, however that was deployed.
+    Cluster,
 }
 
 impl AdviceSnippet {
@@ -37,6 +39,10 @@ impl AdviceSnippet {
         Self { target: SnippetTarget::OutsideManifest, ..Self::new(heading.to_owned(), body) }
     }
 
+    pub(super) fn for_commands(heading: &str, commands: String) -> Self {
+        Self { target: SnippetTarget::Cluster, ..Self::new(heading.to_owned(), commands) }
+    }
+
     /// Returns a snippet with items to append to a container's lists, such as `env` or `args`.
     pub(super) fn appending_to_container_lists(scene: &Scene, container: &Container, fields: Value) -> Self {
         Self::new(format!("Add to the lists of {}", format_container_name(scene, container)), fields)
@@ -49,7 +55,7 @@ impl AdviceSnippet {
 }
 
 /// Replaces the snippets that edit manifests with one snippet of Helm values. If `edits` set no value, keeps only the
-/// snippets that create a new object, which can be added beside the release.
+/// snippets that create a new object, which can be added beside the release, and the commands.
 pub(crate) fn replace_manifest_snippets_with_helm_values(
     mut snippets: Vec<AdviceSnippet>,
     edits: Vec<HelmValueEdit>,
@@ -61,9 +67,9 @@ pub(crate) fn replace_manifest_snippets_with_helm_values(
         }
     }
     if values.is_null() {
-        snippets.retain(|snippet| snippet.target == SnippetTarget::NewObject);
+        snippets.retain(|snippet| matches!(snippet.target, SnippetTarget::NewObject | SnippetTarget::Cluster));
     } else {
-        snippets.retain(|snippet| snippet.target == SnippetTarget::OutsideManifest);
+        snippets.retain(|snippet| matches!(snippet.target, SnippetTarget::OutsideManifest | SnippetTarget::Cluster));
         snippets.push(AdviceSnippet::for_use_outside_manifest("Merge into the release's values", values));
     }
     snippets

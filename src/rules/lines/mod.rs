@@ -4,6 +4,7 @@
 //! A snippet is omitted if it would depend on a guess, such as an unknown port or a login with a TLS certificate.
 
 mod access;
+mod append_only;
 mod block;
 mod exporter;
 mod login;
@@ -13,6 +14,7 @@ mod replication;
 pub(super) use self::access::{
     build_client_password_snippet, build_network_policy_snippets, build_password_snippets, password_variable_reference,
 };
+pub(super) use self::append_only::{build_aof_snippets, format_aof_confirmation};
 pub(crate) use self::block::AdviceSnippet;
 pub(super) use self::block::replace_manifest_snippets_with_helm_values;
 pub(super) use self::exporter::{

@@ -1,7 +1,7 @@
 //! Reads the custom resource from which an operator makes the workload.
 
 use super::lists::Scene;
-use crate::kubernetes::Place;
+use crate::kubernetes::{ObjectRef, Place};
 use crate::operators::{NoteKind, OperatorFeature, find_operator_of_resource};
 use crate::rules::finding::{Fix, Identity, Severity};
 use crate::rules::violation::Violation;
@@ -10,6 +10,22 @@ impl Scene<'_> {
     /// Returns the kind of the resource that an operator makes the workload from.
     pub(crate) fn custom_resource_kind(&self) -> Option<&str> {
         self.component.map(|component| component.resource.kind.as_str()).or(self.workload().operator.as_deref())
+    }
+
+    /// Returns the name of the object that the user writes: the custom resource, or else the workload.
+    pub(crate) fn written_object_name(&self) -> &ObjectRef {
+        self.component.map_or(&self.workload().object, |component| &component.resource)
+    }
+
+    /// Returns true if an update takes the directive at `place` from a list that the operator sends with `CONFIG SET`.
+    pub(crate) fn is_sent_to_running_servers(&self, directive: &str, place: &Place) -> bool {
+        let (Some(component), Some(before)) = (self.component, self.before) else { return false };
+        let Some(operator) = find_operator_of_resource(&component.resource) else { return false };
+        let source = component.translate_place_to_resource(place);
+        operator.list_fields_for_directive(before.resource, &component.name, directive).iter().any(|field| {
+            field.is_applied_without_restart()
+                && field.directive_list_pointer().is_some_and(|list| source.at.is_within(&list))
+        })
     }
 
     /// Returns true if the custom resource leaves an optional feature of its operator, such as a claim, turned off.

@@ -1,6 +1,7 @@
 //! What the engine answers to admission requests, without an API server, and the server that carries the answers.
 
 mod adopted;
+mod append_only;
 mod autoscaled;
 mod bounded;
 mod bounds;

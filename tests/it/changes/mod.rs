@@ -1,6 +1,7 @@
 //! `check --before`: the effect of a change on each Redis, and the harms that fail the run.
 
 mod api_server;
+mod append_only;
 mod clients;
 mod consent;
 mod data;

@@ -7,12 +7,13 @@ use crate::support::operators::{copied_annotations, edited, resource};
 use crate::support::policy::policies_with_only;
 
 const RESTARTS: &str = "this update restarts the Pods now";
-const ANNOTATIONS: [(&str, &str); 5] = [
+const ANNOTATIONS: [(&str, &str); 6] = [
     ("purpose", "store"),
     ("ignore", "no-failover"),
     ("ignore-reason", "a test"),
     ("adopt", "true"),
     ("measured", "{}"),
+    ("aof-written", "1"),
 ];
 
 fn shop(spec: &str) -> Shop {
