@@ -3,6 +3,7 @@
 //!
 //! Each server is recorded in the annotation before it is changed, so an interrupted run can be repeated or undone.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
@@ -21,7 +22,7 @@ use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey};
 use crate::manifests::ProgressItem;
 use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
-use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Peak, SetMaxmemory};
 
 /// The time at which adopted servers get their maxmemory: at the next rollout, or now through `CONFIG SET`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,12 +40,26 @@ impl AdoptionPlan {
             0 => format!("Record the data of {}", format_count_with_noun(to_annotate.len(), "adopted workload")),
             new => format!("Annotate {}", format_count_with_noun(new, "workload")),
         };
-        match to_annotate.iter().map(|entry| entry.list_server_index_and_maxmemory_to_set_now(timing).len()).sum() {
+        let adoption = match to_annotate
+            .iter()
+            .map(|entry| entry.list_server_index_and_maxmemory_to_set_now(timing).len())
+            .sum()
+        {
             _ if to_annotate.is_empty() => None,
             0 => Some(first),
             servers => {
                 Some(format!("{first} and set maxmemory on {}", format_count_with_noun(servers, "running server")))
             }
+        };
+        let bounded = self.entries.iter().filter(|entry| {
+            !entry.should_write_adoption_annotations() && entry.has_peak_to_record(self.command.names_workload)
+        });
+        let bounded = bounded.count();
+        let peaks = format!("the peak of {}", format_count_with_noun(bounded, "workload"));
+        match adoption {
+            _ if bounded == 0 => adoption,
+            Some(adoption) => Some(format!("{adoption}, and record {peaks}")),
+            None => Some(format!("Record {peaks}")),
         }
     }
 
@@ -58,8 +73,9 @@ impl AdoptionPlan {
         reader: &ClusterReader,
         timing: ApplyTiming,
     ) -> Result<(), ReadError> {
-        let mut to_annotate: Vec<&mut WorkloadAdoptionPlan> =
-            self.entries.iter_mut().filter(|entry| entry.should_write_adoption_annotations()).collect();
+        let (is_named, time) = (self.command.names_workload, Timestamp::now());
+        let mut to_annotate: Vec<&mut WorkloadAdoptionPlan> = self.entries.iter_mut().collect();
+        to_annotate.retain(|entry| entry.should_write_adoption_annotations() || entry.has_peak_to_record(is_named));
         let confirmed: Vec<_> = to_annotate
             .iter()
             .map(|entry| (entry.decision.step.is_adoptable_or_adopted(), entry.decision.maxmemory_by_container.clone()))
@@ -92,7 +108,34 @@ impl AdoptionPlan {
             }
             stream::iter(changes).for_each_concurrent(MAX_CONCURRENT_QUERIES, |change| change).await;
         }
+        let mut bounded = group_by_stored_object(&mut self.entries);
+        // The components of a resource may share a container's name, so all of them are needed.
+        bounded
+            .retain(|group| group.iter().all(|entry| entry.failures.is_empty() && entry.has_peak_to_record(is_named)));
+        let work = stream::iter(bounded).for_each_concurrent(MAX_CONCURRENT_QUERIES, |mut group| async move {
+            record_peak(&mut group, annotator, time).await;
+        });
+        work.await;
         Ok(())
+    }
+}
+
+async fn record_peak(group: &mut [&mut WorkloadAdoptionPlan], annotator: &Annotator, time: Timestamp) {
+    let Some(first) = group.first() else { return };
+    let mut bytes = BTreeMap::new();
+    for entry in &*group {
+        entry.add_peaks_to(&mut bytes);
+    }
+    // An adoption keeps its own time, since its limits were not chosen again.
+    let mut measurement = first.subject.measurement.clone().unwrap_or_else(|| Measurement::new(time));
+    measurement.peak = Some(Peak::new(time, bytes));
+    let mut annotations = Map::new();
+    annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
+    let patch = build_annotation_patch(&first.subject.stored, annotations);
+    if try_patch(group, annotator, patch, "its peak was not recorded").await {
+        for entry in group.iter_mut().filter(|entry| entry.changes.is_empty()) {
+            entry.changes.push("recorded its peak".to_owned());
+        }
     }
 }
 
@@ -209,7 +252,12 @@ impl WorkloadAdoptionPlan {
             && self.subject.obstacle.is_none()
             && self.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured
             && self.servers.iter().all(|server| server.info.is_ok());
-        self.decision.step.is_adoptable_or_adopted() || is_outgrown || !self.decision.restored_run_ids.is_empty()
+        // A rollout has withheld the limit, and the data is above the maxmemory that it wrote. The new limit holds it.
+        let needs_new_limit = self.decision.is_full && self.subject.is_adopted && !self.subject.first_limits.is_empty();
+        self.decision.step.is_adoptable_or_adopted()
+            || is_outgrown
+            || needs_new_limit
+            || !self.decision.restored_run_ids.is_empty()
     }
 
     /// Lists the servers that need a `CONFIG SET`, as pairs of index and new maxmemory in bytes. Replicas come first.
@@ -233,8 +281,9 @@ impl WorkloadAdoptionPlan {
         for server in &self.servers {
             let Ok(sample) = &server.info else { continue };
             // A full server uses slightly more than its maxmemory. Recording that excess would make the next rollout
-            // withhold the maxmemory.
-            let data = if sample.maxmemory == 0 { sample.used_bytes } else { sample.used_bytes.min(sample.maxmemory) };
+            // withhold the maxmemory. Any more was loaded, and has to fit the limit.
+            let is_just_full = sample.used_bytes.saturating_sub(sample.maxmemory) <= sample.maxmemory / 10;
+            let data = if is_just_full { sample.used_bytes.min(sample.maxmemory) } else { sample.used_bytes };
             let largest = measurement.data.entry(server.container.clone()).or_default();
             *largest = data.max(*largest);
             measurement.set.extend(subject.find_record_that_adopt_set_current_maxmemory(server).cloned());

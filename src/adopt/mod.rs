@@ -12,6 +12,7 @@ mod first_limit;
 mod json;
 mod masters;
 mod notes;
+mod peak;
 mod plan;
 mod remaining;
 mod resize;

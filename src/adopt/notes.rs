@@ -85,7 +85,7 @@ pub(super) fn format_note_if_undo_leaves_maxmemory(
     entry: &WorkloadAdoptionPlan,
     adopt_command: &str,
 ) -> Option<String> {
-    if entry.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
+    if entry.subject.has_only_peak || entry.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
         return None;
     }
     if let Some(resource) = &entry.subject.resource {

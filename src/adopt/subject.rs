@@ -21,10 +21,11 @@ use crate::purpose::KnownPurpose;
 use crate::report::TemplateOwner;
 use crate::report::{RedisChange, ResizeCommand, StartStep};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory};
+use crate::rules::{self, ADOPT, Derivation, Measurement, Peak, SetMaxmemory};
 use crate::workload::{Container, Workload};
 
 /// A workload with Redis servers that `adopt` considers.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct AdoptionCandidate {
     pub(super) workload: Workload,
     /// The stored object: the workload itself, or the operator's custom resource that it comes from.
@@ -47,6 +48,8 @@ pub(super) struct AdoptionCandidate {
     pub(super) template_owner: Option<TemplateOwner>,
     pub(super) is_adopted: bool,
     pub(super) measurement: Option<Measurement>,
+    /// True if earlier runs have recorded a peak, and no adoption.
+    pub(super) has_only_peak: bool,
     /// The description of the fix for each container's missing maxmemory, by container name.
     pub(super) fixes: BTreeMap<String, String>,
     pub(super) rollout: RolloutPrediction,
@@ -78,6 +81,7 @@ impl AdoptionCandidate {
                 .filter(|value| !["true", ""].contains(value))
                 .map(|_| format!("its annotation {ADOPT} is not \"true\""))
         };
+        let measurement = Measurement::read_from_annotation(&stored);
         Self {
             exclusion,
             resource: workload.operator.as_ref().map(|kind| format!("its {kind}")),
@@ -87,7 +91,8 @@ impl AdoptionCandidate {
             start_step: None,
             template_owner: TemplateOwner::find(&workload, &stored),
             is_adopted: adopt == Some("true"),
-            measurement: Measurement::read_from_annotation(&stored),
+            has_only_peak: measurement.is_none() && Peak::read(&stored).is_some(),
+            measurement,
             fixes: BTreeMap::new(),
             rollout: RolloutPrediction::default(),
             masters: KnownMasters::default(),

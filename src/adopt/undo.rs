@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
+use jiff::Timestamp;
 use serde_json::{Map, Value};
 
 use super::apply::try_patch;
@@ -33,7 +34,7 @@ pub(super) struct IncompleteUndo {
 impl AdoptionPlan {
     /// Turns this into a plan for `--undo`, which contains only the workloads that `--apply` has changed.
     pub(crate) fn into_undo_plan(mut self) -> Self {
-        self.entries.retain(|entry| entry.subject.measurement.is_some());
+        self.entries.retain(|entry| entry.subject.measurement.is_some() || entry.subject.has_only_peak);
         Self { is_undo: true, ..self }
     }
 
@@ -79,7 +80,9 @@ impl AdoptionPlan {
 /// Undoes the adoption of the workloads that share one stored object.
 async fn undo_adoption(group: &mut [&mut WorkloadAdoptionPlan], survey: &ServerSurvey, annotator: &Annotator) {
     let Some(stored) = group.first().map(|entry| Arc::clone(&entry.subject.stored)) else { return };
-    let Some(mut measurement) = Measurement::read_from_annotation(&stored) else { return };
+    let mut measurement =
+        Measurement::read_from_annotation(&stored).unwrap_or_else(|| Measurement::new(Timestamp::now()));
+    measurement.peak = None;
     measurement.set.clear();
     measurement.earlier.clear();
     measurement.evicts.clear();

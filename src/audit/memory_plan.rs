@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::pods::{PodState, read_memory_limit_bytes};
+use super::pods::{PodState, RedisPodIndex, read_memory_limit_bytes};
 use crate::change::predict_restart;
-use crate::engine::{LateStart, find_overriding_maxmemory, takes_adopted_maxmemory};
+use crate::engine::{LateStart, MeasuredServer, find_overriding_maxmemory, takes_adopted_maxmemory};
+use crate::impact::WithPods;
 use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
-use crate::kubernetes::string_in_map;
+use crate::kubernetes::{Inventory, string_in_map};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
@@ -17,7 +18,7 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
     ADOPT, Context, Derivation, Door, Lifecycle, Measurement, OutageCause, Ratio, Scene, Tristate, has_no_maxmemory,
 };
-use crate::workload::Workload;
+use crate::workload::{Surroundings, Workload};
 
 pub(super) fn read_adoption_state(workload: &ManifestWorkload, pods: &[&PodState]) -> AdoptionState {
     let resource = workload.written_object();
@@ -125,6 +126,18 @@ pub(super) fn plan_memory(
         plan.more_memory = double_memory(workload, policy, measurement.as_ref());
     }
     plan
+}
+
+/// Returns the reason why the next rollout of an adopted workload would not add its recorded limit.
+pub(super) fn find_doubt(workload: &ManifestWorkload, pods: &RedisPodIndex, policies: &Policies) -> Option<String> {
+    let stored = workload.written_object();
+    let measurement = Measurement::read_if_adopted(stored)?;
+    let pods = pods.list_pods_awaiting_limit(workload);
+    let with_pods = WithPods { pods: &pods, inner: workload.inventory_without_operator_objects() };
+    let inventory: &dyn Inventory = &with_pods;
+    let surroundings = Surroundings::from(inventory).with_image_aliases(policies.image_aliases());
+    let servers = MeasuredServer::list(&measurement, &workload.workload, stored);
+    servers.iter().find_map(|server| server.find_doubt(surroundings, policies.now))
 }
 
 fn find_shortage(workload: &ManifestWorkload, policy: &Policy) -> Option<MemoryShortage> {

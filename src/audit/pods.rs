@@ -15,7 +15,8 @@ use crate::kubernetes::{
     Kind, ObjectRef, Quantity, array_at, find_controller_owner, has_redis_or_dragonfly_keyword, is_being_deleted, json,
     list_possible_owning_workloads, scalar_to_string, text_at,
 };
-use crate::manifests::ManifestSet;
+use crate::manifests::{ManifestSet, ManifestWorkload};
+use crate::rules::Measurement;
 
 /// The waiting reasons of a container that can't start until a user fixes the cause.
 const STUCK_WAITING_REASONS: [&str; 4] =
@@ -130,6 +131,20 @@ impl RedisPodIndex {
     pub(super) fn list_pods_of_workload(&self, workload: &ObjectRef) -> Vec<&PodState> {
         let indices = self.by_workload.get(workload).map(Vec::as_slice).unwrap_or_default();
         indices.iter().filter_map(|index| self.all.get(*index)).collect()
+    }
+
+    /// Lists the Pods that were kept whole, if the workload's next rollout may add the limit of an adoption.
+    pub(super) fn list_pods_awaiting_limit(&self, workload: &ManifestWorkload) -> Vec<Arc<Value>> {
+        let Some(measurement) = Measurement::read_if_adopted(workload.written_object()) else { return Vec::new() };
+        if measurement.limits.is_empty() {
+            return Vec::new();
+        }
+        // The components of a resource share their measurement, and only the first is simulated.
+        let mut pods = self.list_pods_of_workload(&workload.workload.object);
+        for set in &measurement.set {
+            pods.extend(self.list_pods_of_workload(&ObjectRef::new("v1", "Pod", &workload.name().namespace, &set.pod)));
+        }
+        pods.into_iter().filter_map(|pod| pod.object.clone()).collect()
     }
 
     /// Counts the Pods of a stored workload that were not made from its current template.

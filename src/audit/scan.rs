@@ -172,9 +172,24 @@ async fn list_pod_states_with_objects(
 fn parse_pod_state_with_object(kind: &Kind, item_json: &str) -> Option<PodState> {
     let mut pod = PodState::parse_pod_if_possibly_redis(kind, item_json)?;
     let mut state = PodState::from_pod(&pod)?;
+    let starts = list_container_starts(&pod);
     remove_unused_fields(&mut pod);
+    json_patch::merge(&mut pod, &serde_json::json!({"status": starts}));
     state.object = Some(Arc::new(json::compact(pod)));
     Some(state)
+}
+
+/// Returns the part of a Pod's status that shows whether a measurement still holds.
+fn list_container_starts(pod: &Value) -> Value {
+    let mut starts = serde_json::Map::new();
+    for list in ["containerStatuses", "initContainerStatuses"] {
+        let Some(statuses) = pod["status"][list].as_array() else { continue };
+        let statuses = statuses.iter().map(
+            |status| serde_json::json!({"name": status["name"], "state": {"running": status["state"]["running"]}}),
+        );
+        starts.insert(list.to_owned(), statuses.collect());
+    }
+    Value::Object(starts)
 }
 
 /// Lists the nodes and measures their memory against the Pods' `requests`; `None` if nodes or Pods can't be read.

@@ -43,6 +43,8 @@ pub(crate) struct Adopt {
     #[arg(short = 'l', long, value_name = "LABELS", default_value = "", hide_default_value = true)]
     selector: String,
     /// Mark the workloads whose data fits, so that their next rollout gives them a maxmemory. It restarts nothing.
+    ///
+    /// For a server that has a maxmemory, it records the peak, so that the webhook admits a lower limit which holds that.
     #[arg(long)]
     apply: bool,
     /// With --apply, also set maxmemory on the running servers.

@@ -115,7 +115,7 @@ fn print_notes_on_adoption(given: &GivenWorkload) -> Result<(), CliError> {
     }
     if !given.unmeasured.is_empty() {
         print_yaml_comment(&format!(
-            "{name}: its measurement is old, so these lines have no memory limit; run `plimsoll adopt --apply --now` first"
+            "{name}: its measurement is old or a Pod has restarted, so these lines have no memory limit; run `plimsoll adopt --apply --now` first"
         ))?;
     }
     Ok(())

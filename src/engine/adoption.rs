@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use json_patch::PatchOperation;
 use serde_json::{Value, json};
 
@@ -14,7 +13,7 @@ use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, ParsedMark
 use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{DeliveryMode, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Ratio, has_no_maxmemory, may_load_data_at_startup};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Ratio, has_no_maxmemory};
 use crate::workload::{Container, Workload};
 
 /// Puts the annotations of the stored adoption back into an update that merely lacks them, and returns that patch.
@@ -84,13 +83,13 @@ pub(crate) struct PendingAdoption {
     pub(crate) values: Vec<Key>,
     /// The containers that have no maxmemory even so.
     pub(crate) unbounded: Vec<String>,
-    /// The containers that get no limit, because their measurement is too old.
+    /// The containers that get no limit, because their measurement may no longer hold.
     pub(crate) unmeasured: Vec<String>,
 }
 
 impl PendingAdoption {
-    /// Returns `None` if the workload is not adopted. Without `now`, no measurement counts as old.
-    pub(crate) fn read(workload: &Workload, object: &Value, ratio: Ratio, now: Option<Timestamp>) -> Option<Self> {
+    /// Returns `None` if the workload is not adopted. The containers in `doubted` get no limit.
+    pub(crate) fn read(workload: &Workload, object: &Value, ratio: Ratio, doubted: &[String]) -> Option<Self> {
         let measurement = Measurement::read_if_adopted(object).filter(|_| !is_opted_out(object))?;
         let mut adoption =
             Self { object: object.clone(), values: Vec::new(), unbounded: Vec::new(), unmeasured: Vec::new() };
@@ -102,15 +101,11 @@ impl PendingAdoption {
             let written_limit = server.and_then(|server| server.memory.most_bytes());
             let first_limit = measurement.limits.get(name).copied().filter(|_| written_limit.is_none());
             let configured = server.and_then(|server| server.config.as_ref()?.maxmemory.value());
-            // The data may have outgrown an old measurement, and could then not be loaded under its limit.
-            let is_limit_in_doubt = first_limit.is_some()
-                && now.and_then(|now| measurement.age_in_days_if_stale(now)).is_some()
-                && server.is_some_and(|server| may_load_data_at_startup(workload, server));
             if server.is_some_and(|server| takes_adopted_maxmemory(server, object))
                 && let Some(bytes) = measurement.maxmemory_for_next_pod(name, written_limit.or(first_limit), ratio)
                 && adoption.add_maxmemory(&mut mark, workload, &key, bytes)
             {
-                if is_limit_in_doubt {
+                if doubted.contains(name) {
                     adoption.unmeasured.push(name.clone());
                 } else if let Some(limit) = first_limit {
                     adoption.add_limit(&mut mark, name, limit);

@@ -13,6 +13,7 @@
 //! | `validate/` | denials and warnings: the caps of each door, the ratchet |
 //! | `operator/` | fixes as fields of an operator's resource |
 //! | `message/` | the texts of warnings and denials |
+//! | `measured_server` | whether the measurement of an adopted server still holds |
 //! | `notices` | the messages for clients that don't show warnings |
 //! | `decide`, `answer`, `resolve` | turn a review into its verdict; [`Resolution`] runs the rounds of look-ups |
 //! | `failed_lookups` | answers `try again` to a create that depends on a failed look-up |
@@ -32,6 +33,7 @@ mod failed_lookups;
 mod findings;
 mod judge;
 mod late_start;
+mod measured_server;
 mod message;
 mod missed_plan;
 mod mutate;
@@ -71,6 +73,7 @@ pub(crate) use self::judge::resource::{
 };
 pub use self::judge::workload::judge;
 pub(crate) use self::late_start::LateStart;
+pub(crate) use self::measured_server::MeasuredServer;
 pub(crate) use self::message::redactor::Redactor;
 pub(crate) use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::missed_plan::MissedPlan;

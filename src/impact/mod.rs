@@ -21,7 +21,7 @@ pub(crate) use self::memory::{MemoryQuota, NamespaceMemoryImpact, QuotaRemainder
 pub(crate) use self::namespace_modes::NamespaceMode;
 pub(crate) use self::policies::{NO_POLICY, NamedPolicies};
 pub(crate) use self::rollout::{
-    CreationOutcome, SimulatedRollout, forecast_admission_of_rollout_and_recreation,
+    CreationOutcome, SimulatedRollout, WithPods, forecast_admission_of_rollout_and_recreation,
     simulate_recreation_if_webhook_is_called,
 };
 pub(crate) use self::side_effects::OwnedValueSideEffects;

@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use serde_json::Value;
+
 use super::fresh_namespace::FirstCreateInventory;
 use super::side_effects::OwnedValueSideEffects;
 use crate::engine::{
     Outcome, Simulation, WorkloadCache, with_adopt_annotation, with_pod_restart_change, without_recorded_limits,
 };
-use crate::kubernetes::Lookup;
 use crate::kubernetes::capacity::strip_fields_irrelevant_to_quota;
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Policies, ShownAdvice, Target, WebhookNamespaceSelectors};
 
@@ -29,16 +31,34 @@ pub(crate) struct AdmissionForecast {
     pub(crate) creation: Option<CreationOutcome>,
 }
 
+/// An inventory with the running Pods of a workload, which an audit keeps apart from its other objects.
+pub(crate) struct WithPods<'a> {
+    pub(crate) pods: &'a [Arc<Value>],
+    pub(crate) inner: &'a dyn Inventory,
+}
+
+impl Inventory for WithPods<'_> {
+    fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
+        if let Lookup::Object(name) = lookup
+            && let Some(pod) = self.pods.iter().find(|pod| ObjectRef::of(pod) == *name)
+        {
+            return Seen::Found(std::slice::from_ref(pod));
+        }
+        self.inner.look(lookup)
+    }
+}
+
 /// Simulates the next rollout and the creation of a stored workload. Both simulations share the models that they read.
 pub(crate) fn forecast_admission_of_rollout_and_recreation(
     policies: &Policies,
     namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
+    pods: &[Arc<Value>],
     shown: ShownAdvice,
 ) -> AdmissionForecast {
     let cache = WorkloadCache::default();
     AdmissionForecast {
-        rollout: simulate_next_rollout(policies, namespace_selectors, workload, &cache, shown),
+        rollout: simulate_next_rollout(policies, namespace_selectors, workload, pods, &cache, shown),
         creation: simulate_recreation_if_webhook_is_called(policies, namespace_selectors, workload, &cache),
     }
 }
@@ -79,6 +99,7 @@ fn simulate_next_rollout(
     policies: &Policies,
     namespace_selectors: &WebhookNamespaceSelectors,
     workload: &ManifestWorkload,
+    pods: &[Arc<Value>],
     cache: &WorkloadCache,
     shown: ShownAdvice,
 ) -> Option<SimulatedRollout> {
@@ -95,12 +116,10 @@ fn simulate_next_rollout(
             side_effects: OwnedValueSideEffects::default(),
         });
     }
-    let simulation = Simulation::without_warnings(
-        policies,
-        workload.inventory_without_operator_objects(),
-        list_model_lookups_unless_operator_component(workload),
-    )
-    .with_cache(cache);
+    let inventory = WithPods { pods, inner: workload.inventory_without_operator_objects() };
+    let simulation =
+        Simulation::without_warnings(policies, &inventory, list_model_lookups_unless_operator_component(workload))
+            .with_cache(cache);
     let mut outcome = simulation.simulate_request(&restarted, Some(stored));
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_rules_fixable_by_adoption(policies, policy, stored);

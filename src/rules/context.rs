@@ -1,6 +1,8 @@
 //! The inputs of a rule besides the workload: the door, whether the servers may already have data, the values that
 //! Plimsoll owns, and the policy's formula for maxmemory.
 
+use std::collections::BTreeMap;
+
 use super::applicability::Applicability;
 use super::door::Door;
 use super::maxmemory::derivation::Derivation;
@@ -24,6 +26,8 @@ pub(crate) struct Context<'a> {
     pub(crate) data_holder: Option<String>,
     /// True if the request creates the StatefulSet's governing Service. Only then can that Service be made headless.
     pub(crate) service_is_new: bool,
+    /// For each container, the peak in bytes that `plimsoll adopt` has just recorded on the stored workload.
+    pub(crate) peaks: BTreeMap<String, u64>,
 }
 
 impl<'a> Context<'a> {
@@ -38,6 +42,7 @@ impl<'a> Context<'a> {
             old: None,
             data_holder: None,
             service_is_new: false,
+            peaks: BTreeMap::new(),
         }
     }
 
@@ -66,6 +71,12 @@ impl<'a> Context<'a> {
     #[must_use]
     pub(crate) fn service_is_new(mut self, service_is_new: bool) -> Self {
         self.service_is_new = service_is_new;
+        self
+    }
+
+    #[must_use]
+    pub(crate) fn peaks(mut self, peaks: BTreeMap<String, u64>) -> Self {
+        self.peaks = peaks;
         self
     }
 

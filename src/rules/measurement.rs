@@ -15,7 +15,8 @@ use crate::kubernetes::string_in_map;
 pub(crate) const MEASURED_ANNOTATION: &str = "plimsoll.dev/measured";
 
 const VERSION: u8 = 1;
-const DAY: i64 = 24 * 60 * 60;
+const HOUR: i64 = 60 * 60;
+const DAY: i64 = 24 * HOUR;
 /// The age in days at which a measurement becomes too old to rely on.
 const STALE_AFTER_DAYS: i64 = 7;
 
@@ -42,6 +43,36 @@ pub(crate) struct Measurement {
     /// For each container without a memory limit, the limit that its next rollout writes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) limits: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) peak: Option<Peak>,
+}
+
+/// The most memory that servers with a maxmemory have used. A workload that is not adopted has only this.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Peak {
+    time: Timestamp,
+    /// For each container, the bytes of its fullest Pod.
+    bytes: BTreeMap<String, u64>,
+}
+
+impl Peak {
+    pub(crate) fn new(time: Timestamp, bytes: BTreeMap<String, u64>) -> Self {
+        Self { time: Timestamp::from_second(time.as_second()).unwrap_or(time), bytes }
+    }
+
+    pub(crate) fn read(object: &Value) -> Option<Self> {
+        Measurement::parse_annotation(object)?.peak
+    }
+
+    /// Returns the peak of each container, if that was measured within the last hour.
+    pub(crate) fn read_if_recent(object: &Value, now: Timestamp) -> Option<BTreeMap<String, u64>> {
+        Self::read(object).filter(|peak| is_recent(peak.time, now)).map(|peak| peak.bytes)
+    }
+}
+
+/// Returns true for a measurement under an hour old. The clock of `adopt` may be ahead, but by no more than that.
+pub(crate) fn is_recent(time: Timestamp, now: Timestamp) -> bool {
+    (now.as_second() - time.as_second()).abs() < HOUR
 }
 
 /// A maxmemory that `plimsoll adopt` set on a running server.
@@ -71,11 +102,16 @@ impl Measurement {
             earlier: BTreeMap::new(),
             evicts: BTreeSet::new(),
             limits: BTreeMap::new(),
+            peak: None,
         }
     }
 
-    /// Reads the annotation of an object; `None` if it is absent or malformed.
+    /// Reads the annotation of an object; `None` if it is absent or malformed, or has only a peak.
     pub(crate) fn read_from_annotation(object: &Value) -> Option<Self> {
+        Self::parse_annotation(object).filter(|measurement| measurement.peak.is_none() || !measurement.data.is_empty())
+    }
+
+    fn parse_annotation(object: &Value) -> Option<Self> {
         let text = string_in_map(object, "/metadata/annotations", MEASURED_ANNOTATION)?;
         serde_json::from_str::<Self>(text).ok().filter(|measurement| measurement.v == VERSION)
     }
@@ -137,6 +173,20 @@ impl Measurement {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_peak_is_no_adoption_and_lasts_an_hour() {
+        let time = Timestamp::from_second(DAY).unwrap();
+        let mut measurement = Measurement::new(time);
+        measurement.peak = Some(Peak::new(time, BTreeMap::from([("redis".to_owned(), 1)])));
+        let annotations = serde_json::json!({ADOPT: "true", MEASURED_ANNOTATION: measurement.to_annotation()});
+        let object = serde_json::json!({"metadata": {"annotations": annotations}});
+        assert_eq!(Measurement::read_if_adopted(&object), None);
+        for (age, counts) in [(0, true), (HOUR - 1, true), (HOUR, false), (-60, true), (-HOUR, false)] {
+            let now = Timestamp::from_second(DAY + age).unwrap();
+            assert_eq!(Peak::read_if_recent(&object, now).is_some(), counts, "{age}");
+        }
+    }
 
     #[test]
     fn next_pod_gets_what_fits_both_its_limit_and_the_data() {

@@ -1,6 +1,7 @@
 //! Tests of the adoption decisions, with made-up `INFO` values. `tests/it/node/adopt` tests them on real servers.
 
 mod first_limits;
+mod peaks;
 mod steps;
 
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use super::forecast::add_forecast_to_report;
 use super::session::{ClusterSession, gather_outage_evidence};
 use super::verdicts::{add_diagnosis_as_incident, diagnose_proxies_of_workload};
 use crate::audit::late_maxmemory::add_late_maxmemory_incident;
-use crate::audit::memory_plan::plan_memory;
+use crate::audit::memory_plan::{find_doubt, plan_memory};
 use crate::audit::restarts::list_pods_with_unexplained_restarts;
 use crate::audit::{RedisPodIndex, read_workload_histories};
 use crate::check::{SourceDetail, add_workloads_to_report};
@@ -107,6 +107,7 @@ impl AuditResults {
                 add_late_maxmemory_incident(&mut history.incidents, workload, &pods);
             }
             history.memory_plan = plan_memory(workload, history, inputs.policies, is_enforced, late_start);
+            history.memory_plan.doubt = find_doubt(workload, &inputs.pods, inputs.policies);
         }
         self.cause_search.add_causes_to_incidents(
             list_incidents_to_investigate(workloads, &mut histories, &inputs.pods),
@@ -139,7 +140,15 @@ impl AuditResults {
             > MAX_WORKLOADS_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());
         let shown = if is_fleet { inputs.advice_for_large_batches } else { ShownAdvice::All };
-        add_forecast_to_report(&mut self.report, forecast_policies, reach, nodes, set, &workloads, shown);
+        add_forecast_to_report(
+            &mut self.report,
+            forecast_policies,
+            reach,
+            nodes,
+            (set, &inputs.pods),
+            &workloads,
+            shown,
+        );
         let decisions = judge_workloads(&policies.with_advice_computed_for(shown), &workloads);
         add_workloads_to_report(&mut self.report, workloads, decisions, policies, SourceDetail::Places);
     }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use crate::audit::pods::RedisPodIndex;
 use crate::engine::{Outcome, OwnerRelation};
 use crate::impact::{
     CreationOutcome, NamespaceMemoryImpact, NamespaceMode, OwnedValueSideEffects, SimulatedRollout, UnderBothPolicies,
@@ -31,12 +32,18 @@ pub(super) fn add_forecast_to_report(
     policies: &Policies,
     reach: &WebhookNamespaceSelectors,
     nodes: Option<NodeMemory>,
-    set: &ManifestSet,
+    (set, pods): (&ManifestSet, &RedisPodIndex),
     workloads: &[ManifestWorkload],
     shown: ShownAdvice,
 ) {
     let forecasts = map_in_parallel(workloads, |workload| {
-        forecast_admission_of_rollout_and_recreation(policies, reach, workload, shown)
+        forecast_admission_of_rollout_and_recreation(
+            policies,
+            reach,
+            workload,
+            &pods.list_pods_awaiting_limit(workload),
+            shown,
+        )
     });
     let (rollouts, creations) = forecasts.into_iter().map(|forecast| (forecast.rollout, forecast.creation)).unzip();
     RolloutMemoryForecast::new(collect_rollouts(workloads, rollouts), set, nodes).add_to_report(report);

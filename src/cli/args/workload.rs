@@ -12,15 +12,15 @@ use super::cluster::{ClusterArgs, ConnectedCluster, block_on};
 use crate::cli::failure::CliError;
 use crate::cli::output::stderr;
 use crate::cluster::{ListScope, ReadError, item_of_list};
-use crate::engine::PendingAdoption;
+use crate::engine::{MeasuredServer, PendingAdoption};
 use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, find_controller_owner};
 use crate::manifests::{ManifestDocument, Manifests};
 use crate::operators;
 use crate::patch::Key;
 use crate::patch::plan;
 use crate::report::MarkedWorkload;
-use crate::rules::{Measurement, Ratio};
-use crate::workload::{Reading, Workload};
+use crate::rules::{Measurement, Ratio, is_recent};
+use crate::workload::{Reading, Surroundings, Workload};
 
 /// The number of workloads whose referenced objects are fetched concurrently.
 const CONCURRENT_WORKLOADS: usize = 8;
@@ -52,7 +52,7 @@ pub(crate) struct GivenWorkload {
     pub(crate) adopted: Vec<Key>,
     /// The containers of an adopted workload whose maxmemory is not in `object`.
     pub(crate) unbounded: Vec<String>,
-    /// The containers whose adopted limit is not in `object`, because their measurement is too old.
+    /// The containers whose adopted limit is not in `object`, because their measurement may no longer hold.
     pub(crate) unmeasured: Vec<String>,
 }
 
@@ -128,7 +128,7 @@ impl WorkloadArgs {
             if let Some(workload) =
                 read_workload_of_operator_resource(object, &objects).or_else(|| Workload::read(object, &objects))
             {
-                workloads.push(GivenWorkload::new(object, workload));
+                workloads.push(GivenWorkload::from_file(object, workload));
             }
         }
         workloads
@@ -150,8 +150,10 @@ impl WorkloadArgs {
                 return Err(CliError::Run(format!("{object}: {error}")));
             }
         };
-        let workload = read_workload_fetching_referenced_objects(&cluster, &object).await;
-        Ok(workload.map(|workload| GivenWorkload::new(&object, workload)))
+        let Some(workload) = read_workload_fetching_referenced_objects(&cluster, &object).await else {
+            return Ok(None);
+        };
+        Ok(Some(GivenWorkload::from_cluster(&cluster, &object, workload).await))
     }
 }
 
@@ -177,9 +179,10 @@ async fn list_marked_workloads_in_cluster(cluster: &ClusterArgs) -> Result<Given
     for batch in objects.chunks(CONCURRENT_WORKLOADS) {
         let workloads =
             join_all(batch.iter().map(|object| read_workload_fetching_referenced_objects(&cluster, object))).await;
-        given.workloads.extend(
-            batch.iter().zip(workloads).map(|(object, workload)| GivenWorkload::from_marked_object(object, workload)),
-        );
+        for (object, workload) in batch.iter().zip(workloads) {
+            let workload = workload.unwrap_or_else(|| placeholder_workload_without_containers(object));
+            given.workloads.push(GivenWorkload::from_cluster(&cluster, object, workload).await);
+        }
     }
     Ok(given)
 }
@@ -191,7 +194,8 @@ fn read_marked_workloads_from_files(paths: &[PathBuf]) -> GivenWorkloads {
     for object in objects.all.iter().filter(|object| is_workload_with_owned_values(object)) {
         let workload =
             read_workload_of_operator_resource(object, &objects).or_else(|| Workload::read(object, &objects));
-        given.workloads.push(GivenWorkload::from_marked_object(object, workload));
+        let workload = workload.unwrap_or_else(|| placeholder_workload_without_containers(object));
+        given.workloads.push(GivenWorkload::from_file(object, workload));
     }
     if !objects.are_complete {
         given.unread.push("not all files could be read".to_owned());
@@ -210,20 +214,45 @@ fn is_workload_with_owned_values(object: &Value) -> bool {
     marked.is_unreadable || !marked.values.is_empty() || Measurement::read_if_adopted(object).is_some()
 }
 
-/// Returns a placeholder model that has the object's name and no containers.
+/// Returns a model without containers, for a marked object that only a policy's `images` identify as Redis.
 fn placeholder_workload_without_containers(object: &Value) -> Workload {
     Workload { object: ObjectRef::of(object), ..Workload::of_address("") }
 }
 
 impl GivenWorkload {
-    /// Pairs a marked object with its model. `workload` is `None` if only a policy's `images` identify the object as
-    /// Redis; a placeholder is used then.
-    fn from_marked_object(object: &Arc<Value>, workload: Option<Workload>) -> Self {
-        Self::new(object, workload.unwrap_or_else(|| placeholder_workload_without_containers(object)))
+    /// Files don't show the Pods, so only a recent measurement holds.
+    fn from_file(object: &Arc<Value>, workload: Workload) -> Self {
+        let mut doubted = Vec::new();
+        if let Some(measurement) = Measurement::read_if_adopted(object)
+            && !is_recent(measurement.time, jiff::Timestamp::now())
+        {
+            for measured in MeasuredServer::list(&measurement, &workload, object) {
+                doubted.push(measured.server.name.clone());
+            }
+        }
+        Self::new(object, workload, &doubted)
     }
 
-    fn new(object: &Arc<Value>, workload: Workload) -> Self {
-        match PendingAdoption::read(&workload, object, Ratio::GUIDE, Some(jiff::Timestamp::now())) {
+    async fn from_cluster(cluster: &ConnectedCluster, object: &Arc<Value>, workload: Workload) -> Self {
+        let mut doubted = Vec::new();
+        if let Some(measurement) = Measurement::read_if_adopted(object) {
+            for measured in MeasuredServer::list(&measurement, &workload, object) {
+                let mut seen = Snapshot::new();
+                for lookup in measured.list_lookups().into_iter().chain(workload.references.iter().cloned()) {
+                    let answer = cluster.reader.look(&lookup).await;
+                    seen.insert(lookup, answer);
+                }
+                let inventory: &dyn Inventory = &seen;
+                if measured.find_doubt(Surroundings::from(inventory), Some(jiff::Timestamp::now())).is_some() {
+                    doubted.push(measured.server.name.clone());
+                }
+            }
+        }
+        Self::new(object, workload, &doubted)
+    }
+
+    fn new(object: &Arc<Value>, workload: Workload, doubted: &[String]) -> Self {
+        match PendingAdoption::read(&workload, object, Ratio::GUIDE, doubted) {
             Some(PendingAdoption { object: adopted_object, values, unbounded, unmeasured }) => {
                 let object = if values.is_empty() { Arc::clone(object) } else { Arc::new(adopted_object) };
                 Self { object, workload, adopted: values, unbounded, unmeasured }

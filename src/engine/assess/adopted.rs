@@ -4,11 +4,16 @@ use serde_json::Value;
 
 use super::assessment::Assessment;
 use super::assessor::Assessor;
+use crate::engine::measured_server::MeasuredServer;
+use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, find_maxmemory_and_limit};
-use crate::engine::resource::{ComponentModel, find_component};
-use crate::kubernetes::quote_for_shell;
+use crate::engine::request::intent::is_opted_out;
+use crate::engine::resource::{ComponentModel, Resource, find_component};
+use crate::engine::unread_config::format_arguments;
+use crate::kubernetes::{Lookup, ObjectRef};
+use crate::policy::Mode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Measurement, has_no_maxmemory, may_load_data_at_startup};
+use crate::rules::{self, Measurement, has_no_maxmemory};
 use crate::workload::Container;
 
 /// A server that still lacks the limit which `plimsoll adopt` recorded for it.
@@ -20,6 +25,41 @@ pub(super) struct AdoptedServer<'c> {
 }
 
 impl Assessor<'_, '_> {
+    /// Lists the Pods that show whether the measurement of a component still holds.
+    pub(crate) fn list_lookups_for_first_limit(&self, resource: &Value, old: &ComponentModel) -> Vec<Lookup> {
+        let Some((measurement, stored)) = Measurement::read_if_adopted(resource).zip(self.prior_object()) else {
+            return Vec::new();
+        };
+        let servers = MeasuredServer::list(&measurement, &old.model, stored);
+        servers.iter().flat_map(MeasuredServer::list_lookups).collect()
+    }
+
+    /// Returns the first warnings of a rollout that withholds a recorded limit.
+    pub(crate) fn warn_of_doubted_limit(&self, resource: Resource, target: &ObjectRef) -> Vec<String> {
+        let object = resource.object;
+        if self.prior_object().is_none_or(|stored| stored.get("spec") == object.get("spec")) || is_opted_out(object) {
+            return Vec::new();
+        }
+        for component in resource.components {
+            let policy = self.policy_for_component(object, component);
+            let adds_limits = self.policies.effective_mode_of_policy(policy) == Mode::Enforce
+                && policy.list_rules_that_mutate_workloads().any(|rule| rule.info.with_first_limit.is_some());
+            let doubt = self.list_adopted_servers(object, component).into_iter().find_map(|server| server.doubt);
+            if adds_limits && let Some(doubt) = doubt {
+                let clauses = vec![
+                    format!("{} gets no memory limit, because {doubt}", object_name_or_kind(target)),
+                    format!(
+                        "measure again with `plimsoll adopt {} --live-secrets --apply --now`",
+                        format_arguments(target)
+                    ),
+                    "a server that holds more than its maxmemory evicts keys or refuses writes".to_owned(),
+                ];
+                return pack_items_into_warnings("Plimsoll", clauses, "; ", "");
+            }
+        }
+        Vec::new()
+    }
+
     pub(super) fn list_adopted_servers<'c>(
         &self,
         resource: &Value,
@@ -31,6 +71,7 @@ impl Assessor<'_, '_> {
             return Vec::new();
         };
         let workload = &*component.model;
+        let measured = MeasuredServer::list(&measurement, old, self.prior_object().unwrap_or(resource));
         let mut adopted = Vec::new();
         for server in workload.servers().filter(|server| server.memory.most_bytes().is_none()) {
             let Some(&limit) = measurement.limits.get(&server.name) else { continue };
@@ -42,17 +83,12 @@ impl Assessor<'_, '_> {
             if had_limit || (had_more && has_no_maxmemory(server)) {
                 continue;
             }
-            let doubt = match self.policies.now.and_then(|now| measurement.age_in_days_if_stale(now)) {
-                _ if measurement.exceeds(&server.name, maxmemory.max(derived)) => {
-                    Some(format!("its data has outgrown {}", size::format_quantity(limit)))
-                }
-                Some(days) if may_load_data_at_startup(workload, server) => {
-                    Some(format!("its data was measured {days} days ago"))
-                }
-                _ => None,
+            let doubt = if measurement.exceeds(&server.name, maxmemory.max(derived)) {
+                Some(format!("its data has outgrown {}", size::format_quantity(limit)))
+            } else {
+                let stored = measured.iter().find(|stored| stored.server.name == server.name);
+                stored.and_then(|stored| stored.find_doubt(self.surroundings, self.policies.now))
             };
-            let namespace = quote_for_shell(&workload.object.namespace);
-            let doubt = doubt.map(|doubt| format!("{doubt}; run `plimsoll adopt -n {namespace} --apply --now`"));
             adopted.push(AdoptedServer { server, maxmemory, doubt });
         }
         adopted
@@ -68,7 +104,10 @@ impl AdoptedServer<'_> {
                 maxmemory.set_as_safe_fix(assessment, self.server, "`plimsoll adopt` chose it");
             } else if self.is_missing_limit(assessment) {
                 match &self.doubt {
-                    Some(doubt) => assessment.withhold_fix_as_risky(doubt, false),
+                    Some(doubt) => assessment.withhold_fix_as_risky(
+                        &format!("{doubt}; run `plimsoll adopt` again with --apply --now"),
+                        false,
+                    ),
                     None => assessment.mark_fix_as_safe(),
                 }
             }

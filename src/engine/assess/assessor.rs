@@ -15,7 +15,7 @@ use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, 
 use crate::patch::resource::{FieldEntries, FieldMark};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
-use crate::rules::{Context, Door, Lifecycle, OwnedValues, WorkloadBeforeChange};
+use crate::rules::{Context, Door, Lifecycle, OwnedValues, Peak, WorkloadBeforeChange};
 use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
 
 /// The inputs of an assessment other than the resource. Callers start from [`Assessor::new`] and override the fields
@@ -218,6 +218,8 @@ impl<'p, 'a> Assessor<'p, 'a> {
             ComparisonBase::Given(before) if !before.is_removed => Some(before.workload),
             _ => find_component(self.old_components, component.name()).map(|old| &*old.model),
         };
+        // Only the stored object counts: a rollback has no peak or an old one, and a manifest could claim any.
+        let peaks = self.prior_object().and_then(|stored| Peak::read_if_recent(stored, self.policies.now?));
         Context::new(
             self.door,
             self.lifecycle,
@@ -227,6 +229,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
         .old(old)
         .data_holder(self.leftover.map(str::to_owned))
         .service_is_new(self.service_is_new)
+        .peaks(peaks.unwrap_or_default())
     }
 
     /// Returns the owned fields of an operator's resource.

@@ -29,7 +29,8 @@ pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, m
         let target = &review.request.target;
         let gitops = find_gitops_tool_that_may_see_drift(policies, review);
         let quota = find_quota_on_requests(&review.request.object, &target.namespace, review.surroundings.inventory);
-        let mut warnings = format_fix_summary(&fixed, target, gitops, quota.as_deref());
+        let mut warnings = review.assessor(policies).warn_of_doubted_limit(review.resource(), target);
+        warnings.extend(format_fix_summary(&fixed, target, gitops, quota.as_deref()));
         warnings.extend(side_effects);
         for violation in &reported {
             warnings.extend(format_brief_violation_warnings(violation, target, &|_| {}));

@@ -86,6 +86,6 @@ fn with_images_of_template(review: &Review, pod: &Value) -> Option<Value> {
 /// Returns what the first call for this Pod has written, before a later webhook lowered its limit.
 fn read_mark_of_first_call(review: &Review, owner: &Value, key: &Key, ratio: Ratio) -> Option<Mark> {
     let template = review.surroundings.read_draft(owner)?;
-    let adoption = PendingAdoption::read(&template, owner, ratio, None)?;
+    let adoption = PendingAdoption::read(&template, owner, ratio, &[])?;
     adoption.values.contains(key).then(|| Mark::of(&adoption.object))
 }

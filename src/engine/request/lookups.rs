@@ -40,6 +40,11 @@ impl Review<'_> {
             for component in &self.new {
                 self.add_component_lookups(policies, component, &mut wanted);
             }
+            if self.kind == RequestKind::Workload {
+                for old in &self.old {
+                    wanted.extend(self.assessor(policies).list_lookups_for_first_limit(&self.request.object, old));
+                }
+            }
             if self.operator.is_some() {
                 self.add_operator_field_lookups(policies, &mut wanted);
             } else if self.hook == Hook::Validate {

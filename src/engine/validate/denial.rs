@@ -8,12 +8,15 @@ use crate::engine::message::snippet::Snippet;
 use crate::engine::message::{format_fix_advice, format_problem_with_location};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
+use crate::engine::unread_config::format_arguments;
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Pointer, Quantity, string_in_map, to_printable_line};
 use crate::policy::Policies;
+use crate::rules::maxmemory::size;
 use crate::rules::{
-    ADOPT, AdviceOption, AdviceStep, Decision, Finding, Fix, Lifecycle, SettingGroup, SuggestionTarget, Violation,
-    ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory, setting_group_of_rule,
+    ADOPT, AdviceOption, AdviceStep, Decision, FIRST_BOUND_RULE, Finding, Fix, Lifecycle, Peak, SettingGroup,
+    SuggestionTarget, Violation, ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory,
+    setting_group_of_rule,
 };
 use crate::workload::{ChartRelease, Container, Workload};
 
@@ -50,7 +53,24 @@ impl DenialFormatter<'_> {
             Some(violation) => self.append_fix_alternatives(&mut lines, violation),
             None => lines.extend(format_fix_advice(finding).map(|advice| format!("  Fix: {advice}"))),
         }
+        if finding.rule.as_str() == FIRST_BOUND_RULE {
+            lines.extend(self.advise_measuring());
+        }
         lines.iter().map(|line| to_printable_line(line)).collect()
+    }
+
+    /// Returns the way to a lower limit for a server that holds less than its maxmemory.
+    fn advise_measuring(&self) -> Option<String> {
+        let request = self.review.request;
+        let stored = request.old.as_deref()?;
+        let peaks = self.policies.now.and_then(|now| Peak::read_if_recent(stored, now)).unwrap_or_default();
+        Some(match peaks.into_values().max() {
+            Some(peak) => format!("  Note: its measured peak of {} does not fit", size::format_mb_rounded_up(peak)),
+            None => format!(
+                "  Or: if it holds less, measure it with `plimsoll adopt {} --live-secrets --apply`, and repeat this within an hour",
+                format_arguments(&request.target)
+            ),
+        })
     }
 
     fn append_fix_alternatives(&self, lines: &mut Vec<String>, violation: &Violation) {

@@ -19,6 +19,8 @@ pub(crate) struct MemoryPlan {
     pub(crate) adopted_maxmemory: BTreeMap<String, u64>,
     /// The limit from which that maxmemory was derived.
     pub(crate) adopted_limit: Option<u64>,
+    /// The reason why the data may have outgrown that limit, if no rollout has written it yet.
+    pub(crate) doubt: Option<String>,
     /// The effect of a rollout. It is predicted only where a step may need it.
     pub(crate) restart: Option<Box<RedisChange>>,
     pub(crate) resize_command: Option<ResizeCommand>,

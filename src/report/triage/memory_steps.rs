@@ -25,9 +25,16 @@ pub(super) fn list_steps_to_keep_maxmemory(
 ) -> Vec<AuditNextStep> {
     // The key is the loss that a restart causes, so the harmless rollouts come first.
     let mut rollouts: BTreeMap<Option<String>, Vec<&TriagedWorkload>> = BTreeMap::new();
+    let mut steps: Vec<AuditNextStep> = Vec::new();
     let mut others = Vec::new();
     for workload in workloads {
         let assessment = workload.assessment;
+        if let Some(doubt) = &assessment.memory_plan.doubt {
+            let advice = format!("a rollout gives it no memory limit, because {doubt}; measure it again first");
+            let command = commands.format_adopt_command(&[*workload], " --apply --now");
+            steps.push(workload.new_step(WorkloadRisk::UntilRestart, &advice, command));
+            continue;
+        }
         if !matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
             continue;
         }
@@ -47,8 +54,8 @@ pub(super) fn list_steps_to_keep_maxmemory(
             _ => others.push(build_step_without_rollout(workload, commands)),
         }
     }
-    let mut steps: Vec<_> =
-        rollouts.into_iter().map(|(loss, group)| build_rollout_step(group, loss, commands)).collect();
+    steps.dedup_by(|step, earlier| step.command == earlier.command);
+    steps.extend(rollouts.into_iter().map(|(loss, group)| build_rollout_step(group, loss, commands)));
     // The components of one resource share their step.
     others.dedup_by(|step, earlier| step.workloads == earlier.workloads && step.command == earlier.command);
     steps.extend(others);

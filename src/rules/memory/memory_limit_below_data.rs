@@ -30,6 +30,9 @@ rule! {
     /// passes if 1.1 x the old maxmemory + 12 MiB fits the new limit, or if the old maxmemory is no more than the policy would
     /// set for that limit.
     ///
+    /// It also passes if `plimsoll adopt --apply` has measured the servers within the last hour, and their peak fits both the new
+    /// maxmemory and the new limit. The webhook reads that measurement from the stored workload, so it covers a rollback too.
+    ///
     /// In these cases the finding is medium, and no profile denies it:
     ///
     /// - The server had no maxmemory, neither in its configuration nor from `plimsoll adopt --now`.
@@ -95,7 +98,10 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix, in two rollouts. First write the lower maxmemory and keep the limit. Delete keys or let them be evicted until
+    /// Manual fix. If the data is small enough already, run the `adopt` command that the denial prints, and repeat the update
+    /// within an hour. That command restarts nothing.
+    ///
+    /// Otherwise it takes two rollouts. First write the lower maxmemory and keep the limit. Delete keys or let them be evicted until
     /// `used_memory` is below it, and run `BGSAVE`, or `BGREWRITEAOF` for an append-only file. Then lower the limit. If a server
     /// no longer starts, raise the limit again and delete its Pod.
     ///
@@ -153,7 +159,7 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
     }
     let data = maxmemory.into_iter().chain(old_limit).min()?;
     let fitting = largest_maxmemory_for_limit(scene, server, limit);
-    if old_limit.is_some_and(|old| old <= limit) || data <= fitting || memory_needed_without_fork(data) <= limit {
+    if old_limit.is_some_and(|old| old <= limit) || does_data_fit(scene, server, data, limit) {
         return None;
     }
     let is_load_proved = match find_volume_loaded_after_unread_config(scene, old_server, server) {
@@ -192,6 +198,18 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violat
             .with_severity(severity)
             .with_gap_to_allowed_value(fraction_of(memory_needed_without_fork(data) - limit, limit)),
     )
+}
+
+/// Returns true if the server can load `data`, the most that it may hold, or else a recent peak that leaves it writable.
+fn does_data_fit(scene: &Scene, server: &Container, data: u64, limit: u64) -> bool {
+    let fitting = largest_maxmemory_for_limit(scene, server, limit);
+    let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value()).map(|setting| setting.value);
+    let maxmemory = maxmemory.filter(|bytes| *bytes > 0).unwrap_or(fitting);
+    let bytes = match scene.context().peaks.get(&server.name) {
+        Some(&peak) if peak <= maxmemory => peak.min(data),
+        _ => data,
+    };
+    bytes <= fitting || memory_needed_without_fork(bytes) <= limit
 }
 
 fn check_newly_added_memory_limit(

@@ -93,7 +93,8 @@ rule! {
     ///
     /// This is safe for a new workload. It is unsafe for a running server, which may already use more than its request, and would
     /// be killed by its first limit. So `plimsoll adopt` measures the data and records a limit, which the next rollout writes.
-    /// `audit --live` advises the same size.
+    /// `audit --live` advises the same size. If the server may have grown since, as after a restart of its container, the rollout
+    /// writes no limit, and its first warning says how to measure again.
     ///
     /// The fix is manual if maxmemory is unknown, if the limit would be below 32 MiB, or if the whole Pod has a memory request, which
     /// its containers' requests must not exceed.

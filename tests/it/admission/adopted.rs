@@ -38,7 +38,18 @@ fn shop() -> Namespace {
     let mut namespace = Namespace::new(TestSettings::recommended());
     namespace.policies = namespace.policies.at(NOW.parse().unwrap());
     namespace.snapshot.insert_object(Arc::new(in_namespace(headless_service("cart"), "shop")));
+    namespace.snapshot.insert_object(measured_pod());
     namespace
+}
+
+/// Returns the Pod that has run since before each measurement.
+fn measured_pod() -> Arc<Value> {
+    let status = json!({"name": "redis", "state": {"running": {"startedAt": "2029-01-01T00:00:00Z"}}});
+    let mut pod = unlimited().build_pod();
+    pod["metadata"]["name"] = "cart-0".into();
+    pod["spec"]["nodeName"] = "a".into();
+    pod["status"] = json!({"phase": "Running", "containerStatuses": [status]});
+    Arc::new(pod)
 }
 
 fn replace_pod(mut namespace: Namespace, set: &Value) -> Value {
@@ -160,6 +171,7 @@ fn a_quota_without_room_leaves_only_the_maxmemory() {
     namespace.snapshot = Snapshot::complete(&[Arc::new(json!({"apiVersion": "v1", "kind": "ResourceQuota",
         "metadata": {"name": "small", "namespace": "shop"}, "spec": {"hard": hard},
         "status": {"hard": hard, "used": {"requests.memory": "32Mi"}}}))]);
+    namespace.snapshot.insert_object(measured_pod());
     let rollout = first_rollout(namespace, &adopted(with_volume().request("32Mi"), NOW, 20));
     assert_eq!(rollout.memory(), ["-", "32Mi", "116mb"], "{}", rollout.warnings);
 }

@@ -26,6 +26,7 @@ mod lives;
 mod looked_up;
 mod mark_example;
 mod measured;
+mod measured_pods;
 mod missing_files;
 mod old_data;
 mod operators;

@@ -16,6 +16,7 @@ mod in_cluster;
 mod incidents;
 mod installation;
 mod lives;
+mod measured;
 mod overlay;
 mod plans;
 mod proof;

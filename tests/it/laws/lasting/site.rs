@@ -171,6 +171,11 @@ impl Site {
             Some(1024) => 481,
             _ => 238,
         };
+        if limit.is_none() && self.manifest().has_volume {
+            let status = json!({"name": "redis", "state": {"running": {"startedAt": "2020-01-01T00:00:00Z"}}});
+            self.api.put(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "cart-0"},
+                "spec": {"nodeName": "a"}, "status": {"phase": "Running", "containerStatuses": [status]}}));
+        }
         let measured = json!({"v": 1, "time": jiff::Timestamp::now(), "data": {"redis": 20 << 20}, "annotated": true,
             "limits": if limit.is_some() { json!({}) } else { json!({"redis": 512 << 20}) },
             "set": [{"pod": "cart-0", "container": "redis", "run": "1", "bytes": maxmemory << 20}]});
