@@ -9,6 +9,7 @@ use super::secret_reader::SecretReader;
 use super::secrets::{SecretKey, find_secret_key_mounted_at, list_server_and_init_containers};
 use crate::kubernetes::{array_at, text_at};
 use crate::trust::load_client_identity;
+use crate::workload::mount_path;
 
 /// The Secret keys that may hold each of a server's TLS files, the likeliest first.
 #[derive(Debug, Clone, Default)]
@@ -32,7 +33,7 @@ impl CertificateKeys {
                     }
                 }
                 for mount in array_at(container, "/volumeMounts") {
-                    paths.push(format!("{}/{usual_name}", text_at(mount, "/mountPath").trim_end_matches('/')));
+                    paths.push(format!("{}/{usual_name}", mount_path(mount)));
                 }
                 keys.extend(paths.iter().filter_map(|path| find_secret_key_mounted_at(pod, container, path)));
             }

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::diagnosis::PasswordSource;
 use crate::kubernetes::{array_at, strings_at, text_at};
+use crate::workload::{clean_absolute_path, item_path, mount_path, path_below, sub_path};
 
 /// The variables in which images, charts and operators keep a server's password, the likeliest first.
 const PASSWORD_VARIABLES: [&str; 8] = [
@@ -166,8 +167,8 @@ fn list_other_secret_keys(pod: &Value, server_name: &str) -> Vec<SecretKey> {
             whole.push(SecretKey { secret: text_at(source, "/name").to_owned(), ..SecretKey::default() });
         }
         for mount in array_at(container, "/volumeMounts") {
-            let folder = text_at(mount, "/mountPath");
-            whole.extend(find_secret_key_mounted_at(pod, container, folder));
+            let folder = mount_path(mount);
+            whole.extend(find_secret_key_mounted_at(pod, container, &folder));
             for item in list_secret_sources(pod, mount).flat_map(|source| array_at(source, "/items")) {
                 whole.extend(find_secret_key_mounted_at(
                     pod,
@@ -210,8 +211,8 @@ fn list_candidate_password_files(container: &Value) -> Vec<String> {
         let Some(path) = command.strip_prefix("cat ").or(command.strip_prefix('<')) else { continue };
         paths.extend(path.split([' ', '"', '\'', ')', '`']).find(|word| !word.is_empty()).map(str::to_owned));
     }
-    for mount in array_at(container, "/volumeMounts").iter().filter(|mount| text_at(mount, "/subPath").is_empty()) {
-        let folder = text_at(mount, "/mountPath").trim_end_matches('/');
+    for mount in array_at(container, "/volumeMounts").iter().filter(|mount| sub_path(mount).is_empty()) {
+        let folder = mount_path(mount);
         paths.extend(FILE_NAMES.map(|name| format!("{folder}/{name}")));
     }
     paths
@@ -248,18 +249,21 @@ fn list_env_from_secret_keys_that_may_set_variable(container: &Value, variable_n
 
 /// Finds the Secret key that is mounted at `path` in the container; `None` if no Secret provides that path.
 pub(super) fn find_secret_key_mounted_at(pod: &Value, container: &Value, path: &str) -> Option<SecretKey> {
+    if !path.starts_with('/') {
+        return None;
+    }
+    let path = clean_absolute_path(path);
     let mut mounts = Vec::new();
     for mount in array_at(container, "/volumeMounts") {
-        let rest = path.strip_prefix(text_at(mount, "/mountPath").trim_end_matches('/'));
-        mounts.extend(rest.filter(|rest| rest.is_empty() || rest.starts_with('/')).map(|rest| (mount, rest)));
+        mounts.extend(path_below(&mount_path(mount), &path).map(|rest| (mount, rest)));
     }
     let (mount, rest) = mounts.into_iter().min_by_key(|(_, rest)| rest.len())?;
-    let file = format!("{}{rest}", text_at(mount, "/subPath"));
-    let file = file.trim_start_matches('/');
+    let file = format!("{}/{rest}", sub_path(mount));
+    let file = file.trim_matches('/');
     for source in list_secret_sources(pod, mount) {
         let key = match array_at(source, "/items") {
             [] => Some(file),
-            items => items.iter().find(|item| text_at(item, "/path") == file).map(|item| text_at(item, "/key")),
+            items => items.iter().find(|item| item_path(item) == file).map(|item| text_at(item, "/key")),
         };
         if let Some(key) = key {
             let secret = source.get("secretName").or(source.get("name"))?.as_str()?;

@@ -7,7 +7,7 @@ use super::edit::{self, TreeError};
 use crate::kubernetes::{Pointer, array_at, string_in_map, text_at};
 use crate::operators::StartFile;
 use crate::redis::Server;
-use crate::workload::START_ANNOTATION;
+use crate::workload::{START_ANNOTATION, clean_absolute_path, mount_path, path_below};
 
 const VOLUME: &str = "plimsoll-start";
 const FOLDER: &str = "/plimsoll-start";
@@ -95,7 +95,7 @@ fn may_mount(pod: &Value, container: &Value, path: &str, is_init_container: bool
     array_at(container, "/volumeMounts").iter().any(|mount| {
         let volume = array_at(pod, "/spec/volumes").iter().find(|volume| volume["name"] == mount["name"]);
         let is_empty = is_init_container && volume.is_some_and(|volume| volume.get("emptyDir").is_some());
-        !is_empty && path.starts_with(text_at(mount, "/mountPath").trim_end_matches('/'))
+        !is_empty && path_below(&mount_path(mount), &clean_absolute_path(path)).is_some()
     })
 }
 

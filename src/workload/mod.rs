@@ -33,6 +33,7 @@ mod missing;
 mod model;
 mod model_cache;
 mod model_diff;
+mod mount_paths;
 mod network;
 mod operators;
 mod overlay;
@@ -95,6 +96,9 @@ pub(crate) use self::missing::{
 pub use self::model::*;
 #[doc(hidden)]
 pub use self::model_cache::ModelCache;
+pub(crate) use self::mount_paths::{
+    clean_absolute_path, clean_path_in_volume, item_path, mount_path, path_below, sub_path,
+};
 pub(crate) use self::network::{GoverningService, Service};
 pub(crate) use self::operators::is_operators;
 pub(crate) use self::operators::{CustomResourceOwner, is_redis_enterprise_cluster_or_database};

@@ -7,6 +7,7 @@ use sha2::{Digest, Sha256};
 
 use super::config::read::ServerConfigWithExecutionPaths;
 use super::delivery_kinds::Overlay;
+use super::mount_paths::{item_path, sub_path};
 use super::start::Startup;
 use super::start::concurrent_writers::find_probe_or_hook_that_may_read_file;
 use super::start::filesystem::ContainerMounts;
@@ -97,7 +98,7 @@ pub(crate) fn plan_overlay(
     }
     let (index, mount, rest) =
         mounts.find_mount_index_json_and_relative_path(&path).ok_or(OverlayError::NotInConfigMapFolder)?;
-    if !text_at(mount, "/subPath").is_empty() || !text_at(mount, "/subPathExpr").is_empty() {
+    if !sub_path(mount).is_empty() || !text_at(mount, "/subPathExpr").is_empty() {
         return Err(OverlayError::NotInConfigMapFolder);
     }
     let (volume, key) = find_original_volume_and_config_map_key(mounts, text_at(mount, "/name"), rest)
@@ -189,7 +190,7 @@ fn find_original_volume_and_config_map_key<'r>(
         return None;
     }
     let items = array_at(volume, "/configMap/items");
-    match items.iter().find(|item| text_at(item, "/path") == path_in_volume) {
+    match items.iter().find(|item| item_path(item) == path_in_volume) {
         Some(item) => Some((volume, text_at(item, "/key"))),
         None if items.is_empty() => Some((volume, path_in_volume)),
         None => None,

@@ -12,6 +12,7 @@ use crate::operators::live_config::{self, ConfigSetLine, MAX_LINES};
 use crate::operators::note::FieldNote;
 use crate::operators::resource::OperatorResource;
 use crate::operators::switch::OperatorFeature;
+use crate::workload::{clean_absolute_path, item_path, mount_path, path_below};
 
 pub(super) const MAXMEMORY_PERCENT_POINTER: &str = "/spec/redisConfig/maxMemoryPercentOfLimit";
 pub(super) const GATE: &str = "GenerateConfigInInitContainer";
@@ -137,8 +138,7 @@ fn build_cluster_lines_and_check_nodes_conf_volume(
 ) -> [ConfigFileLine; 3] {
     const SWITCH: &str = "/spec/storage/nodeConfVolume";
     let resource = draft.resource;
-    let is_mounted =
-        resource.list_at(MOUNTS).iter().any(|mount| text_at(mount, "/mountPath").starts_with("/node-conf"));
+    let is_mounted = resource.list_at(MOUNTS).iter().any(|mount| mount_path(mount).starts_with("/node-conf"));
     let is_moved = resource.list_at("/spec/env").iter().any(|entry| text_at(entry, "/name") == "NODE_CONF_DIR");
     if !resource.is_true_at(SWITCH) && !is_mounted && !is_moved {
         draft.record_disabled_feature_and_field_to_enable_it(
@@ -255,16 +255,13 @@ fn config_map_has_key(config_map: &Value, key: &str) -> bool {
 
 /// Returns the index of the user's own volume mount that may provide the additional file; `None` if no mount does.
 fn find_index_of_user_mount_with_additional_config(resource: &OperatorResource) -> Option<usize> {
-    let file = additional_config_file_path(resource);
+    let file = clean_absolute_path(&additional_config_file_path(resource)).into_owned();
     resource.list_at(MOUNTS).iter().position(|mount| {
         let volume =
             resource.list_at(VOLUMES).iter().find(|volume| text_at(volume, "/name") == text_at(mount, "/name"));
-        match file.strip_prefix(text_at(mount, "/mountPath").trim_end_matches('/')) {
+        match path_below(&mount_path(mount), &file) {
             Some("") => true,
-            Some(rest) => rest
-                .strip_prefix('/')
-                .zip(volume)
-                .is_some_and(|(key, volume)| volume_may_contain(resource, volume, key)),
+            Some(key) => volume.is_some_and(|volume| volume_may_contain(resource, volume, key)),
             None => false,
         }
     })
@@ -274,7 +271,7 @@ fn volume_may_contain(resource: &OperatorResource, volume: &Value, file: &str) -
     for source in ["downwardAPI", "configMap", "secret"] {
         let items = array_at(volume, &format!("/{source}/items"));
         if !items.is_empty() {
-            return items.iter().any(|item| text_at(item, "/path") == file);
+            return items.iter().any(|item| item_path(item) == file);
         }
     }
     match text_at(volume, "/configMap/name") {

@@ -16,7 +16,9 @@ use crate::kubernetes::{Pointer, text_at};
 use crate::patch::container_path;
 use crate::patch::edit::{self, TreeError};
 use crate::redis::split_directive_name_and_value;
-use crate::workload::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, is_overlay_volume, overlay_volume_name};
+use crate::workload::{
+    OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, clean_absolute_path, is_overlay_volume, overlay_volume_name,
+};
 
 /// The most trailing lines of the overlay file that can count as owned. A user can write any number of lines into the
 /// annotation that contains the file.
@@ -73,7 +75,7 @@ fn add_overlay_directive_to_template(
 
 /// Returns the text of a new overlay file: an `include` of the user's file, followed by the directive.
 fn format_new_overlay_file(overlay: &Overlay, directive: Directive) -> String {
-    let folder = overlay.mount_path.trim_end_matches('/');
+    let folder = clean_absolute_path(&overlay.mount_path);
     format!("include {folder}/{OVERLAY_FOLDER}/{}\n{}", overlay.key, DirectiveSyntax::Lines.format_directive(directive))
 }
 

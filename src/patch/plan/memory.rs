@@ -12,7 +12,7 @@ use crate::patch::delivery::path::DeliveryPath;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::patch::ownership::mark::Entry;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::workload::{InlineScript, overlay_volume_name};
+use crate::workload::{InlineScript, clean_absolute_path, overlay_volume_name};
 
 /// The Pod template annotation that contains the plan's memory values for the `MutatingAdmissionPolicy`.
 pub(super) const PLAN_MEMORY: &str = "plimsoll.dev/plan-memory";
@@ -82,7 +82,9 @@ fn find_maxmemory_delivery(spec: &Value, container: &Value, entry: &Entry) -> Op
         DeliveryPath::Overlay { mount_path, key } => {
             let mount = list_items_by_field(container, "/volumeMounts", "/mountPath", &mount_path).pop()?;
             let volume = list_items_by_field(spec, "/volumes", "/name", text_at(mount, "/name")).pop()?;
-            if !array_at(volume, "/configMap/items").is_empty() {
+            // The CEL policy writes the path into an `include` without cleaning it.
+            let is_clean = clean_absolute_path(&mount_path) == mount_path.trim_end_matches('/');
+            if !is_clean || !array_at(volume, "/configMap/items").is_empty() {
                 return None;
             }
             ("overlay", mount_path, format!("{key},{}", overlay_volume_name(text_at(volume, "/name"))))

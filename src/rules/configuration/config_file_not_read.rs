@@ -13,7 +13,7 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, is_known_server_or_sentinel_image};
+use crate::workload::{Container, is_known_server_or_sentinel_image, mount_path};
 
 rule! {
     /// A mounted redis.conf is never read
@@ -112,7 +112,7 @@ fn find_mount_index_and_path_of_unread_config<'a>(scene: &Scene<'a>, container: 
         }
     }
     for (index, mount) in array_at(container, "/volumeMounts").iter().enumerate() {
-        let folder = text_at(mount, "/mountPath").trim_end_matches('/');
+        let folder = mount_path(mount);
         let product = folder.trim_start_matches("/usr/local").strip_prefix("/etc/");
         if !product.is_some_and(|product| PRODUCT_NAMES.contains(&product))
             || files.iter().any(|file| file.mount_index == index)
@@ -120,7 +120,7 @@ fn find_mount_index_and_path_of_unread_config<'a>(scene: &Scene<'a>, container: 
             continue;
         }
         let name = scene.find_volume_for_mount(mount).map_or("", |volume| text_at(volume, "/configMap/name"));
-        if !name.is_empty() && scene.find_config_map(name).is_none() && !container_mentions_file(container, folder) {
+        if !name.is_empty() && scene.find_config_map(name).is_none() && !container_mentions_file(container, &folder) {
             return Some((index, format!("the configuration in {folder}/")));
         }
     }

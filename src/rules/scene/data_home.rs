@@ -9,7 +9,7 @@ use crate::kubernetes::{
     ObjectRef, array_at, json, may_be_same_namespace, strip_defaults_and_normalize_for_comparison, text_at,
 };
 use crate::rules::transition::Relocation;
-use crate::workload::{Container, Fact};
+use crate::workload::{Container, Fact, clean_absolute_path, clean_path_in_volume, mount_path};
 
 /// The keys of a `volumes` entry that are no persistent source: `name`, and the sources that are deleted with the Pod.
 const NON_DURABLE_VOLUME_KEYS: [&str; 8] =
@@ -92,14 +92,14 @@ impl Scene<'_> {
                 // The model may point to `appendonlydir`, which is a subfolder of the server's data directory.
                 let folder = volume.folder.trim_end_matches("appendonlydir").trim_matches('/');
                 let per_pod = volume.mount.find(self.object()).map_or("", |mount| text_at(mount, "/subPathExpr"));
-                let folder = Some(format!("{per_pod}/{folder}").trim_matches('/').to_owned());
+                let folder = Some(clean_path_in_volume(&format!("{per_pod}/{folder}")).into_owned());
                 locations.extend(self.find_durable_volume(&volume.name).map(|volume| DataLocation { volume, folder }));
             }
             Some(Fact::Unknown(_)) | None => {
                 for mount in array_at(self.container_json(server), "/volumeMounts") {
                     let Some(volume) = self.find_durable_volume(text_at(mount, "/name")) else { continue };
                     let may_hold_data =
-                        matches!(volume, DurableVolume::Claim { .. }) || text_at(mount, "/mountPath").contains("data");
+                        matches!(volume, DurableVolume::Claim { .. }) || mount_path(mount).contains("data");
                     if may_hold_data && mount["readOnly"] != true {
                         locations.push(DataLocation { volume, folder: None });
                     }
@@ -129,7 +129,7 @@ impl Scene<'_> {
                     self.inventory().object(&claim).found().map_or("", |claim| text_at(claim, "/spec/volumeName"));
                 DurableVolume::Claim { claim, bound_to: bound_to.to_owned() }
             }
-            "hostPath" => DurableVolume::HostPath(text_at(source, "/path").trim_end_matches('/').to_owned()),
+            "hostPath" => DurableVolume::HostPath(clean_absolute_path(text_at(source, "/path")).into_owned()),
             _ => DurableVolume::Inline {
                 name: volume_name.to_owned(),
                 source: strip_defaults_and_normalize_for_comparison(source),

@@ -16,7 +16,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::precaution::Precaution;
 use crate::rules::remedy::{AdviceOption, Suggestion};
 use crate::rules::step::AdviceStep;
-use crate::workload::{ChartRelease, Container, Persistence, Strategy, Topology, VolumeSource};
+use crate::workload::{ChartRelease, Container, Persistence, Strategy, Topology, VolumeSource, clean_absolute_path};
 
 const GIB: u64 = 1 << 30;
 
@@ -97,8 +97,8 @@ impl Scene<'_> {
 
     /// Suggests setting the `dir` directive to the `mountPath` of the volume mount at `mount`.
     pub(crate) fn suggest_mount_as_data_directory(&self, server: &Container, mount: &Pointer) -> Option<Suggestion> {
-        let folder = mount.key("mountPath").find(self.object())?.as_str()?;
-        let mut suggestion = Suggestion::new(vec![AdviceStep::set_directive("dir", folder)]);
+        let folder = clean_absolute_path(mount.key("mountPath").find(self.object())?.as_str()?);
+        let mut suggestion = Suggestion::new(vec![AdviceStep::set_directive("dir", &*folder)]);
         suggestion.precautions.extend(self.precaution_before_moving_data(server));
         Some(suggestion)
     }

@@ -1,5 +1,7 @@
 //! Lists the files that ConfigMaps and Secrets mount into a container, before any script has run.
 
+use std::borrow::Cow;
+
 use serde_json::Value;
 
 use super::lists::Scene;
@@ -7,6 +9,7 @@ use crate::kubernetes::{
     ConfigMapOrSecretKeys, Lookup, ObjectRef, Place, Pointer, array_at, json, string_in_map, text_at,
 };
 use crate::rules::door::Door;
+use crate::workload::{clean_absolute_path, item_path, mount_path, path_below, sub_path};
 
 /// A file that is mounted from a ConfigMap or a Secret.
 pub(crate) struct MountedFile<'a> {
@@ -96,18 +99,18 @@ impl<'a> Scene<'a> {
         let Some(source) = json::at(volume_source, "/configMap").or_else(|| json::at(volume_source, "/secret")) else {
             return;
         };
-        let (folder, sub_path) = (text_at(mount, "/mountPath").trim_end_matches('/'), text_at(mount, "/subPath"));
+        let (folder, sub_path) = (mount_path(mount), sub_path(mount));
         let items = array_at(source, "/items").iter();
-        let mut keys: Vec<(&str, &str)> = items.map(|item| (text_at(item, "/key"), text_at(item, "/path"))).collect();
+        let mut keys: Vec<(&str, Cow<str>)> = items.map(|item| (text_at(item, "/key"), item_path(item))).collect();
         if keys.is_empty() {
             match config_map.and_then(|map| json::at(map, "/data")?.as_object()) {
-                Some(data) => keys.extend(data.keys().map(|key| (key.as_str(), key.as_str()))),
+                Some(data) => keys.extend(data.keys().map(|key| (key.as_str(), Cow::Borrowed(key.as_str())))),
                 None if sub_path.is_empty() => {}
-                None => keys.push((sub_path, sub_path)),
+                None => keys.push((text_at(mount, "/subPath"), sub_path.clone())),
             }
         }
         for (key, inner) in keys {
-            let path = match inner.strip_prefix(sub_path) {
+            let path = match inner.strip_prefix(&*sub_path) {
                 Some(_) if sub_path.is_empty() => format!("{folder}/{inner}"),
                 Some(rest) if rest.is_empty() || rest.starts_with('/') => format!("{folder}{rest}"),
                 _ => continue,
@@ -117,12 +120,19 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Returns the volume mount that contains `path`, with its index. Of nested mounts, the longest `mountPath` wins.
+/// Returns the volume mount that contains `path`, with its index. Of nested mounts, the innermost wins.
 pub(crate) fn find_mount_containing_path<'a>(container: &'a Value, path: &str) -> Option<(usize, &'a Value)> {
-    let mounts = array_at(container, "/volumeMounts").iter().enumerate();
-    let containing = mounts.filter(|(_, mount)| {
-        let folder = text_at(mount, "/mountPath").trim_end_matches('/');
-        !folder.is_empty() && path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    });
-    containing.max_by_key(|(_, mount)| text_at(mount, "/mountPath").trim_end_matches('/').len())
+    if !path.starts_with('/') {
+        return None;
+    }
+    let path = clean_absolute_path(path);
+    let (mut innermost, mut shortest) = (None, usize::MAX);
+    for (index, mount) in array_at(container, "/volumeMounts").iter().enumerate() {
+        let folder = mount_path(mount);
+        let Some(rest) = path_below(&folder, &path) else { continue };
+        if !folder.is_empty() && rest.len() <= shortest {
+            (innermost, shortest) = (Some((index, mount)), rest.len());
+        }
+    }
+    innermost
 }

@@ -8,6 +8,7 @@ use crate::kubernetes::{array_at, json_member, text_at};
 use crate::shell::base_name;
 use crate::workload::assumption::looks_like_credential_variable;
 use crate::workload::flavours::AllFlavours;
+use crate::workload::mount_paths::{mount_path, path_below};
 use crate::workload::start::images::ImageKnowledge;
 use crate::workload::start::pod::PodContext;
 
@@ -154,7 +155,7 @@ impl UnreadableConfigSourceCheck<'_> {
     }
 
     fn is_mount_presumably_free_of_unreadable_config(&self, mount: &Value) -> bool {
-        let (name, folder) = (text_at(mount, "/name"), text_at(mount, "/mountPath"));
+        let (name, folder) = (text_at(mount, "/name"), mount_path(mount));
         let sources = self.pod.volume_by_name(name).map_or(&[][..], |volume| array_at(volume, "/projected/sources"));
         if !self.meter.work(WORK_OF_NAME * (1 + self.other_files.len() + sources.len())) {
             return false;
@@ -167,10 +168,10 @@ impl UnreadableConfigSourceCheck<'_> {
         if is_seen && !is_secret && !self.pod.has_claim_template(name) {
             return true;
         }
-        if self.other_files.iter().any(|file| file.starts_with(folder)) {
+        if self.other_files.iter().any(|file| file.starts_with(&*folder) || path_below(&folder, file).is_some()) {
             return false;
         }
-        let names = format!("{name} {}", base_name(folder.trim_end_matches('/'))).to_ascii_lowercase();
+        let names = format!("{name} {}", base_name(&folder)).to_ascii_lowercase();
         let holds_credentials = CREDENTIALS.iter().any(|part| names.contains(part)) && !names.contains("conf");
         let is_data = !is_secret && !self.volume_has_source_type(name, "csi") && !is_read_only(mount);
         holds_credentials || is_data

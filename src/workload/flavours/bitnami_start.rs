@@ -12,6 +12,7 @@ use crate::kubernetes::{array_at, text_at};
 use crate::redis::is_official_image;
 use crate::shell::{ImageCommandBehaviour, PartialText, PathEntry, base_name};
 use crate::workload::image::image_name;
+use crate::workload::mount_paths::mount_path;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::ContainerProcess;
 use crate::workload::start::way::{FilesAtStart, format_with_placeholders};
@@ -50,7 +51,7 @@ pub(super) fn is_bitnami_container(container: &Value) -> bool {
 }
 
 fn has_mount_below(container: &Value, folder: &str) -> bool {
-    array_at(container, "/volumeMounts").iter().any(|mount| text_at(mount, "/mountPath").starts_with(folder))
+    array_at(container, "/volumeMounts").iter().any(|mount| mount_path(mount).starts_with(folder))
 }
 
 /// Returns the product that a Bitnami start script runs, such as `redis` for `/opt/bitnami/scripts/redis/run.sh`.

@@ -75,8 +75,8 @@ pub(crate) fn find_wrong_start(start: &Startup) -> Option<WrongStart> {
             has_version_and_only_variants(image, &["dev"]).then_some(WrongStart::ProgramMissing)
         }
         HardenedImage::DockerRedis => {
-            let may_be_mounted = ["/bin", "/usr"].iter().any(|folder| start.mounts.has_mount_at_or_below(folder))
-                || start.mounts.find_mount_index_json_and_relative_path(&first).is_some()
+            let may_be_mounted = start.mounts.may_supply_program(&first)
+                || (!is_shell && start.mounts.may_supply_program("/bin/sh"))
                 || start.environment.declares_variable("PATH");
             let needs_shell = is_shell || base_name(&first) == "docker-entrypoint.sh";
             (needs_shell && !may_be_mounted && has_version_and_only_variants(image, &[])).then_some(WrongStart::NoShell)

@@ -6,6 +6,7 @@ use super::image::{image_lacks_path, is_official_server_image_with_official_tag}
 use crate::kubernetes::{ConfigMapOrSecretKeys, array_at, text_at};
 use crate::redis::has_placeholder;
 use crate::shell::normalise_path;
+use crate::workload::mount_paths::{clean_absolute_path, item_path, mount_path, path_below};
 use crate::workload::start::Startup;
 use crate::workload::start::pod_scripts::{list_name_and_text_of_called_scripts, read_command_and_args};
 use crate::workload::start::way::StartCommand;
@@ -34,11 +35,10 @@ pub(super) fn prove_path_absent(
         return None;
     }
     let path = normalise_path(path);
-    let inside = format!("{path}/");
     // The container runtime creates the working directory and the parent folders of each mount.
     let mounts = array_at(startup.container, "/volumeMounts");
-    if mounts.iter().any(|mount| text_at(mount, "/mountPath").trim_end_matches('/').starts_with(&inside))
-        || format!("{}/", text_at(startup.container, "/workingDir")).starts_with(&inside)
+    if mounts.iter().any(|mount| path_below(&path, &mount_path(mount)).is_some_and(|rest| !rest.is_empty()))
+        || path_below(&path, &clean_absolute_path(text_at(startup.container, "/workingDir"))).is_some()
     {
         return None;
     }
@@ -58,10 +58,9 @@ pub(super) fn prove_path_absent(
         return is_empty.then_some(AbsenceReason::NotInVolume(name.to_owned()));
     }
     let (_, path_in_volume) = startup.mounts.find_mount_and_path_in_volume(&path)?;
-    let path_in_volume = path_in_volume.trim_start_matches("./");
     if path_in_volume.is_empty()
         || has_placeholder(path_in_volume.as_bytes())
-        || !config_map_or_secret_volume_lacks_file(startup, startup.pod.volume_by_name(name)?, path_in_volume)
+        || !config_map_or_secret_volume_lacks_file(startup, startup.pod.volume_by_name(name)?, &path_in_volume)
     {
         return None;
     }
@@ -112,7 +111,7 @@ fn config_map_or_secret_volume_lacks_file(startup: &Startup, volume: &Value, pat
             )
             .is_some_and(|keys| keys.is_key_certainly_missing(path_in_volume));
         }
-        let mut paths = items.iter().map(|item| text_at(item, "/path").trim_start_matches("./"));
+        let mut paths = items.iter().map(item_path);
         let folder = format!("{path_in_volume}/");
         return !paths
             .any(|path| path == path_in_volume || path.starts_with(&folder) || has_placeholder(path.as_bytes()));

@@ -6,7 +6,7 @@ use crate::kubernetes::{array_at, strings_at, text_at};
 use crate::redis::has_placeholder;
 use crate::shell::base_name;
 use crate::workload::start::Startup;
-use crate::workload::start::filesystem::MountedPathContent;
+use crate::workload::start::filesystem::{MountedPathContent, PROGRAM_FOLDERS};
 use crate::workload::start::pod_scripts::read_command_and_args;
 use crate::workload::start::way::StartCommand;
 
@@ -102,9 +102,8 @@ pub(super) fn prove_program_cannot_run(
     let may_be_mounted = if name.contains('/') {
         !name.starts_with('/') || startup.mounts.find_mount_index_json_and_relative_path(&name).is_some()
     } else {
-        let folders = ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin"];
         startup.environment.declares_variable("PATH")
-            || folders.iter().any(|folder| {
+            || PROGRAM_FOLDERS.iter().any(|folder| {
                 startup.mounts.find_mount_index_json_and_relative_path(&format!("{folder}/{name}")).is_some()
             })
     };

@@ -89,7 +89,7 @@ impl ContainerContext<'_, '_> {
 
     fn is_standard_working_or_mounted_folder(&self, path: &str) -> bool {
         STANDARD_FOLDERS.contains(&path)
-            || self.directory == Some(path)
+            || self.directory.is_some_and(|directory| normalise_path(directory) == path)
             || (self.mounts.has_mount_at_or_below(path) && !self.mounts.may_be_mount_of_one_file(path))
     }
 

@@ -13,6 +13,7 @@ use super::user::UserAndReadOnlyRoot;
 use crate::kubernetes::{ObjectRef, Place, Pointer, Seen, array_at, json, json_member, string_in_map, text_at};
 use crate::needs::Needs;
 use crate::shell::normalise_path;
+use crate::workload::mount_paths::{clean_path_in_volume, item_path, mount_path, path_below, sub_path};
 use crate::workload::placeholder::is_template_placeholder;
 
 /// The JSON pointers, within a source of a projected volume, to the paths of files that the kubelet generates, such as
@@ -24,6 +25,10 @@ const KUBELET_FILES: [&str; 5] = [
     "/podCertificate/keyPath",
     "/podCertificate/certificateChainPath",
 ];
+
+/// The folders of the usual `PATH`.
+pub(crate) const PROGRAM_FOLDERS: [&str; 6] =
+    ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin"];
 
 /// The content of a mounted file, with the place that it comes from.
 #[derive(Debug, Clone)]
@@ -58,8 +63,8 @@ pub(crate) struct ContainerMounts<'a> {
 
 /// One entry of a container's `volumeMounts`.
 struct MountEntry<'a> {
-    /// The `mountPath`, without a trailing slash.
-    mount_path: &'a str,
+    /// The cleaned `mountPath`.
+    mount_path: Cow<'a, str>,
     /// The JSON of the `volumeMounts` entry, as the manifest declares it.
     mount: &'a Value,
     /// The mount's `subPath` or expanded `subPathExpr`: empty if it has neither, `None` if the expansion is unknown.
@@ -78,7 +83,7 @@ impl<'a> ContainerMounts<'a> {
             pod.meter.keep(WORK_OF_FIELD);
             let expression = text_at(mount, "/subPathExpr");
             let sub_path = if expression.is_empty() {
-                Some(text_at(mount, "/subPath").to_owned())
+                Some(sub_path(mount).into_owned())
             } else if pod.meter.is_spent() {
                 None
             } else {
@@ -86,14 +91,9 @@ impl<'a> ContainerMounts<'a> {
                     .expand_kubernetes_env_references(expression)
                     .as_known_str()
                     .filter(|path| pod.meter.keep(path.len()))
-                    .map(str::to_owned)
+                    .map(|path| clean_path_in_volume(path).into_owned())
             };
-            let sub_path = sub_path.map(|path| path.trim_matches('/').to_owned());
-            entries.push(MountEntry {
-                mount_path: text_at(mount, "/mountPath").trim_end_matches('/'),
-                mount,
-                sub_path,
-            });
+            entries.push(MountEntry { mount_path: mount_path(mount), mount, sub_path });
         }
         let user = UserAndReadOnlyRoot::from_security_context(pod.template, container);
         Self { pod, container, user, volumes_of_unread_scripts: Vec::new(), entries }
@@ -101,10 +101,30 @@ impl<'a> ContainerMounts<'a> {
 
     /// Returns true if a volume is mounted at or below `folder`.
     pub(crate) fn has_mount_at_or_below(&self, folder: &str) -> bool {
-        self.entries.iter().any(|entry| {
-            let rest = entry.mount_path.strip_prefix(folder.trim_end_matches('/'));
-            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        })
+        self.entries.iter().any(|entry| path_below(folder.trim_end_matches('/'), &entry.mount_path).is_some())
+    }
+
+    /// Returns true if a volume may supply a program, which is named by its path or searched in the usual `PATH`.
+    pub(crate) fn may_supply_program(&self, program: &str) -> bool {
+        if !program.contains('/') {
+            return PROGRAM_FOLDERS.iter().any(|folder| self.may_supply_file(&format!("{folder}/{program}")));
+        }
+        if !program.starts_with('/') {
+            return true;
+        }
+        // In most images, `/bin` and `/sbin` are symlinks into `/usr`.
+        let path = normalise_path(program);
+        let short = path.strip_prefix("/usr").unwrap_or(&path);
+        if short.starts_with("/bin/") || short.starts_with("/sbin/") {
+            return self.may_supply_file(short) || self.may_supply_file(&format!("/usr{short}"));
+        }
+        self.may_supply_file(&path)
+    }
+
+    fn may_supply_file(&self, path: &str) -> bool {
+        self.find_mount_index_json_and_relative_path(path).is_some()
+            && !self.is_in_unshared_empty_dir(path)
+            && !matches!(self.look_up_path(path), MountedPathContent::Missing)
     }
 
     /// Returns the mount that contains `path`, and the corresponding path within the volume. `None` if the path is on
@@ -138,14 +158,13 @@ impl<'a> ContainerMounts<'a> {
         path: &'p str,
     ) -> Option<(usize, &'a Value, &'p str)> {
         self.pod.meter.work(WORK_OF_FIELD / 4 * self.entries.len() + path.len());
-        let mut longest = 0;
+        let mut shortest = usize::MAX;
         let mut best_match = None;
         for (index, MountEntry { mount_path, mount, .. }) in self.entries.iter().enumerate() {
-            let Some(rest) = path.strip_prefix(mount_path) else { continue };
-            let is_under = !mount_path.is_empty() && (rest.is_empty() || rest.starts_with('/'));
+            let Some(rest) = path_below(mount_path, path) else { continue };
             // If two mounts have the same path, the later mount hides the earlier.
-            if is_under && mount_path.len() >= longest {
-                longest = mount_path.len();
+            if !mount_path.is_empty() && rest.len() <= shortest {
+                shortest = rest.len();
                 best_match = Some((index, *mount, rest.trim_start_matches('/')));
             }
         }
@@ -215,7 +234,7 @@ impl<'a> ContainerMounts<'a> {
         let source = json_member(self.volume_by_name(text_at(mount, "/name"))?, "configMap")?;
         let name = text_at(source, "/name");
         let config_map = self.pod.look_up_config_map(name).found()?;
-        let item = array_at(source, "/items").iter().find(|item| text_at(item, "/path") == inner);
+        let item = array_at(source, "/items").iter().find(|item| item_path(item) == inner);
         let key = item.map_or(inner.as_str(), |item| text_at(item, "/key"));
         let maps = ["data", "binaryData"].map(|field| json_member(config_map, field).and_then(Value::as_object));
         let existing_keys: Vec<&str> =
@@ -310,7 +329,7 @@ impl<'a> ContainerMounts<'a> {
             return None;
         }
         if !items.is_empty() {
-            return Some(items.iter().map(|item| text_at(item, "/path").to_owned()).collect());
+            return Some(items.iter().map(|item| item_path(item).into_owned()).collect());
         }
         match self.pod.look_up_config_map(text_at(source, "/name")) {
             Seen::Found(config_map) => {
@@ -394,7 +413,7 @@ impl<'a> ContainerMounts<'a> {
             let items = array_at(source, "/downwardAPI/items");
             self.pod.meter.work(WORK_OF_FIELD * items.len());
             for item in items {
-                if text_at(item, "/path") == path_in_volume {
+                if item_path(item) == path_in_volume {
                     return self.read_downward_api_annotation_as_file(text_at(item, "/fieldRef/fieldPath"));
                 }
             }
@@ -443,7 +462,8 @@ fn may_projected_secret_provide_path(secret: &Value, path_in_volume: &str) -> bo
 
 /// Returns true if `projected_path` may equal `path_in_volume` or lie below it.
 fn may_be_at_or_below_path(projected_path: &str, path_in_volume: &str) -> bool {
-    let rest = projected_path.trim_start_matches("./").strip_prefix(path_in_volume);
+    let cleaned = clean_path_in_volume(projected_path);
+    let rest = cleaned.strip_prefix(path_in_volume);
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) || is_template_placeholder(projected_path)
 }
 
@@ -460,6 +480,6 @@ fn config_map_key_for_path<'s>(volume_source: &'s Value, path_in_volume: &'s str
     if items.is_empty() {
         return (!path_in_volume.contains('/')).then_some(path_in_volume);
     }
-    let item = items.iter().find(|item| text_at(item, "/path").trim_start_matches("./") == path_in_volume);
+    let item = items.iter().find(|item| item_path(item) == path_in_volume);
     item.map(|item| text_at(item, "/key"))
 }

@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::filesystem::ContainerMounts;
 use super::images::ImageKnowledge;
 use crate::kubernetes::{array_at, json_member, text_at};
+use crate::workload::mount_paths::item_path;
 
 /// The folders of an image that every user may write to.
 const WORLD_WRITABLE_FOLDERS: [&str; 3] = ["/tmp", "/var/tmp", "/dev/shm"];
@@ -68,7 +69,7 @@ impl ContainerMounts<'_> {
         let Some((mount, inner)) = self.find_mount_and_path_in_volume(path) else { return true };
         let source = self.volume_by_name(text_at(mount, "/name")).and_then(|volume| json_member(volume, "configMap"));
         let Some(source) = source.filter(|source| !source.is_null()) else { return true };
-        let item = array_at(source, "/items").iter().find(|item| text_at(item, "/path") == inner);
+        let item = array_at(source, "/items").iter().find(|item| item_path(item) == inner);
         let mode = item.and_then(|item| json_member(item, "mode")).or_else(|| json_member(source, "defaultMode"));
         // Without `mode` or `defaultMode`, a ConfigMap's file has mode 0644, which is not executable.
         mode.and_then(Value::as_i64).is_some_and(|mode| mode & EXECUTABLE != 0)

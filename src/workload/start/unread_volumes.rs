@@ -6,6 +6,7 @@ use super::filesystem::ContainerMounts;
 use super::pod::WORK_OF_FIELD;
 use crate::kubernetes::{array_at, json_member, text_at};
 use crate::workload::assumption::name_suggests_credential;
+use crate::workload::mount_paths::sub_path;
 
 impl ContainerMounts<'_> {
     /// Returns true if a volume may provide a file at `path` that no simulated script has written.
@@ -69,7 +70,7 @@ impl ContainerMounts<'_> {
 }
 
 fn has_sub_path(mount: &Value) -> bool {
-    !matches!(text_at(mount, "/subPath"), "" | ".") || !text_at(mount, "/subPathExpr").is_empty()
+    !sub_path(mount).is_empty() || !text_at(mount, "/subPathExpr").is_empty()
 }
 
 /// Returns true if a mount lets its container create a file at `path_in_volume`, which is `None` if it is unknown.
@@ -77,9 +78,9 @@ fn may_write_through(mount: &Value, volume: &str, path_in_volume: Option<&str>) 
     if text_at(mount, "/name") != volume || mount["readOnly"] == true {
         return false;
     }
-    let folder = text_at(mount, "/subPath").trim_matches('/');
-    matches!(folder, "" | ".")
-        || path_in_volume.is_none_or(|path| path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/')))
+    let folder = sub_path(mount);
+    folder.is_empty()
+        || path_in_volume.is_none_or(|path| path.strip_prefix(&*folder).is_some_and(|rest| rest.starts_with('/')))
 }
 
 #[cfg(test)]

@@ -238,9 +238,8 @@ impl FilesAtStart<'_, '_, '_> {
         const FILE: &str = "docker.conf";
         self.read_config_bundled_in_image_if_unchanged(&format!("{folder}/{FILE}"))?;
         let container = self.world.mounts.container;
-        let mut mounts = crate::kubernetes::array_at(container, "/volumeMounts").iter();
         let may_run_script = container.get("command").is_some() && container["command"][0] != "redis-server";
-        let may_have_more = may_run_script || mounts.any(|mount| text_at(mount, "/mountPath").starts_with(folder));
+        let may_have_more = may_run_script || self.world.mounts.has_mount_at_or_below(folder);
         (!may_have_more).then(|| vec![FILE.to_owned()])
     }
 

@@ -6,6 +6,7 @@ use super::{Volume, VolumeSource};
 use crate::kubernetes::{array_at, json_member, text_at};
 use crate::workload::fact::Fact;
 use crate::workload::flavours;
+use crate::workload::mount_paths::sub_path;
 use crate::workload::start::Startup;
 
 /// The reason why a server can't write to its data directory.
@@ -54,7 +55,7 @@ pub(super) fn find_why_directory_is_unwritable(
 /// by root; `None` otherwise. That happens only if the directory is the top of a volume, which contains `lost+found`.
 fn server_uid_if_entrypoint_skips_chown_of_volume(startup: &Startup, directory: &str) -> Option<i64> {
     let (_, mount, rest) = startup.mounts.find_mount_index_json_and_relative_path(directory)?;
-    let is_root_of_volume = [rest, text_at(mount, "/subPath"), text_at(mount, "/subPathExpr")] == [""; 3];
+    let is_root_of_volume = rest.is_empty() && sub_path(mount).is_empty() && text_at(mount, "/subPathExpr").is_empty();
     if is_root_of_volume { flavours::find_uid_if_entrypoint_skips_volume_chown(startup) } else { None }
 }
 

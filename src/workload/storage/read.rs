@@ -72,8 +72,6 @@ fn find_data_volume(
         // folder.
         has_aof.then(|| format!("{directory}/appendonlydir")),
         Some(directory.to_owned()),
-        // `/var/run` is a symlink to `/run` in all images.
-        directory.strip_prefix("/var/run").map(|rest| format!("/run{rest}")),
     ];
     let candidate_volumes = candidates.iter().flatten().map(|directory| volumes.find_volume_containing(directory));
     candidate_volumes.into_iter().find(|volume| !volume.is_unset()).unwrap_or(Fact::Unset)

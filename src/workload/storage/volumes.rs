@@ -9,6 +9,7 @@ use super::{Volume, VolumeSource};
 use crate::kubernetes::{Inventory, ObjectRef, Pointer, Seen, array_at, json, text_at};
 use crate::needs::Needs;
 use crate::workload::fact::Fact;
+use crate::workload::mount_paths::sub_path;
 use crate::workload::start::Startup;
 
 /// The maximum number of a StatefulSet's Pods whose existing claims are considered.
@@ -43,7 +44,7 @@ impl VolumeReader<'_> {
             Some(source) => Fact::Set(Volume {
                 name: name.to_owned(),
                 mount: self.startup.at.join("volumeMounts").key(index),
-                folder: format!("{}/{rest}", text_at(mount, "/subPath")).trim_matches('/').to_owned(),
+                folder: format!("{}/{rest}", sub_path(mount)).trim_matches('/').to_owned(),
                 is_split: !text_at(mount, "/subPathExpr").is_empty(),
                 source,
             }),

@@ -28,6 +28,7 @@ mod mark_example;
 mod measured;
 mod measured_pods;
 mod missing_files;
+mod mount_paths;
 mod old_data;
 mod operators;
 mod other_tools;

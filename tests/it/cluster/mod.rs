@@ -32,6 +32,7 @@ mod low_requests;
 pub(crate) mod manifests;
 mod messages;
 mod mission;
+mod mount_paths;
 mod mutated;
 mod named_commands;
 mod neighbours;
