@@ -8,6 +8,7 @@ pub(super) mod namespace;
 mod nodes;
 mod running;
 pub(super) mod scheduling;
+mod scoped_quota;
 pub(super) mod shortage;
 
 use std::sync::Arc;
@@ -23,7 +24,7 @@ use crate::kubernetes::ObjectRef;
 use crate::patch;
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, Rollout};
 use crate::rules::SettingGroup;
-use crate::rules::{Edit, setting_group_of_rule};
+use crate::rules::{Door, Edit, setting_group_of_rule};
 use crate::workload::Workload;
 
 /// The paths of a container's memory fields.
@@ -43,6 +44,13 @@ impl Assessor<'_, '_> {
         }
         let Some(namespace) = self.read_namespace_capacity(object) else { return };
         let mut patched = object.clone();
+        // A create may carry the status of an exported object, which the API server drops after the mutation.
+        if self.door == Door::Admission
+            && self.prior_object().is_none()
+            && let Some(fields) = patched.as_object_mut()
+        {
+            fields.shift_remove("status");
+        }
         for assessment in assessments.iter_mut().filter(|assessment| is_memory_fix_with_mutate_action(assessment)) {
             let is_applied = assessment.is_fix_allowed_by_policy(self.policies);
             let mut fixed = patched.clone();
@@ -59,6 +67,9 @@ impl Assessor<'_, '_> {
             } else if is_applied {
                 patched = fixed;
             }
+        }
+        if namespace.may_enter_quota(object) {
+            withhold_fixes_that_enter_quota(assessments, &namespace, patched, workload);
         }
     }
 
@@ -91,6 +102,31 @@ impl Assessor<'_, '_> {
             CapacityCheck::ForRollout => self.prior_object(),
         };
         NamespaceCapacity::read(&ObjectRef::of(object), stored, self.surroundings.inventory)
+    }
+}
+
+/// Withholds all memory fixes if they move Pods into a quota that refuses them. They are judged together, since such a
+/// quota may require an amount of each container. `patched` has the fixes that would be applied.
+fn withhold_fixes_that_enter_quota(
+    assessments: &mut [Assessment],
+    namespace: &NamespaceCapacity,
+    mut patched: Value,
+    workload: &Workload,
+) {
+    let is_only_advice = namespace.may_enter_quota(&patched);
+    let mut fixes = Vec::new();
+    for assessment in assessments {
+        if is_memory_fix_with_mutate_action(assessment) && assessment.capacity_shortage_reason().is_none() {
+            if is_only_advice {
+                // A fix that fails adds no memory.
+                let _ = patch::apply_fix(&mut patched, Some(workload), &assessment.violation);
+            }
+            fixes.push(assessment);
+        }
+    }
+    let Some(reason) = namespace.find_objection_of_entered_quota(&patched) else { return };
+    for assessment in fixes {
+        assessment.add_withhold_reason(WithholdReason::NoCapacity(reason.clone()));
     }
 }
 

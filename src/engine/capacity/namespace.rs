@@ -10,17 +10,27 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::scoped_quota::NotBestEffortQuota;
 use crate::engine::request::related;
 use crate::kubernetes::capacity::{
     QuotaMemoryBound, RequestsOrLimits, ResourceQuota, WorkloadPods, count_extra_pods_during_rollout,
     count_pods_on_current_template, explain_limit_range_rejection,
 };
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot, json};
+
+/// The fields that choose the nodes of a DaemonSet.
+const NODE_CHOICE: [&str; 4] = [
+    "/spec/template/spec/affinity/nodeAffinity",
+    "/spec/template/spec/nodeName",
+    "/spec/template/spec/nodeSelector",
+    "/spec/template/spec/tolerations",
+];
 
 /// The memory quotas and LimitRanges of a namespace, with the workloads that use the quotas.
 pub(super) struct NamespaceCapacity<'a> {
     inventory: &'a dyn Inventory,
     quotas: Vec<ResourceQuota>,
+    not_best_effort_quotas: Vec<NotBestEffortQuota<'a>>,
     limit_ranges: &'a [Arc<Value>],
     /// A description of a missing input that the check needs; `None` if everything was read.
     pub(super) unseen: Option<String>,
@@ -34,7 +44,7 @@ pub(super) struct NamespaceCapacity<'a> {
 }
 
 impl<'a> NamespaceCapacity<'a> {
-    /// Returns `None` if the namespace is known to have no memory quota, and no LimitRange was found.
+    /// Returns `None` if the namespace is known to have no quota that memory affects, and no LimitRange was found.
     pub(super) fn read(workload: &ObjectRef, stored: Option<&'a Value>, inventory: &'a dyn Inventory) -> Option<Self> {
         let namespace = &workload.namespace;
         let list = |kind| inventory.look(&Lookup::All(kind, namespace.clone()));
@@ -52,7 +62,10 @@ impl<'a> NamespaceCapacity<'a> {
             }
         }
         let limit_ranges = list(&Kind::LIMIT_RANGE).found().unwrap_or_default();
-        if quotas.is_empty() && limit_ranges.is_empty() && unseen.is_none() {
+        let all_quotas = list(&Kind::RESOURCE_QUOTA).found().unwrap_or_default();
+        let not_best_effort_quotas: Vec<_> =
+            all_quotas.iter().filter_map(|quota| NotBestEffortQuota::read(quota)).collect();
+        if quotas.is_empty() && not_best_effort_quotas.is_empty() && limit_ranges.is_empty() && unseen.is_none() {
             return None;
         }
         let mut others = Vec::new();
@@ -67,7 +80,16 @@ impl<'a> NamespaceCapacity<'a> {
             let mut names = BTreeSet::new();
             others.retain(|other| names.insert(ObjectRef::of(other)));
         }
-        Some(Self { inventory, quotas, limit_ranges, unseen, stored, others, usage_by_others: RefCell::default() })
+        Some(Self {
+            inventory,
+            quotas,
+            not_best_effort_quotas,
+            limit_ranges,
+            unseen,
+            stored,
+            others,
+            usage_by_others: RefCell::default(),
+        })
     }
 
     /// Returns the reason why the API server might reject the Pods of `with_fix`, which is the object `without_fix` with a fix
@@ -101,6 +123,41 @@ impl<'a> NamespaceCapacity<'a> {
             &pods,
             &format!("the overhead of RuntimeClass {}", class.name),
         )
+    }
+
+    /// Returns true if a first request or limit may move the Pods of `object` into a quota.
+    pub(super) fn may_enter_quota(&self, object: &Value) -> bool {
+        !self.not_best_effort_quotas.is_empty() && WorkloadPods::from_workload(object, self.inventory).is_best_effort()
+    }
+
+    /// Returns the reason why a quota might refuse the Pods of `object`, which have got their first request or limit.
+    pub(super) fn find_objection_of_entered_quota(&self, object: &Value) -> Option<String> {
+        let pods = WorkloadPods::from_workload(object, self.inventory);
+        let is_counted =
+            self.stored.is_some_and(|stored| !WorkloadPods::from_workload(stored, self.inventory).is_best_effort());
+        let added_pods = if is_counted {
+            Some(0)
+        } else {
+            self.count_pods(object).map(|number| number.saturating_add(count_extra_pods_during_rollout(object, number)))
+        };
+        self.not_best_effort_quotas.iter().find_map(|quota| quota.find_objection(&pods, added_pods))
+    }
+
+    /// Returns the number of Pods that a quota must hold, which is one for a workload that is scaled to zero; `None` for
+    /// a DaemonSet whose nodes are not counted yet.
+    fn count_pods(&self, object: &Value) -> Option<u64> {
+        let mut pods = WorkloadPods::from_workload(object, self.inventory);
+        if object["kind"] == "DaemonSet"
+            && let Some(stored) = self.stored
+        {
+            if NODE_CHOICE.iter().any(|at| json::at(stored, at) != json::at(object, at)) {
+                return None;
+            }
+            if pods.is_one_per_node {
+                pods = WorkloadPods::from_workload(stored, self.inventory);
+            }
+        }
+        (!pods.is_one_per_node).then_some(pods.pod_count.max(1))
     }
 
     /// Returns the reason why a higher request would leave another workload no room for the extra Pods of its rollout.
@@ -167,11 +224,9 @@ impl<'a> NamespaceCapacity<'a> {
     fn describe_quota_excess(&self, object: &Value, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> Option<String> {
         let pods = WorkloadPods::from_workload(object, self.inventory);
         let running = self.stored.map(|stored| WorkloadPods::from_workload(stored, self.inventory));
-        let scheduled = running.as_ref().filter(|running| pods.is_one_per_node && !running.is_one_per_node);
-        if pods.is_one_per_node && scheduled.is_none() {
+        let Some(number) = self.count_pods(object) else {
             return Some("and on how many nodes it will run is not known".to_owned());
-        }
-        let number = scheduled.map_or(pods.pod_count, |running| running.pod_count);
+        };
         let surge = count_extra_pods_during_rollout(object, number);
         let at_once = number.saturating_add(surge);
         let bytes_per_pod = running

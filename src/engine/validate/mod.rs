@@ -25,6 +25,7 @@ mod terraform;
 pub(super) mod unbounded;
 mod unknown_images;
 mod unplaced_maxmemory;
+mod withheld_limit;
 
 use std::sync::Arc;
 
@@ -49,6 +50,7 @@ use self::requests::replace_memory_request_advice;
 use self::small_replicas::warn_of_small_replicas;
 use self::unbounded::warn_of_unbounded_servers;
 use self::unplaced_maxmemory::list_findings_for_unplaced_maxmemory;
+use self::withheld_limit::explain_withheld_limits;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
 use super::capacity::shortage::list_quota_shortage_warnings;
@@ -270,6 +272,7 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
     let prior_findings = collect_prior_findings(policies, review, &assessments);
     add_withhold_reasons_for_missed_mutation(policies, review, &mut assessments);
     replace_memory_request_advice(review, &prior_findings, &mut assessments);
+    explain_withheld_limits(&mut assessments);
     RequestFindings { current: assessments, prior: prior_findings }
 }
 

@@ -35,9 +35,9 @@ pub(super) struct MemoryRequestAndLimit {
 #[derive(Debug)]
 pub(crate) struct WorkloadPods<'a> {
     spec: Option<&'a Value>,
-    /// The number of Pods that the workload runs: 0 for a terminated Pod, and 1 for a DaemonSet that has no status yet.
+    /// The number of Pods that the workload runs: 0 for a terminated Pod, and 1 for a DaemonSet that has none yet.
     pub(crate) pod_count: u64,
-    /// True for a DaemonSet without a status: it has one Pod per node, and the number of nodes is unknown.
+    /// True for a DaemonSet without Pods: it has one Pod per node, and the number of nodes is unknown.
     pub(crate) is_one_per_node: bool,
     defaults: LimitRangeDefaults,
     class: PodPriorityClass<'a>,
@@ -72,7 +72,9 @@ impl<'a> WorkloadPods<'a> {
     pub(crate) fn from_workload(object: &'a Value, inventory: &'a dyn Inventory) -> Self {
         let name = ObjectRef::of(object);
         let spec = json::at(object, "/spec/template/spec").or_else(|| object.get("spec"));
-        let scheduled = json::at(object, "/status/desiredNumberScheduled").and_then(Value::as_u64);
+        // The API server gives a new DaemonSet a status of zeros.
+        let scheduled =
+            json::at(object, "/status/desiredNumberScheduled").and_then(Value::as_u64).filter(|number| *number > 0);
         let (number, each_node) = match name.kind.as_str() {
             "DaemonSet" => (scheduled.unwrap_or(1), scheduled.is_none()),
             "Pod" if has_pod_terminated(object) => (0, false),
@@ -168,6 +170,15 @@ impl<'a> WorkloadPods<'a> {
     pub(crate) fn all_containers_have_set_or_default_memory(&self, amount_kind: RequestsOrLimits) -> bool {
         let mut containers = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
         containers.all(|container| self.container_memory_bytes_with_defaults(container, amount_kind) > 0)
+    }
+
+    /// Returns true if every container itself sets a resource as a quota names it, such as `limits.cpu`. A limit stands
+    /// in for a missing request.
+    pub(crate) fn all_containers_specify(&self, quota_resource: &str) -> bool {
+        let (amounts, resource) = quota_resource.split_once('.').unwrap_or(("requests", quota_resource));
+        let pointers = [amounts, "limits"].map(|field| format!("/resources/{field}/{resource}"));
+        let mut containers = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
+        containers.all(|container| pointers.iter().any(|at| json::at(container, at).is_some()))
     }
 
     /// Returns true if the Pods' QoS class is `BestEffort`: they have no request or limit for memory or CPU.

@@ -51,25 +51,19 @@ impl QuotaScopes {
     /// Returns true if these Pods match all of the quota's scopes. If the Pods name no `PriorityClass` and the
     /// cluster's default is unknown, they count as having no class.
     pub(crate) fn match_pods_assuming_no_default_priority_if_unknown(&self, pods: &WorkloadPods) -> bool {
-        self.0.iter().all(|scope| match scope {
-            QuotaScope::Terminating => pods.has_active_deadline(),
-            QuotaScope::NotTerminating => !pods.has_active_deadline(),
-            QuotaScope::NotBestEffort => !pods.is_best_effort(),
-            QuotaScope::CrossNamespacePodAffinity => pods.has_cross_namespace_affinity(),
-            QuotaScope::PriorityClass(operator, values) => {
-                let class = match pods.priority_class() {
-                    PodPriorityClass::Named(class) => Some(class),
-                    PodPriorityClass::None | PodPriorityClass::Unspecified => None,
-                };
-                operator.is_satisfied_by_label_value(class, values)
-            }
-        })
+        self.0.iter().all(|scope| scope.matches(pods))
     }
 
     /// Returns true if the quota counts these Pods, or might do so depending on the default `PriorityClass`.
     pub(crate) fn may_match_pods(&self, pods: &WorkloadPods) -> bool {
-        self.match_pods_assuming_no_default_priority_if_unknown(pods)
-            || self.depend_on_unknown_default_priority_class(pods)
+        let is_class_unknown = pods.priority_class() == PodPriorityClass::Unspecified;
+        self.0
+            .iter()
+            .all(|scope| scope.matches(pods) || (is_class_unknown && matches!(scope, QuotaScope::PriorityClass(..))))
+    }
+
+    pub(crate) fn has_not_best_effort(&self) -> bool {
+        self.0.contains(&QuotaScope::NotBestEffort)
     }
 
     /// Returns true if the quota counts these Pods, whatever the default `PriorityClass` is.
@@ -91,6 +85,22 @@ impl QuotaScopes {
 }
 
 impl QuotaScope {
+    fn matches(&self, pods: &WorkloadPods) -> bool {
+        match self {
+            Self::Terminating => pods.has_active_deadline(),
+            Self::NotTerminating => !pods.has_active_deadline(),
+            Self::NotBestEffort => !pods.is_best_effort(),
+            Self::CrossNamespacePodAffinity => pods.has_cross_namespace_affinity(),
+            Self::PriorityClass(operator, values) => {
+                let class = match pods.priority_class() {
+                    PodPriorityClass::Named(class) => Some(class),
+                    PodPriorityClass::None | PodPriorityClass::Unspecified => None,
+                };
+                operator.is_satisfied_by_label_value(class, values)
+            }
+        }
+    }
+
     /// Reads a scope from an element of `scopeSelector.matchExpressions`.
     fn from_match_expression(expression: &Value) -> Result<Self, ScopeError> {
         let text = |key: &str| expression.get(key).and_then(Value::as_str).unwrap_or_default();

@@ -17,6 +17,7 @@ mod deploy;
 mod doors;
 mod edits;
 mod enforce_label;
+mod entered_quotas;
 mod events;
 mod failing_open;
 mod faults;

@@ -1,5 +1,6 @@
 //! What a namespace can't hold is not asked for by us: quotas and LimitRanges, at a create and at each step of a rollout.
 
+mod entering;
 mod lookups;
 mod shortages;
 
