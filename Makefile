@@ -6,7 +6,7 @@
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
 
 .PHONY: try image dist
-.PHONY: test test-slow test-all test-dist bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-report bench-soak bench-survival fuzz
+.PHONY: test test-slow test-all test-dist bless bless-cluster bench bench-hostile bench-cluster bench-nodes bench-audit bench-check bench-report bench-soak bench-survival fuzz
 .PHONY: programs control-plane kubernetes-from-source debian-packages servers newest-servers kustomize krew terraform coredns prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
@@ -73,6 +73,10 @@ bench-hostile:
 
 bench-cluster: control-plane
 	cargo bench --profile $(PROFILE) --bench cluster --bench audit
+
+# The webhook's memory beside 5,000 nodes, through a restart of the API server.
+bench-nodes: control-plane
+	cargo bench --profile $(PROFILE) --bench cluster -- nodes
 
 bench-audit: control-plane
 	cargo bench --profile $(PROFILE) --bench audit

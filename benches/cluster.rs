@@ -4,7 +4,8 @@
 //! label, so nothing has to be registered anew between two rounds. The empty hook has no match conditions, uses
 //! Plimsoll's TLS stack and certificate, and allows at once. Without etcd,
 //! kube-apiserver and kubectl (`make control-plane`) nothing is measured, and the output says so.
-//! `cargo bench --bench cluster -- crowds` leaves the first part out, and `-- creates` the second.
+//! `cargo bench --bench cluster -- crowds` leaves the first part out, and `-- creates` the second. `-- nodes` measures
+//! only the memory beside many nodes.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a benchmark may end at an error")]
 
 mod builds;
@@ -12,6 +13,8 @@ mod builds;
 mod hook;
 #[path = "cluster/load.rs"]
 mod load;
+#[path = "cluster/nodes.rs"]
+mod nodes;
 #[expect(dead_code, reason = "benches/check.rs uses the rest")]
 mod process;
 #[expect(dead_code, reason = "the tests use all of it")]
@@ -65,6 +68,9 @@ fn main() -> io::Result<()> {
     // Nothing may happen beside the creates: no Pods, no revisions.
     if control_plane::has_controllers() {
         Process::await_child("kube-controller-manager").terminate();
+    }
+    if arguments.iter().any(|word| word == "nodes") {
+        return nodes::measure(&mut io::stdout().lock(), cluster);
     }
     let objects = Objects::read()?;
     let mut hooks = vec![Hook { namespace: cluster.namespace("without-hook"), process: None }];

@@ -66,7 +66,16 @@ impl Process {
 
     /// Asks it to end.
     pub(crate) fn terminate(&self) {
-        let status = Command::new("kill").args(["-TERM", &self.id.to_string()]).status();
+        self.signal("-TERM");
+    }
+
+    /// Ends it at once.
+    pub(crate) fn kill(&self) {
+        self.signal("-KILL");
+    }
+
+    fn signal(&self, signal: &str) {
+        let status = Command::new("kill").args([signal, &self.id.to_string()]).status();
         assert!(status.is_ok_and(|status| status.success()), "process {} can't be ended", self.id);
     }
 }

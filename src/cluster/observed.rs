@@ -80,6 +80,15 @@ impl<T> KindWatchState<T> {
 }
 
 impl<T: Clone + PartialEq> KindWatchState<T> {
+    /// Returns the stored value if it equals `value`, and otherwise `value`. A new list is built beside the old one, and
+    /// so shares the memory of the objects that are kept in an `Arc`.
+    fn reuse_if_unchanged(&self, namespace_and_name: &(String, String), value: T) -> T {
+        match self.objects.as_ref().and_then(|objects| objects.get(namespace_and_name)) {
+            Some(stored) if *stored == value => stored.clone(),
+            _ => value,
+        }
+    }
+
     /// Stores `value` for an object, or removes the object if `value` is `None`. Returns false if that changes nothing.
     /// The map is edited in place, because there may be thousands of objects and many events a second.
     fn set_or_remove_object_returning_true_if_changed(
@@ -147,7 +156,10 @@ where
             }
             Ok(Event::Init) => listing.clear(),
             Ok(Event::InitApply(object)) => {
-                listing.extend(filter_map_object(&object).map(|kept| (read_namespace_and_name(&object), kept)));
+                let Some(kept) = filter_map_object(&object) else { continue };
+                let key = read_namespace_and_name(&object);
+                let kept = state_sender.borrow().reuse_if_unchanged(&key, kept);
+                listing.insert(key, kept);
             }
             Ok(Event::InitDone) => {
                 let objects = Some(Arc::new(std::mem::take(&mut listing)));
@@ -208,6 +220,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_new_list_shares_unchanged_objects_with_the_old_one() {
+        let (key, stored) = ((String::new(), "a".to_owned()), Arc::new(1));
+        let objects = Some(Arc::new(BTreeMap::from([(key.clone(), Arc::clone(&stored))])));
+        let state = KindWatchState { objects, watch_error: None, refusal_status: None };
+        assert!(Arc::ptr_eq(&state.reuse_if_unchanged(&key, Arc::new(1)), &stored));
+        assert_eq!(*state.reuse_if_unchanged(&key, Arc::new(2)), 2);
+    }
 
     fn build_watch_error(code: u16) -> watcher::Error {
         let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": code});

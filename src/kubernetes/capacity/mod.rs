@@ -1,6 +1,7 @@
 //! Computes how much memory a single Pod, and all Pods of a namespace together, may request, as the API server's
 //! admission plugins `LimitRanger` and `ResourceQuota` do.
 
+mod compact_nodes;
 mod limit_range;
 mod nodes;
 mod placement;
@@ -9,6 +10,7 @@ mod resource_quota;
 mod scope;
 mod surge;
 
+pub(crate) use self::compact_nodes::{CompactNode, SharedLabels};
 pub(crate) use self::limit_range::{
     explain_limit_range_rejection, limit_ranges_allow_memory_request_and_limit,
     list_limit_ranges_in_namespace_of_workload,
@@ -16,8 +18,7 @@ pub(crate) use self::limit_range::{
 pub(crate) use self::nodes::{NodeMemory, PodMemoryRequest, SchedulableNode};
 pub(crate) use self::placement::{
     EligibleNode, can_pods_move_freely_between_eligible_nodes, list_eligible_nodes_largest_first,
-    reduce_node_to_scheduling_fields, reduce_unterminated_pod_to_scheduling_fields,
-    requested_memory_bytes_unless_terminated,
+    reduce_unterminated_pod_to_scheduling_fields, requested_memory_bytes_unless_terminated,
 };
 pub(crate) use self::pods::{
     RequestsOrLimits, WorkloadPods, parse_quantity_as_bytes, strip_fields_irrelevant_to_quota,

@@ -7,8 +7,9 @@ use std::cmp::Reverse;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
+use super::compact_nodes::ListedNode;
 use super::pods::{RequestsOrLimits, WorkloadPods, parse_quantity_as_bytes};
-use crate::kubernetes::{SelectorOperator, Snapshot, array_at, json, json_member, string_in_map, text_at};
+use crate::kubernetes::{SelectorOperator, Snapshot, array_at, json, json_member, text_at};
 
 const REQUIRED_NODE_AFFINITY_TERMS: &str =
     "/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution/nodeSelectorTerms";
@@ -27,11 +28,15 @@ pub(crate) struct EligibleNode<'a> {
 /// count only if there are no others.
 pub(crate) fn list_eligible_nodes_largest_first<'a>(
     workload: &Value,
-    nodes: impl Iterator<Item = &'a Value>,
+    mut nodes: impl Iterator<Item = &'a Value>,
 ) -> Vec<EligibleNode<'a>> {
     let spec = pod_spec_of_workload_or_pod(workload);
     let (mut available, mut unavailable) = (Vec::new(), Vec::new());
-    for node in nodes.filter(|node| pod_spec_selects_node(spec, node)) {
+    while let Some(listed) = ListedNode::take_next(&mut nodes) {
+        if !pod_spec_selects_node(spec, listed) {
+            continue;
+        }
+        let node = listed.object;
         let Some(allocatable) = json::at(node, "/status/allocatable/memory").and_then(parse_quantity_as_bytes) else {
             continue;
         };
@@ -62,15 +67,6 @@ pub(crate) fn can_pods_move_freely_between_eligible_nodes(workload: &Value) -> b
         && !array_at(spec, "/volumes").iter().any(is_tied)
 }
 
-/// Returns a copy of a Node with only its name, labels, taints, `unschedulable` flag and allocatable memory.
-pub(crate) fn reduce_node_to_scheduling_fields(node: &Value) -> Value {
-    json!({
-        "metadata": {"name": node["metadata"]["name"], "labels": node["metadata"]["labels"]},
-        "spec": {"taints": node["spec"]["taints"], "unschedulable": node["spec"]["unschedulable"]},
-        "status": {"allocatable": {"memory": node["status"]["allocatable"]["memory"]}},
-    })
-}
-
 /// Returns a copy of a Pod with only its labels, owners, node and total memory request; `None` if it has terminated.
 pub(crate) fn reduce_unterminated_pod_to_scheduling_fields(pod: &Value) -> Option<Value> {
     let memory = requested_memory_bytes_unless_terminated(pod)?.to_string();
@@ -92,24 +88,22 @@ fn pod_spec_of_workload_or_pod(workload: &Value) -> &Value {
     json::at(workload, "/spec/template/spec").unwrap_or(&workload["spec"])
 }
 
-fn pod_spec_selects_node(pod_spec: &Value, node: &Value) -> bool {
+fn pod_spec_selects_node(pod_spec: &Value, node: ListedNode) -> bool {
     let node_name = text_at(pod_spec, "/nodeName");
     let mut labels = json_member(pod_spec, "nodeSelector").and_then(Value::as_object).into_iter().flatten();
     let terms = array_at(pod_spec, REQUIRED_NODE_AFFINITY_TERMS);
-    (node_name.is_empty() || node_name == text_at(node, "/metadata/name"))
-        && labels.all(|(key, value)| string_in_map(node, "/metadata/labels", key) == value.as_str())
+    (node_name.is_empty() || node_name == text_at(node.object, "/metadata/name"))
+        && labels.all(|(key, value)| node.label(key) == value.as_str())
         && (terms.is_empty() || terms.iter().any(|term| node_matches_selector_term(node, term)))
 }
 
 /// Returns true if a node matches a node selector term. An empty term selects no node, and `matchFields` can only name
 /// `metadata.name`.
-fn node_matches_selector_term(node: &Value, term: &Value) -> bool {
+fn node_matches_selector_term(node: ListedNode, term: &Value) -> bool {
     let (labels, fields) = (array_at(term, "/matchExpressions"), array_at(term, "/matchFields"));
     labels.len() + fields.len() > 0
-        && labels.iter().all(|label| {
-            label_meets_requirement(string_in_map(node, "/metadata/labels", text_at(label, "/key")), label)
-        })
-        && fields.iter().all(|field| label_meets_requirement(Some(text_at(node, "/metadata/name")), field))
+        && labels.iter().all(|label| label_meets_requirement(node.label(text_at(label, "/key")), label))
+        && fields.iter().all(|field| label_meets_requirement(Some(text_at(node.object, "/metadata/name")), field))
 }
 
 fn label_meets_requirement(label_value: Option<&str>, selector_requirement: &Value) -> bool {

@@ -241,12 +241,17 @@ impl ControlPlane {
     /// where they had only begun.
     pub(crate) fn restart_apiserver(&mut self) {
         self.servers.truncate(1);
-        self.servers.push(Server::start("kube-apiserver", &self.apiserver, &self.dir).unwrap());
+        self.servers.push(self.start_apiserver());
         self.await_ready().unwrap();
         if has_controllers() {
             let controllers = self.start_controllers().unwrap();
             self.servers.push(controllers);
         }
+    }
+
+    /// Starts an API server in place of one that has ended, and does not wait for it.
+    pub(crate) fn start_apiserver(&self) -> Server {
+        Server::start("kube-apiserver", &self.apiserver, &self.dir).unwrap()
     }
 
     pub(crate) fn start_scheduler(&self) -> Server {
