@@ -96,4 +96,4 @@ pub(crate) use self::selector::{SelectorOperator, selector_matches_labels, servi
 pub use self::snapshot::Snapshot;
 pub(crate) use self::tree_size::estimate_parsed_json_bytes;
 pub(crate) use self::webhook_token::{WEBHOOK_TOKEN_DIGITS, hide_webhook_tokens, is_webhook_token};
-pub(crate) use self::with_masters::WithMasters;
+pub(crate) use self::with_masters::{WithMasters, list_other_redis_workloads};

@@ -47,6 +47,8 @@ pub(crate) struct Violation {
     pub(crate) is_never_denied: bool,
     /// True if `plimsoll fix` writes none of the violation's suggestions, since only the user can decide on them.
     pub(crate) needs_user_decision: bool,
+    /// True if the server gets no default limit even when it is new, so that its owner must choose one.
+    pub(crate) needs_own_limit: bool,
     /// True if nothing is wrong, and the violation only carries an edit of `fix --memory`.
     pub(crate) is_resize: bool,
     pub(crate) remarks: Vec<ViolationRemark>,
@@ -404,6 +406,7 @@ impl From<Finding> for Violation {
             is_worse_because_of_replicas: false,
             is_never_denied: false,
             needs_user_decision: false,
+            needs_own_limit: false,
             is_resize: false,
             remarks: Vec::new(),
             lines: Vec::new(),

@@ -292,6 +292,13 @@ fn guess_role_of_unknown_image(container: &Value) -> Role {
     }
 }
 
+/// Returns true if a container's names, ports, probes or options suggest a server. A role is also unknown without such a
+/// sign, if a script or a Pod is too large to read.
+pub(crate) fn has_sign_of_server(container: &Value) -> bool {
+    guess_role_of_unknown_image(container) == Role::Unknown
+        || name_suggests_only_a_redis_server(text_at(container, "/name"))
+}
+
 /// Returns true if the container declares the port of Redis (6379) or of Sentinel (26379).
 fn declares_redis_or_sentinel_port(container: &Value) -> bool {
     let mut ports = array_at(container, "/ports").iter().map(|port| port.get("containerPort").and_then(Value::as_i64));

@@ -30,6 +30,29 @@ pub(crate) fn may_have_outdated_alias(image: &str) -> bool {
     HardenedImage::identify(image).is_some() || is_behind_docker_hub_proxy(image)
 }
 
+/// Returns true if an entry in `images` may make the container's maxmemory known.
+pub(crate) fn depends_on_unknown_image(
+    workload: &Workload,
+    container: &Container,
+    object: &Value,
+    aliases: Option<&dyn ImageAliases>,
+) -> bool {
+    if is_known_server_or_sentinel_image(&container.image) {
+        return false;
+    }
+    let depends_on_image = match (container.role, &container.config) {
+        (Role::Server, Some(config)) => {
+            config.maxmemory.needs().is_some_and(|needs| !needs.is_object() && !needs.is_unread_config())
+        }
+        (Role::Unknown, _) => {
+            guess_public_image_behind_private_copy(container, object).is_some() || workload.servers().next().is_none()
+        }
+        _ => false,
+    };
+    depends_on_image
+        && aliases.is_none_or(|aliases| aliases.find_public_alias_for_image(object, &container.image).is_none())
+}
+
 /// Guesses the public image, such as `redis`, of which a server's or Sentinel's private image is a copy; `None` if
 /// there is no guess. The user has to confirm the guess.
 pub(crate) fn guess_public_image_behind_private_copy(container: &Container, object: &Value) -> Option<String> {

@@ -72,7 +72,7 @@ pub(crate) use self::config::OptionAppendTarget;
 pub(crate) use self::config::load::ExecutionPathConfig;
 pub(crate) use self::config::{ConfigProblem, Persistence};
 pub(crate) use self::delivery_kinds::{Delivery, Overlay};
-pub(crate) use self::detect::{is_named_like_server, script_runs_server_or_sentinel};
+pub(crate) use self::detect::{has_sign_of_server, is_named_like_server, script_runs_server_or_sentinel};
 pub(crate) use self::dragonfly_flags::DragonflyFlags;
 pub(crate) use self::external_settings::ExternalSetting;
 #[doc(hidden)]
@@ -85,7 +85,9 @@ pub(crate) use self::flavours::{
     is_default_data_or_config_path_of_known_image, is_known_server_or_sentinel_image, keeps_default_capability,
 };
 pub(crate) use self::image::{parse_tag_version_numbers, split_repository_and_tag};
-pub(crate) use self::image_alias::{ImageAliases, guess_public_image_behind_private_copy, may_have_outdated_alias};
+pub(crate) use self::image_alias::{
+    ImageAliases, depends_on_unknown_image, guess_public_image_behind_private_copy, may_have_outdated_alias,
+};
 pub(crate) use self::inline_script::InlineScript;
 pub(crate) use self::live::{Answers, Fields, LiveServer, SLOTS};
 pub(crate) use self::live_workload::ADDRESS_ONLY_KIND;

@@ -348,10 +348,11 @@ fn read_sentinel_count_and_config(
     Some(read_sentinels(workload_name, count, first.read.as_ref()?))
 }
 
-/// Applies the defaults of the namespace's LimitRanges to servers and Sentinels that have no memory limit.
+/// Applies the defaults of the namespace's LimitRanges to each container that may run Redis, and has no memory limit.
 fn apply_limit_range_defaults_to_redis_containers(workload: &mut Workload, inventory: &dyn Inventory) {
     for container in &mut workload.containers {
-        if !container.role_with_dragonfly_as_server().is_redis() || container.memory.has_valid_or_malformed_limit() {
+        let may_run_redis = container.role_with_dragonfly_as_server().is_redis() || container.role == Role::Unknown;
+        if !may_run_redis || container.memory.has_valid_or_malformed_limit() {
             continue;
         }
         let reference = Lookup::All(&Kind::LIMIT_RANGE, workload.object.namespace.clone());

@@ -138,6 +138,7 @@ impl<'p> Assessor<'p, '_> {
         let scene = scene
             .with_model_cache(self.surroundings)
             .with_purpose(purpose.clone())
+            .with_image_aliases(self.policies.image_aliases())
             .with_repository_evidence(self.policies.evidence.as_deref())
             .with_state_before_change(self.find_component_before_change(component_model))
             .with_deleted_workload(self.find_model_before_deletion(component_model))

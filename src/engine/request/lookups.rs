@@ -19,7 +19,7 @@ use crate::engine::mutate::pod::new_pod_lookups;
 use crate::engine::operator::preserve::PreservedResource;
 use crate::engine::resize::resize_lookups;
 use crate::engine::resource::{ComponentModel, expand_components, find_component};
-use crate::engine::validate::small_replicas::small_replica_lookups;
+use crate::engine::validate::small_replicas::{master_lookups, small_replica_lookups};
 use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, has_cluster_bus_port};
 use crate::patch::ownership::Update;
@@ -39,6 +39,7 @@ impl Review<'_> {
         if self.kind.is_workload() {
             for component in &self.new {
                 self.add_component_lookups(policies, component, &mut wanted);
+                wanted.extend(master_lookups(policies, self, component));
             }
             if self.kind == RequestKind::Workload {
                 for old in &self.old {

@@ -12,14 +12,22 @@ use crate::engine::request::review::Review;
 use crate::engine::request::sender::Client;
 use crate::engine::verdict::Operation;
 use crate::policy::{Action, Policies};
-use crate::rules::Lifecycle;
+use crate::rules::{Lifecycle, is_about_memory};
 
-/// Adds `WithholdReason::ExistingData` to each finding that would have been fixed if the workload were entirely new.
+/// Adds `WithholdReason::ExistingData` to each finding that would have been fixed if the workload were entirely new,
+/// or could get the default limit.
 pub(super) fn add_withhold_reasons_for_existing_data(
     policies: &Policies,
     review: &Review,
     assessments: &mut [Assessment],
 ) {
+    if review.prior.recovery.is_some() && assessments.iter().any(|assessment| assessment.violation.needs_own_limit) {
+        for assessment in assessments.iter_mut() {
+            if assessment.is_policy_action_mutate() && is_about_memory(&assessment.violation.rule) {
+                assessment.add_withhold_reason(WithholdReason::ExistingData);
+            }
+        }
+    }
     let is_over_old_data = review.kind == RequestKind::Workload
         && review.request.operation == Operation::Create
         && review.prior.lifecycle == Lifecycle::MayHoldData

@@ -1,6 +1,6 @@
 //! Warns of a replica that can't hold the data of its master in another workload.
 //!
-//! Only this rule sees the other workloads at admission, so that no patch or denial depends on their order in a release.
+//! It never denies, since the same release may raise both limits.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -11,15 +11,16 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::message::warning::format_brief_violation_warnings;
 use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::related::workload_lookups;
 use crate::engine::request::review::Review;
+use crate::engine::resource::ComponentModel;
 use crate::kubernetes::{
-    Inventory, Kind, KindRole, Lookup, LookupRecorder, ObjectRef, WithMasters, has_container_named_after_redis, text_at,
+    Inventory, Kind, KindRole, Lookup, LookupRecorder, WithMasters, list_other_redis_workloads, text_at,
 };
 use crate::patch::ownership;
-use crate::policy::{Action, Policies, Policy};
+use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::Context;
 use crate::rules::Scene;
+use crate::rules::maxmemory::own_limit::find_reason_in_master;
 use crate::rules::{Door, Lifecycle, REPLICA_SIZE_RULE};
 use crate::workload::Workload;
 
@@ -29,6 +30,28 @@ const MAX_REPLICA_CANDIDATES: usize = 8;
 pub(crate) fn small_replica_lookups(policies: &Policies, review: &Review) -> Vec<Lookup> {
     let recorder = LookupRecorder::new(review.surroundings.inventory);
     find_small_replicas(policies, review, &recorder);
+    select_lookups_of_peers(&recorder)
+}
+
+/// Lists the look-ups that show whether the default limit holds the master of a new replica.
+pub(crate) fn master_lookups(policies: &Policies, review: &Review, component: &ComponentModel) -> Vec<Lookup> {
+    let (new, resource) = (&*component.model, &*review.request.object);
+    if review.kind != RequestKind::Workload || review.request.old.is_some() {
+        return Vec::new();
+    }
+    let mut replicas = new.servers().filter(|server| new.is_permanent_replica_of_other_workload(server));
+    let Some(replica) = replicas.find(|server| server.memory.most_bytes().is_none()) else { return Vec::new() };
+    let policy = component.policy(policies, resource);
+    if policies.effective_mode_of_policy(policy) != Mode::Enforce {
+        return Vec::new();
+    }
+    let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
+    let recorder = LookupRecorder::new(review.surroundings.inventory);
+    find_reason_in_master(&Scene::new(&context, new, component.object(resource), &recorder), replica, 0);
+    select_lookups_of_peers(&recorder)
+}
+
+fn select_lookups_of_peers(recorder: &LookupRecorder) -> Vec<Lookup> {
     let mut lookups = recorder.list_lookups_worth_fetching();
     lookups.retain(|lookup| {
         lookup.kind().is_some_and(|kind| match lookup {
@@ -62,13 +85,12 @@ fn find_small_replicas<'p>(policies: &'p Policies, review: &Review, inventory: &
         return Vec::new();
     }
     if own.model.servers().any(|server| own.model.is_permanent_replica_of_other_workload(server)) {
-        let masters = list_other_workloads(&own.model.object, inventory);
-        return check_replica(policy, &own.model, object, &WithMasters { inner: inventory, masters });
+        return check_replica(policy, &own.model, object, &WithMasters::for_replica(&own.model.object, inventory));
     }
     if !review.old.first().is_some_and(|old| gets_more_memory(&old.model, &own.model)) {
         return Vec::new();
     }
-    let mut candidates = list_other_workloads(&own.model.object, inventory);
+    let mut candidates = list_other_redis_workloads(&own.model.object, inventory);
     candidates.sort_by_key(|other| Reverse(common_prefix_length(text_at(other, "/metadata/name"), own.name())));
     let with_master = WithMasters { inner: inventory, masters: vec![Arc::clone(object)] };
     let mut assessments = Vec::new();
@@ -99,20 +121,6 @@ fn gets_more_memory(old: &Workload, new: &Workload) -> bool {
     new.servers().any(|server| {
         find_maxmemory_and_limit(Some(new), &server.name) > find_maxmemory_and_limit(Some(old), &server.name)
     })
-}
-
-/// Lists the other workloads of the namespace that mention Redis, sorted by name.
-fn list_other_workloads(own: &ObjectRef, inventory: &dyn Inventory) -> Vec<Arc<Value>> {
-    let mut others = Vec::new();
-    for lookup in workload_lookups(&own.namespace) {
-        for other in inventory.look(&lookup).found().unwrap_or_default() {
-            if ObjectRef::of(other) != *own && has_container_named_after_redis(other) {
-                others.push(Arc::clone(other));
-            }
-        }
-    }
-    others.sort_by(|first, second| text_at(first, "/metadata/name").cmp(text_at(second, "/metadata/name")));
-    others
 }
 
 fn common_prefix_length(first: &str, second: &str) -> usize {

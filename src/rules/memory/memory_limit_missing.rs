@@ -7,6 +7,7 @@ use serde::Deserialize;
 
 use super::memory_limit_below_data::may_new_limit_be_too_small_for_data;
 use crate::kubernetes::Quantity;
+use crate::purpose::PURPOSE;
 use crate::rules::applicability::Applicability;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::configured::ConfiguredRule;
@@ -16,6 +17,7 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, GivenMemory, SettingGroup, Stage};
 use crate::rules::live_check::estimate_limit_from_used_memory;
+use crate::rules::maxmemory::own_limit::{OwnLimitReason, find_own_limit_reason};
 use crate::rules::maxmemory::size;
 use crate::rules::maxmemory::unwritten_limit::{
     IMPLAUSIBLE_LIMIT_BYTES, LIMIT_PATH, choose_default_memory_limit, choose_floor, find_adopted_limit,
@@ -25,13 +27,13 @@ use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
-use crate::rules::remedy::Decision;
+use crate::rules::remedy::{AdviceOption, Decision};
 use crate::rules::resize::list_resize_edits;
 use crate::rules::rule::{SceneRule, SceneRuleAdapter};
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, Persistence, Storage, Workload};
+use crate::workload::{Container, Needs, Persistence, Role, Storage, Workload, has_sign_of_server};
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -66,7 +68,8 @@ rule! {
     ///
     /// ## What it checks
     /// The rule reports a Redis server whose container has no `resources.limits.memory`. A memory limit of the whole Pod
-    /// (`spec.resources`) passes, and so does a default from a LimitRange of the namespace.
+    /// (`spec.resources`) passes, and so does a default from a LimitRange of the namespace. It also reports a container that
+    /// looks like a server, but whose image is unknown.
     ///
     /// ## Why it matters
     /// Without a limit Redis grows until the node runs out of memory, and the kernel then picks a victim among all Pods
@@ -98,6 +101,14 @@ rule! {
     ///
     /// The fix is manual if maxmemory is unknown, if the limit would be below 32 MiB, or if the whole Pod has a memory request, which
     /// its containers' requests must not exceed.
+    ///
+    /// Where a default applies, the fix is also manual for a new server that needs its own limit, even if it has a request:
+    ///
+    /// - a replica whose master is an IP address, is outside its namespace, or may hold more than the limit;
+    /// - a server whose init container may restore data;
+    /// - a server that has an eviction policy and no maxmemory, unless it is a cache.
+    ///
+    /// `fix --memory` writes a size that you name.
     ///
     /// ## Sources
     /// Kubernetes, "Resource Management for Pods and Containers". Of 98 public manifests, 58% had no limit.
@@ -139,25 +150,22 @@ impl MemoryLimitMissing {
         if workload.pod_memory.malformed.iter().any(|malformed| malformed.is_limit) {
             return; // The Pod has a limit, although it is malformed.
         }
-        for server in workload.servers() {
-            let memory = &server.memory;
-            // An owned limit is restored even if the LimitRanges are unreadable, because none of them gave a default
-            // limit when Plimsoll set it.
-            let is_hidden = memory.default_unseen.is_some() && !context.owned.contains(&server.name, LIMIT_PATH);
-            if memory.most_bytes().is_some() || memory.malformed_limit().is_some() || is_hidden {
-                continue;
-            }
+        for server in workload.servers().filter(|server| lacks_limit(context, server)) {
             let message =
                 ViolationMessage::with_container_as_subject(&server.name, "runs a Redis server without a memory limit");
-            let place = workload.place(server.at.join("resources"));
             let default_limit = choose_default_memory_limit(scene, server);
             let floor = choose_floor(scene, server, self.default.map(QuantityParam::bytes));
             let rule = Self { floor, given: self.given.or_else(|| find_adopted_limit(scene, server)), ..*self };
-            let fix = rule.suggest_memory_limit(scene, server, default_limit);
-            let mut finding = Self::finding(workload, &server.name, place, message)
-                .with_consequence("it can use up the memory of its node")
-                .with_fix(fix)
-                .with_gap_to_allowed_value(1.0);
+            let mut finding =
+                Self::report(workload, server, message, rule.suggest_memory_limit(scene, server, default_limit));
+            finding.needs_own_limit = scene.depends_on_unknown_image(server);
+            if let Some((reason, limit)) = rule.find_reason_against_default(scene, server) {
+                finding.needs_own_limit = true;
+                if context.lifecycle == Lifecycle::Creating {
+                    finding.set_fix(advise_own_limit(scene, server, &reason, limit));
+                    finding.remarks.push(ViolationRemark::Detail(format!("it gets no default, because {reason}")));
+                }
+            }
             if let Some((limit, _)) = rule.choose_limit_from_request_or_default(server, default_limit)
                 && may_new_limit_be_too_small_for_data(scene, server, limit)
             {
@@ -167,7 +175,82 @@ impl MemoryLimitMissing {
             }
             findings.push(finding);
         }
+        for container in &workload.containers {
+            if is_likely_server_of_unknown_image(scene, container) && lacks_limit(context, container) {
+                let message = "looks like a Redis server of an unknown image, and has no memory limit";
+                let message = ViolationMessage::with_container_as_subject(&container.name, message);
+                let amount =
+                    format!("{}, and above any maxmemory that it has", context.derivation.describe_recommended_limit());
+                let mut finding = Self::report(workload, container, message, advise_choosing_limit(amount, None));
+                finding.needs_own_limit = true;
+                findings.push(finding);
+            }
+        }
     }
+
+    fn report(workload: &Workload, container: &Container, message: ViolationMessage, fix: Fix) -> Violation {
+        Self::finding(workload, &container.name, workload.place(container.at.join("resources")), message)
+            .with_consequence("it can use up the memory of its node")
+            .with_fix(fix)
+            .with_gap_to_allowed_value(1.0)
+    }
+
+    /// Returns the reason why a server that is being created can't get the default, and the limit that it would get.
+    fn find_reason_against_default(&self, scene: &Scene, server: &Container) -> Option<(OwnLimitReason, u64)> {
+        let context = scene.context();
+        let is_created = context.lifecycle == Lifecycle::Creating || context.data_holder.is_some();
+        let maxmemory = &server.config.as_ref()?.maxmemory;
+        if !is_created || self.given.is_some() || maxmemory.is_unknown() {
+            return None;
+        }
+        let default = self.default.map(QuantityParam::bytes).or(scene.default_memory_limit())?;
+        let (mut limit, _) = self.choose_limit_from_request_or_default(server, Some(default))?;
+        if let Some(maxmemory) = maxmemory.value().filter(|maxmemory| maxmemory.value > 0) {
+            limit = limit.max(context.derivation.limit_for(maxmemory.value));
+        }
+        if limit >= IMPLAUSIBLE_LIMIT_BYTES {
+            return None;
+        }
+        Some((find_own_limit_reason(scene, server, limit)?, limit))
+    }
+}
+
+fn lacks_limit(context: &Context, container: &Container) -> bool {
+    let memory = &container.memory;
+    // An owned limit is restored even if the LimitRanges are unreadable, because none of them gave a default
+    // limit when Plimsoll set it.
+    let is_hidden = memory.default_unseen.is_some() && !context.owned.contains(&container.name, LIMIT_PATH);
+    memory.most_bytes().is_none() && memory.malformed_limit().is_none() && !is_hidden
+}
+
+/// Returns false while a missing ConfigMap may still show what the container runs.
+fn is_likely_server_of_unknown_image(scene: &Scene, container: &Container) -> bool {
+    container.role == Role::Unknown
+        && scene.depends_on_unknown_image(container)
+        && has_sign_of_server(scene.container_json(container))
+        && !container.find_unread_source_of_maxmemory().is_some_and(Needs::is_object)
+}
+
+/// Returns the advice for a new server that does not get `limit`.
+fn advise_own_limit(scene: &Scene, server: &Container, reason: &OwnLimitReason, limit: u64) -> Fix {
+    let derivation = scene.context().derivation;
+    if let OwnLimitReason::MasterTooLarge { limit, .. } = reason {
+        return advise_choosing_limit(format!("{} or more", size::format_quantity(*limit)), Some(*limit));
+    }
+    let amount = format!("{}: {}", derivation.describe_recommended_limit(), derivation.example());
+    // The example of 1Gi must not undercut the server's request or its maxmemory.
+    let bytes = (limit > (1 << 30)).then_some(limit);
+    let mut options = vec![AdviceOption::Decision(Decision::ChooseLimit { amount, bytes, is_first: false })];
+    if *reason == OwnLimitReason::WakesEviction {
+        if let Some(bytes) = derivation.maxmemory_for(scene.workload(), server, limit) {
+            let maxmemory = size::format_redis_size(bytes);
+            options.push(AdviceOption::from_decision_text(format!(
+                "set the size at which it may evict, such as `maxmemory {maxmemory}`"
+            )));
+        }
+        options.push(AdviceOption::from_decision_text(format!("annotate it with `{PURPOSE}: cache` if it is one")));
+    }
+    Fix::manual_from_options(options)
 }
 
 /// Decides if adding the memory limit is a safe fix. Besides the usual cases, it is safe if the user removes a limit

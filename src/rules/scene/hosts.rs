@@ -1,9 +1,12 @@
 //! Resolves a host from `replicaof` or `sentinel monitor` to a Pod or Service of the workload's namespace.
 
+use std::net::IpAddr;
+
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
 use crate::kubernetes::{Kind, json, service_selects_labels, text_at};
+use crate::redis::has_placeholder;
 
 /// A host name, resolved to the objects in the inventory that it may refer to.
 #[derive(Debug, Clone, Copy, Default)]
@@ -45,6 +48,40 @@ impl<'a> Scene<'a> {
         }
     }
 
+    /// Returns true for an IP address, for a name outside the workload's namespace, and for a Service that stands for
+    /// such a name. A host with a placeholder shows nothing.
+    pub(crate) fn may_host_be_outside_namespace(&self, host: &str) -> bool {
+        if has_placeholder(host.as_bytes()) || host.contains(['$', '{', '<']) {
+            return false;
+        }
+        let (host, workload) = (host.to_ascii_lowercase(), self.workload());
+        let address = host.parse::<IpAddr>().ok();
+        if host == "localhost" || address.is_some_and(|address| address.is_loopback()) {
+            // This is a tunnel, unless the Pod runs the master too, or an operator names the real one later.
+            return workload.servers().count() == 1 && self.custom_resource_kind().is_none();
+        }
+        if address.is_some() || self.is_name_outside_namespace(&host) {
+            return true;
+        }
+        let Some(name) = self.resolve_host(&host).service_name else { return false };
+        let service = self.inventory().service(&workload.object.namespace, name).found();
+        let target = service.map_or("", |service| text_at(service, "/spec/externalName"));
+        !target.is_empty() && self.is_name_outside_namespace(target)
+    }
+
+    fn is_name_outside_namespace(&self, name: &str) -> bool {
+        let labels: Vec<&str> = name.trim_end_matches('.').split('.').collect();
+        let [first, second, domain @ ..] = labels.as_slice() else { return false };
+        let is_own_service = labels.get(1..).is_some_and(|suffix| self.is_dns_suffix_of_own_namespace(suffix));
+        if !domain.is_empty() {
+            return !is_own_service && !self.is_dns_suffix_of_own_namespace(domain);
+        }
+        // Two labels are a Service and its namespace, or a Pod and its Service.
+        let is_pod = first.rsplit_once('-').is_some_and(|(_, ordinal)| ordinal.parse::<u32>().is_ok())
+            || *second == text_at(self.pod_spec(), "/subdomain");
+        !is_own_service && !is_pod && !self.workload().object.namespace.is_empty()
+    }
+
     /// Returns true if the DNS labels after a Service's name refer to the workload's namespace, as `shop` or
     /// `shop.svc.cluster.local` do. An empty list also counts.
     fn is_dns_suffix_of_own_namespace(&self, dns_labels: &[&str]) -> bool {
@@ -70,7 +107,7 @@ impl<'a> Scene<'a> {
         if let Some(name) = host.strip_prefix("${").and_then(|rest| rest.strip_suffix("_SERVICE_HOST}")) {
             return self.find_service_by_name(&name.to_ascii_lowercase().replace('_', "-"));
         }
-        host.parse::<std::net::IpAddr>().ok()?;
+        host.parse::<IpAddr>().ok()?;
         let mut services = self.list_in_own_namespace(&Kind::SERVICE)?.iter();
         services.find(|service| text_at(service, "/spec/clusterIP") == host).map(|service| &**service)
     }

@@ -14,7 +14,7 @@ use crate::rules::before::WorkloadBeforeChange;
 use crate::rules::context::Context;
 use crate::rules::door::Door;
 use crate::rules::maxmemory::headroom::Writes;
-use crate::workload::{RenderingFacts, Surroundings, Workload};
+use crate::workload::{Container, ImageAliases, RenderingFacts, Surroundings, Workload, depends_on_unknown_image};
 
 /// The context of a rule: one workload with the objects around it.
 pub(crate) struct Scene<'a> {
@@ -34,6 +34,7 @@ pub(crate) struct Scene<'a> {
     writes: Option<Writes>,
     /// The memory limit in bytes for a new server that specifies no memory.
     default_memory: Option<u64>,
+    image_aliases: Option<&'a dyn ImageAliases>,
     may_go_back: bool,
     pub(super) purpose: Option<KnownPurpose>,
     /// The model of a deleted workload that last ran on the same data.
@@ -68,6 +69,7 @@ impl<'a> Scene<'a> {
             repository: None,
             writes: None,
             default_memory: None,
+            image_aliases: None,
             may_go_back: false,
             purpose: None,
             deleted_workload: None,
@@ -87,6 +89,7 @@ impl<'a> Scene<'a> {
             component: self.component,
             rendering: self.rendering,
             repository: self.repository,
+            image_aliases: self.image_aliases,
             may_go_back: self.may_go_back,
             deleted_workload: self.deleted_workload,
             before: self.before,
@@ -148,6 +151,15 @@ impl<'a> Scene<'a> {
 
     pub(crate) fn default_memory_limit(&self) -> Option<u64> {
         self.default_memory
+    }
+
+    pub(crate) fn with_image_aliases(self, image_aliases: Option<&'a dyn ImageAliases>) -> Self {
+        Self { image_aliases, ..self }
+    }
+
+    /// Returns true if an entry in `images` may make the container's maxmemory known.
+    pub(crate) fn depends_on_unknown_image(&self, container: &Container) -> bool {
+        depends_on_unknown_image(self.workload, container, self.object, self.image_aliases)
     }
 
     pub(crate) fn context(&self) -> &'a Context<'a> {

@@ -32,6 +32,7 @@ mod mount_paths;
 mod old_data;
 mod operators;
 mod other_tools;
+mod own_limits;
 mod own_rules;
 mod plans;
 mod pods;

@@ -44,6 +44,7 @@ mod operators;
 mod orphans;
 mod other_hook;
 mod outages;
+mod own_limits;
 mod plan_policy;
 mod plans;
 mod policy_objects;
