@@ -17,6 +17,8 @@ fn said(ran: &Ran) -> String {
 fn wrong() -> Vec<Value> {
     let mut objects = without_namespace(TWO_SENTINELS);
     objects[0]["data"]["redis.conf"] = json!("maxmemory 900mb\nmaxmemory-policy noeviction\n");
+    objects[2]["spec"]["template"]["spec"]["containers"][0]["env"] =
+        json!([{"name": "PEER", "value": "votes-0.votes"}]);
     objects
 }
 

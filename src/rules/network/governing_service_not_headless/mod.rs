@@ -1,12 +1,13 @@
 //! The rule that reports a StatefulSet whose governing Service (`spec.serviceName`) has a cluster IP.
 
 mod before_set;
+mod pod_names;
 
 use std::borrow::Cow;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ClientRole, ObjectRef, Place, Pointer, json};
+use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::rules::applicability::Applicability;
 use crate::rules::context::Context;
 use crate::rules::cost::FixSideEffect;
@@ -32,9 +33,13 @@ rule! {
     /// The Service that `spec.serviceName` names must be headless (`clusterIP: None`), and each `port` must equal its
     /// `targetPort`.
     ///
-    /// The finding is low if nothing uses the Pods' names, as with a standalone server or replicas that follow a
-    /// Service. It is info if such a workload has only one Pod. In `check` and audits, it is also low for Sentinels
-    /// that announce no name and that no client calls by a Pod's name.
+    /// A set is denied only if its Pod template, its mounted files or its configuration use a Pod's name, as
+    /// `cart-0.cart`, `$HOSTNAME.cart` and `hostname -f` do. Any other set gets a warning at most.
+    ///
+    /// The finding is low if nothing needs such a name: a standalone server, replicas that follow a Service, a Cluster of
+    /// one node or one that announces addresses, and Sentinels that watch a server elsewhere. It is info if such a
+    /// workload has only one Pod. In `check` and audits, it stays high for a Cluster or Sentinels that a client calls by
+    /// a Pod's name.
     ///
     /// ## Why it matters
     /// Only a headless Service is guaranteed to give each Pod a name of its own. CoreDNS answers such names under a
@@ -123,15 +128,10 @@ rule! {
     }
 }
 
-impl ModelRule for GoverningServiceNotHeadless {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+impl GoverningServiceNotHeadless {
+    fn report(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, severity: Severity) {
         let Some(governing) = &workload.governing else { return };
         let Some(service) = governing.service.value() else { return };
-        let severity = if is_single_pod_without_need_of_dns_name(workload, governing) {
-            Severity::Info
-        } else {
-            choose_severity_by_topology(workload, governing)
-        };
         let place_in_service = |path: &str| Place::new(service.object.clone(), Pointer::new(path));
         let service_name_place = workload.place(Pointer::new("/spec/serviceName"));
         if !service.headless {
@@ -142,7 +142,7 @@ impl ModelRule for GoverningServiceNotHeadless {
             findings.push(
                 Self::finding(workload, "serviceName", place_in_service("/spec/clusterIP"), message)
                     .with_severity(severity)
-                    .with_fix(propose_headless_service_fix(context, workload, governing, service))
+                    .with_fix(propose_headless_service_fix(context, governing, service, severity))
                     .with_related_place(service_name_place, "named here"),
             );
         } else if !service.mapped_ports.is_empty() {
@@ -157,24 +157,30 @@ impl ModelRule for GoverningServiceNotHeadless {
             findings.push(finding.with_fix(fix).with_related_place(service_name_place, "named here"));
         }
     }
+}
+
+impl ModelRule for GoverningServiceNotHeadless {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+        let Some(governing) = &workload.governing else { return };
+        Self::report(context, findings, workload, choose_severity(workload, may_need_pod_names(workload, governing)));
+    }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let earlier_count = findings.len();
         let (workload, mut context) = (scene.workload(), Cow::Borrowed(scene.context()));
+        let Some(governing) = &workload.governing else { return };
+        let has_cluster_ip = governing.service.value().is_some_and(|service| !service.headless);
+        let may_need_names = has_cluster_ip && may_need_pod_names(workload, governing);
+        let uses_names = may_need_names && pod_names::uses_pod_names(scene, &governing.name);
+        let severity =
+            choose_severity(workload, uses_names || (may_need_names && !pod_names::works_by_addresses(scene)));
         // A Service in a file may be deployed, and replacing it gains a single Pod nothing.
-        if context.door == Door::Files
-            && workload
-                .governing
-                .as_ref()
-                .is_some_and(|governing| is_single_pod_without_need_of_dns_name(workload, governing))
-        {
+        if context.door == Door::Files && severity == Severity::Info {
             context.to_mut().service_is_new = false;
         }
-        ModelRule::check(self, &context, findings, workload);
+        Self::report(&context, findings, workload, severity);
         for finding in findings.iter_mut().skip(earlier_count) {
-            if finding.severity == Severity::High && is_sentinel_set_without_pod_dns_names(scene) {
-                finding.severity = Severity::Low;
-            }
+            finding.is_never_denied = finding.severity == Severity::High && !uses_names;
         }
     }
 
@@ -207,57 +213,34 @@ impl ModelRule for GoverningServiceNotHeadless {
     }
 }
 
-fn choose_severity_by_topology(workload: &Workload, governing: &GoverningService) -> Severity {
+fn may_need_pod_names(workload: &Workload, governing: &GoverningService) -> bool {
     match workload.topology {
-        Topology::Replication if workload.is_replica_that_uses_no_pod_dns_name_of_service(&governing.name) => {
-            Severity::Low
-        }
-        Topology::Standalone | Topology::Unknown => Severity::Low,
-        Topology::Replication | Topology::Sentinel | Topology::Cluster => Severity::High,
+        Topology::Replication => !workload.is_replica_that_uses_no_pod_dns_name_of_service(&governing.name),
+        Topology::Standalone | Topology::Unknown => false,
+        Topology::Sentinel | Topology::Cluster => true,
     }
 }
 
-/// Returns true if the workload runs only Sentinels, and neither they nor any client use the DNS name of a Pod. Returns
-/// false at admission, because the webhook does not read the clients.
-fn is_sentinel_set_without_pod_dns_names(scene: &Scene) -> bool {
-    let workload = scene.workload();
-    let Some(governing) = &workload.governing else { return false };
-    if scene.context().door == Door::Admission || workload.servers().next().is_some() {
-        return false;
+fn choose_severity(workload: &Workload, may_need_names: bool) -> Severity {
+    if may_need_names {
+        Severity::High
+    } else if workload.replicas.value().is_some_and(|pods| *pods <= 1) {
+        Severity::Info
+    } else {
+        Severity::Low
     }
-    let domain = format!(".{}", governing.name);
-    for evidence in ["announce-ip", "announce-hostnames yes", "known-sentinel", domain.as_str()] {
-        let mut files = scene.all_containers().flat_map(|container| scene.list_mounted_files(container));
-        // A file whose text is unknown, such as one from a Secret, may contain any configuration.
-        if json::mentions(scene.pod_spec(), evidence)
-            || files.any(|file| file.contents().is_none_or(|text| text.contains(evidence)))
-        {
-            return false;
-        }
-    }
-    let roles = [ClientRole::Application, ClientRole::Exporter, ClientRole::Backup, ClientRole::Tool];
-    let mut connections = roles.into_iter().flat_map(|role| scene.list_client_connections(role));
-    let has_files = scene.all_containers().any(|container| !scene.list_mounted_files(container).is_empty());
-    (has_files || json::mentions(scene.pod_spec(), "sentinel monitor"))
-        && connections.all(|connection| connection.mentions.iter().all(|mention| mention.host.pod.is_none()))
-}
-
-/// Returns true if the StatefulSet runs at most one Pod, and nothing is known to use the DNS name of that Pod.
-fn is_single_pod_without_need_of_dns_name(workload: &Workload, governing: &GoverningService) -> bool {
-    choose_severity_by_topology(workload, governing) == Severity::Low
-        && workload.replicas.value().is_some_and(|pods| *pods <= 1)
 }
 
 fn propose_headless_service_fix(
     context: &Context,
-    workload: &Workload,
     governing: &GoverningService,
     service: &Service,
+    severity: Severity,
 ) -> Fix {
     let name = &service.object.name;
     // The API server allocates a cluster IP before validation, so at admission the user may not have written the IP.
     let may_be_allocated_ip = context.door == Door::Admission && service.allocated;
-    if (!context.service_is_new || may_be_allocated_ip) && is_single_pod_without_need_of_dns_name(workload, governing) {
+    if (!context.service_is_new || may_be_allocated_ip) && severity == Severity::Info {
         return Fix::display(
             "leave it while there is one Pod, which clients reach through it; more replicas need a headless Service as serviceName",
         );
