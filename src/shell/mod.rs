@@ -8,6 +8,7 @@ mod invocation;
 mod join;
 mod outline;
 mod parse;
+mod probe;
 mod run;
 mod syntax;
 #[cfg(test)]
@@ -19,6 +20,7 @@ pub(crate) use self::dialect::Dialect;
 pub(crate) use self::invocation::{CommandEffects, ContainerCommand, RunMode};
 pub(crate) use self::outline::{ControlOperator, ScriptCommand, list_script_commands};
 pub(crate) use self::parse::find_byte_ranges_of_matching_commands;
+pub(crate) use self::probe::{ClientFailure, ProbeVariable, ProbedContainer};
 pub(crate) use self::run::clients::{
     REDIS_CLI_OPTIONS_WITH_VALUE as CLIENT_OPTIONS_WITH_VALUE, sets_one_directive_that_no_rule_reads,
 };

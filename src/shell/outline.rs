@@ -3,8 +3,8 @@
 use super::dialect::Dialect;
 use super::parse::parse_with_memory_limit;
 use super::syntax::{
-    AssignedValue, CommandKind, CommandList, Connector, DeclareArgument, Pipeline, ShellCommand, ShellWord,
-    VariableAssignment, WordPart,
+    AssignedValue, CommandKind, CommandList, Connector, DeclareArgument, ParameterOperation, Pipeline, ShellCommand,
+    ShellWord, VariableAssignment, WordPart,
 };
 
 /// The memory limit for the syntax tree of a script whose commands are listed.
@@ -12,9 +12,9 @@ const MAX_TREE_BYTES: usize = 256 << 10;
 
 /// One simple command of a script, with its words as text.
 ///
-/// A parameter is written as `$NAME`, and a command substitution as `$(program)`. An assignment is listed as a command
-/// of the program `=`, the patterns of a `case` as a command `case`, and a function definition as a command `function`
-/// followed by the commands of its body.
+/// A parameter is written as `$NAME`, or as `$NAME…` if an operator changes its value, and a command substitution as
+/// `$(program)`. An assignment is listed as a command of the program `=`, the patterns of a `case` as a command `case`,
+/// and a function definition as a command `function` followed by the commands of its body.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ScriptCommand {
     pub(crate) words: Vec<String>,
@@ -170,7 +170,16 @@ impl CommandCollector {
                 WordPart::DoubleQuoted(parts) => {
                     text.push_str(&self.render_word_and_collect_substituted_commands(parts));
                 }
-                WordPart::Parameter(parameter) => text.extend(["$", &parameter.name]),
+                WordPart::Parameter(parameter) => {
+                    let keeps_value = matches!(
+                        parameter.operation,
+                        ParameterOperation::Value
+                            | ParameterOperation::Default { .. }
+                            | ParameterOperation::Assign { .. }
+                            | ParameterOperation::Require { .. }
+                    );
+                    text.extend(["$", &parameter.name, if keeps_value { "" } else { "…" }]);
+                }
                 WordPart::Arithmetic(_) => text.push_str("$(())"),
                 WordPart::Substitution(list) | WordPart::Process(list) => {
                     let (first, outer) = (self.commands.len(), std::mem::replace(&mut self.is_substituted, true));

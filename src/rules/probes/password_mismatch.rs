@@ -230,10 +230,7 @@ fn read_password_sent_by_probe(scene: &Scene, redis: &Container, probe: &Probe) 
         return (scene.read_env_variable(container, name.trim_end_matches(')')) == EnvValue::Secret)
             .then_some(ProbePassword::NotExpanded);
     }
-    // The parsed script omits parameter expansion operators, as in `${NAME%?}`, so they are searched in the raw probe.
-    let is_changed =
-        ['%', '#', '/', ':'].iter().any(|operator| json::mentions(&probe.declared, &format!("{{{name}{operator}")));
-    if is_changed || script.last_value_of_variable(name).is_some() {
+    if script.last_value_of_variable(name).is_some() {
         return None;
     }
     match scene.read_env_variable(container, name) {

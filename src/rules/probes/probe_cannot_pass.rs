@@ -1,8 +1,11 @@
 //! The rule that reports a probe which fails even on a healthy server.
 
+use std::cell::OnceCell;
+
 use serde_json::Value;
 
 use crate::kubernetes::{array_at, json, json_member, text_at};
+use crate::redis::PasswordForm;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -11,12 +14,13 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{
-    CommandScope, EnvValue, HostKind, LoginRefusal, Port, ProbeScript, RedisCliCall, Scene, Tristate,
+    CommandScope, EnvValue, HostKind, LoginRefusal, Port, ProbeScript, RedisCliCall, Scene, StartVariant, Tristate,
     runs_bitnami_probe_script,
 };
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, Probe, Role, Topology};
+use crate::shell::ClientFailure;
+use crate::workload::{Container, Probe, Role, Topology, Workload};
 
 rule! {
     /// A probe can never pass
@@ -33,6 +37,10 @@ rule! {
     /// A plain `redis-cli ping` is not reported, because it exits with 0 on NOAUTH. A probe is taken to have the
     /// password if its container has `REDISCLI_AUTH` (for Valkey's client also `VALKEYCLI_AUTH`), or may get it by
     /// `envFrom`. The rule skips scripts that it can't read, ports that a sidecar may serve, and operators' workloads.
+    ///
+    /// A probe is denied only if Plimsoll can follow its script to a failure. It gets a warning at most, which says that it
+    /// *may* never pass, if the script has a loop, a function, or a condition or word whose value is unknown. So does a
+    /// probe without a password if the server may have none either, as when that comes from a file or an optional Secret.
     ///
     /// If a Sentinel's script looks the master up, Plimsoll assumes that the Sentinel listens on the `port` that the
     /// script writes. Such a finding is never denied.
@@ -91,6 +99,25 @@ impl ProbeFault {
     fn is_certificate_or_acl_user_fault(self) -> bool {
         matches!(self, Self::NoCertificate | Self::UserCannotPing)
     }
+
+    /// Lists what a call with this fault may get, on the servers from Redis 6.2 to Valkey 9.1.
+    fn list_client_failures(self, call: &RedisCliCall) -> &'static [ClientFailure] {
+        match self {
+            // The handshake may fail before the password is missed.
+            Self::NoPassword if call.uses_tls == Some(true) => {
+                &[ClientFailure::NoPassword, ClientFailure::NoConnection]
+            }
+            Self::NoPassword => &[ClientFailure::NoPassword],
+            Self::UserCannotPing => &[
+                ClientFailure::Refused("NOAUTH Authentication required."),
+                ClientFailure::Refused("NOPERM User default has no permissions to run the 'ping' command"),
+                ClientFailure::Refused(
+                    "NOPERM this user has no permissions to run the 'ping' command or its subcommand",
+                ),
+            ],
+            _ => &[ClientFailure::NoConnection],
+        }
+    }
 }
 
 /// A probe that can never pass, with the reason.
@@ -100,6 +127,8 @@ struct FailingProbe<'a> {
     name: &'a str,
     probe: &'a Probe,
     fault: ProbeFault,
+    /// False if the probe may pass all the same.
+    is_proven: bool,
 }
 
 /// The suffix of a finding's subject if the probe fails because of its client certificate or its ACL user.
@@ -108,22 +137,32 @@ const LOGIN_SUBJECT_SUFFIX: &str = "/login";
 impl SceneRule for ProbeCannotPass {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
+        let without_optional_secrets = OnceCell::new();
         for redis in workload.redis_containers() {
             let mut failing = Vec::new();
             for (name, probe) in redis.probes.declared() {
-                failing.extend(find_probe_fault(scene, redis, probe).map(|fault| FailingProbe { name, probe, fault }));
+                let Some((fault, mut is_proven)) = find_probe_fault(scene, redis, probe) else { continue };
+                if is_proven && matches!(fault, ProbeFault::NoPassword | ProbeFault::UserCannotPing) {
+                    let model = without_optional_secrets.get_or_init(|| read_without_optional_secrets(scene));
+                    is_proven = model.as_ref().is_some_and(|model| keeps_password(model, &redis.name));
+                }
+                failing.push(FailingProbe { name, probe, fault, is_proven });
             }
             // Login faults sort last, since their findings have another subject and must not hide the others.
-            failing.sort_by_key(|failure| failure.fault.is_certificate_or_acl_user_fault());
-            let Some(&FailingProbe { probe, fault, .. }) = failing.first() else { continue };
-            let names: Vec<&str> =
-                failing.iter().filter(|other| other.fault == fault).map(|other| other.name).collect();
+            failing.sort_by_key(|failure| (!failure.is_proven, failure.fault.is_certificate_or_acl_user_fault()));
+            let Some(&FailingProbe { probe, fault, is_proven, .. }) = failing.first() else { continue };
+            let alike = failing.iter().filter(|other| (other.fault, other.is_proven) == (fault, is_proven));
+            let names: Vec<&str> = alike.map(|other| other.name).collect();
             let restarts = names != ["readinessProbe"] && fault != ProbeFault::UndeclaredPortName;
             let outcome = if restarts { "the container is restarted in a loop" } else { "the Pod never gets ready" };
             let (reason, fix) = format_fault_reason_and_advice(scene, redis, fault);
             let message = ViolationMessage::with_container_label(
                 &redis.name,
-                format!("{} can never pass: {reason}, so {outcome}", names.join(" and ")),
+                if is_proven {
+                    format!("{} can never pass: {reason}, so {outcome}", names.join(" and "))
+                } else {
+                    format!("{} may never pass: {reason}", names.join(" and "))
+                },
             );
             let subject = format!(
                 "{}{}",
@@ -131,8 +170,9 @@ impl SceneRule for ProbeCannotPass {
                 if fault.is_certificate_or_acl_user_fault() { LOGIN_SUBJECT_SUFFIX } else { "" }
             );
             let mut finding = Self::finding(workload, &subject, workload.place(probe.at.clone()), message);
-            finding.is_never_denied = matches!(fault, ProbeFault::ClosedPort(_))
+            let is_port_assumed = matches!(fault, ProbeFault::ClosedPort(_))
                 && workload.redis_containers().any(|container| scene.ports_and_auth(container).port == Port::Unknown);
+            finding.is_never_denied = !is_proven || is_port_assumed;
             findings.push(
                 finding.with_fix(
                     suggest_server_port_for_tcp_probes(scene, redis, &failing)
@@ -148,14 +188,15 @@ pub(super) fn probe_always_fails(scene: &Scene, redis: &Container, probe: &Probe
     find_probe_fault(scene, redis, probe).is_some()
 }
 
-fn find_probe_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<ProbeFault> {
+/// Returns the fault of a probe, and true if its command fails for certain with that fault.
+fn find_probe_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<(ProbeFault, bool)> {
     // An operator passes the port and the password to its probes by means that its custom resource does not show.
     if scene.custom_resource_kind().is_some() {
         return None;
     }
     for handler in ["tcpSocket", "httpGet"] {
         if let Some(target) = json_member(&probe.declared, handler).filter(|target| target.is_object()) {
-            return find_tcp_or_http_probe_fault(scene, redis, probe, target, handler == "httpGet");
+            return Some((find_tcp_or_http_probe_fault(scene, redis, probe, target, handler == "httpGet")?, true));
         }
     }
     // Bitnami's probe scripts read the port and the password from the same variables as the server, so they match.
@@ -170,7 +211,41 @@ fn find_probe_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<P
     let faults: Option<Vec<ProbeFault>> =
         script.calls.iter().map(|call| find_redis_cli_call_fault(scene, redis, &script, call)).collect();
     let faults = faults?;
-    faults.iter().find(|fault| fault.is_certificate_or_acl_user_fault()).or(faults.first()).copied()
+    let fault = *faults.iter().find(|fault| fault.is_certificate_or_acl_user_fault()).or(faults.first())?;
+    let mut of_calls = faults.iter().zip(&script.calls).map(|(fault, call)| fault.list_client_failures(call));
+    let failures = of_calls.next()?;
+    if !script.lists_every_call() || of_calls.any(|other| other != failures) {
+        return Some((fault, false));
+    }
+    let outcomes: Vec<Option<bool>> =
+        failures.iter().map(|failure| scene.probe_passes(redis, probe, *failure)).collect();
+    if outcomes.iter().all(|passes| *passes == Some(true)) {
+        return None;
+    }
+    Some((fault, outcomes.iter().all(|passes| *passes == Some(false))))
+}
+
+/// Reads the workload as it starts if each required Secret has a value, and each optional one is absent.
+fn read_without_optional_secrets(scene: &Scene) -> Option<Workload> {
+    let mut object = scene.object().clone();
+    for (at, container) in scene.list_containers_with_pointers() {
+        for (index, entry) in array_at(container, "/env").iter().enumerate() {
+            let Some(source) = json::at(entry, "/valueFrom/secretKeyRef") else { continue };
+            let value = if source["optional"] == true { "" } else { "stand-in" };
+            *object.pointer_mut(at.key("env").key(index).as_str())? =
+                serde_json::json!({"name": entry["name"], "value": value});
+        }
+    }
+    Workload::read(&object, scene.inventory())
+}
+
+/// Returns false if the container's `requirepass` may be empty.
+fn keeps_password(model: &Workload, container_name: &str) -> bool {
+    let Some(redis) = model.containers.iter().find(|container| container.name == container_name) else { return false };
+    StartVariant::list_for_container(redis).all(|variant| {
+        let line = variant.known_config_lines().iter().rfind(|line| line.name == "requirepass");
+        line.is_none_or(|line| matches!(line.classify_password(), Some(PasswordForm::Literal | PasswordForm::Template)))
+    })
 }
 
 fn find_tcp_or_http_probe_fault(
@@ -439,6 +514,21 @@ mod tests {
         passes::<Rule>(&with_readiness_script("args: [--requirepass, a], envFrom: [{secretRef: {name: a}}]", PONG));
         passes::<Rule>(&with_readiness_script("args: [--requirepass, '']", PONG));
         passes::<Rule>(&with_readiness_script("args: [--requirepass, a, --user, default, 'on', nopass, +@all]", PONG));
+    }
+
+    #[test]
+    fn a_probe_that_may_pass_is_not_said_to_fail() {
+        let locked = format!("args: [--requirepass, $(PASSWORD)], env: [{SECRET}]");
+        for script in [
+            "redis-cli ping | grep -Eq \"PONG|Authentication required\"",
+            "if [ -z \"$PASSWORD\" ]; then redis-cli ping | grep -q PONG; fi",
+        ] {
+            passes::<Rule>(&with_readiness_script(&locked, script));
+        }
+        finds::<Rule>(&with_readiness_script(&locked, PONG), "can never pass");
+        finds::<Rule>(&with_readiness_script(&locked, &format!("[ -f /tmp/skip ] || {PONG}")), "may never pass");
+        let socket = "args: [--port, '0', --unixsocket, /r.sock], env: [{name: SOCKET, value: /r.sock}]";
+        passes::<Rule>(&with_readiness_script(socket, "redis-cli ${SOCKET:+-s $SOCKET} ping"));
     }
 
     #[test]

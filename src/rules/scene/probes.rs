@@ -1,6 +1,6 @@
 //! Analyses exec probes: the commands that a probe sends to Redis, and the replies that make the probe pass.
 //!
-//! Scripts are parsed, never run. In case of doubt, every method assumes that the probe may pass.
+//! The methods of `ProbeScript` judge a script by the commands in it. Only `Scene::probe_passes` follows its branches.
 
 use std::net::IpAddr;
 
@@ -12,7 +12,9 @@ use super::login::{DEFAULT_USER, LoginAttempt};
 use super::variables::EnvValue;
 use crate::kubernetes::{json, strings_at};
 use crate::redis::RedisClientTask;
-use crate::shell::{CLIENT_OPTIONS_WITH_VALUE, ControlOperator, ScriptCommand, base_name};
+use crate::shell::{
+    CLIENT_OPTIONS_WITH_VALUE, ClientFailure, ControlOperator, ProbeVariable, ProbedContainer, ScriptCommand, base_name,
+};
 use crate::workload::{Container, Probe};
 
 const CLI_PROGRAMS: [&str; 3] = ["redis-cli", "valkey-cli", "keydb-cli"];
@@ -72,6 +74,24 @@ impl<'a> Scene<'a> {
             script.calls.extend(call);
         }
         script
+    }
+
+    /// Returns whether an exec probe passes if all its calls of `redis-cli` fail in this way; `None` if that is unknown.
+    pub(crate) fn probe_passes(&self, container: &Container, probe: &Probe, failure: ClientFailure) -> Option<bool> {
+        let container = self.container_json(container);
+        let probed = ProbedContainer {
+            read_variable: &|name| match self.read_env_variable(container, name) {
+                EnvValue::Text(text) => ProbeVariable::Text(text.to_owned()),
+                EnvValue::Secret => ProbeVariable::Secret,
+                // The image may set a variable that the manifest lacks.
+                EnvValue::Unset | EnvValue::Field(_) | EnvValue::Unknown => ProbeVariable::Unknown,
+            },
+            read_file: &|path| {
+                let file = self.list_mounted_files(container).into_iter().rfind(|file| file.path == path)?;
+                file.contents().map(str::to_owned)
+            },
+        };
+        probed.probe_passes(&strings_at(&probe.declared, "/exec/command"), failure)
     }
 
     /// Classifies the `host` of a tcpSocket or httpGet probe, or the value of `redis-cli -h`.
@@ -208,6 +228,12 @@ impl ProbeScript {
     /// Returns true if the script runs only known programs, so that no unrecognised program can query the server.
     pub(crate) fn runs_only_known_programs(&self) -> bool {
         self.list_unknown_programs().next().is_none()
+    }
+
+    /// Returns true if `calls` has every invocation of `redis-cli`, so none reads its commands from elsewhere.
+    pub(crate) fn lists_every_call(&self) -> bool {
+        let clients = self.statements.iter().filter(|statement| CLI_PROGRAMS.contains(&program_name(statement)));
+        clients.count() == self.calls.len()
     }
 
     pub(crate) fn list_unknown_programs(&self) -> impl Iterator<Item = &str> {

@@ -3,4 +3,5 @@
 mod down;
 pub(crate) mod live;
 mod outages;
+mod probes;
 mod releases;
