@@ -178,6 +178,9 @@ fn list_owned_values_except_passwords(workload: &Workload, object: &Value) -> Ve
 }
 
 fn sum_pod_memory_requests(workload: &Workload) -> u64 {
+    if let Some(request) = workload.pod_request_bytes() {
+        return request;
+    }
     let mut sum: u64 = 0;
     for container in &workload.containers {
         let memory = &container.memory;

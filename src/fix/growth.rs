@@ -44,7 +44,7 @@ impl LargeMemoryChange {
             let defaults = container.map(|container| &container.memory);
             let request =
                 read_memory_bytes(old, &resources, "requests").or(defaults.and_then(|memory| memory.default_request));
-            let Some(request) = request else { continue };
+            let Some(request) = workload.workload.pod_request_bytes().or(request) else { continue };
             let limit = read_memory_bytes(&new, &resources, "requests").unwrap_or(request);
             let is_large =
                 limit >= request.saturating_mul(LARGE_FACTOR) && limit.saturating_sub(request) >= LARGE_BYTES;
@@ -95,11 +95,15 @@ impl fmt::Display for LargeMemoryChange {
     }
 }
 
-/// Sums the memory requests of all Redis containers over their replicas, in bytes.
+/// Sums the memory requests of all Redis containers, or of their Pod if it has one, over the replicas, in bytes.
 pub(super) fn sum_memory_request_bytes(workloads: &[ManifestWorkload]) -> u64 {
     let mut sum: u64 = 0;
     for ManifestWorkload { workload, .. } in workloads {
         let replicas = workload.replicas.value().copied().unwrap_or(1);
+        if let Some(request) = workload.pod_request_bytes() {
+            sum = sum.saturating_add(request.saturating_mul(replicas));
+            continue;
+        }
         for Container { memory, .. } in workload.redis_containers() {
             // Kubernetes uses the limit as the request if the request is missing.
             let written = memory.request.as_ref().or(memory.limit.as_ref()).map(|amount| amount.bytes);

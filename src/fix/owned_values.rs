@@ -36,7 +36,7 @@ pub(crate) fn convert_owned_values_to_helm_values(workload: &Workload, object: &
             Some(value_edits) => edits.extend(value_edits),
             // The value is left out of the message, because a probe's command may contain a password.
             None if entry.via.is_none() => {
-                owned.without_chart_key.push(format!("{} of container {}", key.path, key.container));
+                owned.without_chart_key.push(format!("{} of {}", key.path, key.describe_holder()));
             }
             None => owned.without_chart_key.push(format!("{} {}", key.path, scalar_to_string(&entry.set))),
         }
@@ -54,10 +54,11 @@ pub(crate) fn convert_owned_values_to_helm_values(workload: &Workload, object: &
 }
 
 fn is_covered_by_chart_values(AppliedValue { key, .. }: &AppliedValue, chart_fields: &ChartValues) -> bool {
-    !chart_fields
-        .left
-        .iter()
-        .any(|(container, field)| *container == key.container && key.path.starts_with(field.as_str()))
+    !key.is_of_pod()
+        && !chart_fields
+            .left
+            .iter()
+            .any(|(container, field)| *container == key.container && key.path.starts_with(field.as_str()))
 }
 
 fn to_helm_value_edits(

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::ownership::mark::Key;
+use super::ownership::mark::{Key, WHOLE_POD};
 use crate::kubernetes::{Pointer, array_at, json, json_member, text_at};
 
 /// Returns the pointer to an object's Pod template: `/spec/template`, or the root for a Pod.
@@ -55,20 +55,34 @@ fn without_tag_and_digest(image: &str) -> &str {
     }
 }
 
+/// Returns the pointer to the container of a key, or to the Pod spec for Pod-level memory.
+#[must_use]
+pub(crate) fn find_holder_pointer(object: &Value, key: &Key) -> Option<Pointer> {
+    if key.is_of_pod() {
+        let spec = pod_template_pointer(object).join("spec");
+        return spec.find(object).is_some().then_some(spec);
+    }
+    find_container_pointer(object, &key.container)
+}
+
 /// Returns the pointer to the field that a key of the mark names, even if the field is unset; `None` if the key's
 /// container is missing.
 #[must_use]
 pub(crate) fn pointer_for_mark_key(object: &Value, key: &Key) -> Option<Pointer> {
-    let mut at = find_container_pointer(object, &key.container)?;
+    let mut at = find_holder_pointer(object, key)?;
     key.path.split('.').for_each(|segment| at.push(segment));
     Some(at)
 }
 
-/// Returns the mark's key for the field that `at` points to; `None` if the field is not inside a container.
+/// Returns the mark's key for the field that `at` points to; `None` if the field is neither inside a
+/// container nor the Pod-level memory request.
 #[must_use]
 pub(crate) fn key_of(object: &Value, at: &Pointer) -> Option<Key> {
     let template = pod_template_pointer(object);
     let rest = at.as_str().strip_prefix(template.as_str())?;
+    if rest == "/spec/resources/requests/memory" {
+        return Some(Key::directive(WHOLE_POD, "resources.requests.memory"));
+    }
     let rest = rest.strip_prefix("/spec/containers/").or_else(|| rest.strip_prefix("/spec/initContainers/"))?;
     let (index, path) = rest.split_once('/')?;
     let list_at = at.as_str().strip_suffix(&format!("/{index}/{path}"))?;
@@ -95,6 +109,14 @@ mod tests {
             assert!(!starts_alike(&args, &object(other.clone()), "redis"), "{other}");
         }
         assert!(!starts_alike(&args, &args, "other"));
+    }
+
+    #[test]
+    fn only_memory_has_a_key_at_the_level_of_the_pod() {
+        let object = json!({"kind": "Pod", "spec": {"containers": []}});
+        let at = Pointer::new("/spec/resources/requests/memory");
+        assert_eq!(pointer_for_mark_key(&object, &key_of(&object, &at).unwrap()), Some(at));
+        assert_eq!(pointer_for_mark_key(&object, &Key::directive(WHOLE_POD, "hostNetwork")), None);
     }
 
     #[test]

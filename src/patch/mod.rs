@@ -20,6 +20,7 @@ pub(crate) mod start_file;
 pub(crate) mod suggested;
 
 pub(crate) use self::container_path::find_container_pointer as container_at;
+pub(crate) use self::container_path::find_holder_pointer as holder_at;
 pub(crate) use self::container_path::{key_of, starts_alike};
 pub(crate) use self::delivery::config_map::list_lines_in_mark;
 pub(crate) use self::delivery::config_map::{Line, keep_lines, lines, put_line, take_out_lines};

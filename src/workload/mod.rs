@@ -106,7 +106,7 @@ pub(crate) use self::operators::is_operators;
 pub(crate) use self::operators::{CustomResourceOwner, is_redis_enterprise_cluster_or_database};
 pub(crate) use self::overlay::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, is_overlay_volume, overlay_volume_name};
 pub(crate) use self::placeholder::is_template_placeholder;
-pub(crate) use self::pod_memory::declared_limit;
+pub(crate) use self::pod_memory::{declared_limit, declared_pod_request};
 pub(crate) use self::probe_timeout::InnerTimeout;
 pub(crate) use self::probes::Probe;
 #[doc(hidden)]

@@ -6,8 +6,8 @@
 use serde_json::Value;
 
 use super::model::{Container, Workload};
-use super::resources::{PodLimit, PodMemory, read_declared_memory, read_pod_level_memory};
-use crate::kubernetes::{Pointer, text_at};
+use super::resources::{Memory, PodLimit, PodMemory, read_declared_memory, read_pod_level_memory};
+use crate::kubernetes::{Pointer, array_at, text_at};
 
 /// Records in each container the Pod-level memory limit and the sum of the other containers' limits.
 pub(crate) fn record_pod_limit_in_containers(containers: &mut [Container], pod: &PodMemory) {
@@ -51,6 +51,29 @@ pub(crate) fn declared_limit(object: &Value, pod_template_at: &Pointer, containe
     memory.limit_bytes()
 }
 
+/// Returns the request of a Pod spec in bytes, like `Workload::pod_request_bytes`, but from the object alone.
+pub(crate) fn declared_pod_request(spec: &Value) -> Option<u64> {
+    let pod = read_declared_memory(spec, &Pointer::root());
+    if let Some(request) = pod.request {
+        return Some(request.bytes);
+    }
+    let sidecars = array_at(spec, "/initContainers").iter().filter(|init| text_at(init, "/restartPolicy") == "Always");
+    let containers = array_at(spec, "/containers").iter().chain(sidecars);
+    let requests =
+        containers.map(|container| written_request_bytes(&read_declared_memory(container, &Pointer::root())));
+    Some(default_pod_request(requests, pod.limit?.bytes))
+}
+
+/// The API server defaults a Pod's request before a LimitRange gives its containers anything.
+fn written_request_bytes(memory: &Memory) -> u64 {
+    memory.request.as_ref().or(memory.limit.as_ref()).map_or(0, |amount| amount.bytes)
+}
+
+fn default_pod_request(container_requests: impl Iterator<Item = u64>, pod_limit: u64) -> u64 {
+    let requested = container_requests.fold(0, u64::saturating_add);
+    if requested > 0 { requested } else { pod_limit }
+}
+
 impl Workload {
     /// Returns the bytes that the scheduler reserves for a Pod with Pod-level memory: the Pod's request, else the sum
     /// of the containers' requests, else the Pod's limit. `None` for a Pod without Pod-level memory.
@@ -60,13 +83,8 @@ impl Workload {
         if let Some(request) = request {
             return Some(request.bytes);
         }
-        let requested = self.containers.iter().map(|container| {
-            let request = container.memory.request.as_ref().map(|request| request.bytes);
-            request.or_else(|| container.memory.declared_or_limit_range_limit_bytes()).unwrap_or(0)
-        });
-        let limit = limit.as_ref()?.bytes;
-        let requested = requested.fold(0, u64::saturating_add);
-        Some(if requested > 0 { requested } else { limit })
+        let requests = self.containers.iter().map(|container| written_request_bytes(&container.memory));
+        Some(default_pod_request(requests, limit.as_ref()?.bytes))
     }
 
     /// Returns the most bytes that a Pod with Pod-level memory can use: the Pod's limit, else the sum of the
@@ -140,6 +158,7 @@ mod tests {
             let actual = (workload.pod_request_bytes(), workload.pod_limit_bytes());
             let mib = |amount: Option<u64>| amount.map(|amount| amount * MIB);
             assert_eq!(actual, (mib(request), mib(limit)), "{resources} {server} {exporter}");
+            assert_eq!(declared_pod_request(&object(resources, server, exporter)["spec"]), mib(request));
         }
     }
 }

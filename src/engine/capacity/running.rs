@@ -15,6 +15,7 @@ use crate::kubernetes::{Pointer, json, scalar_to_string};
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark};
 use crate::patch::{self, Key, Mark};
 use crate::rules::{Edit, Existing, Finding, Violation, ViolationRemark};
+use crate::workload::declared_pod_request;
 
 impl Assessor<'_, '_> {
     /// Withholds the fixes that would raise a memory request that must stay as it is. In a rollback, a request is
@@ -44,7 +45,11 @@ impl Assessor<'_, '_> {
         let object = component.object(resource);
         for assessment in assessments.iter_mut().filter(|assessment| assessment.has_safe_fix()) {
             let Some((key, at)) = find_request_set_by_fix(&assessment.violation, object) else { continue };
-            let request = at.find(object).and_then(parse_quantity_as_bytes);
+            let request = if key.is_of_pod() {
+                component.model.pod_request_bytes()
+            } else {
+                at.find(object).and_then(parse_quantity_as_bytes)
+            };
             if self.accepts_lowered_memory_request && request < stored_request_bytes(old.object(stored.object), &key) {
                 assessment.withhold_fix_as_risky("a Pod waits for a node; delete it if it stays Pending", false);
                 continue;
@@ -89,13 +94,14 @@ impl Assessor<'_, '_> {
             let Some((key, _)) = find_request_set_by_fix(&assessment.violation, component.object(resource)) else {
                 continue;
             };
-            let Some(last_memory) =
-                self.find_container_before_deletion(component, &key.container).map(|container| &container.memory)
-            else {
-                continue;
+            let was_lower = if key.is_of_pod() {
+                let last = self.find_model_before_deletion(component);
+                last.is_some_and(|last| last.pod_request_bytes() < last.pod_limit_bytes())
+            } else {
+                self.find_container_before_deletion(component, &key.container).is_some_and(|last| {
+                    last.memory.request.as_ref().is_some_and(|request| Some(request.bytes) < last.memory.limit_bytes())
+                })
             };
-            let was_lower =
-                last_memory.request.as_ref().is_some_and(|request| Some(request.bytes) < last_memory.limit_bytes());
             if was_lower && effective_maxmemory_derivation(assessment.policy, resource).existing != Existing::AtRollout
             {
                 assessment.withhold_fix_as_risky("it ran with less, and might then fit on no node", true);
@@ -152,8 +158,11 @@ fn find_request_set_by_fix<'f>(finding: &'f Finding, object: &Value) -> Option<(
     patch::key_of(object, at).filter(|key| key.path == MEMORY_REQUEST_PATH).map(|key| (key, at))
 }
 
-/// Returns a stored container's memory request in bytes, or its limit if it has no request.
+/// Returns the memory request of a stored container or Pod in bytes, as the API server defaults it.
 fn stored_request_bytes(stored: &Value, key: &Key) -> Option<u64> {
+    if key.is_of_pod() {
+        return declared_pod_request(patch::holder_at(stored, key)?.find(stored)?);
+    }
     let container = patch::container_at(stored, &key.container)?.find(stored)?;
     ["/resources/requests/memory", "/resources/limits/memory"]
         .iter()

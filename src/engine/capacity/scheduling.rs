@@ -15,8 +15,9 @@ use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::capacity::{WorkloadPods, parse_quantity_as_bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, scalar_to_string, text_at};
-use crate::patch;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
+use crate::patch::ownership::mark::WHOLE_POD;
+use crate::patch::{self, Key};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Edit, Existing, MemoryAutoscaler, SettingGroup, ViolationRemark, setting_group_of_rule};
 
@@ -116,6 +117,7 @@ impl<'a> Assessor<'_, 'a> {
                     _ => u64::MAX,
                 });
             }
+            let max_request = max_request.max(component.model.pod_limit_bytes().unwrap_or(0));
             lookups.extend(nodes.free_memory_lookups(max_request));
         }
         lookups
@@ -156,11 +158,12 @@ impl<'a> Assessor<'_, 'a> {
         component: &ComponentModel,
         nodes: &Nodes,
     ) -> Option<String> {
-        let stored = self
-            .stored_object_of_component(component)
-            .and_then(|stored| effective_memory_request(stored, &assessment.violation.subject));
-        let is_lowered = effective_memory_request(patched, &assessment.violation.subject)
-            .and_then(parse_quantity_as_bytes)
+        let holder =
+            if component.model.pod_memory.is_unset() { assessment.violation.subject.as_str() } else { WHOLE_POD };
+        let key = Key::directive(holder, MEMORY_REQUEST_PATH);
+        let stored =
+            self.stored_object_of_component(component).and_then(|stored| effective_memory_request(stored, &key));
+        let is_lowered = effective_memory_request(patched, &key).and_then(parse_quantity_as_bytes)
             < stored.and_then(parse_quantity_as_bytes);
         // Memory may have become free since the mutation withheld this fix, so the validation must not deny the
         // finding.
@@ -231,8 +234,8 @@ fn apply_fix_or_find_unschedulable_reason(
     refusal
 }
 
-/// Returns a container's memory request, or its limit if it has no request.
-fn effective_memory_request<'v>(object: &'v Value, container_name: &str) -> Option<&'v Value> {
-    let at = patch::container_at(object, container_name)?;
+/// Returns the memory request of a container or Pod, or its limit if it has no request.
+fn effective_memory_request<'v>(object: &'v Value, key: &Key) -> Option<&'v Value> {
+    let at = patch::holder_at(object, key)?;
     ["resources/requests/memory", "resources/limits/memory"].iter().find_map(|path| at.join(path).find(object))
 }

@@ -143,7 +143,7 @@ pub(super) fn restore_limits_if_maxmemory_unknown(
     }
     let is_kept = |key: &Key, entry: &Entry| {
         key.is_request_or_limit()
-            && unknown.contains(&&key.container)
+            && (unknown.contains(&&key.container) || (key.is_of_pod() && !unknown.is_empty()))
             && !entry.is_limit_from_limit_range()
             && !prior.rollback_revision.is_some_and(|revision| revision.ran_without_setting(key))
     };

@@ -7,9 +7,9 @@ use crate::engine::request::review::Review;
 use crate::engine::resource::find_component;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::scalar_to_string;
+use crate::patch::ownership::Record;
 use crate::patch::ownership::receipt::has_valid_receipt;
-use crate::patch::ownership::{MEMORY_REQUEST_PATH, Record};
-use crate::patch::{Key, resource};
+use crate::patch::{self, resource};
 use crate::policy::Action;
 use crate::rules::{SettingGroup, setting_group_of_rule};
 use crate::workload::Amount;
@@ -34,7 +34,12 @@ pub(super) fn replace_memory_request_advice(
         };
         let container =
             component.model.redis_containers().find(|container| container.name == assessment.violation.subject);
-        let Some(request) = container.and_then(|container| container.memory.request.as_ref()) else { continue };
+        let request = if component.model.pod_memory.is_unset() {
+            container.and_then(|container| container.memory.request.as_ref())
+        } else {
+            component.model.pod_memory.request.as_ref()
+        };
+        let Some(request) = request else { continue };
         if let Some(raised) = find_owned_memory_request_lowered_by_webhook(review, assessment, request) {
             assessment.violation.replace_fix_with_advice(format!(
                 "another mutating webhook changed it after Plimsoll had set {raised}: have that webhook skip this workload, \
@@ -60,8 +65,9 @@ fn is_memory_request_lowered(review: &Review, assessment: &Assessment, memory_re
     let container = old
         .and_then(|old| old.model.redis_containers().find(|container| container.name == assessment.violation.subject));
     let Some(memory) = container.map(|container| &container.memory) else { return false };
-    let old_request = memory.request.as_ref().or(memory.limit.as_ref());
-    memory_request.bytes > 0 && old_request.is_some_and(|old_request| old_request.bytes > memory_request.bytes)
+    let of_container = memory.request.as_ref().or(memory.limit.as_ref()).map(|amount| amount.bytes);
+    let old_request = old.and_then(|old| old.model.pod_request_bytes()).or(of_container);
+    memory_request.bytes > 0 && old_request > Some(memory_request.bytes)
 }
 
 /// Returns the memory request that Plimsoll wrote while mutating this admission request, if the object has a lower
@@ -79,7 +85,7 @@ fn find_owned_memory_request_lowered_by_webhook(
     };
     let key = match assessment.field_writes.first() {
         Some(write) => resource::mark_key_for_field(&write.field),
-        None => Key::directive(&assessment.violation.subject, MEMORY_REQUEST_PATH),
+        None => patch::key_of(received.object, &memory_request.at)?,
     };
     let set = &received.all_mark_entries().entries.get(&key)?.set;
     (is_mutated && parse_quantity_as_bytes(set)? > memory_request.bytes).then(|| scalar_to_string(set))

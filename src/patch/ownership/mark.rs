@@ -5,7 +5,7 @@
 //! "redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}`. A key is a container name followed by a field path
 //! or a directive name. An entry without `was` is a value that Plimsoll added. A listed directive that the object lacks
 //! is waiting: Plimsoll may add the directive again once no other source sets it. `{"set":null}` is a directive that
-//! Plimsoll could not write yet.
+//! Plimsoll could not write yet. The Pod-level memory request has the key `Pod/resources.requests.memory`.
 
 use std::collections::BTreeMap;
 
@@ -19,6 +19,9 @@ use crate::rules::{Derived, OwnedMaxmemory, OwnedValue, OwnedValues};
 
 /// The name of the annotation that stores the mark.
 pub const ANNOTATION: &str = "plimsoll.dev/applied";
+
+/// Stands for the whole Pod in a key. No container can have this name, because of the capital.
+pub(crate) const WHOLE_POD: &str = "Pod";
 
 /// The value of `Entry::derive` for a memory limit that comes from the default of a LimitRange.
 const DERIVED_FROM_LIMIT_RANGE: &str = "limit-range";
@@ -44,6 +47,17 @@ impl Key {
     #[must_use]
     pub(crate) fn directive(container: &str, name: &str) -> Self {
         Self { container: container.to_owned(), path: name.to_owned() }
+    }
+
+    /// Returns true if the key names Pod-level memory.
+    pub(crate) fn is_of_pod(&self) -> bool {
+        self.container == WHOLE_POD
+            && ["resources.requests.memory", "resources.limits.memory"].contains(&self.path.as_str())
+    }
+
+    /// Names what has the value, for a message: `container redis` or `the Pod`.
+    pub(crate) fn describe_holder(&self) -> String {
+        if self.is_of_pod() { "the Pod".to_owned() } else { format!("container {}", self.container) }
     }
 
     /// Returns true if the key names a part of a command or a variable, whose value no output may show.

@@ -8,6 +8,7 @@ use super::marked::MarkedObject;
 use super::owned::{has_marked_value, read_field_at_key};
 use super::rollout::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, Rollout, lower_owned_requests_to_limits, read_quantity};
 use super::startup_probe::is_outdated_startup_probe;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Pointer, scalar_to_string};
 use crate::patch::{container_path, edit};
 
@@ -42,6 +43,7 @@ impl Rollout {
             if entry.is_directive()
                 || !has_users_original_value(&self.object, &key, &entry)
                 || is_outdated_startup_probe(&self.object, &key, &entry)
+                || may_be_below_requests_of_containers(&self.object, &key, &entry)
             {
                 continue;
             }
@@ -60,6 +62,16 @@ impl Rollout {
         }
         lower_owned_requests_to_limits(&mut self.object, &mut self.mark);
     }
+}
+
+/// Returns true for a Pod-level request that Plimsoll added, if the Pod's limit has since been raised or removed.
+/// Kubernetes refuses a Pod whose containers request more than it does.
+fn may_be_below_requests_of_containers(object: &Value, key: &Key, entry: &Entry) -> bool {
+    if !key.is_of_pod() || entry.was.is_some() {
+        return false;
+    }
+    let limit = read_field_at_key(object, &Key::directive(&key.container, MEMORY_LIMIT_PATH));
+    limit.is_none_or(|limit| parse_quantity_as_bytes(limit) > parse_quantity_as_bytes(&entry.set))
 }
 
 /// Returns the owned memory limit, raised to the request if that is higher, because Kubernetes refuses a request above
@@ -104,9 +116,8 @@ pub(crate) fn list_user_requests_overwritten_by_patch(
             && has_users_original_value(received.object, key, entry)
             && has_marked_value(patched, owned, key)
         {
-            let place = format!("container {}", key.container);
             overwritten.push(OverwrittenRequest {
-                place,
+                place: key.describe_holder(),
                 requested: scalar_to_string(was),
                 owned: scalar_to_string(&entry.set),
             });

@@ -116,7 +116,7 @@ impl Rollout {
     pub(crate) fn mark_to_store(&self, may_be_set_elsewhere: &dyn Fn(&Key) -> bool) -> Mark {
         let mut mark = self.mark.clone();
         for (key, entry) in self.carried.entries.iter().chain(&self.waiting.entries) {
-            let has_server = container_path::find_container_pointer(&self.object, &key.container).is_some();
+            let has_server = container_path::find_holder_pointer(&self.object, key).is_some();
             if has_server && entry.is_directive() && (key.is_request_or_limit() || may_be_set_elsewhere(key)) {
                 mark.entries.entry(key.clone()).or_insert_with(|| entry.clone());
             }
@@ -228,7 +228,7 @@ fn find_request_raised_to_limit(object: &Value, key: &Key, entry: &Entry) -> Opt
 /// limit.
 pub(super) fn lower_owned_requests_to_limits(object: &mut Value, mark: &mut Mark) {
     for (key, entry) in mark.entries.iter_mut().filter(|(key, _)| key.path == MEMORY_REQUEST_PATH) {
-        let Some(at) = container_path::find_container_pointer(object, &key.container) else { continue };
+        let Some(at) = container_path::find_holder_pointer(object, key) else { continue };
         let at_request = at.join("resources/requests/memory");
         let Some((request, _)) = read_quantity(object, &at_request) else { continue };
         let Some((limit, value)) = read_quantity(object, &at.join("resources/limits/memory")) else { continue };

@@ -10,7 +10,6 @@ use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
-use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
@@ -25,6 +24,8 @@ rule! {
     /// ## What it checks
     /// The rule reports a server or Sentinel whose memory request differs from its limit. It compares amounts, so `1Gi`
     /// equals `1024Mi`. If the whole Pod has memory settings (`spec.resources`), it compares the Pod's request and limit.
+    /// The Pod's request defaults to the sum of its containers' requests. Without a limit of the Pod, the request must cover the
+    /// sum of the containers' limits, and may exceed it.
     ///
     /// ## Why it matters
     /// The scheduler reserves only the request, but Redis grows to the limit. The node can then run out of memory, and the kernel
@@ -55,8 +56,8 @@ rule! {
     /// If a LimitRange's default gives the limit, the fix writes that limit too. Otherwise no Pod could be created once the
     /// default falls below the request.
     ///
-    /// A request above the limit is never patched, and Kubernetes itself refuses it. Nothing is patched in a Pod with memory
-    /// settings of its own either, because its containers' requests must not exceed them.
+    /// In a Pod with memory settings of its own, the fix raises the Pod's request in the same way, and leaves the containers'
+    /// requests alone. A request above its own limit is never patched, and Kubernetes itself refuses it.
     ///
     /// ## Sources
     /// Kubernetes, "Resource Management for Pods and Containers". Of 41 public manifests with both, none had them equal.
@@ -88,7 +89,9 @@ impl ModelRule for MemoryRequestBelowLimit {
             if request.bytes == limit || request.bytes == 0 {
                 continue;
             }
-            if request.bytes < limit && !workload.pod_memory.is_unset() {
+            let fits_own_limit =
+                redis.memory.declared_or_limit_range_limit_bytes().is_none_or(|own| request.bytes <= own);
+            if fits_own_limit && !workload.pod_memory.is_unset() {
                 continue; // The scheduler uses the Pod-level request instead.
             }
             let place = workload.place(request.at.clone());
@@ -201,24 +204,34 @@ fn choose_severity(redis: &Container, request: u64, limit: u64) -> Severity {
 /// Reports a Pod with Pod-level resources whose memory request differs from its limit.
 fn check_pod_level_request(workload: &Workload) -> Option<Violation> {
     let (request, limit) = workload.pod_request_bytes().zip(workload.pod_limit_bytes())?;
-    if request == limit || request == 0 {
+    let pod = &workload.pod_memory;
+    // Kubernetes accepts a request above the sum of the containers' limits.
+    if request == limit || (request > limit && pod.limit.is_none()) || !pod.malformed.is_empty() {
         return None;
     }
     let redis = workload.servers().next().or_else(|| workload.redis_containers().next())?;
-    let pod = &workload.pod_memory;
     let at = pod.request.as_ref().or(pod.limit.as_ref())?.at.clone();
-    let [request_text, limit_text] = [request, limit].map(|bytes| Quantity::of_bytes(bytes).to_string());
+    let request_text = Quantity::of_bytes(request).to_string();
+    let limit_text =
+        pod.limit.as_ref().map_or_else(|| Quantity::of_bytes(limit).to_string(), |limit| limit.text.clone());
     let step =
         AdviceStep::set_workload_field(workload.template.join("spec/resources/requests/memory"), limit_text.as_str());
     let (message, fix) = if request > limit {
         let message = format!(
             "the Pod: its memory request {request_text} is above its limit {limit_text}, which Kubernetes refuses"
         );
-        (message, AdviceOption::from(step))
+        let fix = if pod.request.is_some() {
+            Fix::from(step)
+        } else {
+            Fix::display("lower its containers' requests, whose sum is the Pod's request, or raise the Pod's limit")
+        };
+        (message, fix)
     } else {
-        let more = remark_on_extra_memory_to_schedule(workload, limit - request);
-        let message = format!("the Pod: its memory request {request_text} is below the limit {limit_text}");
-        (message, step.suggest_with_note(more.to_string()).into())
+        let fix = Fix::safe("raise the Pod's request to the limit")
+            .with_step(step)
+            .with_replaces_user_value(pod.request.is_some())
+            .with_remark(remark_on_extra_memory_to_schedule(workload, limit - request));
+        (format!("the Pod: its memory request {request_text} is below the limit {limit_text}"), fix)
     };
     let finding = MemoryRequestBelowLimit::finding(workload, &redis.name, workload.place(at), message);
     let finding = if request < limit { finding.with_consequence(EVICTION) } else { finding };
@@ -237,7 +250,7 @@ fn remark_on_extra_memory_to_schedule(workload: &Workload, extra_bytes: u64) -> 
 #[cfg(test)]
 mod tests {
     use crate::rules::memory::memory_request_below_limit::MemoryRequestBelowLimit;
-    use crate::rules::testing::{finds, fixes, passes, shows};
+    use crate::rules::testing::{finds, fixes, passes};
 
     #[test]
     fn raises_request_to_limit() {
@@ -297,7 +310,7 @@ mod tests {
 
     /// Kubernetes refuses a Pod whose containers request more memory than the Pod-level request.
     #[test]
-    fn the_fix_is_manual_with_pod_level_resources() {
+    fn raises_only_the_request_of_a_pod_with_memory_of_its_own() {
         let pod = |resources: &str| {
             format!(
                 "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{resources: {resources}, containers: [{{name: redis, \
@@ -306,12 +319,26 @@ mod tests {
         };
         passes::<MemoryRequestBelowLimit>(&pod("{requests: {memory: 1Gi}, limits: {memory: 1Gi}}"));
         passes::<MemoryRequestBelowLimit>(&pod("{requests: {memory: 1Gi}}"));
-        shows::<MemoryRequestBelowLimit>(&pod("{requests: {memory: 512Mi}, limits: {memory: 1Gi}}"));
-        shows::<MemoryRequestBelowLimit>(&pod("{limits: {memory: 1Gi}}"));
+        passes::<MemoryRequestBelowLimit>(&pod("{requests: {memory: 2Gi}}"));
+        for request in ["requests: {memory: 512Mi}, ", "requests: {memory: '0'}, ", ""] {
+            fixes::<MemoryRequestBelowLimit>(
+                &pod(&format!("{{{request}limits: {{memory: 2Gi}}}}")),
+                &pod("{requests: {memory: 2Gi}, limits: {memory: 2Gi}}"),
+            );
+        }
         finds::<MemoryRequestBelowLimit>(&pod("{requests: {memory: 512Mi}}"), "512Mi is below the limit 1Gi");
         finds::<MemoryRequestBelowLimit>(
             &pod("{requests: {memory: 2Gi}, limits: {memory: 1Gi}}"),
             "Kubernetes refuses",
+        );
+    }
+
+    #[test]
+    fn a_container_may_request_more_than_the_other_limits_leave_of_the_pods() {
+        passes::<MemoryRequestBelowLimit>(
+            "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {resources: {requests: {memory: 2Gi}, limits: {memory: 2Gi}}, \
+             containers: [{name: redis, image: 'redis:8.2', resources: {requests: {memory: 1536Mi}}}, \
+             {name: other, image: busybox, resources: {requests: {memory: 64Mi}, limits: {memory: 1Gi}}}]}}",
         );
     }
 

@@ -61,7 +61,9 @@ rule! {
 
 impl ModelRule for MemoryRequestMissing {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        if workload.pod_request_bytes().is_some_and(|request| request > 0) || !workload.pod_memory.malformed.is_empty()
+        // `memory-request-below-limit` raises a Pod-level request of 0 to the Pod's limit.
+        if workload.pod_request_bytes().max(workload.pod_limit_bytes()) > Some(0)
+            || !workload.pod_memory.malformed.is_empty()
         {
             return;
         }

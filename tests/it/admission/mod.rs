@@ -35,6 +35,7 @@ mod other_tools;
 mod own_limits;
 mod own_rules;
 mod plans;
+mod pod_memory;
 mod pod_names;
 mod pods;
 mod projected;
