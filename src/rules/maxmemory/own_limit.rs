@@ -1,6 +1,7 @@
 //! The new servers that get no default limit, because its size could cost them data.
 
 use std::fmt;
+use std::sync::Arc;
 
 use serde_json::Value;
 
@@ -73,10 +74,10 @@ pub(crate) fn find_reason_in_master(scene: &Scene, server: &Container, limit: u6
         return None;
     }
     let limit = master.servers().next()?.memory.limit_bytes().unwrap_or(needed.saturating_mul(2));
-    Some(OwnLimitReason::MasterTooLarge { name: master.object.name, limit })
+    Some(OwnLimitReason::MasterTooLarge { name: master.object.name.clone(), limit })
 }
 
-fn find_master(scene: &Scene, host: &str) -> Option<Workload> {
+fn find_master(scene: &Scene, host: &str) -> Option<Arc<Workload>> {
     if scene.context().door != Door::Admission {
         return Some(scene.find_master_workload_at_host(host)?.workload);
     }

@@ -60,7 +60,7 @@ fn the_printed_upgrade_steps_and_a_rollback_restart_no_redis() {
         assert_lossless(cluster, &format!("{helm}-upgrade"), || {
             release.run("upgrade", &upgrade).done();
         });
-        assert_helm_test_proves(&release, "ok, mode enforce");
+        assert_helm_test_proves(&release, "mode enforce: a cache");
         assert_other_pods_get_404(node, &release);
         redis.sync();
 
