@@ -22,7 +22,7 @@ use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey};
 use crate::manifests::ProgressItem;
 use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
-use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Peak, SetMaxmemory};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, MeasuredPeak, Measurement, SetMaxmemory};
 
 /// The time at which adopted servers get their maxmemory: at the next rollout, or now through `CONFIG SET`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -128,7 +128,7 @@ async fn record_peak(group: &mut [&mut WorkloadAdoptionPlan], annotator: &Annota
     }
     // An adoption keeps its own time, since its limits were not chosen again.
     let mut measurement = first.subject.measurement.clone().unwrap_or_else(|| Measurement::new(time));
-    measurement.peak = Some(Peak::new(time, bytes));
+    measurement.peak = Some(MeasuredPeak::new(time, bytes));
     let mut annotations = Map::new();
     annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
     let patch = build_annotation_patch(&first.subject.stored, annotations);

@@ -21,7 +21,7 @@ use crate::purpose::KnownPurpose;
 use crate::report::TemplateOwner;
 use crate::report::{RedisChange, ResizeCommand, StartStep};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, Measurement, Peak, SetMaxmemory};
+use crate::rules::{self, ADOPT, Derivation, MeasuredPeak, Measurement, SetMaxmemory};
 use crate::workload::{Container, Workload};
 
 /// A workload with Redis servers that `adopt` considers.
@@ -91,7 +91,7 @@ impl AdoptionCandidate {
             start_step: None,
             template_owner: TemplateOwner::find(&workload, &stored),
             is_adopted: adopt == Some("true"),
-            has_only_peak: measurement.is_none() && Peak::read(&stored).is_some(),
+            has_only_peak: measurement.is_none() && MeasuredPeak::read(&stored).is_some(),
             measurement,
             fixes: BTreeMap::new(),
             rollout: RolloutPrediction::default(),

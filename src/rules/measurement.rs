@@ -44,18 +44,18 @@ pub(crate) struct Measurement {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) limits: BTreeMap<String, u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) peak: Option<Peak>,
+    pub(crate) peak: Option<MeasuredPeak>,
 }
 
 /// The most memory that servers with a maxmemory have used. A workload that is not adopted has only this.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Peak {
+pub(crate) struct MeasuredPeak {
     time: Timestamp,
     /// For each container, the bytes of its fullest Pod.
     bytes: BTreeMap<String, u64>,
 }
 
-impl Peak {
+impl MeasuredPeak {
     pub(crate) fn new(time: Timestamp, bytes: BTreeMap<String, u64>) -> Self {
         Self { time: Timestamp::from_second(time.as_second()).unwrap_or(time), bytes }
     }
@@ -178,13 +178,13 @@ mod tests {
     fn a_peak_is_no_adoption_and_lasts_an_hour() {
         let time = Timestamp::from_second(DAY).unwrap();
         let mut measurement = Measurement::new(time);
-        measurement.peak = Some(Peak::new(time, BTreeMap::from([("redis".to_owned(), 1)])));
+        measurement.peak = Some(MeasuredPeak::new(time, BTreeMap::from([("redis".to_owned(), 1)])));
         let annotations = serde_json::json!({ADOPT: "true", MEASURED_ANNOTATION: measurement.to_annotation()});
         let object = serde_json::json!({"metadata": {"annotations": annotations}});
         assert_eq!(Measurement::read_if_adopted(&object), None);
         for (age, counts) in [(0, true), (HOUR - 1, true), (HOUR, false), (-60, true), (-HOUR, false)] {
             let now = Timestamp::from_second(DAY + age).unwrap();
-            assert_eq!(Peak::read_if_recent(&object, now).is_some(), counts, "{age}");
+            assert_eq!(MeasuredPeak::read_if_recent(&object, now).is_some(), counts, "{age}");
         }
     }
 

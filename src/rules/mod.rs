@@ -113,7 +113,7 @@ pub(crate) use self::maxmemory::existing::Existing;
 pub(crate) use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub(crate) use self::maxmemory::ratio::Ratio;
 pub(crate) use self::maxmemory::resilient::OutputBufferClass;
-pub(crate) use self::measurement::{MEASURED_ANNOTATION, Measurement, Peak, SetMaxmemory, is_recent};
+pub(crate) use self::measurement::{MEASURED_ANNOTATION, MeasuredPeak, Measurement, SetMaxmemory, is_recent};
 pub(crate) use self::memory::memory_request_missing::SENTINEL_MEMORY;
 pub(crate) use self::memory::replica_smaller_than_master::{REPLICA_SIZE_RULE, rule_id_if_master_outgrows_replicas};
 #[doc(hidden)]

@@ -15,7 +15,7 @@ use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, 
 use crate::patch::resource::{FieldEntries, FieldMark};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
-use crate::rules::{Context, Door, Lifecycle, OwnedValues, Peak, WorkloadBeforeChange};
+use crate::rules::{Context, Door, Lifecycle, MeasuredPeak, OwnedValues, WorkloadBeforeChange};
 use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
 
 /// The inputs of an assessment other than the resource. Callers start from [`Assessor::new`] and override the fields
@@ -177,7 +177,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
     }
 
     /// Finds a component as it ran before its workload was deleted.
-    pub(super) fn find_model_before_deletion(&self, component: &ComponentModel) -> Option<&'a Workload> {
+    pub(in crate::engine) fn find_model_before_deletion(&self, component: &ComponentModel) -> Option<&'a Workload> {
         self.leftover_models.iter().find(|run| run.component == component.name()).map(|run| &*run.model)
     }
 
@@ -219,7 +219,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             _ => find_component(self.old_components, component.name()).map(|old| &*old.model),
         };
         // Only the stored object counts: a rollback has no peak or an old one, and a manifest could claim any.
-        let peaks = self.prior_object().and_then(|stored| Peak::read_if_recent(stored, self.policies.now?));
+        let peaks = self.prior_object().and_then(|stored| MeasuredPeak::read_if_recent(stored, self.policies.now?));
         Context::new(
             self.door,
             self.lifecycle,

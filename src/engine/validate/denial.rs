@@ -14,7 +14,7 @@ use crate::kubernetes::{Pointer, Quantity, string_in_map, to_printable_line};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size;
 use crate::rules::{
-    ADOPT, AdviceOption, AdviceStep, Decision, FIRST_BOUND_RULE, Finding, Fix, Lifecycle, Peak, SettingGroup,
+    ADOPT, AdviceOption, AdviceStep, Decision, FIRST_BOUND_RULE, Finding, Fix, Lifecycle, MeasuredPeak, SettingGroup,
     SuggestionTarget, Violation, ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory,
     setting_group_of_rule,
 };
@@ -63,7 +63,7 @@ impl DenialFormatter<'_> {
     fn advise_measuring(&self) -> Option<String> {
         let request = self.review.request;
         let stored = request.old.as_deref()?;
-        let peaks = self.policies.now.and_then(|now| Peak::read_if_recent(stored, now)).unwrap_or_default();
+        let peaks = self.policies.now.and_then(|now| MeasuredPeak::read_if_recent(stored, now)).unwrap_or_default();
         Some(match peaks.into_values().max() {
             Some(peak) => format!("  Note: its measured peak of {} does not fit", size::format_mb_rounded_up(peak)),
             None => format!(

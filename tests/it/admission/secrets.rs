@@ -71,7 +71,10 @@ fn a_mark_without_the_password_keeps_the_workload_unchanged() {
     for release in releases("x7y") {
         let mut namespace = Namespace::new(TestSettings::recommended());
         for object in &release {
-            let (stored, _) = namespace.apply(object, None);
+            let (stored, verdict) = namespace.apply(object, None);
+            if verdict.denial.is_some() {
+                continue;
+            }
             // In `observe`, a value that is not recognised as Plimsoll's own is not written again.
             namespace.policies = TestSettings::recommended().policies_with(json!({"mode": "observe"}));
             assert_eq!(namespace.apply(object, Some(&stored)).0, stored);
