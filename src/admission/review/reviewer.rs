@@ -81,18 +81,26 @@ impl Reviewer {
     /// Returns the active policies for a namespace.
     ///
     /// A single apply can create a namespace with the enforce label, and a Redis in it, before the watch reports the
-    /// label. So if the namespace is unknown, this waits until `deadline`, and then treats the namespace as unlabelled,
-    /// which gives the lower mode.
-    async fn wait_for_namespace_policies(&self, namespace: &str, deadline: Instant) -> Policies {
+    /// label. So if the namespace is unknown, this waits until `deadline`. A new workload then gets no answer, so that
+    /// the API server, which knows the label, asks again or applies the `failurePolicy`. Other requests get the lower mode.
+    async fn wait_for_namespace_policies(
+        &self,
+        request: &AdmissionRequest<'_>,
+        deadline: Instant,
+    ) -> Result<Policies, Unanswered> {
+        let namespace = &*request.namespace;
         loop {
             let policies = Policies::clone(&self.policies.load());
             let is_mode_known = policies.enforce_label.is_none()
                 || namespace.is_empty()
                 || policies.labels_of_namespace(namespace).is_some();
-            if is_mode_known || Instant::now() >= deadline {
-                return policies.lift_global_mode_cap_if_enforce_label_set(namespace).at(Timestamp::now());
+            if !is_mode_known && Instant::now() < deadline {
+                tokio::time::sleep(NAMESPACE_POLL_INTERVAL).await;
+            } else if !is_mode_known && &*request.operation == "CREATE" && !request.kind.group.is_empty() {
+                return Err(Unanswered::Busy);
+            } else {
+                return Ok(policies.lift_global_mode_cap_if_enforce_label_set(namespace).at(Timestamp::now()));
             }
-            tokio::time::sleep(NAMESPACE_POLL_INTERVAL).await;
         }
     }
 
@@ -121,7 +129,7 @@ impl Reviewer {
         let metrics = &resources.metrics;
         let _in_flight = metrics.track_review_in_flight();
         let request = resources.compute_pool.run_json_parser(body.len(), || AdmissionRequest::read(body)).await?;
-        let policies = self.wait_for_namespace_policies(&request.namespace, started_at + timeout / 6).await;
+        let policies = self.wait_for_namespace_policies(&request, started_at + timeout / 6).await?;
         let sender = resources
             .compute_pool
             .run_json_parser(body.len(), || read_field_manager(&request, body))
@@ -239,6 +247,20 @@ mod tests {
         let answer: Value = serde_json::from_slice(&answer).unwrap();
         let message = answer["response"]["status"]["message"].as_str().unwrap();
         assert!(message.contains("takes more memory than one review may"), "{message}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_new_workload_gets_no_answer_while_its_enforce_label_is_unknown() {
+        let mut policies = Policies::clone(&reviewer_with_policy("{}").policies.load());
+        policies.enforce_label = Some(Arc::new("a=b".parse().unwrap()));
+        let reviewer = Reviewer::new(policies, Arc::new(MemoryLookups::default()));
+        for (group, kind, is_answered) in [("apps", "StatefulSet", false), ("", "Pod", true)] {
+            let kind = json!({"group": group, "version": "v1", "kind": kind});
+            let request = json!({"uid": "u", "kind": kind, "namespace": "shop", "operation": "CREATE", "object": {}});
+            let body = json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request});
+            let answer = reviewer.answer(Hook::Mutate, body.to_string().as_bytes(), Duration::from_secs(3)).await;
+            assert_eq!(answer.is_ok(), is_answered);
+        }
     }
 
     /// Returns the response of `hook` to a RedisPolicy with `spec`. The request is an update if `old_spec` is given.
