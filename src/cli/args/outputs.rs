@@ -18,7 +18,7 @@ use crate::cli::output::{print_escaped, stderr};
 use crate::cli::progress;
 use crate::report::{
     ChangesSinceReport, CombinedReport, Difference, DifferenceFormat, Escape, Findings, FindingsFormat, FormatOptions,
-    Gate, Overview, Page, ReportText, RunReport, SavedReport, ShortText, ToText,
+    Gate, LogSafe, Overview, Page, ReportText, RunReport, SavedReport, ShortText, ToText,
 };
 use crate::rules::Severity;
 
@@ -214,9 +214,12 @@ impl Outputs {
         progress::remove_bar();
         for output in &self.targets {
             let Some(file) = &output.file else { continue };
-            let mut out = anstream::StripStream::new(Vec::new());
-            let written = write_output(output, &mut Page::new(&mut out, None));
-            let written = written.and_then(|()| fs::write(file, out.into_inner()));
+            let mut plain = anstream::StripStream::new(Vec::new());
+            // A job may print the file.
+            let mut safe = Vec::new();
+            let written = write_output(output, &mut Page::new(&mut plain, None))
+                .and_then(|()| LogSafe::new(&mut safe, output.escape()).write_all(&plain.into_inner()))
+                .and_then(|()| fs::write(file, safe));
             written.map_err(|error| CliError::Run(format!("{}: {error}", file.display())))?;
         }
         match self.targets.iter().find(|output| output.file.is_none()) {

@@ -52,6 +52,10 @@ fn no_name_or_value_becomes_a_command_of_a_ci_runner() {
         assert!(printed.contains("vso"), "{command}: {printed}");
         assert_eq!(find_ci_command(&printed), None, "{command}");
     }
+    repository.plimsoll("check . -o junit=report.xml -o html=report.html");
+    for name in ["report.xml", "report.html"] {
+        assert_eq!(find_ci_command(&fs::read_to_string(repository.root().join(name)).unwrap()), None, "{name}");
+    }
     let wrong = format!("a\n{COMMANDS}");
     for arguments in [&[&*wrong][..], &["check", &wrong], &["explain", &wrong], &["check", "-o", &wrong]] {
         assert_eq!(find_ci_command(&piped(arguments, "").err), None, "{arguments:?}");
