@@ -25,6 +25,7 @@ use self::differences::{list_changed_objects, to_state_before_change};
 pub(crate) use self::edit::{JudgedEdit, judge_edit, list_new_findings, object_change_restarts_pods, predict_restart};
 use self::effect::WorkloadUpdate;
 use self::pairing::{WorkloadPair, pair_old_and_new_workloads};
+pub(crate) use self::secrets::list_secrets_read_at_start;
 pub(crate) use self::side::ProjectState;
 use self::withdrawal::Undeployment;
 use crate::engine::{Judged, judge_manifest_change};

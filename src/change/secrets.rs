@@ -1,4 +1,4 @@
-//! Finds the changed Secrets that a server reads when it starts. Only their names are returned, never their values.
+//! Finds the changed Secrets that a server reads when it starts. A change names no value.
 
 use std::collections::BTreeMap;
 
@@ -70,6 +70,12 @@ pub(super) fn list_changed_secrets(
         changed.push(ChangedSecret { name: ObjectRef::new("v1", "Secret", &new.name().namespace, name), effect });
     }
     changed
+}
+
+/// Lists the manifests of the Secrets that the servers, Sentinels and init containers read.
+pub(crate) fn list_secrets_read_at_start<'a>(workload: &ManifestWorkload<'a>) -> Vec<&'a Value> {
+    let names = index_references_by_secret_name(workload).into_keys();
+    names.filter_map(|name| workload.find_secret_or_its_generator(name)).collect()
 }
 
 /// Converts a SealedSecret or an ExternalSecret to a Secret whose `data` changes whenever the source's values do.

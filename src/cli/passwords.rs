@@ -1,5 +1,7 @@
 //! Collects the passwords of the input, for the outputs that quote it.
 
+use crate::change::list_secrets_read_at_start;
+use crate::kubernetes::list_secret_texts;
 use crate::manifests::ManifestSet;
 use crate::policy::Policies;
 use crate::redis::Passwords;
@@ -16,6 +18,11 @@ pub(super) fn find_passwords<'a>(sets: impl IntoIterator<Item = &'a ManifestSet>
             }
             passwords.add_objects(objects);
             found.workload.add_passwords_to(&mut passwords);
+            // A chart's values may fill a Secret under any name.
+            for text in list_secrets_read_at_start(&found).into_iter().flat_map(list_secret_texts) {
+                passwords.add_text(text.trim().as_bytes());
+                passwords.add_objects([&text.into()]);
+            }
         }
     }
     passwords

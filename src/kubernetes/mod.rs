@@ -91,7 +91,7 @@ pub(crate) use self::redis_words::{
     has_cluster_bus_port, has_container_named_after_redis, has_redis_keyword, has_redis_or_dragonfly_keyword,
     may_be_exposed_outside_cluster,
 };
-pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys};
+pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys, list_secret_texts};
 pub(crate) use self::selector::{SelectorOperator, selector_matches_labels, service_selects_labels};
 pub use self::snapshot::Snapshot;
 pub(crate) use self::tree_size::estimate_parsed_json_bytes;

@@ -1,4 +1,4 @@
-//! Compares the values of two versions of a Secret. The values are never printed.
+//! Reads and compares the values of a Secret's manifest. The values are never printed.
 
 use std::collections::BTreeMap;
 
@@ -29,6 +29,16 @@ pub(crate) fn list_changed_secret_keys(old: &Value, new: &Value) -> Vec<ChangedK
         }
     }
     changed
+}
+
+/// Lists the values of a Secret, each as it is and in base64.
+pub(crate) fn list_secret_texts(secret: &Value) -> Vec<String> {
+    let mut texts = Vec::new();
+    for encoded in merge_data_and_string_data_as_base64(secret).into_values() {
+        texts.push(String::from_utf8_lossy(&STANDARD.decode(&encoded).unwrap_or_default()).into_owned());
+        texts.push(encoded);
+    }
+    texts
 }
 
 fn merge_data_and_string_data_as_base64(secret: &Value) -> BTreeMap<String, String> {

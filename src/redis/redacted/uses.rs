@@ -106,7 +106,7 @@ impl Passwords {
             for text in candidates.take_while(|text| text.starts_with(start)) {
                 if line.as_bytes()[at..].starts_with(text)
                     && let Some((before, after)) = line.get(..at).zip(line.get(at + text.len()..))
-                    && may_be_password_between(before, after, text.len())
+                    && may_be_password_between(before, text, after)
                 {
                     return Some(at);
                 }
@@ -117,15 +117,19 @@ impl Passwords {
 }
 
 /// Returns false where a text only happens to equal a password, as the image `redis` does if that is the password too.
-fn may_be_password_between(before: &str, after: &str, length: usize) -> bool {
-    let before = before.trim_end_matches(QUOTES).trim_end();
-    let key = before.strip_suffix(':').and_then(|before| before.rsplit([' ', '{', ',']).next());
-    if key.is_some_and(|key| is_safe_field(key.trim_matches(QUOTES))) {
+fn may_be_password_between(before: &str, text: &[u8], after: &str) -> bool {
+    let is_name = text.iter().all(|byte| byte.is_ascii_lowercase() || b"-_.".contains(byte));
+    let is_common = is_name || text.iter().all(u8::is_ascii_digit);
+    let field = before.trim_end_matches(QUOTES).trim_end().strip_suffix(':');
+    let key = field.and_then(|before| before.rsplit([' ', '{', ',']).next());
+    if is_common && key.is_some_and(|key| is_safe_field(key.trim_matches(QUOTES))) {
         return false;
     }
-    let starts_value = before.is_empty() || before.ends_with([':', '=']) || before.trim_start() == "-";
-    let ends_value = after.chars().next().is_none_or(|next| next.is_whitespace() || "\"';,]}".contains(next));
-    length >= DISTINCT_LENGTH || (starts_value && ends_value)
+    // A common word is also a part of names, paths and URLs.
+    let joins = if is_common && !before.contains("sed ") { "-_./" } else { "" };
+    let goes_on = |letter: char| letter.is_ascii_alphanumeric() || joins.contains(letter);
+    text.len() >= DISTINCT_LENGTH
+        || !(before.ends_with(goes_on) || after.starts_with(goes_on) || after.starts_with("://"))
 }
 
 /// The words of some objects that stand where a password belongs, and the words that each variable may hold.
@@ -364,6 +368,22 @@ mod tests {
         assert_eq!(hide(&objects), shown);
         let container = json!({"command": ["sh", "-c", "redis-cli -a $1"], "args": ["sh", "hunter2"]});
         assert_eq!(hide(&container)["args"], json!(["sh", HIDDEN]));
+    }
+
+    #[test]
+    fn a_short_password_is_hidden_as_a_whole_word() {
+        for (password, line, is_hidden) in [
+            ("Zq6pw", "sed -i 's/WORD/Zq6pw/' r.conf", true),
+            ("sesame", "sed -i 's/WORD/sesame/' r.conf", true),
+            ("sesame", "start sesame", true),
+            ("Zq6pw", "  app: Zq6pw", true),
+            ("redis", "  app: redis", false),
+            ("redis", "exec redis-server /etc/redis/r.conf redis://a", false),
+        ] {
+            let mut passwords = Passwords::default();
+            passwords.add_text(password.as_bytes());
+            assert_eq!(passwords.hide_in_line(line) != line, is_hidden, "{line}");
+        }
     }
 
     #[test]

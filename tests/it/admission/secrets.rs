@@ -179,6 +179,27 @@ fn cli_commands_never_print_a_password() {
 }
 
 #[test]
+fn a_diff_hides_the_chart_values_that_reach_a_password() {
+    let mut set = statefulset("cart").args(&["--masterauth", "$(D)", "--user", "app", "on", ">{{ .Values.app }}"]);
+    set = set.container("env", json!([{"name": "D", "valueFrom": {"secretKeyRef": {"name": "cart", "key": "k"}}}]));
+    let set = serde_saphyr::to_string(&set.container("resources", json!("RESOURCES")).build()).unwrap();
+    let set = set.replace("RESOURCES", "{{ toJson .Values.resources }}");
+    let secret =
+        "{apiVersion: v1, kind: Secret, metadata: {name: cart}, data: {k: {{ b64enc .Values.door | quote }} }}";
+    let files = [
+        ("Chart.yaml", "{apiVersion: v2, name: cart, version: 1.0.0}"),
+        ("values.yaml", "app: Zq1pw\nresources: {}\ndoor: Zq2pw\n"),
+        ("templates/secret.yaml", secret),
+        ("templates/set.yaml", &set),
+    ];
+    let Some(repository) = Repository::with_tools("a_diff_hides_the_chart_values_that_reach_a_password", &files) else {
+        return;
+    };
+    let answer = repository.plimsoll("fix . --diff --new");
+    assert!(answer.out.contains("door: (redacted)") && !answer.out.contains("Zq"), "{}{}", answer.out, answer.err);
+}
+
+#[test]
 fn harmless_names_are_shown() {
     for name in ["token-store", "secrets-cache", "auth-token"] {
         let mut set = statefulset(name).namespace(name).build();

@@ -99,6 +99,12 @@ fn places_by_use(password: &str) -> Vec<(&'static str, Value)> {
         places.push(("container", json!({"image": image, "env": [flags]})));
     }
     let escaped = password.replace('\'', r"'\''");
+    for script in [
+        "echo -n 'WORD' > /tmp/p; exec redis-server --requirepass \"$(cat /tmp/p)\"",
+        "start() { exec redis-server --requirepass \"$1\"; }\nstart 'WORD'",
+    ] {
+        places.push(("container", json!({"command": ["sh", "-c", script.replace("WORD", &escaped)]})));
+    }
     for line in USES {
         places.push(("container", json!({"command": ["sh", "-c", format!("K='{escaped}'\n{line}")]})));
         places.push(("variable", json!({"env": env, "start.sh": line})));
