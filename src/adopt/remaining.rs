@@ -7,6 +7,7 @@ use super::rollout::MaxmemoryAfterRollout;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::live::StuckPod;
 use crate::report::{DataOutcome, RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Precaution, find_volume_shared_during_rollout, has_no_maxmemory};
 
 const USUAL_LIMIT_BYTES: u64 = 512 << 20;
@@ -131,7 +132,14 @@ impl WorkloadAdoptionPlan {
             Progress::Skipped | Progress::AwaitsRollout if let Some(pod) = &self.stuck_pod => {
                 self.build_step_for_stuck_pod(pod, adopt)
             }
-            Progress::Bounded if self.decision.is_full => RemainingStep::new(message, None),
+            Progress::Bounded if self.decision.is_full => match self.find_step_for_large_first_limit(adopt) {
+                Some(step) if self.subject.rollout.changes.iter().any(|change| change.setting == MAXMEMORY) => {
+                    let advice =
+                        format!("it holds more than its maxmemory, which rises with a limit, but {}", step.advice);
+                    RemainingStep { advice, ..step }
+                }
+                _ => RemainingStep::new(message, None),
+            },
             Progress::Bounded => return self.find_step_for_large_first_limit(adopt),
             Progress::LeftAlone | Progress::ToAdopt => return None,
             Progress::AwaitsRollout if self.subject.is_component() || self.subject.start_step.is_some() => {

@@ -76,9 +76,9 @@ impl Store {
     }
 
     #[track_caller]
-    fn follow(&self, message: &str) {
+    fn follow(&self, message: &str) -> String {
         let quoted = message.split('`').find_map(|part| part.strip_prefix("plimsoll adopt "));
-        self.plimsoll(&format!("adopt {} --yes", quoted.unwrap_or_else(|| panic!("{message}")))).done();
+        self.plimsoll(&format!("adopt {} --yes", quoted.unwrap_or_else(|| panic!("{message}")))).done()
     }
 }
 
@@ -106,10 +106,13 @@ fn a_server_that_outgrew_its_adoption_keeps_its_keys() {
     assert!(first.contains("Pod ledger-0 has restarted"), "{warnings}");
     assert_eq!((store.limit().as_str(), store.count_keys()), ("-", 60));
 
-    store.follow(first);
-    store.deploy(FIRST_LIMIT, "7.4").done();
-    assert!(!["-", "512Mi"].contains(&store.limit().as_str()), "{}", store.limit());
+    let adopted = store.follow(first);
+    node.cluster.kubectl(&["rollout", "restart", "statefulset/ledger", "-n", &store.namespace], "").done();
+    store.deploy(FIRST_LIMIT, "7.4.1").done();
+    assert!(!["-", "512Mi"].contains(&store.limit().as_str()), "{}\n{adopted}", store.limit());
     assert_eq!(store.count_keys(), 60);
+    assert_eq!(store.cli(&["set", "one", "more"], "").stdout.trim(), "OK");
+    assert!(adopted.contains("kubectl rollout restart"), "{adopted}");
 }
 
 #[test]
