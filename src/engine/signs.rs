@@ -8,8 +8,9 @@ use serde::Deserializer as _;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use crate::kubernetes::has_redis_or_dragonfly_keyword;
+use crate::kubernetes::Kind;
 use crate::patch::MARK_ANNOTATION;
+use crate::policy;
 use crate::workload::{is_named_like_server, script_runs_server_or_sentinel};
 
 /// A longer string is not read, since no memory budget covers its copy.
@@ -21,7 +22,9 @@ const CONFIG_FILES: [&str; 4] = ["redis.conf", "valkey.conf", "keydb.conf", "sen
 pub(crate) fn has_sign_of_redis(group: &str, kind: &str, object: &RawValue) -> bool {
     let has_mark = || find(object, &["metadata", "annotations", MARK_ANNOTATION]).is_some();
     match kind {
-        _ if has_redis_or_dragonfly_keyword(group.as_bytes()) => true,
+        _ if group == policy::GROUP || Kind::find(group, kind).is_some_and(Kind::is_redis_operator_custom_resource) => {
+            true
+        }
         "Service" | "PersistentVolumeClaim" => false,
         "ConfigMap" => any_entry(find(object, &["data"]), is_config_file) || has_mark(),
         "Pod" => find(object, &["spec"]).is_some_and(runs_server) || has_mark(),
@@ -132,7 +135,7 @@ mod tests {
     fn a_server_is_a_sign_and_a_client_is_not() {
         for (container, is_sign) in [
             (json!({"name": "app", "image": "registry.example:5000/bitnami/redis:7.4"}), true),
-            (json!({"name": "app", "image": "ghcr.io/dragonflydb/dragonfly:v1.40.1"}), true),
+            (json!({"name": "app", "image": "valkey/valkey:9.0"}), true),
             (json!({"name": "valkey", "image": "shop/store"}), true),
             (json!({"name": "app", "command": ["/usr/bin/redis-server"]}), true),
             (json!({"name": "app", "args": ["-c", "set -e\nexec redis-server"]}), true),

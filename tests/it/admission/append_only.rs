@@ -3,6 +3,7 @@
 use std::process::Command;
 use std::sync::Arc;
 
+use plimsoll::kubernetes::Snapshot;
 use serde_json::{Value, json};
 
 use crate::support::control_plane::programs::pinned;
@@ -45,9 +46,8 @@ fn at_generation(mut object: Value, generation: u64) -> Value {
 /// Returns the denial of an update for this rule under the default settings; empty if there is none.
 fn deny(old: &Value, new: &Value, others: &[&Value]) -> String {
     let mut namespace = Namespace::new(TestSettings::recommended());
-    for object in others.iter().copied().chain([old]) {
-        namespace.snapshot.insert_object(Arc::new(object.clone()));
-    }
+    let stored: Vec<_> = others.iter().copied().chain([old]).cloned().map(Arc::new).collect();
+    namespace.snapshot = Snapshot::complete(&stored);
     let (_, verdict) = namespace.apply(new, Some(&Arc::new(old.clone())));
     verdict.denial.filter(|denial| denial.contains(RULE)).unwrap_or_default()
 }

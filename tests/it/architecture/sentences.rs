@@ -5,7 +5,8 @@ use regex::Regex;
 use super::source::read_all;
 
 /// The files that may search a message, each with the reason.
-const MAY_SEARCH: [(&str, &str); 5] = [
+const MAY_SEARCH: [(&str, &str); 6] = [
+    ("kubernetes/webhook_token.rs", "the messages are the API server's"),
     ("engine/message/redactor.rs", "its last pass over every text guards against leaks"),
     ("cli/args/settings_file.rs", "the messages are the TOML parser's"),
     ("yaml/syntax_error.rs", "the messages are the YAML parser's"),

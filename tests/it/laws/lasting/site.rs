@@ -171,7 +171,7 @@ impl Site {
             Some(1024) => 481,
             _ => 238,
         };
-        if limit.is_none() && self.manifest().has_volume {
+        if limit.is_none() {
             let status = json!({"name": "redis", "state": {"running": {"startedAt": "2020-01-01T00:00:00Z"}}});
             self.api.put(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "cart-0"},
                 "spec": {"nodeName": "a"}, "status": {"phase": "Running", "containerStatuses": [status]}}));
