@@ -65,6 +65,7 @@ mod takeover;
 mod takeover_walk;
 mod terraform;
 mod triage;
+mod unproven;
 mod updates;
 mod valid;
 mod ways_back;
