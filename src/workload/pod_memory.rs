@@ -87,6 +87,13 @@ impl Workload {
         Some(default_pod_request(requests, limit.as_ref()?.bytes))
     }
 
+    /// Returns the sum of the memory requests of all containers but `server`, in bytes.
+    #[must_use]
+    pub(crate) fn request_bytes_beside(&self, server: &Container) -> u64 {
+        let others = self.containers.iter().filter(|container| container.name != server.name);
+        others.map(|container| written_request_bytes(&container.memory)).fold(0, u64::saturating_add)
+    }
+
     /// Returns the most bytes that a Pod with Pod-level memory can use: the Pod's limit, else the sum of the
     /// containers' limits. `None` for a Pod without Pod-level memory, or if the sum is needed and a container has no
     /// limit.

@@ -69,6 +69,9 @@ pub(crate) fn quota_lookup_for_growing_update(kind: RequestKind, request: &Reque
 /// Returns true if a Redis container has no memory limit, or a request below its limit, so that a fix could raise
 /// either.
 fn lacks_memory_limit_or_requests_less(workload: &Workload) -> bool {
+    if workload.pod_request_bytes() < workload.pod_limit_bytes() {
+        return true;
+    }
     let mut containers = workload.redis_containers().map(|redis| &redis.memory);
     containers.any(|memory| match (&memory.request, memory.limit_bytes()) {
         (Some(request), Some(limit)) => request.bytes < limit,
@@ -85,7 +88,7 @@ fn has_request_or_limit_entry(mark: &Mark) -> bool {
 /// Returns true if the quotas' current usage already rules out every raise of a request. The other workloads then don't
 /// need to be listed.
 fn would_every_request_raise_exceed_quota(namespace: &NamespaceCapacity, object: &Value, workload: &Workload) -> bool {
-    if namespace.unseen.is_some() {
+    if namespace.unseen.is_some() || !workload.pod_memory.is_unset() {
         return false;
     }
     let raised = workload.redis_containers().filter_map(|redis| {

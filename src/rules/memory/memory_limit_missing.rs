@@ -99,8 +99,9 @@ rule! {
     /// `audit --live` advises the same size. If the server may have grown since, as after a restart of its container, the rollout
     /// writes no limit, and its first warning says how to measure again.
     ///
-    /// The fix is manual if maxmemory is unknown, if the limit would be below 32 MiB, or if the whole Pod has a memory request, which
-    /// its containers' requests must not exceed.
+    /// The fix is manual if maxmemory is unknown, if the limit would be below 32 MiB, or if the whole Pod has a memory request
+    /// and a second server or Sentinel. A lone server gets at least what the Pod's request leaves it, and that request is raised if it
+    /// must be.
     ///
     /// Where a default applies, the fix is also manual for a new server that needs its own limit, even if it has a request:
     ///
@@ -154,7 +155,8 @@ impl MemoryLimitMissing {
             let message =
                 ViolationMessage::with_container_as_subject(&server.name, "runs a Redis server without a memory limit");
             let default_limit = choose_default_memory_limit(scene, server);
-            let floor = choose_floor(scene, server, self.default.map(QuantityParam::bytes));
+            let floor = choose_floor(scene, server, self.default.map(QuantityParam::bytes))
+                .max(find_share_of_pod_request(workload, server).unwrap_or(0));
             let rule = Self { floor, given: self.given.or_else(|| find_adopted_limit(scene, server)), ..*self };
             let mut finding =
                 Self::report(workload, server, message, rule.suggest_memory_limit(scene, server, default_limit));
@@ -278,10 +280,29 @@ fn was_maxmemory_derived_from_owned_limit(
         && context.derivation.maxmemory_for(workload, server, limit) == Some(maxmemory.value)
 }
 
+/// Returns the bytes that the Pod's own request leaves for `server`; `None` without one, or if another fix shares it.
+fn find_share_of_pod_request(workload: &Workload, server: &Container) -> Option<u64> {
+    let request = workload.pod_memory.request.as_ref()?;
+    (workload.redis_containers().count() == 1)
+        .then(|| request.bytes.saturating_sub(workload.request_bytes_beside(server)))
+}
+
+/// Adds the Pod-level request to a fix that gives `server` this limit. A container without a request asks for its
+/// limit, and Kubernetes refuses a Pod that requests less than its containers.
+fn with_room_in_pod_request(fix: Fix, workload: &Workload, server: &Container, limit: u64) -> Fix {
+    let share = find_share_of_pod_request(workload, server);
+    if server.memory.request.is_some() || share.is_none_or(|share| share >= limit) {
+        return fix;
+    }
+    let request = Quantity::of_bytes(workload.request_bytes_beside(server).saturating_add(limit)).to_string();
+    let at = workload.template.join("spec/resources/requests/memory");
+    fix.with_step(AdviceStep::set_workload_field(at, request.as_str())).with_replaces_user_value(true)
+}
+
 /// Returns a suffix for the advice if Pod-level resources or a memory-backed volume also need memory. The user must
 /// then choose the limit.
 fn describe_extra_memory_requirement(workload: &Workload, server: &Container) -> Option<&'static str> {
-    if !workload.pod_memory.is_unset() {
+    if !workload.pod_memory.is_unset() && find_share_of_pod_request(workload, server).is_none() {
         return Some(", and the Pod's own request to no less than its containers ask for");
     }
     let saves = server.config.as_ref().is_some_and(|config| config.persistence.value() != Some(&Persistence::None));
@@ -384,6 +405,7 @@ impl MemoryLimitMissing {
         // Another rule then raises the request, so that a quota without room for it can't cost the server its limit.
         let leaves_request = !is_short && (self.given.is_none() || context.owned.contains(&server.name, LIMIT_PATH));
         let sets_request = match &server.memory.request {
+            _ if !workload.pod_memory.is_unset() => false,
             // Raise the request too. Otherwise the new limit would itself cause a request below the limit.
             Some(request) => request.bytes > 0 && request.bytes < chosen_bytes.max(needed) && !leaves_request,
             None => self.given.is_some(),
@@ -394,7 +416,8 @@ impl MemoryLimitMissing {
                 .with_step(set("requests"))
                 .with_replaces_user_value(server.memory.request.is_some())
         } else {
-            Fix::new(applicability, &format!("set the memory limit to {limit_text}")).with_step(set("limits"))
+            let fix = Fix::new(applicability, &format!("set the memory limit to {limit_text}"));
+            with_room_in_pod_request(fix.with_step(set("limits")), workload, server, chosen_bytes.max(needed))
         };
         if is_short {
             advice = advice.with_remark(ViolationRemark::Reason(needed_reason));
@@ -410,7 +433,8 @@ impl MemoryLimitMissing {
         if server.memory.request.is_some() && !context.owned.contains(&server.name, LIMIT_PATH) {
             advice = advice.with_remark(ViolationRemark::Cost(FixSideEffect::CapsMemory));
         }
-        let is_default = server.memory.request.is_none() && self.given.is_none() && !is_short;
+        let is_default =
+            server.memory.request.is_none() && workload.pod_memory.is_unset() && self.given.is_none() && !is_short;
         if is_default && context.lifecycle == Lifecycle::Creating {
             let derived = context.derivation.maxmemory_for(workload, server, chosen_bytes).unwrap_or_default();
             let holds = if maxmemory > 0 { maxmemory } else { derived };
@@ -515,7 +539,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_level_limit_passes_and_a_pod_level_request_makes_the_fix_manual() {
+    fn a_pod_level_limit_passes_and_a_pod_level_request_does_not() {
         let pod = |resources: &str| {
             format!(
                 "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{resources: {resources}, \
@@ -523,7 +547,7 @@ mod tests {
             )
         };
         passes::<MemoryLimitMissing>(&pod("{limits: {memory: 2Gi}}"));
-        shows::<MemoryLimitMissing>(&pod("{requests: {memory: 1Gi}}"));
+        finds::<MemoryLimitMissing>(&pod("{requests: {memory: 1Gi}}"), "without a memory limit");
     }
 
     #[test]

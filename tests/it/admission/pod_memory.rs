@@ -42,6 +42,27 @@ fn low_or_missing_request_is_raised_and_kept_through_updates() {
 }
 
 #[test]
+fn a_server_that_names_memory_only_for_its_pod_is_bounded() {
+    for (resources, limit, request) in [
+        (json!({"requests": {"memory": "128Mi"}}), json!("512Mi"), "512Mi"),
+        (json!({"requests": {"memory": "2Gi"}}), json!("2Gi"), "2Gi"),
+        (json!({"requests": {"memory": "128Mi"}, "limits": {"memory": "1Gi"}}), Value::Null, "1Gi"),
+    ] {
+        let mut namespace = Namespace::new(TestSettings::recommended());
+        let mut manifest = deployment(&resources);
+        manifest["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({});
+        let (stored, verdict) = namespace.apply(&manifest, None);
+        let server = &stored["spec"]["template"]["spec"]["containers"][0];
+        assert_eq!((verdict.denial, pod_request(&stored)), (None, &json!(request)), "{resources}");
+        assert_eq!((&server["resources"]["limits"]["memory"], &server["args"][0]), (&limit, &json!("--maxmemory")));
+
+        manifest["spec"]["template"]["metadata"]["annotations"] = json!({"checksum/config": "2"});
+        let (rolled, verdict) = namespace.apply(&manifest, Some(&stored));
+        assert_eq!((verdict.denial, &rolled["spec"]["template"]["spec"]), (None, &stored["spec"]["template"]["spec"]));
+    }
+}
+
+#[test]
 fn owned_request_follows_a_lowered_limit() {
     let mut namespace = Namespace::new(TestSettings::recommended());
     let manifest = deployment(&json!({"requests": {"memory": "512Mi"}, "limits": {"memory": "4Gi"}}));
