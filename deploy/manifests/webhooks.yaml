@@ -570,7 +570,7 @@ webhooks:
           (object.metadata.?name.orValue('') + ' ' + object.metadata.?generateName.orValue('')).matches('redis|valkey|keydb|sentinel') ||
           size(object.metadata.?labels.orValue({})) > 500 || object.metadata.?labels.orValue({}).exists(k,
           object.metadata.labels[k].matches('redis|valkey|keydb')) || size(object.?data.orValue({})) > 1000 ||
-          object.?data.orValue({}).exists(k, k.matches('redis|valkey|keydb|sentinel') || (k.endsWith('.conf') &&
+          object.?data.orValue({}).exists(k, k.matches('redis|valkey|keydb|sentinel|AOF_ENABLED') || (k.endsWith('.conf') &&
           !object.data[k].contains('{')) || object.data[k].contains('maxmemory') || object.data[k].contains('appendonly'))
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -1253,7 +1253,7 @@ webhooks:
           (object.metadata.?name.orValue('') + ' ' + object.metadata.?generateName.orValue('')).matches('redis|valkey|keydb|sentinel') ||
           size(object.metadata.?labels.orValue({})) > 500 || object.metadata.?labels.orValue({}).exists(k,
           object.metadata.labels[k].matches('redis|valkey|keydb')) || size(object.?data.orValue({})) > 1000 ||
-          object.?data.orValue({}).exists(k, k.matches('redis|valkey|keydb|sentinel') || (k.endsWith('.conf') &&
+          object.?data.orValue({}).exists(k, k.matches('redis|valkey|keydb|sentinel|AOF_ENABLED') || (k.endsWith('.conf') &&
           !object.data[k].contains('{')) || object.data[k].contains('maxmemory') || object.data[k].contains('appendonly'))
       - name: not-argo-diff
         expression: >-

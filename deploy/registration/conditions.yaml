@@ -175,7 +175,7 @@ holds-configuration:
   about: A key or a value of the ConfigMap looks like a configuration of Redis, or there are too many to search.
   cel: >-
     size(object.?data.orValue({})) > 1000 ||
-    object.?data.orValue({}).exists(k, k.matches('$servers|sentinel') || (k.endsWith('.conf') && !object.data[k].contains('{')) ||
+    object.?data.orValue({}).exists(k, k.matches('$servers|sentinel|AOF_ENABLED') || (k.endsWith('.conf') && !object.data[k].contains('{')) ||
     object.data[k].contains('maxmemory') || object.data[k].contains('appendonly'))
 leads-to-redis:
   about: The Service's selector or a port points to Redis, or there are too many to search.

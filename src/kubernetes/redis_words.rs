@@ -8,8 +8,18 @@ use serde_json::Value;
 use crate::kubernetes::{array_at, text_at};
 
 /// Every object that is relevant to Redis contains at least one of these substrings.
-const REDIS_KEYWORDS: [&str; 9] =
-    ["redis", "spotahome", "valkey", "keydb", "sentinel", "6379", "maxmemory", "appendonly", "plimsoll.dev"];
+const REDIS_KEYWORDS: [&str; 10] = [
+    "redis",
+    "spotahome",
+    "valkey",
+    "keydb",
+    "sentinel",
+    "6379",
+    "maxmemory",
+    "appendonly",
+    "AOF_ENABLED",
+    "plimsoll.dev",
+];
 
 /// Returns true if a Service may have an address outside the cluster. Such a Service may lead to Redis even if its text
 /// never mentions Redis.

@@ -59,3 +59,21 @@ fn the_printed_annotation_admits_one_switch_of_a_workload_or_its_config_map() {
     });
     switch_twice(webhook, &namespace, "statefulset", [off, on]);
 }
+
+#[test]
+fn a_config_map_of_variables_is_judged_too() {
+    let Some(webhook) = recommended("a_config_map_of_variables_is_judged_too") else { return };
+    let namespace = webhook.namespace("aof-variables");
+    let [off, on] = ["no", "yes"].map(|value| {
+        let data = json!({"ALLOW_EMPTY_PASSWORD": "yes", "REDIS_AOF_ENABLED": value, "REDIS_RDB_POLICY": "900#1"});
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "env"}, "data": data})
+    });
+    let set = statefulset("ledger").image("bitnami/redis:7.4").claim("data", "/bitnami/redis/data", "8Gi");
+    let set = set.container("envFrom", json!([{"configMapRef": {"name": "env"}}])).build();
+    send(webhook.cluster, Tool::ClientSide, &namespace, &[off, set]).done();
+    wait_until("the denial", PATIENCE, || {
+        let ran =
+            webhook.cluster.kubectl(&["replace", "--dry-run=server", "-n", &namespace, "-f", "-"], &on.to_string());
+        if !ran.ok && ran.stderr.contains(RULE) { Ok(()) } else { Err(ran.stderr) }
+    });
+}
