@@ -13,7 +13,9 @@ pub(super) fn explain_withheld_limits(assessments: &mut [Assessment]) {
             continue;
         }
         if let Some(WithholdReason::NoCapacity(reason)) = limit.withhold_reasons.last() {
-            let advice = format!("set a memory limit that the namespace admits; none was added: {reason}");
+            let advice = format!(
+                "set `resources` with a memory limit and all else that the namespace requires; no limit was added: {reason}"
+            );
             withheld.push((limit.component_index, limit.violation.subject.clone(), advice));
         }
     }
