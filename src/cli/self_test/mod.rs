@@ -119,7 +119,9 @@ async fn verify_webhook_mode(
 /// a profile, so the test does not fail.
 async fn describe_enforcement(client: &Client, namespace: &str, evidence: &str) -> Result<String, CliError> {
     let lines: Vec<&str> = REDIS.lines().filter(|line| !line.trim_start().starts_with("resources:")).collect();
-    let redis = create_redis_as_dry_run(client, namespace, &lines.join("\n")).await?;
+    // A server that could evict gets no default limit.
+    let manifest = lines.join("\n").replace("allkeys-lru", "noeviction");
+    let redis = create_redis_as_dry_run(client, namespace, &manifest).await?;
     let outcome = match redis.find_maxmemory_argument() {
         Some(maxmemory) => format!("is bounded too, with --maxmemory {maxmemory}"),
         None if redis.status.is_success() => {
