@@ -81,7 +81,7 @@ rule! {
     ///    `aof_rewrite_scheduled:0` and `aof_last_bgrewrite_status:ok`.
     /// 2. Confirm that with `kubectl annotate --overwrite statefulset/NAME plimsoll.dev/aof-written=VERSION`, which restarts
     ///    nothing. VERSION is the workload's `metadata.generation`. If the setting changes in a ConfigMap, VERSION is that
-    ///    ConfigMap's `metadata.resourceVersion`, and each workload that reads it needs the annotation.
+    ///    ConfigMap's `metadata.resourceVersion`, and the annotation goes on each workload that reads it.
     /// 3. Apply the change.
     ///
     /// A denial prints the commands. The update makes a new version, so the annotation covers no later switch, and can stay.

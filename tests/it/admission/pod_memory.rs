@@ -45,7 +45,7 @@ fn low_or_missing_request_is_raised_and_kept_through_updates() {
 fn a_server_that_names_memory_only_for_its_pod_is_bounded() {
     for (resources, limit, request) in [
         (json!({"requests": {"memory": "128Mi"}}), json!("512Mi"), "512Mi"),
-        (json!({"requests": {"memory": "2Gi"}}), json!("2Gi"), "2Gi"),
+        (json!({"requests": {"memory": "2Gi"}}), json!("2048Mi"), "2Gi"),
         (json!({"requests": {"memory": "128Mi"}, "limits": {"memory": "1Gi"}}), Value::Null, "1Gi"),
     ] {
         let mut namespace = Namespace::new(TestSettings::recommended());

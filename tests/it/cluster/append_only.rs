@@ -71,9 +71,10 @@ fn a_config_map_of_variables_is_judged_too() {
     let set = statefulset("ledger").image("bitnami/redis:7.4").claim("data", "/bitnami/redis/data", "8Gi");
     let set = set.container("envFrom", json!([{"configMapRef": {"name": "env"}}])).build();
     send(webhook.cluster, Tool::ClientSide, &namespace, &[off, set]).done();
-    wait_until("the denial", PATIENCE, || {
+    wait_until("the index to hold the reader", PATIENCE, || {
         let ran =
             webhook.cluster.kubectl(&["replace", "--dry-run=server", "-n", &namespace, "-f", "-"], &on.to_string());
-        if !ran.ok && ran.stderr.contains(RULE) { Ok(()) } else { Err(ran.stderr) }
+        if ran.stderr.contains(RULE) { Ok(()) } else { Err(ran.stderr) }
     });
+    assert_answer(&send(webhook.cluster, Tool::ClientSide, &namespace, &[on]), false, &[RULE]);
 }

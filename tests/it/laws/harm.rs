@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use plimsoll::engine::{Hook, Verdict};
 use plimsoll::kubernetes::ObjectRef;
+use plimsoll::kubernetes::Quantity;
 use plimsoll::patch::MARK_ANNOTATION;
 use plimsoll::workload::{Container, Fact, Workload};
 use serde_json::{Value, json};
@@ -65,7 +66,7 @@ fn asked(workload: &Workload) -> u64 {
 }
 
 #[test]
-fn container_memory_is_not_patched_when_the_pod_has_pod_level_resources() {
+fn containers_get_only_a_first_limit_that_their_pods_request_holds() {
     for pod in [
         json!({"requests": {"memory": "1Gi"}}),
         json!({"limits": {"memory": "2Gi"}}),
@@ -79,9 +80,16 @@ fn container_memory_is_not_patched_when_the_pod_has_pod_level_resources() {
             let (patched, _) = mutated(namespace, &object, None);
             let [before, after] =
                 [&object, &patched].map(|object| Workload::read(object, &namespace.snapshot).unwrap());
-            assert_eq!(asked(&before), asked(&after), "{name}: {pod}");
+            if asked(&before) != asked(&after) {
+                let request = patched.pointer(spec).unwrap()["resources"]["requests"]["memory"].as_str().unwrap();
+                let request = Quantity::parse(request).unwrap().bytes().unwrap();
+                assert!(asked(&after) <= request, "{name}: {pod}");
+            }
             for (before, after) in before.containers.iter().zip(&after.containers) {
-                assert_eq!(before.memory, after.memory, "{name}: {pod}");
+                assert_eq!(before.memory.request, after.memory.request, "{name}: {pod}");
+                if before.memory.limit.is_some() || pod.get("limits").is_some() {
+                    assert_eq!(before.memory, after.memory, "{name}: {pod}");
+                }
             }
         });
     }
