@@ -40,9 +40,9 @@ pub(crate) fn measure(output: &mut impl Write, cluster: &'static ControlPlane) -
 
     // It would wait a minute for the watches to end if it were asked to stop.
     Process::await_child("kube-apiserver").kill();
-    wait_until("the API server to end", PATIENCE, || match Process::child("kube-apiserver") {
-        Some(_) => Err("it runs".to_owned()),
-        None => Ok(()),
+    wait_until("the API server's port to be free", PATIENCE, || match cluster.api.read_text("/readyz") {
+        Err(error) if error.contains("connection refused") => Ok(()),
+        other => Err(format!("{other:?}")),
     });
     let _api_server = cluster.start_apiserver();
     wait_until("the API server", PATIENCE, || cluster.api.read_text("/readyz"));

@@ -180,7 +180,8 @@ fn cli_commands_never_print_a_password() {
 
 #[test]
 fn a_diff_hides_the_chart_values_that_reach_a_password() {
-    let mut set = statefulset("cart").args(&["--masterauth", "$(D)", "--user", "app", "on", ">{{ .Values.app }}"]);
+    let args = ["--maxmemory", "100mb", "--masterauth", "$(D)", "--user", "app", "on", ">{{ .Values.app }}"];
+    let mut set = statefulset("cart").args(&args);
     set = set.container("env", json!([{"name": "D", "valueFrom": {"secretKeyRef": {"name": "cart", "key": "k"}}}]));
     let set = serde_saphyr::to_string(&set.container("resources", json!("RESOURCES")).build()).unwrap();
     let set = set.replace("RESOURCES", "{{ toJson .Values.resources }}");
@@ -195,7 +196,7 @@ fn a_diff_hides_the_chart_values_that_reach_a_password() {
     let Some(repository) = Repository::with_tools("a_diff_hides_the_chart_values_that_reach_a_password", &files) else {
         return;
     };
-    let answer = repository.plimsoll("fix . --diff --new");
+    let answer = repository.plimsoll("fix . --diff --new --memory 512Mi");
     assert!(answer.out.contains("door: (redacted)") && !answer.out.contains("Zq"), "{}{}", answer.out, answer.err);
 }
 
