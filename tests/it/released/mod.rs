@@ -1,6 +1,7 @@
 //! What earlier releases stored (`tests/fixtures/released`) opens whole. The tests that need Helm or an API server are in
 //! `chart::released`, `cluster::released` and `cluster::certificates::released`, so the filter `released::` runs them all.
 
+mod answers;
 mod exceptions;
 mod findings;
 mod namespaces;

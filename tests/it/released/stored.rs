@@ -114,7 +114,7 @@ fn shared_objects(test: &str) -> Option<Vec<Stored>> {
 }
 
 /// Drops the objects that an earlier release stored alike from the same manifest, as most do.
-fn distinct(mut all: Vec<Stored>) -> Vec<Stored> {
+pub(super) fn distinct(mut all: Vec<Stored>) -> Vec<Stored> {
     let mut seen = BTreeSet::new();
     all.retain(|stored| seen.insert((stored.manifests.clone(), stored.object.to_string())));
     all

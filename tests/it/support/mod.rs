@@ -1,5 +1,6 @@
 //! What the tests share: running commands, building manifests, a namespace in memory, a real control plane.
 
+pub(crate) mod answers;
 pub(crate) mod api_in_memory;
 pub(crate) mod attacks;
 pub(crate) mod chart;

@@ -8,6 +8,7 @@ mod unread;
 
 use self::autoscaler::Constraint;
 use self::site::{Image, Manifest, Memory, Site, Unread};
+use crate::support::answers::assert_recorded;
 use crate::support::api_in_memory::Admitted;
 use crate::support::left_out::is_test_all;
 use crate::support::random::Random;
@@ -68,7 +69,7 @@ impl Step {
 }
 
 /// Returns the number of refused steps.
-fn walk(write_to: &str, random: &mut Random) -> usize {
+fn walk(write_to: &str, random: &mut Random, lines: &mut String) -> usize {
     let limit = random.pick(&[None, Some(256), Some(256)]);
     let request = random.pick(&[limit, Some(128)]);
     let manifest = Manifest {
@@ -116,11 +117,12 @@ fn walk(write_to: &str, random: &mut Random) -> usize {
             autoscaler::assert_harmless(&site, constraint, random, &story);
         }
     }
+    lines.push_str(&site.answers.into_inner().into_line());
     refused
 }
 
 /// Returns the number of edits that were refused because the maxmemory would have had no place.
-fn walk_through_unknown_facts(write_to: &str, random: &mut Random) -> usize {
+fn walk_through_unknown_facts(write_to: &str, random: &mut Random, lines: &mut String) -> usize {
     let limit = random.pick(&[None, Some(256)]);
     let image = random.pick(&[Image::Redis, Image::BareRedis, Image::Valkey, Image::Bitnami]);
     let manifest =
@@ -159,16 +161,22 @@ fn walk_through_unknown_facts(write_to: &str, random: &mut Random) -> usize {
         assert_eq!(Memory::of(&site.admit_pod(&pod)), next, "{story}");
         running = next;
     }
+    lines.push_str(&site.answers.into_inner().into_line());
     refused
 }
 
 fn walk_many(write_to: &str) {
     let mut random = Random::for_test(1);
-    let refused: usize = (0..if is_test_all() { 400 } else { 40 }).map(|_| walk(write_to, &mut random)).sum();
+    let mut lines = String::new();
+    let refused: usize =
+        (0..if is_test_all() { 400 } else { 40 }).map(|_| walk(write_to, &mut random, &mut lines)).sum();
     assert!(refused > 0, "no walk has met a rollback below the data");
     let walks = 0..if is_test_all() { 400 } else { 40 };
-    let refused: usize = walks.map(|_| walk_through_unknown_facts(write_to, &mut random)).sum();
+    let refused: usize = walks.map(|_| walk_through_unknown_facts(write_to, &mut random, &mut lines)).sum();
     assert!(refused > 0, "no walk has met an edit that leaves no place");
+    if !is_test_all() && std::env::var_os("PLIMSOLL_SEED").is_none() {
+        assert_recorded(&format!("walks-{write_to}"), &lines);
+    }
 }
 
 #[test]

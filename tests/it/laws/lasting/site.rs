@@ -1,7 +1,10 @@
 //! One server with its owner's manifests, and the requests that the usual tools send for it.
 
+use std::cell::RefCell;
+
 use serde_json::{Value, json};
 
+use crate::support::answers::Answers;
 use crate::support::api_in_memory::{Admitted, ApiInMemory, Call};
 use crate::support::plans::{child_of, writing_to};
 use crate::support::settings::TestSettings;
@@ -126,6 +129,7 @@ pub(super) struct Site {
     /// The manifests that were deployed, and the objects that each rollout replaced; the oldest first.
     pub(super) manifests: Vec<Manifest>,
     revisions: Vec<Value>,
+    pub(super) answers: RefCell<Answers>,
 }
 
 impl Site {
@@ -133,7 +137,13 @@ impl Site {
     pub(super) fn running(settings: TestSettings, write_to: &str, manifest: Manifest) -> Self {
         let api = ApiInMemory::new(writing_to(settings, write_to));
         api.put(&headless_service("cart"));
-        let mut site = Self { api, stored: manifest.build(), manifests: vec![manifest], revisions: Vec::new() };
+        let mut site = Self {
+            api,
+            stored: manifest.build(),
+            manifests: vec![manifest],
+            revisions: Vec::new(),
+            answers: RefCell::default(),
+        };
         site.set_ready_pods(1);
         site
     }
@@ -244,6 +254,7 @@ impl Site {
 
     fn update(&mut self, object: &Value, manager: &str) -> Admitted {
         let admitted = self.api.admit(object, Call::update(&self.stored, manager));
+        self.answers.get_mut().add(&admitted.object, admitted.denial.as_deref());
         if admitted.denial.is_none() {
             let old = std::mem::replace(&mut self.stored, admitted.object.clone());
             self.revisions.extend((old["spec"] != self.stored["spec"]).then_some(old));
@@ -275,6 +286,7 @@ impl Site {
     pub(super) fn admit_pod(&self, pod: &Value) -> Value {
         let admitted = self.api.admit(pod, Call::default());
         assert_eq!(admitted.denial, None);
+        self.answers.borrow_mut().add(&admitted.object, None);
         admitted.object
     }
 
