@@ -6,6 +6,7 @@
 //! | `verdict` | the request and answer types that the doors use |
 //! | `resource` | the input: an object with its components; a plain workload has one |
 //! | `request/` | the kind of a request, the objects that it affects, and the look-ups that it needs |
+//! | `history` | all that is known of the workload's past |
 //! | `findings/` | runs a policy's rules on a workload |
 //! | `assess/` | evaluates the findings of all components and withholds unsafe fixes, for every door |
 //! | `capacity/` | checks that quotas and nodes allow the memory that a fix or an update adds |
@@ -31,6 +32,7 @@ mod children;
 mod decide;
 mod failed_lookups;
 mod findings;
+mod history;
 mod judge;
 mod late_start;
 mod measured_server;

@@ -8,7 +8,7 @@ use crate::engine::measured_server::MeasuredServer;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, find_maxmemory_and_limit};
 use crate::engine::request::intent::is_opted_out;
-use crate::engine::resource::{ComponentModel, Resource, find_component};
+use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::unread_config::format_arguments;
 use crate::kubernetes::{Lookup, ObjectRef};
 use crate::policy::Mode;
@@ -67,7 +67,7 @@ impl Assessor<'_, '_> {
     ) -> Vec<AdoptedServer<'c>> {
         let Some(measurement) = Measurement::read_if_adopted(resource) else { return Vec::new() };
         let policy = self.policy_for_component(resource, component);
-        let Some(old) = find_component(self.old_components, component.name()).map(|old| &*old.model) else {
+        let Some(old) = self.history.find_old(component) else {
             return Vec::new();
         };
         let workload = &*component.model;

@@ -1,27 +1,25 @@
 //! The inputs, other than the resource itself, that determine a resource's findings and fixes.
 
-use std::sync::Arc;
-
 use serde_json::Value;
 
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::findings::evaluate::Scope;
+use crate::engine::history::{ComparisonBase, History};
 use crate::engine::mutate::prior_maxmemory::PriorMaxmemory;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::json;
 use crate::patch::initial_limits::InitialLimits;
 use crate::patch::ownership::owned::build_owned_values;
-use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, ParsedMark, Record};
+use crate::patch::ownership::{self, MarkContent, ParsedMark, Record};
 use crate::patch::resource::{FieldEntries, FieldMark};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
 use crate::rules::{Context, Door, Lifecycle, MeasuredPeak, OwnedValues, WorkloadBeforeChange};
-use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
+use crate::workload::{RenderingFacts, Surroundings};
 
 /// The inputs of an assessment other than the resource. Callers start from [`Assessor::new`] and override the fields
 /// that they have values for.
 #[derive(Clone, Copy)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Assessor<'p, 'a> {
     pub(crate) policies: &'p Policies,
     /// The policy for all components; `None` if each component uses the policy that matches it.
@@ -29,27 +27,9 @@ pub(crate) struct Assessor<'p, 'a> {
     pub(crate) surroundings: Surroundings<'a>,
     pub(crate) door: Door,
     pub(crate) scope: Scope<'a>,
-    pub(crate) lifecycle: Lifecycle,
-    /// A description, for messages, of an existing Pod or claim that may contain data.
-    pub(crate) leftover: Option<&'a str>,
-    /// True if the workload is created over a volume that may hold data, and nothing shows how it ran before.
-    pub(crate) has_only_volume: bool,
-    /// The prior object: the stored object, or on a create the deleted workload whose Pods still run.
-    pub(crate) stored: Option<MarkedObject<'a>>,
-    /// The components of `stored`.
-    pub(crate) old_components: &'a [ComponentModel],
-    /// The prior state for the rules that check a change.
-    pub(crate) comparison_base: ComparisonBase<'a>,
-    /// The earlier revision that an update rolls back to.
-    pub(crate) rollback_revision: Option<&'a EarlierRevision>,
+    pub(crate) history: History<'a>,
     /// The values that count as owned.
     pub(crate) owned: OwnedValueSource<'a>,
-    /// True if the memory requests of `stored` stay unless they are owned or adopted.
-    pub(crate) keeps_stored_memory_requests: bool,
-    /// True if the user lowers a memory request while a Pod is waiting for a node.
-    pub(crate) accepts_lowered_memory_request: bool,
-    /// The models of the Pods or revisions that remain from a deleted workload, each with its component's name.
-    pub(crate) leftover_models: &'a [LeftoverModel],
     /// The prior maxmemory values, which a rollout must not lose.
     pub(crate) prior_maxmemory: Option<&'a PriorMaxmemory<'a>>,
     pub(crate) capacity_check: CapacityCheck,
@@ -59,23 +39,6 @@ pub(crate) struct Assessor<'p, 'a> {
     /// The updated resource, whose purpose also applies to its prior states, so that declaring a purpose never makes a
     /// finding count as worse.
     pub(crate) purpose_from: Option<Resource<'a>>,
-}
-
-/// The state that a change starts from.
-#[derive(Clone, Copy)]
-pub(crate) enum ComparisonBase<'a> {
-    Nothing,
-    /// The stored object, which a request updates.
-    Stored,
-    /// The workload in an earlier version of the manifest files, or with the stored version of a ConfigMap.
-    Given(WorkloadBeforeChange<'a>),
-}
-
-/// The model of a Pod or revision that remains after its workload was deleted.
-pub(crate) struct LeftoverModel {
-    /// The name of the component.
-    pub(crate) component: String,
-    pub(crate) model: Arc<Workload>,
 }
 
 /// The source of the owned values.
@@ -110,17 +73,8 @@ impl<'p, 'a> Assessor<'p, 'a> {
             surroundings,
             door: Door::Admission,
             scope: Scope::All,
-            lifecycle: Lifecycle::Creating,
-            leftover: None,
-            has_only_volume: false,
-            stored: None,
-            old_components: &[],
-            comparison_base: ComparisonBase::Nothing,
-            rollback_revision: None,
+            history: History::created(None),
             owned: OwnedValueSource::ObjectMark,
-            keeps_stored_memory_requests: false,
-            accepts_lowered_memory_request: false,
-            leftover_models: &[],
             prior_maxmemory: None,
             capacity_check: CapacityCheck::Unchecked,
             rendering: None,
@@ -131,18 +85,18 @@ impl<'p, 'a> Assessor<'p, 'a> {
 
     /// Returns the prior object without its parsed mark.
     pub(crate) fn prior_object(&self) -> Option<&'a Value> {
-        Some(self.stored?.object)
+        Some(self.history.stored?.object)
     }
 
     pub(crate) fn is_new_workload(&self) -> bool {
-        self.lifecycle == Lifecycle::Creating
+        self.history.lifecycle == Lifecycle::Creating
     }
 
     /// Returns true if a request may restore an earlier state: the request rolls back to a revision or creates the
     /// object again, or the object has earlier changes that the mark doesn't record. An operator's resource whose servers
     /// are all ready needs no such request.
     pub(crate) fn may_be_rollback_or_recreate(&self) -> bool {
-        let Some(stored) = self.stored else { return false };
+        let Some(stored) = self.history.stored else { return false };
         if self.capacity_check == CapacityCheck::ForNewPods {
             return true;
         }
@@ -154,7 +108,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             InitialLimits::from_mark(&stored.mark.content)
                 .is_some_and(|limits| limits.are_unchanged_since_creation(stored.object))
         };
-        self.rollback_revision.is_some()
+        self.history.rollback_revision.is_some()
             || (was_changed && Record::from_mark(&stored.mark.content).is_none() && !has_first_limits())
     }
 
@@ -164,36 +118,15 @@ impl<'p, 'a> Assessor<'p, 'a> {
 
     /// Finds a component as it was before the change.
     pub(super) fn find_component_before_change(&self, component: &ComponentModel) -> Option<WorkloadBeforeChange<'a>> {
-        match self.comparison_base {
+        match self.history.comparison_base {
             ComparisonBase::Nothing => None,
             ComparisonBase::Given(before) => Some(before),
             ComparisonBase::Stored => {
-                let old = find_component(self.old_components, component.name())?;
+                let old = find_component(self.history.old_components, component.name())?;
                 let resource = self.prior_object()?;
                 let before = WorkloadBeforeChange::new(&old.model, old.object(resource), self.surroundings.inventory);
                 Some(WorkloadBeforeChange { resource, ..before })
             }
-        }
-    }
-
-    /// Finds a component as it ran before its workload was deleted.
-    pub(in crate::engine) fn find_model_before_deletion(&self, component: &ComponentModel) -> Option<&'a Workload> {
-        self.leftover_models.iter().find(|run| run.component == component.name()).map(|run| &*run.model)
-    }
-
-    /// Finds a container as it ran before its workload was deleted. An operator names its container differently from
-    /// the model, so that container is matched by role.
-    pub(crate) fn find_container_before_deletion(
-        &self,
-        component: &ComponentModel,
-        container_name: &str,
-    ) -> Option<&'a Container> {
-        let previous = self.find_model_before_deletion(component)?;
-        match component.operator_generated_container() {
-            Some(modelled) => previous
-                .redis_containers()
-                .find(|previous| previous.role == modelled.role && modelled.name == container_name),
-            None => previous.redis_containers().find(|previous| previous.name == container_name),
         }
     }
 
@@ -214,20 +147,20 @@ impl<'p, 'a> Assessor<'p, 'a> {
                 )
             }
         };
-        let old = match self.comparison_base {
+        let old = match self.history.comparison_base {
             ComparisonBase::Given(before) if !before.is_removed => Some(before.workload),
-            _ => find_component(self.old_components, component.name()).map(|old| &*old.model),
+            _ => self.history.find_old(component),
         };
         // Only the stored object counts: a rollback has no peak or an old one, and a manifest could claim any.
         let peaks = self.prior_object().and_then(|stored| MeasuredPeak::read_if_recent(stored, self.policies.now?));
         Context::new(
             self.door,
-            self.lifecycle,
+            self.history.lifecycle,
             effective_maxmemory_derivation(self.policy_for_component(resource, component), resource),
         )
         .owned(owned)
         .old(old)
-        .data_holder(self.leftover.map(str::to_owned))
+        .data_holder(self.history.leftover.map(str::to_owned))
         .service_is_new(self.service_is_new)
         .peaks(peaks.unwrap_or_default())
     }

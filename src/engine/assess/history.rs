@@ -23,7 +23,8 @@ impl Assessor<'_, '_> {
         assessment: &mut Assessment,
         component: &ComponentModel,
     ) {
-        let Some(previous) = self.find_container_before_deletion(component, &assessment.violation.subject) else {
+        let Some(previous) = self.history.find_container_before_deletion(component, &assessment.violation.subject)
+        else {
             return;
         };
         if assessment.has_safe_fix() || assessment.withhold_reasons.contains(&WithholdReason::ContainerReadsRequest) {
@@ -52,7 +53,7 @@ impl Assessor<'_, '_> {
     /// On a rollback, withholds a directive or a first memory limit that the target revision ran without. A rollback
     /// can then undo a maxmemory or limit that turns out to be too small for the data.
     pub(super) fn withhold_setting_absent_in_rollback_target(&self, assessment: &mut Assessment) {
-        let Some(revision) = self.rollback_revision else { return };
+        let Some(revision) = self.history.rollback_revision else { return };
         let is_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit)
             && assessment.is_policy_action_mutate();
         let Some(path) = assessment.missing_directive().or(is_limit.then_some(MEMORY_LIMIT_PATH)) else { return };

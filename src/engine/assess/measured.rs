@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
-use crate::engine::resource::{ComponentModel, find_component};
+use crate::engine::resource::ComponentModel;
 use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::patch::ownership;
 use crate::policy::Mode;
@@ -36,9 +36,10 @@ impl Assessor<'_, '_> {
 
     /// Warns of each first maxmemory that an adopted workload gets without a recent measurement.
     pub(crate) fn warn_of_unmeasured_first_maxmemory(&self, fixed: &[Violation], resource: &Value) -> Vec<String> {
-        let (Some(old), true) =
-            (self.old_components.first(), has_adopt_annotation(resource) && self.rollback_revision.is_none())
-        else {
+        let (Some(old), true) = (
+            self.history.old_components.first(),
+            has_adopt_annotation(resource) && self.history.rollback_revision.is_none(),
+        ) else {
             return Vec::new();
         };
         let measurement = self.find_data_size_measurement(resource);
@@ -64,7 +65,8 @@ impl Assessor<'_, '_> {
     /// Warns of an update that adds the adopt annotation without a measurement, while the user can still measure the
     /// data before the next rollout.
     pub(crate) fn warn_of_adoption_without_measurement(&self, resource: &Value) -> Option<String> {
-        let (stored, old) = (self.prior_object()?, self.old_components.first().filter(|old| old.expanded.is_none())?);
+        let (stored, old) =
+            (self.prior_object()?, self.history.old_components.first().filter(|old| old.expanded.is_none())?);
         let is_adopted_without_measurement = has_adopt_annotation(resource)
             && !has_adopt_annotation(stored)
             && Measurement::read_from_annotation(resource).is_none()
@@ -92,8 +94,9 @@ impl Assessor<'_, '_> {
             }
             _ => None,
         })?;
-        let old = find_component(self.old_components, component.name()).map(|old| &*old.model);
-        let is_owned = self.stored.is_some_and(|stored| stored.mark.owned_values().contains(container, MAXMEMORY));
+        let old = self.history.find_old(component);
+        let is_owned =
+            self.history.stored.is_some_and(|stored| stored.mark.owned_values().contains(container, MAXMEMORY));
         (!self.is_new_workload() && !is_owned && find_maxmemory_and_limit(old, container).is_none())
             .then_some((container, bytes))
     }

@@ -82,7 +82,7 @@ impl<'p> Assessor<'p, '_> {
         }
         self.withhold_request_raises_for_running_pods(&mut assessments, resource.object, component);
         for assessment in &mut assessments {
-            if self.has_only_volume {
+            if self.history.has_only_volume {
                 old_volume::add_cost_for_old_data(assessment);
             }
             if bounds_old_data {
@@ -141,7 +141,7 @@ impl<'p> Assessor<'p, '_> {
             .with_image_aliases(self.policies.image_aliases())
             .with_repository_evidence(self.policies.evidence.as_deref())
             .with_state_before_change(self.find_component_before_change(component_model))
-            .with_deleted_workload(self.find_model_before_deletion(component_model))
+            .with_deleted_workload(self.history.find_model_before_deletion(component_model))
             .with_may_restore_earlier_state(self.may_be_rollback_or_recreate());
         let mut assessments = evaluate_rules(policy, &scene, self.scope);
         adapt_costs_to_purpose(&mut assessments, &scene);

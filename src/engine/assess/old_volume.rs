@@ -17,7 +17,7 @@ use crate::rules::{Edit, Existing, FixSideEffect, ViolationRemark};
 impl Assessor<'_, '_> {
     /// Returns true if the servers of `resource` get a maxmemory for their limit without being adopted.
     pub(crate) fn may_bound_old_data(&self, policy: &Policy, resource: &Value) -> bool {
-        self.has_only_volume && effective_maxmemory_derivation(policy, resource).existing == Existing::Raise
+        self.history.has_only_volume && effective_maxmemory_derivation(policy, resource).existing == Existing::Raise
     }
 }
 

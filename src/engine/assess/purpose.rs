@@ -78,7 +78,7 @@ impl Assessor<'_, '_> {
 
     fn has_prior_or_owned_maxmemory(&self, context: &Context, component: &ComponentModel, server: &Container) -> bool {
         let stored = context.old.and_then(|old| old.servers().find(|old| old.name == server.name));
-        let prior_server = stored.or_else(|| self.find_container_before_deletion(component, &server.name));
+        let prior_server = stored.or_else(|| self.history.find_container_before_deletion(component, &server.name));
         let maxmemory = prior_server.and_then(|prior_server| prior_server.config.as_ref()?.maxmemory.value());
         context.owned.contains(&server.name, MAXMEMORY) || maxmemory.is_some_and(|maxmemory| maxmemory.value > 0)
     }

@@ -30,14 +30,14 @@ impl Assessor<'_, '_> {
         if CopyOrigin::from_object(resource) == Some(CopyOrigin::Synced) {
             return keep_requests_of_synced_pod(assessments, resource);
         }
-        let Some(stored) = self.stored else {
+        let Some(stored) = self.history.stored else {
             return self.withhold_request_raises_after_recreate(assessments, resource, component);
         };
-        if !self.keeps_stored_memory_requests {
+        if !self.history.keeps_stored_memory_requests {
             return;
         }
         let old = if component.expanded.is_some() {
-            find_component(self.old_components, component.name())
+            find_component(self.history.old_components, component.name())
         } else {
             Some(component)
         };
@@ -50,11 +50,13 @@ impl Assessor<'_, '_> {
             } else {
                 at.find(object).and_then(parse_quantity_as_bytes)
             };
-            if self.accepts_lowered_memory_request && request < stored_request_bytes(old.object(stored.object), &key) {
+            if self.history.accepts_lowered_memory_request
+                && request < stored_request_bytes(old.object(stored.object), &key)
+            {
                 assessment.withhold_fix_as_risky("a Pod waits for a node; delete it if it stays Pending", false);
                 continue;
             }
-            let Some(revision) = self.rollback_revision else {
+            let Some(revision) = self.history.rollback_revision else {
                 let is_adopted =
                     effective_maxmemory_derivation(assessment.policy, resource).existing == Existing::AtRollout;
                 let is_released_by_user =
@@ -95,10 +97,10 @@ impl Assessor<'_, '_> {
                 continue;
             };
             let was_lower = if key.is_of_pod() {
-                let last = self.find_model_before_deletion(component);
+                let last = self.history.find_model_before_deletion(component);
                 last.is_some_and(|last| last.pod_request_bytes() < last.pod_limit_bytes())
             } else {
-                self.find_container_before_deletion(component, &key.container).is_some_and(|last| {
+                self.history.find_container_before_deletion(component, &key.container).is_some_and(|last| {
                     last.memory.request.as_ref().is_some_and(|request| Some(request.bytes) < last.memory.limit_bytes())
                 })
             };

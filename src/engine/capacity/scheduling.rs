@@ -124,7 +124,8 @@ impl<'a> Assessor<'_, 'a> {
     }
 
     fn stored_mark_lists_memory_request(&self) -> bool {
-        self.stored
+        self.history
+            .stored
             .is_some_and(|stored| stored.all_mark_entries().entries.keys().any(|key| key.path == MEMORY_REQUEST_PATH))
     }
 
@@ -208,7 +209,7 @@ impl<'a> Assessor<'_, 'a> {
     fn stored_object_of_component(&self, component: &ComponentModel) -> Option<&'a Value> {
         let stored = self.prior_object()?;
         if component.expanded.is_some() {
-            Some(find_component(self.old_components, component.name())?.object(stored))
+            Some(find_component(self.history.old_components, component.name())?.object(stored))
         } else {
             Some(stored)
         }

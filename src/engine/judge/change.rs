@@ -6,13 +6,14 @@ use super::assumptions::MessageWithAssumptions;
 use super::ignore::suppress_findings_and_report_unused_ignores;
 use super::resource::ResourceComponent;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::{Assessor, ComparisonBase};
+use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
+use crate::engine::history::{ComparisonBase, History};
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::Inventory;
 use crate::policy::{Action, Policies, Policy};
-use crate::rules::{self, Door, Lifecycle, Severity, ViolationRemark, WorkloadBeforeChange};
+use crate::rules::{self, Door, Severity, ViolationRemark, WorkloadBeforeChange};
 use crate::workload::Surroundings;
 
 /// Lists the findings that a change to a component causes. `inventory` contains the other objects after the change.
@@ -31,8 +32,7 @@ pub(crate) fn judge_manifest_change(
         policy: Some(policy),
         door: Door::Files,
         scope: Scope::Changes,
-        lifecycle: Lifecycle::MayHoldData,
-        comparison_base: ComparisonBase::Given(before),
+        history: History { comparison_base: ComparisonBase::Given(before), ..History::running() },
         ..Assessor::new(policies, Surroundings::from(inventory))
     };
     let is_update = !before.is_removed && before.workload.object == changed.workload.object;

@@ -37,7 +37,7 @@ impl SimulatedCreate {
         component_model: &ComponentModel,
         assessments: &[Assessment],
     ) -> Self {
-        let Assessor { policies, surroundings, lifecycle, .. } = *assessor;
+        let Assessor { policies, surroundings, history, .. } = *assessor;
         let ids: Vec<&str> = assessments.iter().map(|assessment| assessment.violation.rule.as_str()).collect();
         let mut request = Request {
             operation: Operation::Create,
@@ -52,7 +52,7 @@ impl SimulatedCreate {
         };
         // The model of a plain workload includes facts from other manifests, so it is reused instead of read again.
         let mut model = Arc::clone(&component_model.model);
-        let options = simulation_options(&ids, PriorSource::InventoryWithLifecycle(lifecycle));
+        let options = simulation_options(&ids, PriorSource::InventoryWithLifecycle(history.lifecycle));
         let cached = CachedReads { model: Some(&model), ..CachedReads::default() };
         let mutated = mutate(policies, Review::read(Hook::Mutate, &request, surroundings, options, cached));
         let is_patched =
@@ -65,7 +65,7 @@ impl SimulatedCreate {
         let mut prior = PriorState::for_new_workload();
         // Existing PersistentVolumeClaims count only for a manifest, as they will when the manifest is applied.
         if json::at(object, "/metadata/uid").is_none() && component_model.model.live.is_empty() {
-            prior.lifecycle = lifecycle;
+            prior.lifecycle = history.lifecycle;
             prior.recovery = describe_claim_proving_prior_run(
                 &component_model.model.object,
                 component_model.object(object),

@@ -1,12 +1,13 @@
 //! Builds the `Assessor` for an object outside admission: a manifest, or an object that is stored in a cluster.
 
 use crate::engine::assess::assessor::{Assessor, CapacityCheck};
+use crate::engine::history::History;
 use crate::engine::request::prior::describe_claim_that_may_have_data;
 use crate::engine::resource::Resource;
 use crate::kubernetes::{Inventory, json};
 use crate::patch::ownership::ParsedMark;
 use crate::policy::Policies;
-use crate::rules::{Door, Lifecycle};
+use crate::rules::Door;
 use crate::workload::{ModelCache, Surroundings};
 
 /// Calls `assess` with an `Assessor` for `resource`. A resource counts as running if it has a uid or its servers were
@@ -27,10 +28,12 @@ pub(super) fn with_assessor_outside_admission<'p, T>(
         let mark = ParsedMark::read(object);
         return assess(Assessor {
             door: Door::Cluster,
-            lifecycle: Lifecycle::MayHoldData,
-            stored: Some(mark.with_object(object)),
-            old_components: components,
-            keeps_stored_memory_requests: true,
+            history: History {
+                stored: Some(mark.with_object(object)),
+                old_components: components,
+                keeps_stored_memory_requests: true,
+                ..History::running()
+            },
             capacity_check: CapacityCheck::ForRollout,
             ..defaults
         });
@@ -41,8 +44,7 @@ pub(super) fn with_assessor_outside_admission<'p, T>(
     });
     assess(Assessor {
         door: Door::Files,
-        lifecycle: if leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating },
-        leftover: leftover.as_deref(),
+        history: History::created(leftover.as_deref()),
         capacity_check: CapacityCheck::ForNewPods,
         service_is_new: true,
         ..defaults

@@ -138,7 +138,7 @@ fn explain_unapplied_fix(
 ) -> Option<String> {
     if action == Action::Mutate {
         provenance.needed_version.map(|version| format!("it is applied once the apiVersion is {version}"))
-    } else if assessor.stored.is_none() {
+    } else if assessor.history.stored.is_none() {
         explain_unapplied_safe_fix(assessor.policies, assessment, object)
     } else {
         None

@@ -22,6 +22,7 @@ use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::capacity::default_limit::denies_low_memory_request;
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::findings::evaluate::Scope;
+use crate::engine::history::History;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, Resource};
@@ -139,8 +140,7 @@ fn patch_rollout<'p>(
     let assessor = Assessor {
         policy: Some(policy),
         scope: Scope::Patching,
-        old_components: old,
-        rollback_revision: prior_maxmemory.rollback_revision,
+        history: History { old_components: old, rollback_revision: revision.as_ref(), ..review.history() },
         owned: OwnedValueSource::InTemplate(&owned),
         prior_maxmemory: stored.and(Some(&prior_maxmemory)),
         ..review.assessor(policies)

@@ -11,6 +11,7 @@ use super::resubmitted::{
 use super::template::patch_pod_template;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
+use crate::engine::history::History;
 use crate::engine::message::mutation::build_verdict_for_mutation;
 use crate::engine::operator::rollout::FieldChanges;
 use crate::engine::request::options::{CachedReads, PriorSource};
@@ -65,7 +66,7 @@ fn compute_workload_mutation<'p>(
 ) -> Option<Mutation<'p>> {
     let Some(operator) = review.operator else { return patch_pod_template(policies, review, update) };
     let assessor = review.assessor(policies);
-    let stored = assessor.stored.map(|stored| review.intent.stored_with_mark_after_user_takeover(stored));
-    let assessor = Assessor { scope: Scope::Builtin, stored, ..assessor };
+    let stored = assessor.history.stored.map(|stored| review.intent.stored_with_mark_after_user_takeover(stored));
+    let assessor = Assessor { scope: Scope::Builtin, history: History { stored, ..assessor.history }, ..assessor };
     FieldChanges::new(&assessor, operator, review.received()).map(FieldChanges::into_mutation)
 }

@@ -93,7 +93,8 @@ impl Assessor<'_, '_> {
     /// Returns a warning if the update restarts the Pods by changing one of Plimsoll's annotations that the operator
     /// copies into the Pod templates.
     pub(crate) fn warn_of_restart_by_copied_annotations(&self, resource: &Value) -> Option<String> {
-        let (stored, old) = (self.prior_object()?, self.old_components.first().filter(|old| old.expanded.is_some())?);
+        let (stored, old) =
+            (self.prior_object()?, self.history.old_components.first().filter(|old| old.expanded.is_some())?);
         let object = ObjectRef::of(resource);
         let operator = find_operator_of_resource(&object)?;
         let mut changed = Vec::from(ANNOTATIONS_NEEDING_NO_RESTART);

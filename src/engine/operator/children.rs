@@ -12,7 +12,7 @@ impl Assessor<'_, '_> {
     /// Lists the look-ups that [`Self::are_all_servers_of_resource_ready`] needs, if `new` lowers a server's memory limit.
     pub(crate) fn list_lookups_for_lowered_limit(&self, new: &[ComponentModel]) -> Vec<Lookup> {
         let is_lowered = new.iter().any(|new| {
-            let old = find_component(self.old_components, new.name());
+            let old = find_component(self.history.old_components, new.name());
             new.server_memory_limit_bytes()
                 .zip(old.map(ComponentModel::server_memory_limit_bytes))
                 .is_some_and(|(new, old)| old.is_none_or(|old| new < old))
@@ -39,7 +39,8 @@ impl Assessor<'_, '_> {
     }
 
     fn old_server_components(&self) -> impl Iterator<Item = &ComponentModel> {
-        self.old_components
+        self.history
+            .old_components
             .iter()
             .filter(|old| old.component().is_some() && old.operator_generated_redis_server().is_some())
     }

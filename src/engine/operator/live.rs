@@ -96,7 +96,7 @@ impl Assessor<'_, '_> {
     /// get the new value immediately.
     pub(crate) fn warn_of_maxmemory_above_running_limit(&self, resource: &Value) -> Option<String> {
         let stored = self.prior_object()?;
-        for old in self.old_components {
+        for old in self.history.old_components {
             let Some(memory) = old.operator_generated_redis_server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
             let Some(field) = fields.iter().find(|field| field.is_applied_without_restart()) else { continue };
@@ -125,12 +125,12 @@ impl Assessor<'_, '_> {
     /// Lists the look-ups of the child workloads whose status decides whether an owned live maxmemory may be raised to
     /// match its memory limit, or be rolled back to an earlier value.
     pub(crate) fn list_lookups_for_live_maxmemory(&self, marked: &FieldMark) -> Vec<Lookup> {
-        let Some(stored) = self.stored else { return Vec::new() };
+        let Some(stored) = self.history.stored else { return Vec::new() };
         let mut lookups = Vec::new();
         for (field, entry) in marked.owned.iter().filter(|(field, _)| {
             field.is_applied_without_restart() && field.directive_name_or_path_in_block() == MAXMEMORY
         }) {
-            let readers = find_components_reading_field(stored.object, self.old_components, field);
+            let readers = find_components_reading_field(stored.object, self.history.old_components, field);
             if smallest_memory_limit_among_components(&readers) > entry.limit_bytes()
                 || earlier_maxmemory::read_highest_earlier_maxmemory(stored, field).is_some()
             {
@@ -146,7 +146,11 @@ impl Assessor<'_, '_> {
     /// first limit.
     pub(super) fn lowers_memory_limit(&self, resource: Resource, field: &ResourceField) -> bool {
         let before = self.prior_object().and_then(|stored| {
-            smallest_memory_limit_among_components(&find_components_reading_field(stored, self.old_components, field))
+            smallest_memory_limit_among_components(&find_components_reading_field(
+                stored,
+                self.history.old_components,
+                field,
+            ))
         });
         smallest_memory_limit_among_components(&find_components_reading_field(
             resource.object,
@@ -166,7 +170,7 @@ impl Assessor<'_, '_> {
         marked: &FieldMark,
     ) -> Option<FieldWrite> {
         let (field, wanted) = (&write.field, write.maxmemory_bytes()?);
-        let old = find_components_reading_field(self.prior_object()?, self.old_components, field);
+        let old = find_components_reading_field(self.prior_object()?, self.history.old_components, field);
         let adoption = Measurement::read_if_adopted(new.object);
         let mut running = None;
         for (_, component) in &old {
@@ -204,7 +208,7 @@ impl Assessor<'_, '_> {
             Some(_) => Some(write.clone()),
             None => {
                 // If the new limit allows more than the earlier, higher maxmemory, restore at least that earlier value.
-                let earlier_value = earlier_maxmemory::read_highest_earlier_maxmemory(self.stored?, field)
+                let earlier_value = earlier_maxmemory::read_highest_earlier_maxmemory(self.history.stored?, field)
                     .unwrap_or(0)
                     .min(wanted)
                     .max(running);
@@ -228,13 +232,13 @@ impl Assessor<'_, '_> {
         write: &FieldWrite,
         running_maxmemory: u64,
     ) -> Option<FieldWrite> {
-        let stored = self.stored?;
+        let stored = self.history.stored?;
         let wanted = write.maxmemory_bytes()?;
         let earlier_value = earlier_maxmemory::read_highest_earlier_maxmemory(stored, &write.field)?;
         if wanted > earlier_value || (wanted < running_maxmemory && wanted != earlier_value) {
             return None;
         }
-        let old = find_components_reading_field(stored.object, self.old_components, &write.field);
+        let old = find_components_reading_field(stored.object, self.history.old_components, &write.field);
         // While a rollout that raises the memory limit is unfinished, the old Pods do not have the stored limit yet.
         let lags = FieldMark::from_marked_object(stored)
             .owned

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
+use crate::engine::history::History;
 use crate::engine::resource::{
     ComponentModel, Resource, expand_components, find_component, find_components_reading_field,
 };
@@ -117,7 +118,7 @@ impl Assessor<'_, '_> {
         let mut inventory = InventoryWithNewComponents { inner: below, stateful_set_lookup: list, workloads: others };
         for (index, object) in component_objects.iter().enumerate() {
             let name = ObjectRef::of(object);
-            let exists = find_component(self.old_components, &name.name).is_some()
+            let exists = find_component(self.history.old_components, &name.name).is_some()
                 || existing.iter().any(|other| ObjectRef::of(other) == name);
             if !exists && readers.iter().all(|(reader, _)| *reader != index) {
                 inventory.workloads.push(Arc::clone(object));
@@ -128,9 +129,9 @@ impl Assessor<'_, '_> {
             readers.iter().map(|(_, reader)| *reader),
         );
         let stored =
-            find_component(self.old_components, component.name()).and_then(ComponentModel::component).map(|old| {
+            find_component(self.history.old_components, component.name()).and_then(ComponentModel::component).map(|old| {
                 let old_readers =
-                    readers.iter().filter_map(|(_, reader)| find_component(self.old_components, reader.name()));
+                    readers.iter().filter_map(|(_, reader)| find_component(self.history.old_components, reader.name()));
                 let mut stored = with_replicas_summed_over_components(&old.object, old_readers);
                 stored["status"] =
                     json!({"updatedReplicas": children.iter().map(|child| count_pods_on_current_template(child)).sum::<u64>()});
@@ -138,7 +139,8 @@ impl Assessor<'_, '_> {
             });
         let no_mark = ParsedMark::default();
         let stored = stored.as_ref().map(|stored| no_mark.with_object(stored));
-        let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored, ..*self };
+        let history = History { stored, ..self.history };
+        let assessor = Assessor { surroundings: self.surroundings.with(&inventory), history, ..*self };
         let mut assessment = assessment.clone();
         assessor.withhold_fixes_over_namespace_capacity(
             std::slice::from_mut(&mut assessment),

@@ -51,7 +51,7 @@ impl<'p> FieldChanges<'p> {
     ) -> Option<Self> {
         let hidden = assessor.with_annotations_excluded_from_pods(operator, received.object);
         let received = received.mark.with_object(hidden.as_ref().unwrap_or(received.object));
-        let mut preserved = PreservedResource::new(operator, assessor.stored, received);
+        let mut preserved = PreservedResource::new(operator, assessor.history.stored, received);
         let before = preserved.mark_before.clone();
         let assessor = Assessor { owned: OwnedValueSource::InFields(&before), ..*assessor };
         let (mut applied, mut unfixed) = (Vec::new(), Vec::new());
@@ -60,12 +60,12 @@ impl<'p> FieldChanges<'p> {
             let mut limits = list_unset_limit_fields(&preserved.draft, &released);
             limits.retain(|limit| {
                 preserved.can_change_without_extra_restart(limit)
-                    && (assessor.stored.is_some() || assessor.is_new_workload())
+                    && (assessor.history.stored.is_some() || assessor.is_new_workload())
             });
             keep_limit_range_default_limits(&assessor, &mut preserved.draft, &released, &limits);
             unfixed = apply_fixes_and_list_unfixed(&assessor, &mut preserved, &mut applied)?;
             restore_needed_owned_values(&assessor, &mut preserved.draft, &released, &unfixed);
-            if let Some(stored) = assessor.stored
+            if let Some(stored) = assessor.history.stored
                 && preserved.restarting_components.is_empty()
             {
                 restore_owned_values_that_no_fix_wrote(&mut preserved.draft, &released, stored.object);
@@ -74,7 +74,7 @@ impl<'p> FieldChanges<'p> {
         let mut object = preserved.draft.object;
         let mut mark = MarkContent { listed: preserved.draft.field_mark.to_mark(), ..received.mark.content.clone() };
         let after = FieldMark::from_listed_entries(&object, &mark.listed);
-        if let Some(stored) = assessor.stored {
+        if let Some(stored) = assessor.history.stored {
             mark.record = patch::earlier_maxmemory::build_record_after_update(stored, &after);
         }
         if operator.bumps_generation_by_rewriting_new_resource() {
@@ -133,7 +133,7 @@ impl<'p> FieldChanges<'p> {
 /// Returns the record of the memory limits that the resource was created with. The record changes only in an update
 /// that is patched anyway, and a record in the received object is ignored.
 fn compute_initial_limits_record(assessor: &Assessor, object: &Value, is_patched: bool) -> Option<InitialLimits> {
-    let Some(stored) = assessor.stored else {
+    let Some(stored) = assessor.history.stored else {
         // A resource that is recreated over existing data gets no record, because it may roll back to its predecessor's
         // limit.
         let components =
@@ -162,7 +162,7 @@ fn remove_owned_values_of_restarting_components(
 ) -> FieldEntries {
     let mut released = FieldEntries::new();
     // A resource that is recreated over existing data already ran with the values in the request, so they stay.
-    if assessor.stored.is_none() && !assessor.is_new_workload() {
+    if assessor.history.stored.is_none() && !assessor.is_new_workload() {
         return released;
     }
     for (field, entry) in preserved.draft.field_mark.owned.clone() {
@@ -263,7 +263,7 @@ fn can_apply_fix(
     assessment: &Assessment,
 ) -> bool {
     let Some(component) = components.get(assessment.component_index) else { return false };
-    let orphan = if assessor.stored.is_none() {
+    let orphan = if assessor.history.stored.is_none() {
         find_orphaned_workload(component, assessor.surroundings.inventory)
     } else {
         None

@@ -18,8 +18,9 @@ use super::prior::{
 use super::related::{self, RelatedWorkload};
 use super::sender::Client;
 use super::sentinels::OtherWorkloads;
-use crate::engine::assess::assessor::{Assessor, CapacityCheck, ComparisonBase, LeftoverModel, OwnedValueSource};
+use crate::engine::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
+use crate::engine::history::{ComparisonBase, History, LeftoverModel};
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Lookup, ObjectRef, Seen, is_being_deleted, json};
@@ -273,25 +274,31 @@ impl<'a> Review<'a> {
         Review::read(Hook::Mutate, request, self.surroundings, options, cached)
     }
 
+    pub(crate) fn history(&self) -> History<'_> {
+        History {
+            lifecycle: self.prior.lifecycle,
+            leftover: self.prior.leftover.as_deref(),
+            has_only_volume: self.prior.has_only_volume,
+            leftover_models: &self.last_runs,
+            stored: self.stored(),
+            old_components: &self.old,
+            comparison_base: if self.request.old.is_some() { ComparisonBase::Stored } else { ComparisonBase::Nothing },
+            rollback_revision: None,
+            keeps_stored_memory_requests: self.kind == RequestKind::Workload,
+            accepts_lowered_memory_request: self.lowers_request_for_pending_pod(),
+        }
+    }
+
     /// Returns the [`Assessor`] that evaluates the findings of the object under review.
     pub(crate) fn assessor<'p>(&self, policies: &'p Policies) -> Assessor<'p, '_> {
-        let is_applied = self.kind == RequestKind::Workload;
         Assessor {
             // The workload's current policy also applies to its prior states, even if their labels were different.
             policy: if self.operator.is_none() { self.policy(policies) } else { None },
             scope: self.scope,
-            lifecycle: self.prior.lifecycle,
-            leftover: self.prior.leftover.as_deref(),
-            has_only_volume: self.prior.has_only_volume,
-            stored: self.stored(),
+            history: self.history(),
             owned: OwnedValueSource::ParsedEntries(self.received().all_mark_entries()),
-            old_components: &self.old,
-            comparison_base: if self.request.old.is_some() { ComparisonBase::Stored } else { ComparisonBase::Nothing },
-            keeps_stored_memory_requests: is_applied,
-            accepts_lowered_memory_request: self.lowers_request_for_pending_pod(),
-            leftover_models: &self.last_runs,
             capacity_check: match self.request.old {
-                _ if !is_applied => CapacityCheck::Unchecked,
+                _ if self.kind != RequestKind::Workload => CapacityCheck::Unchecked,
                 Some(_) => CapacityCheck::ForRollout,
                 None => CapacityCheck::ForNewPods,
             },

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::action::action_for_unfixed_finding;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
+use crate::engine::history::History;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::request::sentinels::OtherWorkloads;
@@ -33,7 +34,7 @@ pub(super) fn downgrade_uncertain_dry_run_denials(
         surroundings: review.surroundings.with(&hidden),
         // Each workload that reads a ConfigMap has its own mark, so the owned values are read from there.
         owned: OwnedValueSource::ObjectMark,
-        keeps_stored_memory_requests: false,
+        history: History { keeps_stored_memory_requests: false, ..review.history() },
         capacity_check: CapacityCheck::Unchecked,
         ..review.assessor(policies)
     };

@@ -62,6 +62,7 @@ use super::request::needs::LookupNeeds;
 use super::request::review::Review;
 use super::resource::{ComponentModel, Resource, find_component};
 use super::verdict::{Hook, Judged, Verdict};
+use crate::engine::history::History;
 use crate::engine::resize::warn_of_resize_below_adopted_maxmemory;
 use crate::patch::ownership::{self, Record};
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
@@ -240,11 +241,11 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
         .is_some_and(|stored| !review.is_dry_run && !ownership::have_same_pod_template(stored.object, &request.object));
     let at_rollout = if rolls_out { component_at_last_rollout(review) } else { None };
     let mut assessor = review.assessor(policies);
-    assessor.old_components = at_rollout.as_ref().map_or(assessor.old_components, std::slice::from_ref);
+    assessor.history.old_components = at_rollout.as_ref().map_or(assessor.history.old_components, std::slice::from_ref);
     // Under `replaces: deny`, no memory request in a Pod template is raised anyway, so only the ratchet decides.
-    assessor.keeps_stored_memory_requests &= policy.replaces != Replaces::Deny || review.operator.is_some();
+    assessor.history.keeps_stored_memory_requests &= policy.replaces != Replaces::Deny || review.operator.is_some();
     let revision = stored.and_then(|stored| Record::find_rollback_target(stored, &request.object));
-    assessor.rollback_revision = revision.as_ref();
+    assessor.history.rollback_revision = revision.as_ref();
     let mut assessments = assessor.assess(review.resource());
     // An object that no active rule needs was not looked up, so the user is not warned that it is unknown.
     assessments.retain(|assessment| {
@@ -289,8 +290,7 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
     }
     let purpose_from = Some(review.resource());
     let assessor = Assessor {
-        stored: None,
-        old_components: &[],
+        history: History { stored: None, old_components: &[], ..review.history() },
         owned: OwnedValueSource::ParsedEntries(stored.all_mark_entries()),
         purpose_from,
         capacity_check: CapacityCheck::Unchecked,

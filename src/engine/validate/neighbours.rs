@@ -7,9 +7,10 @@ use serde_json::Value;
 use super::bad_config_map::is_in_reviewed_config_map;
 use super::ratchet::RequestFindings;
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::assess::assessor::{Assessor, ComparisonBase};
+use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
+use crate::engine::history::{ComparisonBase, History};
 use crate::engine::mutate::denied_maxmemory::{find_excessive_external_maxmemory, is_denied_by_policy};
 use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
@@ -22,7 +23,7 @@ use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, scalar_to_string};
 use crate::patch::{Key, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Door, Fix, Lifecycle, WorkloadBeforeChange};
+use crate::rules::{Door, Fix, WorkloadBeforeChange};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the findings on the workloads that use a ConfigMap, Service or claim, before and after the request.
@@ -51,8 +52,7 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
         let components = [ComponentModel::from_plain_workload(Arc::clone(workload))];
         let assessor = Assessor {
             policy: Some(policies.of(&Target::workload(workload, object))),
-            lifecycle: Lifecycle::MayHoldData,
-            old_components: &components,
+            history: History { old_components: &components, ..History::running() },
             service_is_new: review.request.operation == Operation::Create,
             ..Assessor::new(policies, review.surroundings.with(&after))
         };
@@ -108,7 +108,8 @@ fn add_findings_of_config_map_edit<'a>(
     {
         let comparison_base =
             ComparisonBase::Given(WorkloadBeforeChange::new(&old.model, prior.object, before.inventory));
-        let update = Assessor { scope: Scope::ConfigMapUpdate, comparison_base, ..*assessor };
+        let history = History { comparison_base, ..assessor.history };
+        let update = Assessor { scope: Scope::ConfigMapUpdate, history, ..*assessor };
         add_or_replace(&mut findings.current, update.assess(resource));
     }
 }
@@ -130,7 +131,7 @@ fn add_findings_of_resources_behind_service<'a>(
         let Some(object) = review.surroundings.inventory.object(&name).found() else { continue };
         let components = expand_components(object, review.surroundings);
         let resource = Resource { object, components: &components };
-        let assessor = Assessor { lifecycle: Lifecycle::MayHoldData, ..Assessor::new(policies, after) };
+        let assessor = Assessor { history: History::running(), ..Assessor::new(policies, after) };
         findings
             .current
             .extend(assessor.assess(resource).into_iter().filter(|assessment| assessment.violation.needs.is_none()));

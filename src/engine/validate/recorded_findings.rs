@@ -11,12 +11,13 @@ use serde_json::{Value, json};
 use super::action::action_for_unfixed_finding;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
+use crate::engine::history::History;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, string_in_map};
 use crate::patch::ownership::{MarkedObject, Record, RolloutFindings, digest};
 use crate::policy::{Action, Policies, Policy, Target};
 use crate::purpose::PURPOSE;
-use crate::rules::{self, Finding, Lifecycle, may_expose_workload_externally};
+use crate::rules::{self, Finding, may_expose_workload_externally};
 use crate::workload::{FactName, Workload};
 
 /// The number of hex digits that are kept of the ConfigMaps' digest. So few digits can't confirm a guess at a password
@@ -38,7 +39,7 @@ pub(crate) fn list_denied_findings_for_record(
         policy: Some(policy),
         scope: Scope::Denying,
         owned: OwnedValueSource::ParsedEntries(patched.all_mark_entries()),
-        lifecycle: Lifecycle::MayHoldData,
+        history: History::running(),
         ..Assessor::new(policies, review.surroundings)
     };
     let mut denied = Vec::new();
