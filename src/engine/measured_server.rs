@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::adoption::takes_adopted_maxmemory;
-use super::mutate::prior_maxmemory::find_maxmemory_and_limit;
+use super::bound::find_maxmemory_and_limit;
 use crate::kubernetes::{Lookup, ObjectRef, Seen, array_at, text_at};
 use crate::patch::ownership;
 use crate::rules::maxmemory::size::MAXMEMORY;

@@ -8,6 +8,7 @@
 //! | `request/` | the kind of a request, the objects that it affects, and the look-ups that it needs |
 //! | `history` | all that is known of the workload's past |
 //! | `findings/` | runs a policy's rules on a workload |
+//! | `bound/` | chooses a server's maxmemory |
 //! | `assess/` | evaluates the findings of all components and withholds unsafe fixes, for every door |
 //! | `capacity/` | checks that quotas and nodes allow the memory that a fix or an update adds |
 //! | `mutate/` | the patch |
@@ -26,6 +27,7 @@
 mod adoption;
 mod answer;
 mod assess;
+mod bound;
 mod capacity;
 mod changes;
 mod children;

@@ -5,8 +5,8 @@
 use serde_json::Value;
 
 use super::adoption::takes_adopted_maxmemory;
+use super::bound::find_maxmemory_and_limit;
 use super::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
-use super::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use super::request::intent::is_opted_out;
 use super::request::kind::RequestKind;
 use super::request::review::Review;

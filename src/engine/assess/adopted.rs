@@ -4,9 +4,10 @@ use serde_json::Value;
 
 use super::assessment::Assessment;
 use super::assessor::Assessor;
+use crate::engine::bound::find_maxmemory_and_limit;
 use crate::engine::measured_server::MeasuredServer;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
-use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, find_maxmemory_and_limit};
+use crate::engine::mutate::prior_maxmemory::MaxmemoryValue;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::unread_config::format_arguments;
@@ -18,8 +19,8 @@ use crate::workload::Container;
 
 /// A server that still lacks the limit which `plimsoll adopt` recorded for it.
 pub(super) struct AdoptedServer<'c> {
-    server: &'c Container,
-    maxmemory: u64,
+    pub(super) server: &'c Container,
+    pub(super) maxmemory: u64,
     /// The reason why the limit might kill the server as it loads its data.
     doubt: Option<String>,
 }
@@ -96,13 +97,17 @@ impl Assessor<'_, '_> {
 }
 
 impl AdoptedServer<'_> {
-    /// Makes both fixes safe. The limit's stage comes first, so this maxmemory is written only if the limit is withheld.
-    pub(super) fn allow_fixes(&self, assessments: &mut [Assessment]) {
+    pub(super) fn allow_maxmemory(&self, assessment: &mut Assessment) {
+        if self.is_missing_maxmemory(assessment) {
+            let maxmemory = MaxmemoryValue { bytes: self.maxmemory, derived: None };
+            maxmemory.set_as_safe_fix(assessment, self.server, "`plimsoll adopt` chose it");
+        }
+    }
+
+    /// Makes the fix of the missing limit safe, unless the measurement is in doubt.
+    pub(super) fn allow_limit(&self, assessments: &mut [Assessment]) {
         for assessment in assessments {
-            if self.is_missing_maxmemory(assessment) {
-                let maxmemory = MaxmemoryValue { bytes: self.maxmemory, derived: None };
-                maxmemory.set_as_safe_fix(assessment, self.server, "`plimsoll adopt` chose it");
-            } else if self.is_missing_limit(assessment) {
+            if self.is_missing_limit(assessment) {
                 match &self.doubt {
                     Some(doubt) => assessment.withhold_fix_as_risky(
                         &format!("{doubt}; run `plimsoll adopt` again with --apply --now"),

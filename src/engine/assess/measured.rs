@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::assessment::Assessment;
 use super::assessor::Assessor;
-use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
+use crate::engine::bound::{Measured, find_maxmemory_and_limit};
 use crate::engine::resource::ComponentModel;
 use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::patch::ownership;
@@ -32,6 +32,20 @@ impl Assessor<'_, '_> {
             quote_for_shell(&component.model.object.namespace)
         );
         assessment.withhold_fix_as_risky(&why, false);
+    }
+
+    /// Returns the size of the data in a running server that has had no maxmemory.
+    pub(super) fn find_measured_data(
+        &self,
+        resource: &Value,
+        component: &ComponentModel,
+        container: &str,
+    ) -> Option<Measured> {
+        if !self.is_first_maxmemory(component, container) {
+            return None;
+        }
+        let measurement = self.find_data_size_measurement(resource)?;
+        Some(Measured { bytes: *measurement.data.get(container)?, time: measurement.time })
     }
 
     /// Warns of each first maxmemory that an adopted workload gets without a recent measurement.
@@ -88,17 +102,13 @@ impl Assessor<'_, '_> {
         finding: &'f Finding,
         component: &ComponentModel,
     ) -> Option<(&'f str, u64)> {
-        let (container, bytes) = finding.fix.as_ref()?.edits.iter().find_map(|edit| match edit {
-            Edit::Directive { container, name, value, .. } if name == MAXMEMORY => {
-                Some((container.as_str(), size::parse_redis_size(value)?))
-            }
-            _ => None,
-        })?;
-        let old = self.history.find_old(component);
-        let is_owned =
-            self.history.stored.is_some_and(|stored| stored.mark.owned_values().contains(container, MAXMEMORY));
-        (!self.is_new_workload() && !is_owned && find_maxmemory_and_limit(old, container).is_none())
-            .then_some((container, bytes))
+        find_maxmemory_in_fix(finding).filter(|(container, _)| self.is_first_maxmemory(component, container))
+    }
+
+    fn is_first_maxmemory(&self, component: &ComponentModel, container: &str) -> bool {
+        !self.is_new_workload()
+            && !self.history.stored.is_some_and(|stored| stored.mark.owned_values().contains(container, MAXMEMORY))
+            && find_maxmemory_and_limit(self.history.find_old(component), container).is_none()
     }
 
     /// Reads the measurement from `resource`, or else from the stored object, because `kubectl replace` drops the
@@ -106,6 +116,16 @@ impl Assessor<'_, '_> {
     fn find_data_size_measurement(&self, resource: &Value) -> Option<Measurement> {
         Measurement::read_from_annotation(resource).or_else(|| Measurement::read_from_annotation(self.prior_object()?))
     }
+}
+
+/// Returns the container to which a fix gives a maxmemory, and its bytes.
+pub(super) fn find_maxmemory_in_fix(finding: &Finding) -> Option<(&str, u64)> {
+    finding.fix.as_ref()?.edits.iter().find_map(|edit| match edit {
+        Edit::Directive { container, name, value, .. } if name == MAXMEMORY => {
+            Some((container.as_str(), size::parse_redis_size(value)?))
+        }
+        _ => None,
+    })
 }
 
 fn has_adopt_annotation(object: &Value) -> bool {

@@ -4,6 +4,7 @@
 mod adopted;
 pub(super) mod assessment;
 pub(super) mod assessor;
+mod choice;
 mod history;
 mod measured;
 mod next_findings;
@@ -22,6 +23,8 @@ use self::purpose::{
     adapt_costs_to_purpose, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings,
     withhold_lossy_fix_if_purpose_misspelt,
 };
+use self::withhold_reason::WithholdReason;
+use super::bound::ASSERTS;
 use super::findings::evaluate::{Scope, evaluate_rules, new_unknown_fact_violation};
 use super::resource::{ComponentModel, Resource};
 use super::unread_config::list_overriding_maxmemory;
@@ -78,12 +81,16 @@ impl<'p> Assessor<'p, '_> {
         let mut assessments = self.run_rules(&assessed);
         let adopted = self.list_adopted_servers(resource.object, component);
         for server in &adopted {
-            server.allow_fixes(&mut assessments);
+            server.allow_limit(&mut assessments);
         }
         self.withhold_request_raises_for_running_pods(&mut assessments, resource.object, component);
         for assessment in &mut assessments {
             if self.history.has_only_volume {
                 old_volume::add_cost_for_old_data(assessment);
+            }
+            let chosen = if ASSERTS { Some(assessment.clone()) } else { None };
+            for server in &adopted {
+                server.allow_maxmemory(assessment);
             }
             if bounds_old_data {
                 old_volume::withhold_eviction_without_consent(assessment, assessed.purpose.as_ref());
@@ -92,6 +99,12 @@ impl<'p> Assessor<'p, '_> {
             // A rollback, an opt-out and the `delivery` setting are explicit choices, so they override the decisions of
             // `adjust_fix_to_protect_data`.
             self.withhold_fix_excluded_by_user_or_policy(assessment, &assessed);
+            if let Some(mut chosen) = chosen {
+                self.decide_fix(&mut chosen, &assessed, &adopted);
+                chosen.withhold_if_delivery_forbidden(&assessed.context.owned);
+                let [chosen, decided] = [chosen, assessment.clone()].map(|each| read_outcome(each, &assessed.context));
+                assert_eq!(chosen, decided, "bound::choose");
+            }
         }
         for server in &adopted {
             server.withhold_limit_without_maxmemory(self, &mut assessments);
@@ -241,6 +254,17 @@ impl<'p> Assessor<'p, '_> {
             run_rules,
         );
     }
+}
+
+/// Leaves out what nobody is shown: all risks but the last, and how to write an owned maxmemory by hand.
+fn read_outcome(mut assessment: Assessment, context: &Context) -> (Vec<WithholdReason>, crate::rules::Violation) {
+    let mut reasons = assessment.withhold_reasons.clone();
+    reasons.retain(|reason| !matches!(reason, WithholdReason::Risk(_)));
+    let is_owned = context.owned.contains(&assessment.violation.subject, "maxmemory");
+    if is_owned && let Some(fix) = &mut assessment.violation.fix {
+        fix.by_hand = None;
+    }
+    (reasons, assessment.into_violation())
 }
 
 /// Warns that a rollout loses the keys, in each piece of advice about a container or the Pod template.

@@ -76,6 +76,41 @@ impl Assessor<'_, '_> {
         assessment.withhold_fix_as_risky(&format!("this {} would evict keys", purpose.value), false);
     }
 
+    /// Returns true if a first maxmemory would make a queue or store evict keys. That also holds for the server's first
+    /// memory limit, because a server with a limit but no maxmemory gets OOM-killed.
+    pub(super) fn would_fix_start_eviction(
+        &self,
+        assessment: &Assessment,
+        context: &Context,
+        component: &ComponentModel,
+        purpose: &KnownPurpose,
+    ) -> bool {
+        let server = component.model.servers().find(|server| server.name == assessment.violation.subject);
+        server.is_some_and(|server| {
+            would_maxmemory_start_eviction(purpose, server)
+                && (assessment.missing_directive() == Some(MAXMEMORY)
+                    || assessment.fix_edits().iter().any(|edit| sets_maxmemory_or_first_limit(edit, context, server)))
+                && !self.has_prior_or_owned_maxmemory(context, component, server)
+        })
+    }
+
+    /// Says what lifts the veto on a fix that would start eviction, and notes that the finding rests on the purpose.
+    pub(super) fn advise_noeviction(
+        &self,
+        assessment: &mut Assessment,
+        component: &ComponentModel,
+        purpose: &KnownPurpose,
+    ) {
+        if assessment.is_fix_allowed_by_policy(self.policies) {
+            assessment.violation.purpose_source = Some(purpose.source);
+        }
+        let server = component.model.servers().find(|server| server.name == assessment.violation.subject);
+        let eviction = server.and_then(find_evicting_maxmemory_policy);
+        if !eviction.is_some_and(|policy| purpose.is_application_default_eviction_policy(&policy.value)) {
+            assessment.violation.remarks.push(ViolationRemark::Caveat(SET_NOEVICTION_ADVICE.to_owned()));
+        }
+    }
+
     fn has_prior_or_owned_maxmemory(&self, context: &Context, component: &ComponentModel, server: &Container) -> bool {
         let stored = context.old.and_then(|old| old.servers().find(|old| old.name == server.name));
         let prior_server = stored.or_else(|| self.history.find_container_before_deletion(component, &server.name));
@@ -109,7 +144,14 @@ pub(super) fn adapt_costs_to_purpose(assessments: &mut [Assessment], scene: &Sce
 /// Withholds a directive that drops data if the server's purpose annotation is misspelt, because the server may be a
 /// queue.
 pub(super) fn withhold_lossy_fix_if_purpose_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
-    let [Edit::Directive { container, name, .. }] = assessment.fix_edits() else { return };
+    if may_drop_data_of_misspelt_purpose(assessment, context, object) {
+        assessment.withhold_fix_as_risky(&format!("its annotation {PURPOSE} names no purpose"), false);
+    }
+}
+
+/// Returns true if a directive drops data and the purpose annotation is misspelt, so that the server may be a queue.
+pub(super) fn may_drop_data_of_misspelt_purpose(assessment: &Assessment, context: &Context, object: &Value) -> bool {
+    let [Edit::Directive { container, name, .. }] = assessment.fix_edits() else { return false };
     let mut costs = assessment.violation.remarks.iter().filter_map(ViolationRemark::as_cost);
     let drops_data = costs.any(|cost| {
         matches!(
@@ -120,14 +162,11 @@ pub(super) fn withhold_lossy_fix_if_purpose_misspelt(assessment: &mut Assessment
                 | FixSideEffect::NoSnapshots
         )
     });
-    if !drops_data || context.owned.contains(container, name) {
-        return;
-    }
-    for annotations in ["/metadata/annotations", "/spec/template/metadata/annotations"] {
-        if string_in_map(object, annotations, PURPOSE).is_some_and(|value| value.parse::<Purpose>().is_err()) {
-            assessment.withhold_fix_as_risky(&format!("its annotation {PURPOSE} names no purpose"), false);
-        }
-    }
+    drops_data
+        && !context.owned.contains(container, name)
+        && ["/metadata/annotations", "/spec/template/metadata/annotations"].into_iter().any(|annotations| {
+            string_in_map(object, annotations, PURPOSE).is_some_and(|value| value.parse::<Purpose>().is_err())
+        })
 }
 
 fn sets_maxmemory_or_first_limit(edit: &Edit, context: &Context, server: &Container) -> bool {

@@ -4,6 +4,7 @@
 use serde_json::Value;
 
 use crate::engine::adoption::{PendingAdoption, read_enforced_adoption, takes_adopted_maxmemory};
+use crate::engine::bound::{ASSERTS, Earlier, Occasion, Past, ServerFacts, choose};
 use crate::engine::request::review::Review;
 use crate::patch::plan::read_short_image_name;
 use crate::patch::start_file::record_start_lines;
@@ -36,8 +37,22 @@ pub(super) fn add_adopted_maxmemory(
         if is_operators && !may_load_data_at_startup(pod, server) {
             bytes = limit.and_then(|limit| policy.derivation.maxmemory_for(pod, server, limit)).or(bytes);
         }
-        let Some(bytes) = bytes else { continue };
         let key = Key::directive(&server.name, MAXMEMORY);
+        if ASSERTS {
+            let choice = choose(&ServerFacts {
+                occasion: Occasion::AdoptedPod {
+                    follows_limit: is_operators && !may_load_data_at_startup(pod, server),
+                },
+                derived: limit.and_then(|limit| policy.derivation.maxmemory_for(pod, server, limit)),
+                adopted: measurement.maxmemory_for_next_pod(&server.name, limit, ratio),
+                past: Past { marked: written.entries.get(&key).and_then(Earlier::from_entry), ..Past::default() },
+                ..ServerFacts::default()
+            });
+            let in_template = written.entries.get(&key).and_then(Entry::maxmemory_bytes);
+            let expected = bytes.filter(|bytes| in_template <= Some(*bytes));
+            assert_eq!(choice.into_written().map(|chosen| chosen.bytes), expected, "bound::choose");
+        }
+        let Some(bytes) = bytes else { continue };
         // A later rollout may have given the server more room than the adoption did.
         if written.entries.get(&key).and_then(Entry::maxmemory_bytes) > Some(bytes) {
             continue;

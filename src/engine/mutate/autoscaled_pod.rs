@@ -5,8 +5,8 @@
 
 use serde_json::Value;
 
-use super::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::adoption::read_enforced_adoption;
+use crate::engine::bound::find_maxmemory_and_limit;
 use crate::engine::capacity::namespace::does_namespace_admit_raised_pod;
 use crate::engine::capacity::scheduling::find_vertical_pod_autoscaler;
 use crate::engine::request::intent::is_opted_out;

@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::purpose::would_maxmemory_start_eviction;
+use crate::engine::bound::{ASSERTS, Earlier, Occasion, ServerFacts, Source, choose};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::purpose::find_purpose;
 use crate::engine::request::related::RelatedWorkload;
@@ -212,7 +213,7 @@ fn choose_maxmemory_line(
     }
     let owned: OwnedValues = previous_line.iter().map(|line| line.owned_by(&server.name)).collect();
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
-    let line = match (previous_line, derive_maxmemory_line(&context, &workload, server, key)) {
+    let line = match (previous_line, derive_maxmemory_line(&context, &workload, server, key.clone())) {
         (Some(previous_line), Some(derived))
             if owned_lines.should_keep_values && !has_lower_maxmemory(&derived, previous_line) =>
         {
@@ -220,7 +221,34 @@ fn choose_maxmemory_line(
         }
         (previous_line, derived) => derived.or_else(|| previous_line.cloned())?,
     };
+    if ASSERTS {
+        let facts = read_facts(&context, &workload, server, previous_line, owned_lines.should_keep_values);
+        assert_eq!(choose_line(&facts, server, previous_line, key).as_ref(), Some(&line), "bound::choose");
+    }
     Some((line, workload))
+}
+
+fn read_facts(
+    context: &Context,
+    workload: &Workload,
+    server: &Container,
+    previous: Option<&Line>,
+    keeps: bool,
+) -> ServerFacts {
+    let mut facts = ServerFacts::new(Occasion::ConfigMap { keeps }, context.derivation, workload, server);
+    facts.derived = facts.limit.and_then(|limit| context.maxmemory_for(workload, server, limit));
+    let bytes = previous.map(|line| size::parse_redis_size(&line.value).unwrap_or(0));
+    facts.past.marked = bytes.map(|bytes| Earlier { bytes, limit: None, formula: None });
+    facts
+}
+
+fn choose_line(facts: &ServerFacts, server: &Container, previous: Option<&Line>, key: String) -> Option<Line> {
+    let chosen = choose(facts).into_written()?;
+    if chosen.source == Source::Owned {
+        return previous.cloned();
+    }
+    let value = size::format_redis_size(chosen.bytes);
+    Some(Line { key, name: MAXMEMORY.to_owned(), value, derived: chosen.origin(server) })
 }
 
 fn derive_maxmemory_line(

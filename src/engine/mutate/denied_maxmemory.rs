@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_limit};
+use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory};
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
+use crate::engine::bound::find_maxmemory_and_limit;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::review::Review;
 use crate::patch::ownership::{Record, Rollout};

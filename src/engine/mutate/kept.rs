@@ -5,8 +5,9 @@
 use std::sync::Arc;
 
 use super::owned::is_owned_directive_no_longer_needed;
-use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_limit};
+use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory};
 use super::unread_config::restore_directives_if_config_unreadable;
+use crate::engine::bound::find_maxmemory_and_limit;
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, ObjectStates, Rollout};
 use crate::patch::{self, Key};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};

@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::adopted_pod::add_adopted_maxmemory;
 use super::autoscaled_pod::NewPod;
 use super::operator_pod::{start_value_lookup, with_start_value};
+use crate::engine::bound::{ASSERTS, Earlier, Occasion, ServerFacts, choose};
 use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Verdict;
@@ -47,7 +48,13 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
             Some(_) => pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?,
             None => find_server_with_changed_limit(pod, mark, key)?,
         };
-        choose_maxmemory_for_changed_limit(&new_pod, pod, server, mark.entries.get(key)?).map(size::format_redis_size)
+        let owned = mark.entries.get(key)?;
+        let bytes = choose_maxmemory_for_changed_limit(&new_pod, pod, server, owned);
+        if ASSERTS {
+            let chosen = choose(&read_facts(&new_pod, pod, server, owned)).into_written();
+            assert_eq!(chosen.map(|chosen| chosen.bytes), bytes, "bound::choose");
+        }
+        bytes.map(size::format_redis_size)
     });
     let is_bounded = match find_owning_operator_resource(owner) {
         Some(resource) => {
@@ -121,6 +128,24 @@ fn read_mark_of_plan_or_owner(review: &Review, owner: &Value) -> Mark {
 fn find_server_with_changed_limit<'w>(pod: &'w Workload, mark: &Mark, key: &Key) -> Option<&'w Container> {
     let server = pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?;
     (server.memory.limit_bytes()? != mark.entries.get(key)?.limit_bytes()?).then_some(server)
+}
+
+fn read_facts(new_pod: &NewPod, pod: &Workload, server: &Container, owned: &Entry) -> ServerFacts {
+    let NewPod { review, policy, .. } = new_pod;
+    let may_load_data = may_load_data_at_startup(pod, server);
+    let mut requested = 0;
+    if may_load_data
+        && let Some(limit) = server.memory.limit_bytes()
+        && find_vertical_pod_autoscaler(&review.owners, &server.name, review.surroundings.inventory).is_some()
+    {
+        let request = server.memory.request.as_ref().map_or(limit, |request| request.bytes);
+        requested = request.min(max_data_bytes_under_limit(limit));
+    }
+    let in_template = new_pod.find_owned_maxmemory(server).and_then(|entry| entry.maxmemory_bytes()).unwrap_or(0);
+    let occasion = Occasion::ResizedPod { may_load_data, requested, in_template };
+    let mut facts = ServerFacts::new(occasion, policy.derivation, pod, server);
+    facts.past.marked = Earlier::from_entry(owned);
+    facts
 }
 
 fn choose_maxmemory_for_changed_limit(

@@ -2,6 +2,9 @@
 //! gets the maxmemory that the target revision ran with.
 
 use crate::engine::assess::assessment::Assessment;
+use crate::engine::bound::{
+    ASSERTS, Earlier, KEPT, Occasion, Ownership, Past, ServerFacts, choose, find_maxmemory_and_limit,
+};
 use crate::patch::ownership::{EarlierRevision, Rollout};
 use crate::patch::{Entry, Key, Mark};
 use crate::policy::{Action, Policy};
@@ -10,9 +13,6 @@ use crate::rules::{
     Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Fix, Lifecycle, OutputBufferClass, SAVE,
 };
 use crate::workload::{Container, Workload};
-
-/// The derivation name that the mark records for a maxmemory that was kept instead of derived.
-pub(super) const KEPT_DERIVATION_NAME: &str = "kept";
 
 /// The maxmemory values that the servers of a workload had before a rollout.
 pub(crate) struct PriorMaxmemory<'a> {
@@ -35,6 +35,35 @@ pub(crate) struct MaxmemoryValue {
 }
 
 impl PriorMaxmemory<'_> {
+    pub(super) fn read_facts(
+        &self,
+        occasion: Occasion,
+        rollout: &Rollout,
+        workload: &Workload,
+        server: &Container,
+    ) -> ServerFacts {
+        let key = Key::directive(&server.name, MAXMEMORY);
+        let (ownership, entry) = match (rollout.carried.entries.get(&key), rollout.waiting.entries.get(&key)) {
+            (Some(entry), _) => (Ownership::Owned, Some(entry)),
+            (None, Some(entry)) => (Ownership::Waiting, Some(entry)),
+            (None, None) => (Ownership::None, None),
+        };
+        let mut facts = ServerFacts::new(occasion, self.policy.derivation, workload, server);
+        facts.past = Past {
+            ownership,
+            marked: entry.and_then(Earlier::from_entry),
+            is_uncertain: self.is_stored_workload_uncertain,
+            ..Past::read(self.stored_workload, self.rollback_revision, &server.name)
+        };
+        facts.vetoes.rollback_ran_without = self.ran_without(&key);
+        facts
+    }
+
+    /// Returns true for a rollback to a revision that ran without the value.
+    pub(super) fn ran_without(&self, key: &Key) -> bool {
+        self.rollback_revision.is_some_and(|revision| revision.ran_without_setting(key))
+    }
+
     /// Replaces the fix for a missing maxmemory if a rollback determines the value, or if the server had a maxmemory
     /// and would otherwise lose it.
     pub(crate) fn restore_prior_maxmemory_through_fix(&self, assessment: &mut Assessment, workload: &Workload) {
@@ -63,6 +92,19 @@ impl PriorMaxmemory<'_> {
         workload: &Workload,
         server: &Container,
     ) -> Option<MaxmemoryValue> {
+        let kept = self.find_entry_to_keep(rollout, workload, server);
+        if ASSERTS {
+            let chosen = choose(&self.read_facts(Occasion::Keep, rollout, workload, server)).into_written();
+            assert_eq!(
+                chosen.map(|chosen| (chosen.bytes, chosen.origin(server))),
+                kept.as_ref().map(|kept| (kept.bytes, kept.derived.clone())),
+                "bound::choose keeps another value"
+            );
+        }
+        kept
+    }
+
+    fn find_entry_to_keep(&self, rollout: &Rollout, workload: &Workload, server: &Container) -> Option<MaxmemoryValue> {
         let owned = || find_maxmemory_entry(&rollout.carried, server);
         let may_have_maxmemory =
             self.is_stored_workload_uncertain || find_maxmemory_and_limit(self.stored_workload, &server.name).is_some();
@@ -105,7 +147,7 @@ impl PriorMaxmemory<'_> {
         workload: &Workload,
         server: &Container,
     ) -> Option<MaxmemoryValue> {
-        let by = entry.derive.as_deref().unwrap_or(KEPT_DERIVATION_NAME);
+        let by = entry.derive.as_deref().unwrap_or(KEPT);
         Some(self.fit_previous_maxmemory_to_limit(
             (entry.maxmemory_bytes()?, entry.limit_bytes()),
             by,
@@ -122,8 +164,7 @@ impl PriorMaxmemory<'_> {
         workload: &Workload,
         server: &Container,
     ) -> Option<MaxmemoryValue> {
-        let kept =
-            self.fit_previous_maxmemory_to_limit(previous_maxmemory_and_limit?, KEPT_DERIVATION_NAME, workload, server);
+        let kept = self.fit_previous_maxmemory_to_limit(previous_maxmemory_and_limit?, KEPT, workload, server);
         Some(
             derive_maxmemory(self.policy.derivation, workload, server)
                 .filter(|derived| derived.bytes >= kept.bytes)
@@ -195,12 +236,6 @@ pub(crate) fn derive_maxmemory(
 ) -> Option<MaxmemoryValue> {
     let bytes = derivation.maxmemory_for(workload, server, server.memory.limit_bytes()?)?;
     Some(MaxmemoryValue { bytes, derived: Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() }) })
-}
-
-/// Returns the maxmemory and the memory limit of the named server container, in bytes; `None` if the container has no
-/// known maxmemory.
-pub(crate) fn find_maxmemory_and_limit(workload: Option<&Workload>, container: &str) -> Option<(u64, Option<u64>)> {
-    read_maxmemory_and_limit(workload?.servers().find(|server| server.name == container)?)
 }
 
 fn read_maxmemory_and_limit(server: &Container) -> Option<(u64, Option<u64>)> {

@@ -1,8 +1,11 @@
 //! Keeps a server's bound through a rollout after which its configuration is unknown, so that no rule would write it.
 
 use super::owned::is_owned_directive_no_longer_needed;
-use super::prior_maxmemory::{KEPT_DERIVATION_NAME, PriorMaxmemory, find_maxmemory_and_limit};
+use super::prior_maxmemory::PriorMaxmemory;
 use crate::engine::adoption::read_enforced_adoption;
+use crate::engine::bound::{
+    ASSERTS, Choice, KEPT, Occasion, Reason, ServerFacts, Source, choose, find_maxmemory_and_limit,
+};
 use crate::patch::ownership::{self, ObjectStates, Rollout};
 use crate::patch::{self, DeliveryPath, Entry, Key};
 use crate::policy::{DeliveryMode, Policies, Policy};
@@ -35,7 +38,7 @@ pub(super) fn restore_directives_if_config_unreadable(
         {
             continue;
         }
-        if prior.rollback_revision.is_some_and(|revision| revision.ran_without_setting(key)) {
+        if prior.ran_without(key) {
             rollout.release_ownership(|released| released == key);
             continue;
         }
@@ -43,6 +46,11 @@ pub(super) fn restore_directives_if_config_unreadable(
             Some(buffer) => buffer.derive_directive_value(server).map(|(value, _)| value),
             None => fit_maxmemory_to_limit(prior.policy, &workload, server, entry).filter(|_| key.path == MAXMEMORY),
         };
+        if ASSERTS && key.path == MAXMEMORY {
+            let chosen = choose_if_unread(prior, rollout, &workload, server, None).into_written();
+            let derived = chosen.filter(|chosen| chosen.source == Source::Derived);
+            assert_eq!(derived.map(|derived| size::format_redis_size(derived.bytes)), adjusted_value, "bound::choose");
+        }
         if is_place_still_read(entry, server) || patch::starts_alike(&stored, &unpatched, &key.container) {
             rollout.restore(states, key, adjusted_value.as_deref());
         }
@@ -59,6 +67,20 @@ pub(super) fn restore_directives_if_config_unreadable(
             entry.limit = server.memory.limit_text();
         }
     }
+}
+
+fn choose_if_unread(
+    prior: &PriorMaxmemory,
+    rollout: &Rollout,
+    workload: &Workload,
+    server: &Container,
+    adopted: Option<u64>,
+) -> Choice {
+    let has_later_flags = server.config.as_ref().is_some_and(|config| config.later_flags.is_some());
+    choose(&ServerFacts {
+        adopted,
+        ..prior.read_facts(Occasion::Unread { has_later_flags }, rollout, workload, server)
+    })
 }
 
 /// Returns true if the server reads the place of an owned directive, however else its start has changed.
@@ -104,8 +126,18 @@ pub(super) fn write_adoption_if_config_unreadable(
         let key = Key::directive(&server.name, MAXMEMORY);
         let limit = server.memory.most_bytes().or(measurement.limits.get(&server.name).copied());
         let adopted = measurement.maxmemory_for_next_pod(&server.name, limit, prior.policy.derivation.ratio);
+        if ASSERTS {
+            let choice = choose_if_unread(prior, rollout, &workload, server, adopted);
+            let is_open = adopted.is_some() && !rollout.carried.entries.contains_key(&key) && !prior.ran_without(&key);
+            let had_one = find_maxmemory_and_limit(Some(old), &server.name).is_some();
+            assert_eq!(choice.reasons == [Reason::OwnerHadOne], is_open && had_one, "bound::choose");
+            let had_none = old.servers().any(|old| old.name == server.name && has_no_maxmemory(old));
+            let is_written = is_open && !had_one && (had_none || !rollout.waiting.entries.contains_key(&key));
+            let chosen = choice.into_written().filter(|chosen| chosen.source == Source::Adopted);
+            assert_eq!(chosen.map(|chosen| chosen.bytes), if is_written { adopted } else { None }, "bound::choose");
+        }
         let Some(bytes) = adopted.filter(|_| !rollout.carried.entries.contains_key(&key)) else { continue };
-        if prior.rollback_revision.is_some_and(|revision| revision.ran_without_setting(&key)) {
+        if prior.ran_without(&key) {
             continue;
         }
         if find_maxmemory_and_limit(Some(old), &server.name).is_some() {
@@ -115,7 +147,7 @@ pub(super) fn write_adoption_if_config_unreadable(
         }
         let had_none = old.servers().any(|old| old.name == server.name && has_no_maxmemory(old));
         if server.has_place_beside_unread_maxmemory() && (had_none || !rollout.waiting.entries.contains_key(&key)) {
-            let by = KEPT_DERIVATION_NAME.to_owned();
+            let by = KEPT.to_owned();
             let derived = limit.map(|limit| Derived { limit: size::format_quantity(limit), by });
             add_directive(rollout, &workload, &key, &size::format_redis_size(bytes), derived.as_ref());
         }
@@ -145,7 +177,7 @@ pub(super) fn restore_limits_if_maxmemory_unknown(
         key.is_request_or_limit()
             && (unknown.contains(&&key.container) || (key.is_of_pod() && !unknown.is_empty()))
             && !entry.is_limit_from_limit_range()
-            && !prior.rollback_revision.is_some_and(|revision| revision.ran_without_setting(key))
+            && !prior.ran_without(key)
     };
     let mut amounts = rollout.carried.clone();
     amounts.entries.retain(|key, entry| is_kept(key, entry));

@@ -1,8 +1,8 @@
 //! Warns of an update that lowers a maxmemory, whether Plimsoll or the user wrote the value.
 
 use super::ratchet::component_at_last_rollout;
+use crate::engine::bound::find_maxmemory_and_limit;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
-use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, find_component};

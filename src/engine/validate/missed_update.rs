@@ -8,8 +8,8 @@
 use serde_json::Value;
 
 use super::ratchet::component_at_last_rollout;
+use crate::engine::bound::find_maxmemory_and_limit;
 use crate::engine::mutate::config_map::{choose_config_map_policy, patch_config_map};
-use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::options::{CachedReads, PriorSource};
 use crate::engine::request::review::Review;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
+use crate::engine::bound::find_maxmemory_and_limit;
 use crate::engine::message::warning::format_brief_violation_warnings;
-use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::ComponentModel;

@@ -1,0 +1,167 @@
+//! Makes the choice of `bound` the fix of a missing maxmemory, and withholds other fixes for the same reasons.
+
+use super::AssessedComponent;
+use super::adopted::AdoptedServer;
+use super::assessment::Assessment;
+use super::assessor::Assessor;
+use super::measured::find_maxmemory_in_fix;
+use super::purpose::may_drop_data_of_misspelt_purpose;
+use super::withhold_reason::WithholdReason;
+use crate::engine::bound::{Bound, Earlier, Occasion, Past, Reason, Risks, ServerFacts, Vetoes, choose};
+use crate::engine::findings::evaluate::Scope;
+use crate::engine::request::intent::is_opted_out;
+use crate::patch::Key;
+use crate::patch::ownership::MEMORY_LIMIT_PATH;
+use crate::policy::{Action, Mode, Replaces};
+use crate::purpose::Purpose;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::{
+    Context, Derived, DirectiveValue, Door, Existing, Fix, FixSideEffect, SettingGroup, ViolationRemark,
+    setting_group_of_rule,
+};
+use crate::workload::Container;
+
+impl Assessor<'_, '_> {
+    /// Gives a fix its value, and withholds it for each reason that applies.
+    pub(super) fn decide_fix(
+        &self,
+        assessment: &mut Assessment,
+        assessed: &AssessedComponent,
+        adopted: &[AdoptedServer],
+    ) {
+        let reasons = if let Some(server) = find_server_without_maxmemory(assessment, assessed) {
+            let adopted = adopted.iter().find(|adopted| adopted.server.name == server.name);
+            let adopted = adopted.map(|adopted| adopted.maxmemory);
+            let choice = choose(&ServerFacts { adopted, ..self.read_server_facts(assessment, assessed, server) });
+            if let Some(value) = &choice.value {
+                replace_maxmemory_in_fix(assessment, &assessed.context, server, value);
+            }
+            choice.reasons
+        } else {
+            let (container, maxmemory) = find_maxmemory_in_fix(&assessment.violation).unzip();
+            if let Some(risk) = self.find_risks(assessment, assessed, container).find_first(maxmemory) {
+                self.withhold_for_reason(assessment, assessed, risk);
+            }
+            self.mark_fix_safe_if_value_ran_before_deletion(assessment, assessed.component);
+            self.find_vetoes(assessment, assessed).list()
+        };
+        // Messages show the last reason.
+        for reason in reasons.into_iter().rev() {
+            self.withhold_for_reason(assessment, assessed, reason);
+        }
+    }
+
+    fn read_server_facts(
+        &self,
+        assessment: &Assessment,
+        assessed: &AssessedComponent,
+        server: &Container,
+    ) -> ServerFacts {
+        let (policy, component, history) = (assessed.policy, assessed.component, &self.history);
+        let mut past = Past::default();
+        // Only the patch of a Pod template restores what a rollout would remove.
+        if let (Scope::Patching, Some(stored)) = (self.scope, history.stored) {
+            let (_, otherwise) = policy.action(&assessment.violation.rule, assessment.violation.severity);
+            past = Past::read(history.find_old(component), history.rollback_revision, &server.name);
+            past.is_left_alone =
+                policy.derivation.existing == Existing::Keep && (!stored.has_mark() || otherwise == Action::Deny);
+        }
+        past.deleted = history.find_container_before_deletion(component, &server.name).and_then(Earlier::from_server);
+        let proposed = find_maxmemory_in_fix(&assessment.violation).map(|(_, bytes)| bytes);
+        ServerFacts {
+            past,
+            risks: self.find_risks(assessment, assessed, Some(&server.name)),
+            vetoes: self.find_vetoes(assessment, assessed),
+            ..ServerFacts::new(Occasion::Fix { proposed }, policy.derivation, &component.model, server)
+        }
+    }
+
+    /// `bounded` names the container that the fix gives a maxmemory.
+    fn find_risks(&self, assessment: &Assessment, assessed: &AssessedComponent, bounded: Option<&str>) -> Risks {
+        let AssessedComponent { resource, component, policy, context, purpose } = assessed;
+        let is_cache = purpose.as_ref().is_some_and(|purpose| purpose.is_declared() && purpose.value == Purpose::Cache);
+        let mut costs = assessment.violation.remarks.iter().filter_map(ViolationRemark::as_cost);
+        Risks {
+            is_purpose_misspelt: may_drop_data_of_misspelt_purpose(assessment, context, component.object(resource)),
+            measured: bounded.and_then(|container| self.find_measured_data(resource, component, container)),
+            may_hold_data: !assessment.has_safe_fix(),
+            may_evict_old_keys: self.may_bound_old_data(policy, resource)
+                && !is_cache
+                && costs.any(FixSideEffect::may_evict),
+        }
+    }
+
+    fn find_vetoes(&self, assessment: &Assessment, assessed: &AssessedComponent) -> Vetoes {
+        let ran_without = self.history.rollback_revision.is_some_and(|revision| {
+            let is_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit)
+                && assessment.is_policy_action_mutate();
+            let path = assessment.missing_directive().or(is_limit.then_some(MEMORY_LIMIT_PATH));
+            path.is_some_and(|path| revision.ran_without_setting(&Key::directive(&assessment.violation.subject, path)))
+        });
+        let purpose = assessed.purpose.as_ref();
+        let evicting = purpose.filter(|purpose| {
+            self.would_fix_start_eviction(assessment, &assessed.context, assessed.component, purpose)
+        });
+        Vetoes {
+            is_opted_out: self.is_opted_out_of_fix(assessment, assessed),
+            rollback_ran_without: ran_without,
+            would_evict: evicting.map(|purpose| purpose.value),
+        }
+    }
+
+    /// An opt-out doesn't count if the policy would then deny the workload.
+    fn is_opted_out_of_fix(&self, assessment: &Assessment, assessed: &AssessedComponent) -> bool {
+        if self.door != Door::Admission || !is_opted_out(assessed.resource) || !assessment.is_policy_action_mutate() {
+            return false;
+        }
+        let (policy, violation) = (assessment.policy, &assessment.violation);
+        // A chosen value replaces `maxmemory 0`, even if the rule had only advice.
+        let config = find_server_without_maxmemory(assessment, assessed).and_then(|server| server.config.as_ref());
+        let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces)
+            || config.is_some_and(|config| config.directive(MAXMEMORY).value().is_some());
+        let is_demanded = policy.action(&violation.rule, violation.severity).1 == Action::Deny
+            || (replaces && policy.replaces == Replaces::Deny);
+        !is_demanded || self.policies.effective_mode_of_policy(policy) != Mode::Enforce
+    }
+
+    fn withhold_for_reason(&self, assessment: &mut Assessment, assessed: &AssessedComponent, reason: Reason) {
+        if reason == Reason::RollbackRanWithout {
+            assessment.add_withhold_reason(WithholdReason::ExistingData);
+        }
+        if assessment.fix_edits().is_empty() {
+            return;
+        }
+        match (reason, &assessed.purpose) {
+            (Reason::OptedOut, _) => assessment.add_withhold_reason(WithholdReason::OptedOut),
+            (Reason::WouldEvict(_), Some(purpose)) => self.advise_noeviction(assessment, assessed.component, purpose),
+            _ => {}
+        }
+        if let Some(why) = reason.describe(&assessed.component.model.object.namespace) {
+            assessment.withhold_fix_as_risky(&why, reason == Reason::OldVolume);
+        }
+    }
+}
+
+fn find_server_without_maxmemory<'a>(
+    assessment: &Assessment,
+    assessed: &AssessedComponent<'_, 'a>,
+) -> Option<&'a Container> {
+    if assessment.missing_directive() != Some(MAXMEMORY) {
+        return None;
+    }
+    assessed.component.model.servers().find(|server| server.name == assessment.violation.subject)
+}
+
+/// Replaces the rule's value, unless that is the chosen one.
+fn replace_maxmemory_in_fix(assessment: &mut Assessment, context: &Context, server: &Container, chosen: &Bound) {
+    let Some(reason) = chosen.source.describe() else { return };
+    let mut value = DirectiveValue::from(size::format_redis_size(chosen.bytes)).because(reason.to_owned());
+    if let Some(Derived { limit, by }) = chosen.origin(server) {
+        value = value.derived(limit, by);
+    }
+    assessment.replace_fix(Fix::for_setting_directive(context, server, MAXMEMORY, value, Vec::new()));
+    assessment.violation.take_cost_remarks(); // The server already ran with a maxmemory, so the fix adds no cost.
+    if !assessment.fix_edits().is_empty() {
+        assessment.mark_fix_as_safe();
+    }
+}

@@ -1,0 +1,119 @@
+//! Chooses the maxmemory of a server that has none of its owner's. The owner's value is left alone, unless it is in a
+//! ConfigMap and would be denied. `assess/` and `mutate/` gather the facts, ask [`choose`], and write its answer.
+//!
+//! A new reason to withhold a value goes into `Risks` if a value that the server ran with outweighs it, and otherwise
+//! into `Vetoes`. A new source of a value is a line of [`choose`].
+//!
+//! An operator's resource is chosen for like a workload. Its field reaches running Pods at once, so `operator/live.rs`
+//! delays what they can't hold. Its Pods start with the higher of that value and the one for their own limit
+//! (`mutate/operator_pod.rs`).
+
+mod choice;
+mod fit;
+mod server;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use self::choice::{Bound, Choice, KEPT, Measured, Reason, Risks, Source, Vetoes};
+use self::fit::fit;
+pub(crate) use self::server::{Earlier, Occasion, Ownership, Past, ServerFacts, find_maxmemory_and_limit};
+
+/// In a build with this variable, each step that still decides by itself asserts that [`choose`] agrees.
+pub(crate) const ASSERTS: bool = option_env!("PLIMSOLL_ASSERT_BOUND").is_some();
+
+/// The first line that applies gives the value. A veto then withholds it, whatever its source.
+pub(crate) fn choose(server: &ServerFacts) -> Choice {
+    let choice = match server.occasion {
+        Occasion::Fix { proposed } => restore_rollback(server)
+            .or_else(|| adopt_unless_below_data(server))
+            .or_else(|| restore_previous_if_unsafe(server, proposed))
+            .or_else(|| restore_deleted_if_risky(server, proposed))
+            .or_else(|| derive_unless_risky(server, proposed)),
+        // No veto applies: an opt-out, or a rollback that ran without, has already released the owned value.
+        Occasion::Keep => return restore_rollback(server).or_else(|| keep_owned(server)).unwrap_or_default(),
+        Occasion::Unread { .. } if server.past.ownership == Ownership::Owned => fit_marked(server),
+        Occasion::Unread { .. } => adopt_unless_owner_had_one(server),
+        Occasion::ConfigMap { keeps } if keeps || server.derived.is_none() => {
+            fit_marked(server).or_else(|| derive_unless_risky(server, server.derived))
+        }
+        Occasion::ConfigMap { .. } => derive_unless_risky(server, server.derived),
+        Occasion::ResizedPod { .. } => server.derived.and(fit_marked(server)),
+        Occasion::AdoptedPod { follows_limit } => adopt_unless_template_has_more(server, follows_limit),
+    };
+    let mut choice = choice.unwrap_or_default();
+    choice.reasons.splice(..0, server.vetoes.list());
+    choice
+}
+
+fn restore_rollback(server: &ServerFacts) -> Option<Choice> {
+    Some(Choice::write(Bound { source: Source::Rollback, ..fit(server.past.rollback.as_ref()?, server) }))
+}
+
+/// The recorded limit comes first, and then the value is derived from it. So this one is written only while that limit
+/// is withheld, as when the measurement may no longer hold.
+fn adopt_unless_below_data(server: &ServerFacts) -> Option<Choice> {
+    let bytes = server.adopted?;
+    Some(Choice { reasons: Vec::from_iter(server.risks.find_data_above(bytes)), ..Choice::adopt(bytes) })
+}
+
+/// A rollout that removes the owner's value must not leave the server without one.
+fn restore_previous_if_unsafe(server: &ServerFacts, proposed: Option<u64>) -> Option<Choice> {
+    if server.past.is_left_alone || (proposed.is_some() && !server.risks.may_hold_data) {
+        return None;
+    }
+    Some(keep_or_raise(server.past.previous.as_ref()?, server))
+}
+
+/// The data fitted under the value of the deleted workload, which therefore outweighs every risk.
+fn restore_deleted_if_risky(server: &ServerFacts, proposed: Option<u64>) -> Option<Choice> {
+    let deleted = server.past.deleted.as_ref()?;
+    (proposed.is_none() || server.risks.find_first(proposed).is_some()).then(|| keep_or_raise(deleted, server))
+}
+
+fn derive_unless_risky(server: &ServerFacts, proposed: Option<u64>) -> Option<Choice> {
+    let value = Some(server.as_derived(proposed?));
+    Some(Choice { value, reasons: Vec::from_iter(server.risks.find_first(proposed)) })
+}
+
+/// A waiting entry counts once the owner has removed their value. If they had taken it over, it has no value of its own.
+fn keep_owned(server: &ServerFacts) -> Option<Choice> {
+    let past = &server.past;
+    let is_kept = match past.ownership {
+        Ownership::None => false,
+        Ownership::Waiting => past.previous.is_some() || past.is_uncertain,
+        Ownership::Owned => true,
+    };
+    if !is_kept {
+        return None;
+    }
+    fit_marked(server).or_else(|| Some(keep_or_raise(past.previous.as_ref()?, server)))
+}
+
+/// `adopt` saw that the unread part sets no maxmemory. That no longer holds once the owner has had one.
+fn adopt_unless_owner_had_one(server: &ServerFacts) -> Option<Choice> {
+    let (bytes, past) = (server.adopted?, &server.past);
+    if past.previous.is_some() {
+        return Some(Choice { reasons: vec![Reason::OwnerHadOne], ..Choice::adopt(bytes) });
+    }
+    (past.had_none || past.ownership == Ownership::None).then(|| Choice::adopt(bytes))
+}
+
+/// A later rollout may have given the server more room than the adoption did.
+fn adopt_unless_template_has_more(server: &ServerFacts, follows_limit: bool) -> Option<Choice> {
+    let bytes = if follows_limit { server.derived.or(server.adopted) } else { server.adopted }?;
+    server.past.marked.as_ref().is_none_or(|marked| marked.bytes <= bytes).then(|| Choice::adopt(bytes))
+}
+
+fn fit_marked(server: &ServerFacts) -> Option<Choice> {
+    Some(Choice::write(fit(server.past.marked.as_ref()?, server)))
+}
+
+/// Takes the higher of an earlier and the derived value, because a lower one could evict keys or refuse writes.
+fn keep_or_raise(earlier: &Earlier, server: &ServerFacts) -> Choice {
+    let kept = fit(earlier, server);
+    let higher = match server.derived {
+        Some(derived) if derived >= kept.bytes => server.as_derived(derived),
+        _ => kept,
+    };
+    Choice::write(Bound { source: Source::Previous, ..higher })
+}
