@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::purpose::would_maxmemory_start_eviction;
-use crate::engine::bound::{ASSERTS, Earlier, Occasion, ServerFacts, Source, choose};
+use crate::engine::bound::{Earlier, Occasion, ServerFacts, Source, choose};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::purpose::find_purpose;
 use crate::engine::request::related::RelatedWorkload;
@@ -22,7 +22,7 @@ use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
-use crate::rules::{Context, Derived, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OwnedValues, Scene};
+use crate::rules::{Context, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OwnedValues, Scene};
 use crate::workload::{Container, ExternalSetting, Workload};
 
 /// The name of the Redis directive that this module writes into the ConfigMap.
@@ -114,13 +114,10 @@ fn compute_lines_to_append(
     owned_lines: &OwnedLines,
     config_map: &Value,
 ) -> Vec<Line> {
-    let Some((maxmemory, workload)) = choose_maxmemory_line(policy, review, owned_lines, config_map) else {
+    let Some((maxmemory, workload)) = choose_maxmemory_line(policies, policy, review, owned_lines, config_map) else {
         return Vec::new();
     };
     let previous_lines = &owned_lines.lines;
-    if previous_lines.is_empty() && would_start_evicting_queue_or_store(policies, policy, review, &workload) {
-        return Vec::new();
-    }
     let mut extra_lines = list_lines_added_with_maxmemory(policies, review, &workload, &maxmemory);
     if owned_lines.should_keep_values && !previous_lines.is_empty() {
         extra_lines.clone_from(previous_lines);
@@ -134,20 +131,6 @@ fn compute_lines_to_append(
         }
     }
     lines
-}
-
-/// Returns true if adding a maxmemory would make a server that is used as a queue or store start to evict keys.
-fn would_start_evicting_queue_or_store(
-    policies: &Policies,
-    policy: &Policy,
-    review: &Review,
-    workload: &Workload,
-) -> bool {
-    let Some(related) = review.related.first() else { return false };
-    let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
-    let scene = Scene::new(&context, workload, &related.object, review.surroundings.inventory);
-    let Some(purpose) = find_purpose(policies, policy, &scene) else { return false };
-    workload.servers().any(|server| would_maxmemory_start_eviction(&purpose, server))
 }
 
 fn is_directive_unset_in_all_servers(workload: &Workload, directive: &str) -> bool {
@@ -188,6 +171,7 @@ fn list_lines_added_with_maxmemory(
 
 /// Returns the maxmemory line to write and the workload that reads it; `None` if the ConfigMap must not get that line.
 fn choose_maxmemory_line(
+    policies: &Policies,
     policy: &Policy,
     review: &Review,
     owned_lines: &OwnedLines,
@@ -213,63 +197,26 @@ fn choose_maxmemory_line(
     }
     let owned: OwnedValues = previous_line.iter().map(|line| line.owned_by(&server.name)).collect();
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
-    let line = match (previous_line, derive_maxmemory_line(&context, &workload, server, key.clone())) {
-        (Some(previous_line), Some(derived))
-            if owned_lines.should_keep_values && !has_lower_maxmemory(&derived, previous_line) =>
-        {
-            previous_line.clone()
-        }
-        (previous_line, derived) => derived.or_else(|| previous_line.cloned())?,
+    let occasion = Occasion::ConfigMap { keeps: owned_lines.should_keep_values };
+    let mut facts = ServerFacts::new(occasion, policy.derivation, &workload, server);
+    facts.derived = facts.limit.and_then(|limit| context.maxmemory_for(&workload, server, limit));
+    if let Some(line) = previous_line {
+        let bytes = size::parse_redis_size(&line.value).unwrap_or(0);
+        facts.past.marked = Some(Earlier { bytes, limit: None, formula: None });
+    } else {
+        let scene = Scene::new(&context, &workload, reader, review.surroundings.inventory);
+        let evicting =
+            find_purpose(policies, policy, &scene).filter(|purpose| would_maxmemory_start_eviction(purpose, server));
+        facts.vetoes.would_evict = evicting.map(|purpose| purpose.value);
+    }
+    let chosen = choose(&facts).into_written()?;
+    let line = if chosen.source == Source::Owned {
+        previous_line?.clone()
+    } else {
+        let value = size::format_redis_size(chosen.bytes);
+        Line { key, name: MAXMEMORY.to_owned(), value, derived: chosen.origin(server) }
     };
-    if ASSERTS {
-        let facts = read_facts(&context, &workload, server, previous_line, owned_lines.should_keep_values);
-        assert_eq!(choose_line(&facts, server, previous_line, key).as_ref(), Some(&line), "bound::choose");
-    }
     Some((line, workload))
-}
-
-fn read_facts(
-    context: &Context,
-    workload: &Workload,
-    server: &Container,
-    previous: Option<&Line>,
-    keeps: bool,
-) -> ServerFacts {
-    let mut facts = ServerFacts::new(Occasion::ConfigMap { keeps }, context.derivation, workload, server);
-    facts.derived = facts.limit.and_then(|limit| context.maxmemory_for(workload, server, limit));
-    let bytes = previous.map(|line| size::parse_redis_size(&line.value).unwrap_or(0));
-    facts.past.marked = bytes.map(|bytes| Earlier { bytes, limit: None, formula: None });
-    facts
-}
-
-fn choose_line(facts: &ServerFacts, server: &Container, previous: Option<&Line>, key: String) -> Option<Line> {
-    let chosen = choose(facts).into_written()?;
-    if chosen.source == Source::Owned {
-        return previous.cloned();
-    }
-    let value = size::format_redis_size(chosen.bytes);
-    Some(Line { key, name: MAXMEMORY.to_owned(), value, derived: chosen.origin(server) })
-}
-
-fn derive_maxmemory_line(
-    context: &Context,
-    workload: &Workload,
-    server: &Container,
-    config_map_key: String,
-) -> Option<Line> {
-    let (limit, text) = server.memory.limit_bytes().zip(server.memory.limit_text())?;
-    let maxmemory = context.maxmemory_for(workload, server, limit)?;
-    let derived = Some(Derived { limit: text, by: context.derivation.name() });
-    Some(Line {
-        key: config_map_key,
-        name: size::MAXMEMORY.to_owned(),
-        value: size::format_redis_size(maxmemory),
-        derived,
-    })
-}
-
-fn has_lower_maxmemory(line: &Line, compared_to: &Line) -> bool {
-    size::parse_redis_size(&line.value) < size::parse_redis_size(&compared_to.value)
 }
 
 /// Returns true if a stored workload has a ready Pod, which may contain data.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory};
+use super::prior_maxmemory::PriorMaxmemory;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::bound::find_maxmemory_and_limit;
@@ -75,10 +75,8 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(
         {
             continue;
         }
-        let Some(MaxmemoryValue { bytes, derived }) = prior_maxmemory.find_maxmemory_to_keep(rollout, &model, server)
-        else {
-            continue;
-        };
+        let Some(chosen) = prior_maxmemory.choose_maxmemory_to_keep(rollout, &model, server) else { continue };
+        let (bytes, derived) = (chosen.bytes, chosen.origin(server));
         let (mut object, mut mark) = (rollout.object.clone(), rollout.mark.clone());
         let kept = size::format_redis_size(bytes);
         // The error is ignored, because a directive that can't be written also fails the check below.

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::owned::is_owned_directive_no_longer_needed;
-use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory};
+use super::prior_maxmemory::PriorMaxmemory;
 use super::unread_config::restore_directives_if_config_unreadable;
 use crate::engine::bound::find_maxmemory_and_limit;
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, ObjectStates, Rollout};
@@ -49,14 +49,9 @@ pub(super) fn restore_owned_values_and_read_model(
     }
     let mut directives = Vec::new();
     for server in workload.servers().filter(|server| has_no_maxmemory(server)) {
-        if let Some(MaxmemoryValue { bytes, derived }) =
-            prior_maxmemory.find_maxmemory_to_keep(rollout, &workload, server)
-        {
-            directives.push(DirectiveToRestore {
-                key: Key::directive(&server.name, MAXMEMORY),
-                value: size::format_redis_size(bytes),
-                derived,
-            });
+        if let Some(kept) = prior_maxmemory.choose_maxmemory_to_keep(rollout, &workload, server) {
+            let (key, value) = (Key::directive(&server.name, MAXMEMORY), size::format_redis_size(kept.bytes));
+            directives.push(DirectiveToRestore { key, value, derived: kept.origin(server) });
         }
     }
     directives.extend(others);

@@ -3,7 +3,7 @@
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::bound::{
-    ASSERTS, Earlier, KEPT, Occasion, Ownership, Past, ServerFacts, choose, find_maxmemory_and_limit,
+    Bound, Earlier, KEPT, Occasion, Ownership, Past, ServerFacts, choose, find_maxmemory_and_limit,
 };
 use crate::patch::ownership::{EarlierRevision, Rollout};
 use crate::patch::{Entry, Key, Mark};
@@ -84,43 +84,13 @@ impl PriorMaxmemory<'_> {
         maxmemory.set_as_safe_fix(assessment, server, reason);
     }
 
-    /// Returns the maxmemory to keep if no rule is applied. The first choice is the value of the rollback's target
-    /// revision, then the owned value, then the waiting entry that applies once the user removes their own maxmemory.
-    pub(super) fn find_maxmemory_to_keep(
+    pub(super) fn choose_maxmemory_to_keep(
         &self,
         rollout: &Rollout,
         workload: &Workload,
         server: &Container,
-    ) -> Option<MaxmemoryValue> {
-        let kept = self.find_entry_to_keep(rollout, workload, server);
-        if ASSERTS {
-            let chosen = choose(&self.read_facts(Occasion::Keep, rollout, workload, server)).into_written();
-            assert_eq!(
-                chosen.map(|chosen| (chosen.bytes, chosen.origin(server))),
-                kept.as_ref().map(|kept| (kept.bytes, kept.derived.clone())),
-                "bound::choose keeps another value"
-            );
-        }
-        kept
-    }
-
-    fn find_entry_to_keep(&self, rollout: &Rollout, workload: &Workload, server: &Container) -> Option<MaxmemoryValue> {
-        let owned = || find_maxmemory_entry(&rollout.carried, server);
-        let may_have_maxmemory =
-            self.is_stored_workload_uncertain || find_maxmemory_and_limit(self.stored_workload, &server.name).is_some();
-        let waiting = || find_maxmemory_entry(&rollout.waiting, server).filter(|_| may_have_maxmemory);
-        if let Some(maxmemory) = self.maxmemory_from_rollback_revision(workload, server) {
-            return Some(maxmemory);
-        }
-        // If the user took the directive over, its entry has no value, so the stored workload's maxmemory is used.
-        let entry = owned().or_else(waiting)?;
-        self.maxmemory_from_mark_entry(entry, workload, server).or_else(|| {
-            self.higher_of_derived_and_previous_maxmemory(
-                find_maxmemory_and_limit(self.stored_workload, &server.name),
-                workload,
-                server,
-            )
-        })
+    ) -> Option<Bound> {
+        choose(&self.read_facts(Occasion::Keep, rollout, workload, server)).into_written()
     }
 
     /// Lists the `save ""` directives and output buffer limits that were owned in the target revision of a rollback.
